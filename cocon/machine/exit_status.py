@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import atexit
 import contextlib
 import errno
+import gc
 import io
 import os
 import re
@@ -68,6 +70,7 @@ def run(command: Callable[[], object], prefix: str, *, goes_on: str = "") -> int
         goes_on: appended to the line about a signal: how to resume.
     """
     sys.excepthook = _show_traceback
+    atexit.register(gc.freeze)  # or the exit searches all objects of torch for garbage, in every job
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")
     try:

@@ -52,11 +52,12 @@ class Camera:
 
     def project(self, points: np.ndarray) -> np.ndarray:
         """World points (..., 3) -> (..., 3) of pixel x, pixel y and 1 / depth (0 when not in front)."""
-        seen: np.ndarray = points @ self.rotation.T - self.rotation @ self.eye
-        in_front = seen[..., 2] > NEAR
-        inverse = in_front / np.where(in_front, seen[..., 2], 1)
-        seen *= (self.focal * inverse)[..., None]
-        seen += (self.size - 1) / 2
+        seen: np.ndarray = points @ self.rotation.T
+        eye = self.rotation @ self.eye
+        depth = seen[..., 2] - eye[2]
+        inverse = (depth > NEAR) / np.maximum(depth, NEAR)
+        for axis in range(2):  # NumPy is slow along a last axis of three
+            seen[..., axis] = (seen[..., axis] - eye[axis]) * (self.focal * inverse) + (self.size - 1) / 2
         seen[..., 2] = inverse
         return seen
 

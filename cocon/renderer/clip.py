@@ -10,6 +10,7 @@ from pathlib import Path
 import numpy as np
 
 from cocon.files import atomic_path
+from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer.actions import Style, perform
 from cocon.renderer.body import Body
 from cocon.renderer.camera import Camera, Filming
@@ -20,7 +21,6 @@ from cocon.renderer.posture import REFERENCE_LEG, Motion, Way, animate, mirrored
 from cocon.renderer.scene import Scene
 from cocon.renderer.truth import Truth, behind_others, coco_joints, flow_to_next
 
-FRAMES_PER_SECOND = 16
 _ARM_REACH = 0.9  # m from the pelvis to what a person stretches out
 
 

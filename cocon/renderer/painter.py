@@ -111,9 +111,11 @@ class Painter:
             self._raster(figure, camera, person, depth)
             for figure, person in zip(self.figures, persons, strict=True)
         ]
-        front = np.argmax([one.nearest for one in drawn], axis=0)
-        for number, (figure, person, one) in enumerate(zip(self.figures, persons, drawn, strict=True)):
-            one.index[front != number] = -1
+        if len(drawn) > 1:
+            front = np.argmax([one.nearest for one in drawn], axis=0)
+            for number, one in enumerate(drawn):
+                one.index[front != number] = -1
+        for figure, person, one in zip(self.figures, persons, drawn, strict=True):
             self._shade(picture, figure, one, person, camera)
         developed = background.develop(picture, self.scene.light.tint)
         return Frame(developed, depth, surface, tuple(drawn))

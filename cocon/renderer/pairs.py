@@ -12,10 +12,10 @@ import cv2
 import numpy as np
 
 from cocon.files import write_csv
+from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer.body import Body
 from cocon.renderer.camera import Filming
 from cocon.renderer.clip import (
-    FRAMES_PER_SECOND,
     Actor,
     ClipKey,
     act,
