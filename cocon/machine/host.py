@@ -1,4 +1,4 @@
-"""What the workflow needs from the machine that reads it: GPUs, commands and a lock."""
+"""What the workflow needs from the machine that reads it: cores, GPUs, commands and a lock."""
 
 from __future__ import annotations
 
@@ -14,6 +14,11 @@ from cocon.machine.gpu_lease import visible_devices
 _held: list[Lock] = []
 
 
+def available_cores() -> int:
+    """CPU cores that this process may use; macOS confines none to some of them."""
+    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+
+
 def gpu_count(environment: Mapping[str, str] = os.environ) -> int:
     """GPUs that jobs started here may use; of all nodes, within an allocation of SLURM."""
     return len(visible_devices(environment)) * int(environment.get("SLURM_JOB_NUM_NODES", "1"))
@@ -25,16 +30,16 @@ def put_commands_on_path() -> None:
     os.environ["PATH"] = os.pathsep.join([folder, os.environ.get("PATH", os.defpath)])
 
 
-def code_for_others() -> str:
+def code_for_others(scratch: Path = Path(".snakemake")) -> str:
     """A folder with the code of this project and no other package, for a Python that the project is not in.
 
-    In a clone that is the clone. An installation has packages for its own Python beside the code, so the
-    working folder gets links to the code alone.
+    In a clone that is the clone. An installation has packages for its own Python beside the code, so
+    ``scratch`` gets links to the code alone.
     """
     code = Path(__file__).resolve().parents[2]
     if (code / "pyproject.toml").exists():
         return os.path.relpath(code)
-    folder = Path(".snakemake", "code")
+    folder = scratch / "code"
     folder.mkdir(parents=True, exist_ok=True)
     for package in ("cocon", "view_extractors"):
         link = folder / package
@@ -42,6 +47,12 @@ def code_for_others() -> str:
             link.unlink(missing_ok=True)
             link.symlink_to(code / package)
     return str(folder)
+
+
+def environment_for_others(scratch: Path) -> dict[str, str]:
+    """This process's environment, in which any Python finds the project; see :func:`code_for_others`."""
+    path = filter(None, [os.path.abspath(code_for_others(scratch)), os.environ.get("PYTHONPATH")])
+    return os.environ | {"PYTHONPATH": os.pathsep.join(path)}
 
 
 def keep_to_ourselves(folder: Path) -> None:

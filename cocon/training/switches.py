@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import logging
 import platform
 from dataclasses import asdict, dataclass
@@ -52,9 +53,7 @@ class Switches:
         if amp == "auto":
             amp = "bf16" if gpu and _has_bf16(device) else "off"
         elif amp == "bf16" and not _has_bf16(device):
-            log.info(
-                "computing in float32: this %s has no instructions for bf16", "GPU" if gpu else "processor"
-            )
+            _say_no_bf16("GPU" if gpu else "processor")
             amp = "off"
         if settings.compile and amp != "off" and not gpu:
             raise ConfigError(
@@ -126,6 +125,11 @@ def allow_compilations(config: Any) -> None:
     """Let torch.compile keep the code of every view; torch 2.6 has another name for the limit."""
     name = "recompile_limit" if hasattr(config, "recompile_limit") else "cache_size_limit"
     setattr(config, name, max(getattr(config, name), _COMPILATIONS))
+
+
+@functools.cache  # once in a process
+def _say_no_bf16(device: str) -> None:
+    log.info("computing in float32: this %s has no instructions for bf16", device)
 
 
 def _has_bf16(device: torch.device) -> bool:

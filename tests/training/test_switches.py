@@ -13,7 +13,7 @@ from cocon.config.schema import Finetune, Pretraining, Recipe, Training
 from cocon.config.selection import pretraining_settings, training_settings
 from cocon.errors import ConfigError
 from cocon.training.provenance import hardware
-from cocon.training.switches import Switches, allow_compilations
+from cocon.training.switches import Switches, _say_no_bf16, allow_compilations
 from cocon.views import VIEWS
 
 CPU, GPU = torch.device("cpu"), torch.device("cuda", 0)
@@ -87,7 +87,8 @@ def test_a_recipe_with_bf16_computes_in_it_where_the_processor_can(
     assert Switches.of(Training(amp="bf16"), CPU).amp == "bf16"
     assert not caplog.messages
     processor(machine, False)
-    assert Switches.of(Training(amp="bf16"), CPU).amp == "off"
+    _say_no_bf16.cache_clear()
+    assert [Switches.of(Training(amp="bf16"), CPU).amp for _ in range(2)] == ["off", "off"]
     assert caplog.messages == ["computing in float32: this processor has no instructions for bf16"]
 
 
