@@ -56,6 +56,7 @@ ablations:
   demo_validation: {dataset: demo_validation, seeds: 3}
 
 # ------------------------------------------------------------------------------------------ recipes
+# The program reads the comments "default since": an older project keeps the value that it was made with (docs/reruns.md).
 recipes:
   # ---- For a few dozen to a few hundred videos, small enough for two cores: a pretraining takes about three minutes. How
   # it was chosen: docs/method.md. CMC: contrast between views.
@@ -63,7 +64,11 @@ recipes:
   # Expected:  see the table in README.md
   small: &small
     extraction:
-      rgb: &small_rgb {short_side: 52, jpeg_quality: 92, codec: dct}   # stored px; our figures are of frames coded as dct
+      fps: 10                     # default since 0.3.0; stored frames per second
+      rgb: &small_rgb
+        short_side: 52            # stored px
+        jpeg_quality: 92
+        codec: jpeg               # default since 0.3.0
       flow: &small_flow
         short_side: 52
         compute_short_side: 120   # px at which the flow is computed; 0: the video's own size
@@ -73,8 +78,8 @@ recipes:
       pose: {short_side: 36, sigma: 1.0}
     clip:
       blocks: 8
-      frames_per_block: 3         # 24 frames, every third: 2.4 s at 30 frames/s. A shorter video has a smaller stride
-      stride: 3
+      frames_per_block: 3         # 24 frames: 2.4 s. Of a shorter video, some are repeated
+      stride: 1                   # default since 0.3.0
       predicted_blocks: 3
       crop: {rgb: 44, flow: 44, mask: 32, pose: 32}           # px
     network: {layers: [1, 1, 1, 1], width: 16, features: 128, dropout: 0.1, views: {rgb: {width: 24}}}
@@ -84,14 +89,17 @@ recipes:
       stage2: {steps: 500, batch_size: 8, learning_rate: 5.0e-3}
       schedule: cosine
       warmup_steps: 40
-      loss: {temperature: 0.07, queue: 160, cooperation: 1}   # with 10 the views agree that all videos are alike
+      loss:
+        temperature: 0.07
+        queue: 160
+        cooperation: 1            # default since 0.3.0; with 10 the views agree that all videos are alike
       validation_fraction: 0.0    # there are too few videos to hold any out
     evaluation:
-      pretrainings: [random, cmc]
+      pretrainings: [random, cmc] # default since 0.3.0
       # With finetune among them: finetune_pretrainings: [random, cmc]; finetune: {epochs: 5, batch_size: 8, dropout: 0.3}
       protocols: [linear, retrieval]
       ensemble: {rgb: 1, flow: 1, mask: 1, pose: 1}
-      ensemble_views: best        # without views that drag the others, chosen on training videos
+      ensemble_views: best        # default since 0.3.0; without views that drag the others, chosen on training videos
       relations: {neighbours: 3, shared: 2}
 
   # ---- The choices of `small` at the paper's size of network and frames, for a thousand videos or more.
@@ -104,18 +112,21 @@ recipes:
       stage2: {steps: 20000, batch_size: 32}
       schedule: cosine
       warmup_steps: 1000
-      loss: {temperature: 0.07, cooperation: 1}
+      loss:
+        temperature: 0.07
+        cooperation: 1            # default since 0.3.0
       amp: bf16
       channels_last_3d: true
     evaluation:
-      pretrainings: [random, cmc]
-      finetune_pretrainings: [random, cmc]
-      ensemble_views: best
+      pretrainings: [random, cmc] # default since 0.3.0
+      finetune_pretrainings: [random, cmc] # default since 0.3.0
+      ensemble_views: best        # default since 0.3.0
 
   # ---- The embedded demo: the same, with a smaller input of the person networks. Videos of 160 px need no more.
   demo:
     <<: *small
     extraction:
+      fps: 10                     # default since 0.3.0
       rgb: *small_rgb
       flow: *small_flow
       mask: {short_side: 36, selfie: {movenet: &movenet {frame_long_side: 192}}}

@@ -205,6 +205,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
 recipes:  # by name; how the videos of a data set become views, encoders and accuracies
   r18_128:  # Everything with a number in it that turns videos into accuracies; the defaults are the paper's.
     extraction:  # How the views are made from videos; one sub-section per view.
+      # frames per second that are stored, the same ones in every view; flow is that to the next frame of the video. 0:
+      # all [number ≥ 0]
+      fps: 0.0
       rgb:  # Decoded frames.
         short_side: 150  # stored size of the shorter side, px [whole number ≥ 1]
         # coding of stored frames; dct: the same pictures, read in 0.4 of the time, in 1.45 times the space, and by this
@@ -317,7 +320,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
     clip:  # What the network sees of a video: N blocks of K frames.
       blocks: 8  # N, blocks per clip (Rai et al. 2021) [whole number ≥ 1]
       frames_per_block: 5  # K, frames per block (Rai et al. 2021) [whole number ≥ 1]
-      # frames of the video from one used frame to the next; fewer in a video that is too short [whole number ≥ 1]
+      # stored frames from one used frame to the next; fewer in a video that is too short [whole number ≥ 1]
       stride: 3
       # the last blocks of a clip, which are predicted from the others (Rai et al. 2021) [whole number ≥ 1]
       predicted_blocks: 3

@@ -28,6 +28,7 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.former_names",
     "cocon.installation",
     "cocon.machine.exit_status",
+    "cocon.machine.host",
     "cocon.shards",
     "cocon.text",
     "cocon.versions",

@@ -3,17 +3,25 @@
 from __future__ import annotations
 
 import argparse
-import os
+import math
 
 from cocon.config.load import parse_settings
 from cocon.errors import CoConError
+from cocon.machine.host import available_cores
 from view_extractors.base import Extractor, Resources
 from view_extractors.registry import backends_of, extractor_class, section_of
 
 
-def available_cores() -> int:
-    """CPU cores that this process may use."""
-    return len(os.sched_getaffinity(0))
+def add_fps(parser: argparse.ArgumentParser) -> None:
+    """Add ``--fps``."""
+
+    def rate(text: str) -> float:
+        if not 0 <= float(text) < math.inf:
+            raise ValueError(text)
+        return float(text)
+
+    about = "frames per second that are stored, the same ones in every view (default 0: all)"
+    parser.add_argument("--fps", type=rate, default=0.0, metavar="F", help=about)
 
 
 def add_machine_arguments(parser: argparse.ArgumentParser, threads: bool = True) -> None:

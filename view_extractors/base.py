@@ -95,8 +95,9 @@ class Extractor(ABC):
         section: class of the settings.
         network: class of the network whose results :meth:`process` gets; None: it gets RGB frames.
         codec: ``keypoints`` if stored frames are arrays (P, 17, 3), else how pictures are coded.
+        motion: whether the view shows what changes between frames, see :meth:`process_pairs`.
         settings: the view's section of the configuration.
-        fps: frames per second of the video, set before :meth:`start`; 0: not in the file.
+        fps: frames per second that it gets, set before :meth:`start`; 0: not in the file.
     """
 
     view: ClassVar[str]
@@ -104,6 +105,7 @@ class Extractor(ABC):
     section: ClassVar[type[BaseModel]]
     network: ClassVar[type[SharedNetwork] | None] = None
     codec: Codec = "delta"
+    motion: ClassVar[bool] = False
 
     def __init__(self, settings: Any) -> None:
         self.settings = settings
@@ -152,6 +154,17 @@ class Extractor(ABC):
         goes on, and :meth:`store` gets them when they are finished. A call that raises must leave the state
         unchanged: a batch that does not fit the GPU's memory is passed again in halves.
         """
+
+    def process_pairs(self, pairs: Sequence[Sequence[np.ndarray]]) -> list[Any]:
+        """For a view of :attr:`motion`, in place of :meth:`process` where only some frames are stored.
+
+        Args:
+            pairs: for each stored frame two RGB frames that are neighbours in the video.
+
+        Returns:
+            A result per pair.
+        """
+        raise NotImplementedError
 
     def encode(self, picture_HWC: np.ndarray) -> bytes:
         """A stored frame from a ``uint8`` picture (H, W, C)."""

@@ -21,7 +21,7 @@ from cocon.shards import shard_of
 from cocon.text.messages import Parser, of_command
 from cocon.text.terminal import say
 from cocon.versions import __version__
-from view_extractors.arguments import add_machine_arguments, extractor_of, resources_of
+from view_extractors.arguments import add_fps, add_machine_arguments, extractor_of, resources_of
 from view_extractors.base import Output
 from view_extractors.pipeline import estimate
 from view_extractors.pipeline.console import ConsoleProgress
@@ -140,6 +140,7 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
         metavar=("VIEW", "JSON"),
         help="settings of a view given with --also",
     )
+    add_fps(parser)
     add_machine_arguments(parser)
 
 
@@ -165,6 +166,7 @@ def _extract(options: argparse.Namespace) -> None:
             was_there=videos.was_there,
             checksums=videos.checksums,
             remember=options.remember,
+            fps=options.fps,
         )
 
 

@@ -17,7 +17,8 @@ from pathlib import Path
 from benchmarks.on_gpu.rows import Measurement, Row, Skipped, Task, forget_peak, peak_mb
 from benchmarks.on_gpu.tvl1 import TRAFFIC, pixel_iterations
 from cocon.config.schema import Tvl1PresetParameters
-from view_extractors.arguments import available_cores, extractor_of
+from cocon.machine.host import available_cores
+from view_extractors.arguments import extractor_of
 from view_extractors.base import Output, Resources
 from view_extractors.flow.tvl1.scheme import scheme_of
 from view_extractors.pipeline.progress import STAGES

@@ -20,12 +20,12 @@ from benchmarks.on_gpu.steps import SMALL, SMALL_CLIP
 from benchmarks.train_step import NETWORK, SEED, clip_of
 from cocon.data.crops import crop_size
 from cocon.evaluation.encode import encode_videos
+from cocon.machine.host import available_cores
 from cocon.models.network import ViewNetwork
 from cocon.shards import ShardSet
 from cocon.training.devices import autocast
 from cocon.training.initialise import initial_network
 from cocon.views import VIEWS
-from view_extractors.arguments import available_cores
 
 BATCH = 16
 

@@ -32,10 +32,10 @@ from benchmarks.train_step import NETWORK, clip_of, make_trainer
 from cocon.config.schema import Augmentation, Clip, Network
 from cocon.data.augmentation import Way, by_operations, way_on
 from cocon.data.clips import ClipDataset, Clips
+from cocon.machine.host import available_cores
 from cocon.training.devices import World, keep_freed_memory
 from cocon.training.trainer import Trainer
 from cocon.views import VIEWS
-from view_extractors.arguments import available_cores
 
 BATCHES = (64, 16)
 SMALL = Network(layers=(1, 1, 1, 1), width=8, features=16, dropout=0.0)

@@ -99,7 +99,7 @@ def _check(args: argparse.Namespace) -> None:
 
     config = configuration(args)
     settings = _section(config, args)
-    clip = config.recipes[settings.recipe].clip
+    clip = config.recipe_of(args.dataset).clip
     output = args.output or config.results / args.dataset / "checked.csv"
     check(
         settings,

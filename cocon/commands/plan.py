@@ -51,11 +51,11 @@ def run(args: argparse.Namespace) -> None:
     settings = config.datasets[args.dataset]
     config = config.model_copy(update={"views": config.views_of(args.dataset)})
     roles, videos = roles_of(args.dataset, settings)
-    extraction = measure_extraction(config, settings, videos)
+    extraction = measure_extraction(config, args.dataset, videos)
     threads = config.jobs.pretrain_stage1.threads_with(0)
     on_cpu = not args.gpus or config.device == "cpu"
     with world("cpu" if on_cpu else "auto", threads) as process:
-        recipe = config.recipes[settings.recipe]
+        recipe = config.recipe_of(args.dataset)
         rates = measure_rates(recipe, config.views, roles.classes, process.device, threads)
         measured = on_cpu or process.device.type == "cuda"
     plan = Plan(

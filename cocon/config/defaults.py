@@ -7,19 +7,23 @@ old one. Results of 0.1.0 and 0.2.0 have no such file: their table of videos tel
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import yaml
 
+from cocon.config.reading import Location, read_file
 from cocon.config.schema import Config, Recipe
-from cocon.errors import CoConError
+from cocon.errors import CoConError, ConfigError
 from cocon.files import atomic_path
+from cocon.text.tables import read_text
 from cocon.versions import __version__
 
 FILE = "defaults.yaml"
+#: begins a comment in config.yaml: the line's value is the program's choice, not the user's
+MARK = "# default since "
 _UNSET = object()
 
 
@@ -31,20 +35,17 @@ class Former:
         until: the last release that had it.
         key: of a recipe.
         value: that it had.
-        recipe: for a value of a recipe that comes with the program, the recipe's name; empty: the default of
-            all.
-        now: the value that the program's recipe has today.
+        now: of a key that the recipes of config.yaml set, its value there; None: it is the default of all.
     """
 
     until: str
     key: str
     value: Any
-    recipe: str = ""
     now: Any = None
 
-    def counts(self, recipe: str, found: Any) -> bool:
-        """Whether nobody but the program has set what a recipe has."""
-        return found is _UNSET if not self.recipe else (recipe == self.recipe and found == self.now)
+    def counts(self, found: Any, marked: bool) -> bool:
+        """Whether nobody but the program has set what a recipe has, in a line with :data:`MARK` or not."""
+        return found is _UNSET if self.now is None else marked and found == self.now
 
 
 #: Who changes a default, or a value of a recipe in config.yaml, adds a line: until the release before.
@@ -52,22 +53,13 @@ FORMER: tuple[Former, ...] = (
     Former("0.1.0", "extraction.rgb.codec", "dct"),
     Former("0.1.0", "extraction.mask.backend", "blazepose"),
     Former("0.1.0", "extraction.pose.backend", "blazepose"),
-    *(
-        Former("0.2.0", key, former, recipe, now)
-        for recipe in ("small", "demo", "large")
-        for key, former, now in (
-            ("evaluation.ensemble_views", "all", "best"),
-            ("pretraining.loss.cooperation", 10.0, 1.0),
-            ("evaluation.pretrainings", ["random", "cmc_sync"], ["random", "cmc"]),
-        )
-    ),
-    Former(
-        "0.2.0",
-        "evaluation.finetune_pretrainings",
-        ["random", "cmc_sync"],
-        "large",
-        ["random", "cmc"],
-    ),
+    Former("0.2.0", "extraction.fps", 0.0, now=10.0),
+    Former("0.2.0", "extraction.rgb.codec", "dct", now="jpeg"),
+    Former("0.2.0", "clip.stride", 3, now=1),
+    Former("0.2.0", "evaluation.ensemble_views", "all", now="best"),
+    Former("0.2.0", "evaluation.pretrainings", ["random", "cmc_sync"], now=["random", "cmc"]),
+    Former("0.2.0", "evaluation.finetune_pretrainings", ["random", "cmc_sync"], now=["random", "cmc"]),
+    Former("0.2.0", "pretraining.loss.cooperation", 10.0, now=1.0),
     Former("0.2.0", "extraction.mask.selfie.movenet.score", 0.2),
     Former("0.2.0", "extraction.pose.movenet.score", 0.2),
 )
@@ -113,18 +105,43 @@ def keep_release(folder: Path, release: str = __version__) -> None:
             )
 
 
-def with_kept_defaults(config: Config) -> Config:
-    """The configuration; :meth:`Config.recipe_of` then has the defaults that each data set was made with."""
-    for name, dataset in config.datasets.items():
-        release = release_of(config.results / name)
-        if changes := dict(_kept(config.recipes[dataset.recipe], dataset.recipe, release)):
-            config.keep_recipe(name, with_values(config.recipes[dataset.recipe], changes))
+def release_for(config: Config, dataset: str) -> str:
+    """The release whose defaults count for a data set; a new one follows the shards or encoders it reads."""
+    names = (dataset, config.owner_of_shards(dataset), config.trained_on(dataset))
+    folders = [config.results / name for name in names]
+    begun = (folder for folder in folders if (folder / FILE).exists() or any(folder.glob("manifest*.csv")))
+    return release_of(next(begun, folders[0]))
+
+
+def with_kept_defaults(config: Config, files: Sequence[Path] = ()) -> Config:
+    """The configuration; :meth:`Config.recipe_of` then has the defaults that each data set was made with.
+
+    Args:
+        config: with the defaults of today.
+        files: that it was read from, the last one on top.
+    """
+    older = {name: found for name in config.datasets if (found := release_for(config, name)) != __version__}
+    marked = _marked(files) if older else set()
+    for name, release in older.items():
+        recipe = config.datasets[name].recipe
+        keys = {".".join(map(str, place[2:])) for place in marked if place[:2] == ("recipes", recipe)}
+        if changes := dict(_kept(config.recipes[recipe], release, keys)):
+            config.keep_recipe(name, with_values(config.recipes[recipe], changes))
     return config
+
+
+def _marked(files: Sequence[Path]) -> set[Location]:
+    """The keys whose value comes from a line with :data:`MARK`, directly or by an alias."""
+    lines: dict[Location, str] = {}
+    for file in files:
+        text = dict(enumerate(read_text(file, ConfigError).splitlines(), 1))
+        lines |= {place: text.get(number, "") for place, number in read_file(file, str(file))[1].items()}
+    return {place for place, line in lines.items() if MARK in line}
 
 
 def recipe_of_release(release: str) -> Recipe:
     """All defaults of a release."""
-    return with_values(Recipe(), dict(_kept(Recipe(), "", release)))
+    return with_values(Recipe(), dict(_kept(Recipe(), release)))
 
 
 def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
@@ -135,14 +152,14 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
     return {key: (kept, today) for key, (kept, today) in found.items() if kept != today}
 
 
-def _kept(recipe: Recipe, name: str, release: str) -> Iterator[tuple[str, Any]]:
+def _kept(recipe: Recipe, release: str, marked: Collection[str] = ()) -> Iterator[tuple[str, Any]]:
     """The former defaults that count for a recipe; where one changed twice, that of the release."""
     document = recipe.model_dump(mode="json", by_alias=True, exclude_unset=True)
     seen = set()
     for former in sorted(FORMER, key=lambda each: _number(each.until)):
         if former.key in seen or _number(former.until) < _number(release):
             continue
-        if former.counts(name, _in(document, former.key)):
+        if former.counts(_in(document, former.key), former.key in marked):
             seen.add(former.key)
             yield former.key, former.value
 

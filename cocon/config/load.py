@@ -49,7 +49,7 @@ def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None) -> Con
     document, places = stacked(paths, overrides)
     config = _validate(document, Config, name, places)
     _check_results(config.results, name)
-    return with_kept_defaults(config)
+    return with_kept_defaults(config, paths)
 
 
 def _check_results(folder: Path, config: str) -> None:

@@ -168,7 +168,7 @@ def shown_in_report(recipe: Recipe, views: Sequence[str]) -> Document:
     if len(views) > 1:
         shown["ensemble"] = {view: w for view, w in evaluation.ensemble.items() if view in views}
     crops = {view: size for view, size in recipe.clip.crop.items() if view in views}
-    extraction = {view: getattr(recipe.extraction, view).in_use() for view in views}
+    extraction = recipe.extraction.in_use(views)
     network = recipe.network.model_dump(mode="json", by_alias=True, exclude_defaults=True)
     document = merged(*stages) | {"network": network, "extraction": extraction, "evaluation": shown}
     return merged(document, {"clip": {"crop": crops}})

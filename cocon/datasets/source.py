@@ -41,6 +41,7 @@ class Extent:
         size: (height, width) of the frames, px.
         codec: what the videos are coded with, by FFmpeg's name of the encoder.
         source: where the numbers come from.
+        fps: frames per second.
     """
 
     videos: int
@@ -48,6 +49,7 @@ class Extent:
     size: tuple[int, int]
     codec: str
     source: str = "the published data set"
+    fps: float = 30.0
 
 
 @dataclass(frozen=True)

@@ -23,7 +23,7 @@ _OFFICIAL = Official(
     _COUNT,
     101,
     {"1": (9537, 3783), "2": (9586, 3734), "3": (9624, 3696)},
-    extent=Extent(_COUNT, 2_500_000, (240, 320), "mpeg4"),
+    extent=Extent(_COUNT, 2_500_000, (240, 320), "mpeg4", fps=25.0),
 )
 _LIST_NAME = re.compile(r"classInd\.txt|(train|test)list0[123]\.txt")
 _CRCV = "https://www.crcv.ucf.edu"

@@ -81,6 +81,8 @@ def model_card(config: EncoderConfig, results: Sequence[Result], name: str, lice
         licence: of the weights; empty: not decided.
     """
     views, stride = list(config.views), config.clip.stride
+    fps = config.views[views[0]].extraction.get("fps")
+    spacing = "every frame" if stride == 1 else f"one in {stride} frames"
     return _CARD.substitute(
         name=name,
         front=f"license: {licence}\n" if licence else "",
@@ -89,7 +91,7 @@ def model_card(config: EncoderConfig, results: Sequence[Result], name: str, lice
         table="\n".join(_row(view, exported, config) for view, exported in config.views.items()),
         blocks=config.clip.blocks,
         frames=config.clip.frames_per_block,
-        stride="every frame" if stride == 1 else f"one in {stride} frames",
+        stride=f"{fps / stride:g} frames a second" if fps else spacing,
         pooled=_POOLED[config.embedding],
         pretraining=config.pretraining,
         encoders=_encoders(config),

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import contextlib
 import logging
-import os
 import shlex
 import subprocess
 import sys
@@ -24,13 +23,13 @@ from cocon.config.schema import Extraction, ViewExtraction
 from cocon.errors import CheckpointError, ShardError
 from cocon.files import write_csv
 from cocon.files.checked import in_short
+from cocon.machine.host import environment_for_others
 from cocon.shards import ShardSet
 from cocon.shards.parameters import VERSIONS, differences
 from cocon.text import messages
 from cocon.versions import extraction_version
 
 log = logging.getLogger(__name__)
-_CODE = Path(__file__).parents[2]
 
 
 @dataclass(frozen=True)
@@ -138,13 +137,20 @@ def _run(python: str, manifest: Path, parameters: Mapping[str, Mapping[str, Any]
         command += ["--also", view, str(manifest.with_name(f"{view}.h5"))]
         command += ["--also-settings", view, settings[view]]
     command += ["--max-failed-fraction", "1", "--device", machine.device]
+    if fps := parameters[first].get("fps"):
+        command += ["--fps", str(fps)]
     if machine.threads is not None:
         command += ["--threads", str(machine.threads)]
     log.debug("running %s", shlex.join(command))
     quietly = subprocess.PIPE if machine.quiet else None
     try:
         result = subprocess.run(
-            command, env=_environment(), stderr=quietly, text=True, errors="replace", check=False
+            command,
+            env=environment_for_others(manifest.parent),
+            stderr=quietly,
+            text=True,
+            errors="replace",
+            check=False,
         )
     except OSError as error:
         raise ShardError(f"{python} cannot be started: {error.strerror}") from error
@@ -154,14 +160,6 @@ def _run(python: str, manifest: Path, parameters: Mapping[str, Mapping[str, Any]
             f"the extraction of {', '.join(settings)} ended with exit status {result.returncode}: "
             + "\n    ".join(told)
         )
-
-
-def _environment() -> dict[str, str]:
-    """The environment of the process; lets another Python find a checkout of this project."""
-    if _CODE.name in ("site-packages", "dist-packages"):
-        return dict(os.environ)
-    path = os.pathsep.join(filter(None, [str(_CODE), os.environ.get("PYTHONPATH")]))
-    return {**os.environ, "PYTHONPATH": path}
 
 
 def _compare(view: str, expected: Mapping[str, Any], found: Mapping[str, Any]) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import csv
 import json
-import os
 import subprocess
 import sys
 import tempfile
@@ -19,6 +18,9 @@ from cocon.datasets.checks import without_file
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import source
 from cocon.errors import CoConError
+from cocon.machine.host import environment_for_others
+from cocon.renderer import FRAMES_PER_SECOND
+from cocon.video.times import share_kept
 from cocon.workflow.passes import passes
 
 
@@ -47,7 +49,7 @@ class ExtractionCosts:
     assumed: tuple[str, ...]
 
 
-def measure_extraction(config: Config, dataset: Dataset, videos: Sequence[Video]) -> ExtractionCosts:
+def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> ExtractionCosts:
     """Measure every pass with the settings, the device and the interpreters of the configuration.
 
     The videos that are there are measured; a rendered one if there are none.
@@ -55,7 +57,8 @@ def measure_extraction(config: Config, dataset: Dataset, videos: Sequence[Video]
     Raises:
         CoConError: a backend is not installed, or a video cannot be read; with the tool's message.
     """
-    extraction = config.recipes[dataset.recipe].extraction
+    dataset, recipe = config.datasets[name], config.recipe_of(config.owner_of_shards(name))
+    extraction = recipe.extraction
     views: dict[str, ViewCost] = {}
     interpreters: dict[str, Path] = dict(config.interpreters.items())
     frames, assumed = 0, dict[str, None]()
@@ -64,8 +67,8 @@ def measure_extraction(config: Config, dataset: Dataset, videos: Sequence[Video]
     # This machine need not be the one that the jobs will run on.
     device = "cpu" if config.device == "cpu" else "auto"
     with tempfile.TemporaryDirectory() as folder:
-        amount = _amount(dataset, videos, present, Path(folder))
-        for together in passes(config.recipes[dataset.recipe], config.views):
+        amount = _amount(dataset, videos, present, Path(folder), extraction.fps)
+        for together in passes(recipe, config.views):
             backend = getattr(getattr(extraction, together[0]), "backend", "")
             python = str(interpreters.get(backend, sys.executable))
             settings = [
@@ -74,7 +77,7 @@ def measure_extraction(config: Config, dataset: Dataset, videos: Sequence[Video]
                 for argument in ("--settings", view, dump_settings(getattr(extraction, view)))
             ]
             command = [python, "-m", "view_extractors", "estimate", *together, *settings, *amount]
-            found = _ask([*command, "--json", "--device", device])
+            found = _ask([*command, "--fps", str(extraction.fps), "--json", "--device", device], Path(folder))
             frames = round(found["frames"] * len(videos) / len(present)) if present else found["frames"]
             assumed |= dict.fromkeys(line for line in found["assumed"] if "cores" not in line)
             for view, cost in found["views"].items():
@@ -84,7 +87,9 @@ def measure_extraction(config: Config, dataset: Dataset, videos: Sequence[Video]
     return ExtractionCosts(views, frames, tuple(assumed))
 
 
-def _amount(dataset: Dataset, videos: Sequence[Video], present: Sequence[Video], folder: Path) -> list[str]:
+def _amount(
+    dataset: Dataset, videos: Sequence[Video], present: Sequence[Video], folder: Path, fps: float
+) -> list[str]:
     """Arguments of the tool: the amount of data, and the sample to measure with."""
     if present:
         table = folder / "present.csv"
@@ -94,7 +99,8 @@ def _amount(dataset: Dataset, videos: Sequence[Video], present: Sequence[Video],
             writer.writerows((video.id, video.path.absolute()) for video in present)
         return ["--manifest", str(table)]
     if isinstance(dataset, DemoDataset):
-        size, frames = f"{dataset.size}x{dataset.size}", dataset.frames * len(videos)
+        size = f"{dataset.size}x{dataset.size}"
+        frames = round(dataset.frames * len(videos) * share_kept(FRAMES_PER_SECOND, fps))
         return ["--videos", str(len(videos)), "--frames", str(frames), "--size", size]
     if source(dataset.kind).official.extent is None:
         raise CoConError(
@@ -104,10 +110,8 @@ def _amount(dataset: Dataset, videos: Sequence[Video], present: Sequence[Video],
     return ["--dataset", dataset.kind]
 
 
-def _ask(command: list[str]) -> Any:
-    # An interpreter of its own does not know this project.
-    environment = os.environ | {"PYTHONPATH": str(Path(__file__).parents[2])}
-    result = subprocess.run(command, capture_output=True, text=True, env=environment)
+def _ask(command: list[str], scratch: Path) -> Any:
+    result = subprocess.run(command, capture_output=True, text=True, env=environment_for_others(scratch))
     if result.returncode:
         said = result.stderr.strip().splitlines() or ["nothing"]
         raise CoConError(

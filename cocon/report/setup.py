@@ -18,6 +18,7 @@ from safetensors import SafetensorError, safe_open
 from cocon.config.schema import Clip, Network, Recipe
 from cocon.datasets.manifest import in_order
 from cocon.files.checked import parse_object
+from cocon.machine.host import available_cores
 from cocon.report.inputs import UNREADABLE, Inputs, PageSection, order_pretrainings
 from cocon.report.resources import all_benchmarks
 from cocon.report.settings import differences
@@ -197,7 +198,7 @@ def _settings(inputs: Inputs, checkpoints: Mapping[str, dict[str, Any]]) -> list
 
 
 def _machine(inputs: Inputs) -> list[tuple[str, str]]:
-    facts = [("Processor", f"{processor()}, {len(os.sched_getaffinity(0))} cores in use")]
+    facts = [("Processor", f"{processor()}, {available_cores()} cores in use")]
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
     facts.append(("Memory", f"{memory / 2**30:.0f} GiB"))
     facts.append(("GPU", ", ".join(_gpus()) or "none"))

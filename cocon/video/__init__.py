@@ -6,6 +6,7 @@
 from cocon.former_names import in_module
 from cocon.video.decoder import (
     MAX_PIXELS,
+    Instant,
     VideoError,
     VideoMissingError,
     VideoReader,
@@ -16,6 +17,7 @@ from cocon.video.decoder import (
 
 __all__ = [
     "MAX_PIXELS",
+    "Instant",
     "VideoError",
     "VideoMissingError",
     "VideoReader",

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import itertools
 import os
 import stat
 import struct
+from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import av
 import numpy as np
@@ -18,7 +20,7 @@ from av.video.reformatter import VideoReformatter
 
 from cocon.errors import CoConError
 from cocon.video.declared import HEAD_BYTES, Declared
-from cocon.video.times import Times
+from cocon.video.times import Times, period_of
 from cocon.video.whole import WholeFrames, error_text
 
 #: px; a header can declare any size, and memory for one frame of it is allocated at once
@@ -40,6 +42,18 @@ class VideoMissingError(VideoError):
     """There is no such file."""
 
 
+class Instant(NamedTuple):
+    """A frame of a video that may be one of a few.
+
+    Attributes:
+        frame: RGB ``uint8`` (height, width, 3).
+        pair: on request, the frame and the next one of the video; at the end, the last two.
+    """
+
+    frame: np.ndarray
+    pair: tuple[np.ndarray, ...] = ()
+
+
 @dataclass
 class VideoReader:
     """An open video: iterate over it once to get its frames.
@@ -52,7 +66,7 @@ class VideoReader:
     Attributes:
         path: the file.
         rate: frames per second that the file declares.
-        frames: given so far.
+        frames: decoded so far.
         height: px, known from the first frame on.
         width: px, known from the first frame on.
     """
@@ -67,16 +81,41 @@ class VideoReader:
 
     def __post_init__(self) -> None:
         self._times = Times(self.rate)
+        self._reformatter = VideoReformatter()
         if not self._whole.stream.codec_context.width:
             self._whole.first_fault = f"no size in the header, or more than {MAX_PIXELS} px"
 
     def __iter__(self) -> Iterator[np.ndarray]:
-        reformatter = VideoReformatter()
-        for frame, (width, height) in self._counted_frames():
-            rgb = reformatter.reformat(frame, width=width, height=height, format="rgb24", threads=1)
-            picture = _upright(rgb.to_ndarray(), frame)
-            self.height, self.width = picture.shape[:2]
-            yield picture
+        return itertools.starmap(self._picture, self._counted_frames())
+
+    def instants(self, fps: float = 0.0, *, pairs: bool = False) -> Iterator[Instant]:
+        """The first frame of every ``1 / fps`` s; the others are decoded, but not made into pictures.
+
+        Args:
+            fps: frames per second, at most: no frame is repeated. 0: all frames.
+            pairs: whether each comes with the pair of neighbours that shows its motion.
+        """
+        period, waiting = -1, None
+        last_two: deque[tuple[Any, tuple[int, int]]] = deque(maxlen=2)
+        for coded in self._counted_frames():
+            last_two.append(coded)
+            before, period = period, period_of(self._times.elapsed, fps) if fps else self.frames
+            if period == before and waiting is None:
+                continue
+            picture = self._picture(*coded)
+            if waiting is not None:
+                yield Instant(waiting, (waiting, picture))
+            if not pairs:
+                yield Instant(picture)
+            waiting = picture if pairs and period != before else None
+        if waiting is not None:
+            yield Instant(waiting, (self._picture(*last_two[0]), waiting))
+
+    def _picture(self, frame: Any, size: tuple[int, int]) -> np.ndarray:
+        rgb = self._reformatter.reformat(frame, width=size[0], height=size[1], format="rgb24", threads=1)
+        picture = _upright(rgb.to_ndarray(), frame)
+        self.height, self.width = picture.shape[:2]
+        return picture
 
     def skim(self) -> None:
         """Decode all frames without making pictures; all attributes but the size are known afterwards.
@@ -116,8 +155,7 @@ class VideoReader:
                 change = f"{size[0]}x{size[1]} to {frame.width}x{frame.height} px"
                 self._resized = f"size changes from {change} at frame {self.frames}: scaled to the first"
             self.frames += 1
-            if frame.pts is not None:
-                self._times.add(frame.pts * self._whole.declared.tick)
+            self._times.add(None if frame.pts is None else frame.pts * self._whole.declared.tick)
             yield frame, size
         if not self.frames:
             raise VideoError(f"no frame can be decoded: {self.reason or 'none is coded'}")

@@ -6,6 +6,20 @@ from dataclasses import dataclass
 
 #: irregular intervals per regular one that a stream of constant rate may have
 _IRREGULAR = 0.05
+#: s; Matroska keeps milliseconds
+_ROUNDING = 0.002
+#: frames per second of a video that does not say
+USUAL_FPS = 25.0
+
+
+def period_of(seconds: float, fps: float) -> int:
+    """The number of the period of ``1 / fps`` s that a time lies in; its first frame stands for a period."""
+    return int(seconds * fps + 1e-6)
+
+
+def share_kept(rate: float, fps: float) -> float:
+    """The share of the frames of a video with ``rate`` frames/s that ``fps`` frames/s keep; 0 keeps all."""
+    return min(1.0, fps / (rate or USUAL_FPS)) if fps else 1.0
 
 
 @dataclass
@@ -14,24 +28,34 @@ class Times:
 
     Attributes:
         rate: frames per second that the file declares.
+        elapsed: seconds from the first frame to the last one. An interval counts as declared unless it is
+            clearly another one, and times are in order: containers round them, and AVI has those of decoding.
     """
 
     rate: float
+    elapsed: float = 0.0
+    _frames: int = 0
     _first: float | None = None
     _last: float = 0.0
     _ordered: bool = True
     _regular: int = 0
     _irregular: int = 0
 
-    def add(self, time: float) -> None:
-        """The next frame is shown at this time (s)."""
+    def add(self, time: float | None) -> None:
+        """The next frame is shown at this time (s), if the file says so."""
+        declared = 1 / (self.rate or USUAL_FPS)
+        self.elapsed += declared if self._frames else 0.0
+        self._frames += 1
+        if time is None:
+            return
         if self._first is None:
             self._first = self._last = time
             return
-        steps = (time - self._last) * self.rate
-        self._ordered &= time > self._last
-        self._last = time
-        if abs(steps - 1) < 0.5:
+        interval, self._last = time - self._last, time
+        self._ordered &= interval > 0
+        if self._ordered and abs(interval - declared) > _ROUNDING:
+            self.elapsed += interval - declared
+        if abs(interval * self.rate - 1) < 0.5:
             self._regular += 1
         else:
             self._irregular += 1

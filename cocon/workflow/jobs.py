@@ -134,10 +134,11 @@ class Jobs:
             f"{' and '.join(views)} of {dataset}",
             {
                 "version": {each: extraction_version(each, backend_of(recipe, each)) for each in views},
-                "extraction": {each: getattr(recipe.extraction, each).in_use() for each in views},
+                "extraction": recipe.extraction.in_use(views),
                 "videos": self.lists.members(dataset, int(shard)),
             },
             lambda: merged(*map(said_by_shard, paths)),
+            fps=recipe.extraction.fps or None,
             max_failed_fraction=max_failed_fraction(self.config, dataset),
             device=self.config.device,
             settings=settings_of_extraction(self.config, dataset, views[-1]),

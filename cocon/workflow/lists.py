@@ -92,13 +92,19 @@ class VideoLists:
         return states_of(self.videos(dataset)) if tracked(self.config.datasets[dataset]) else None
 
     def restore_times(self, dataset: str) -> None:
-        """Give videos that were copied together with the results the times that the results know."""
-        table = self.config.results / dataset / "manifest.csv"
-        known = {video.id: video.source for video in read_manifest(table)} if table.is_file() else {}
-        for video in self.videos(dataset) if known and tracked(self.config.datasets[dataset]) else ():
-            now, then = FileState.of(video.path), known.get(video.id, FileState())
-            if then.known and now.size == then.size:
-                os.utime(video.path, ns=(then.modified, then.modified))
+        """Give videos that were copied together with the results the times that the results know.
+
+        Videos that stayed behind, or are somebody else's, are left to the targets that need them.
+        """
+        if not tracked(self.config.datasets[dataset]):
+            return
+        with contextlib.suppress(CoConError, OSError):
+            table = read_manifest(self.config.results / dataset / "manifest.csv")
+            known = {video.id: video.source for video in table}
+            for video in self.videos(dataset):
+                now, then = FileState.of(video.path), known.get(video.id, FileState())
+                if then.known and now.size == then.size and not now.same_state(then):
+                    os.utime(video.path, ns=(then.modified, then.modified))
 
     def _members(self, dataset: str, shard: int) -> Identity:
         """Identifies the videos of a shard."""
@@ -262,7 +268,10 @@ def said_by_shard(path: Path | str) -> dict[str, Any]:
     shard = Shard(Path(path))
     files = {name: info.source for name, info in shard.videos.items()}
     videos = _identity(dict.fromkeys(shard.videos, ""), _if_known(files))
-    return {"extraction": {shard.view: shard.parameters}, "videos": videos}
+    return {
+        "extraction": {"fps": shard.parameters.get("fps", 0), shard.view: shard.parameters},
+        "videos": videos,
+    }
 
 
 def _if_known(files: Mapping[str, FileState]) -> Mapping[str, FileState] | None:

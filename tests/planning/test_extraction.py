@@ -60,7 +60,7 @@ def test_one_pass_where_the_rules_have_one() -> None:
 
 
 def test_videos_that_are_there_are_measured_and_stand_for_all(asked, tmp_path: Path) -> None:
-    costs = measure_extraction(config(), config().datasets["mine"], videos(tmp_path, present=5))
+    costs = measure_extraction(config(), "mine", videos(tmp_path, present=5))
     assert costs.frames == 200
     assert costs.views["rgb"].seconds == 3
     assert costs.views["flow"].seconds == 1, "on a GPU the stages run side by side"
@@ -69,13 +69,13 @@ def test_videos_that_are_there_are_measured_and_stand_for_all(asked, tmp_path: P
 
 
 def test_without_videos_the_published_or_rendered_numbers_serve(asked, tmp_path: Path) -> None:
-    measure_extraction(config(), config().datasets["ucf"], [])
+    measure_extraction(config(), "ucf", [])
     assert all(command[command.index("--dataset") + 1] == "ucf101" for command in asked)
     asked.clear()
-    measure_extraction(config(), config().datasets["demo"], videos(tmp_path, present=0))
+    measure_extraction(config(), "demo", videos(tmp_path, present=0))
     assert all(command[command.index("--frames") + 1] == "400" for command in asked)
     with pytest.raises(CoConError, match="none of the 10 videos exists"):
-        measure_extraction(config(), config().datasets["mine"], videos(tmp_path, present=0))
+        measure_extraction(config(), "mine", videos(tmp_path, present=0))
 
 
 def test_each_backend_is_measured_by_its_own_interpreter(asked) -> None:
@@ -83,7 +83,7 @@ def test_each_backend_is_measured_by_its_own_interpreter(asked) -> None:
         interpreters={"mmpose": "/other/python"},
         recipes={"r": {"extraction": {"pose": {"backend": "mmpose"}}}},
     )
-    measure_extraction(own, own.datasets["ucf"], [])
+    measure_extraction(own, "ucf", [])
     assert [command[0] for command in asked if "pose" in command[:6]] == ["/other/python"]
     settings = [command[command.index("pose", 5) + 1] for command in asked if "pose" in command[:5]]
     assert json.loads(settings[0])["backend"] == "mmpose"

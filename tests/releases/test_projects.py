@@ -12,6 +12,7 @@ import os
 import shutil
 import subprocess
 import tarfile
+import time
 from collections.abc import Callable
 from pathlib import Path
 
@@ -67,7 +68,7 @@ def test_nothing_is_to_be_done(project: Callable[[str], Project], release: str) 
     shutil.rmtree(finished.folder / ".snakemake")
     assert finished.plan("eval_mine") == {}
     # `cp -r` and scp: all files are new.
-    now = os.stat(HERE).st_atime + 1e5
+    now = time.time() + 1e5
     for path in (finished.folder, *finished.folder.rglob("*")):
         os.utime(path, (now, now))
     assert finished.plan("eval_mine") == {}
@@ -100,6 +101,17 @@ def test_a_new_video_is_extracted_like_its_neighbours(
     logs = [log.read_text() for log in (grown.folder / "results/mine/logs/extract").glob("*.log")]
     assert all("[1/1] box/box_s09_t1" in text for text in logs if "s09" in text), logs
     assert grown.plan("extract_mine") == {}
+
+
+def test_results_that_were_copied_without_their_videos_hinder_no_other_target(
+    project: Callable[[str], Project],
+) -> None:
+    copied = project("0.2.0")
+    copied.plan("eval_mine")
+    shutil.rmtree(copied.folder / "data")
+    for path in copied.folder.rglob("*"):
+        os.utime(path, (time.time() + 1e5,) * 2)
+    assert "eval_mine" in copied.run("--list-target-rules")
 
 
 def test_rules_by_their_former_names(project: Callable[[str], Project]) -> None:

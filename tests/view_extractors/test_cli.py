@@ -186,3 +186,9 @@ def test_mistakes_are_explained_without_a_traceback(tmp_path, monkeypatch, capsy
     assert message in error
     assert "Traceback" not in error
     assert not list(tmp_path.glob("*.h5"))
+
+
+def test_it_starts_where_processes_have_no_affinity_as_on_macos(monkeypatch, capsys):
+    monkeypatch.delattr("os.sched_getaffinity", raising=False)
+    assert main(["backends"]) == 0
+    assert "movenet" in capsys.readouterr().out

@@ -164,6 +164,8 @@ def of_extraction(path: str) -> dict[str, int]:
     match path.split("."):
         case ["max_failed_fraction"]:
             return NOTHING
+        case ["fps"]:
+            return follows(VIEWS, more=extracted(*VIEWS))
         case ["rgb", _]:
             return follows(["rgb"], more=extracted("rgb"))
         case ["flow", _] | ["flow", "tvl1", _]:

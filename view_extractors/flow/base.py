@@ -29,6 +29,7 @@ class FlowExtractor(Extractor):
 
     view = "flow"
     section = FlowExtraction
+    motion = True
     colour: ClassVar[bool] = False
 
     def start(self, height: int, width: int) -> None:
@@ -44,8 +45,8 @@ class FlowExtractor(Extractor):
         """Motion between neighbours.
 
         Args:
-            pictures: ``uint8`` (T, h, w), or (T, h, w, 3) if :attr:`colour`; T is at least 2. Within a video
-                the first picture is the last one of the call before.
+            pictures: ``uint8`` (T, h, w), or (T, h, w, 3) if :attr:`colour`; T is at least 2. Where all
+                frames of a video are stored, the first picture is the last one of the call before.
 
         Returns:
             ``float32`` (T - 1, h, w, 2): u to the right and v downwards, px of these pictures.
@@ -61,13 +62,17 @@ class FlowExtractor(Extractor):
         self._last = results[-1] if results else self._last
         return results
 
+    def process_pairs(self, pairs: Sequence[Sequence[np.ndarray]]) -> list[Any]:
+        """The result of each pair."""
+        return [self.between(self.pictures(pair))[0] for pair in pairs]
+
     def between(self, pictures: list[np.ndarray]) -> list[Any]:
         """A result of :meth:`process` per pair of neighbours: by default the flow (h, w, 2).
 
         Bytes (h, w, 2) of the stored size are results as well, and so are pending ones.
 
         Args:
-            pictures: see :meth:`flows`; the first one is the same object as the last one of the call before.
+            pictures: see :meth:`flows`; a picture that two calls share is the same object.
         """
         return list(self.flows(np.stack(pictures)))
 
@@ -76,7 +81,9 @@ class FlowExtractor(Extractor):
         return [resize(self._picture(frame), self.compute_size) for frame in batch]
 
     def finish(self) -> list[Any]:
-        """The last frame's flow."""
+        """The last frame's flow, unless it came with a pair."""
+        if self._previous is None:
+            return []
         return [np.zeros((*self.compute_size, 2), np.float32) if self._last is None else self._last]
 
     def store(self, result: np.ndarray) -> bytes:

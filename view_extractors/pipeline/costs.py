@@ -13,9 +13,9 @@ from typing import Any
 
 import numpy as np
 
-from cocon.video import open_video
+from cocon.video import Instant, open_video
 from view_extractors.base import Extractor, Pending, Resources, SharedNetwork, finished
-from view_extractors.pipeline.inference import frames_at_once, network_key, on_gpu
+from view_extractors.pipeline.inference import frames_at_once, network_key, on_gpu, work_of
 
 #: seconds that the measurement of one view may take, without its first batch
 _PATIENCE = 3.0
@@ -57,16 +57,22 @@ class Cost:
 
 
 def measure(
-    extractors: Sequence[Extractor], samples: Sequence[Path], resources: Resources, batch_size: int | None
+    extractors: Sequence[Extractor],
+    samples: Sequence[Path],
+    resources: Resources,
+    batch_size: int | None,
+    fps: float = 0.0,
 ) -> list[Cost]:
     """Decode, infer and encode frames of the samples, each extractor for a few seconds.
+
+    Costs are those of a stored frame, of which a second has at most ``fps``; 0: all are stored.
 
     Raises:
         VideoError: a sample cannot be decoded.
         CoConError: a backend is not installed.
     """
     began = time.perf_counter()
-    videos = [_first_frames(path) for path in samples]
+    videos = [_first_frames(path, fps) for path in samples]
     decode = (time.perf_counter() - began) / sum(map(len, videos))
     networks: dict[Any, tuple[str, SharedNetwork]] = {}
     costs = []
@@ -95,13 +101,13 @@ def measure(
     return costs
 
 
-def _first_frames(path: Path) -> list[np.ndarray]:
+def _first_frames(path: Path, fps: float) -> list[Instant]:
     with open_video(path) as video:
-        return list(itertools.islice(video, _FRAMES))
+        return list(itertools.islice(video.instants(fps, pairs=bool(fps)), _FRAMES))
 
 
 def _spent(
-    extractor: Extractor, network: SharedNetwork | None, videos: Sequence[list[np.ndarray]], batch_size: int
+    extractor: Extractor, network: SharedNetwork | None, videos: Sequence[list[Instant]], batch_size: int
 ) -> dict[str, float]:
     """Seconds and bytes per frame; the first batch is done once before, because it may compile something."""
     for _ in _steps(extractor, network, [videos[0][:batch_size]], batch_size):
@@ -117,24 +123,25 @@ def _spent(
 
 
 def _steps(
-    extractor: Extractor, network: SharedNetwork | None, videos: Sequence[list[np.ndarray]], batch_size: int
+    extractor: Extractor, network: SharedNetwork | None, videos: Sequence[list[Instant]], batch_size: int
 ) -> Iterator[dict[str, float]]:
     """Send batches through an extractor: how many frames, the seconds of each step, and the stored bytes."""
     for frames in videos:
         pending: list[Any] = []
         extractor = copy.copy(extractor)
-        extractor.start(*frames[0].shape[:2])
+        extractor.start(*frames[0].frame.shape[:2])
         if network:
             network.start()
         for first in range(0, len(frames), batch_size):
             batch = frames[first : first + batch_size]
             began = time.perf_counter()
-            found: Sequence[Any] = network.infer(batch) if network else batch
+            pictures = [instant.frame for instant in batch]
+            process = partial(*work_of(extractor, batch, network.infer(pictures) if network else pictures))
             infer = time.perf_counter() - began
             yield {
                 "frames": len(batch),
                 "infer": infer,
-                **_results(extractor, partial(_all_but_pending, partial(extractor.process, found), pending)),
+                **_results(extractor, partial(_all_but_pending, process, pending)),
             }
         # Some backends do much of their work here, on buffered frames; a GPU has done it by then.
         yield {"frames": 0, "infer": 0, **_results(extractor, partial(_at_last, extractor, pending))}

@@ -21,9 +21,16 @@ from cocon.backends import BACKENDS
 from cocon.datasets import registry
 from cocon.datasets.source import Extent
 from cocon.errors import CoConError
+from cocon.machine.host import available_cores
 from cocon.text.terminal import aligned, duration, say
 from cocon.video import VideoError, open_video
-from view_extractors.arguments import add_machine_arguments, available_cores, extractor_of, resources_of
+from cocon.video.times import share_kept
+from view_extractors.arguments import (
+    add_fps,
+    add_machine_arguments,
+    extractor_of,
+    resources_of,
+)
 from view_extractors.pipeline.costs import Cost, measure
 from view_extractors.pipeline.inputs import from_manifest
 from view_extractors.pipeline.rendered import write_sample
@@ -54,12 +61,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar=("VIEW", "JSON"),
         help="settings of a view",
     )
+    add_fps(parser)
     add("--json", action="store_true", help="print JSON instead of a table")
     what = parser.add_argument_group("videos").add_argument
     what("--dataset", choices=sorted(published()), help="a published data set")
     what("--manifest", type=Path, help="CSV table with the columns id and path; its videos are measured")
     what("--videos", type=int, metavar="N", help="number of videos, together with --frames")
-    what("--frames", type=int, metavar="F", help="total number of frames")
+    what("--frames", type=int, metavar="F", help="number of frames that are stored, of all videos")
     what("--size", metavar="WxH", help="size of the frames (default: the data set's, or 340x256)")
     what(
         "--sample",
@@ -100,7 +108,7 @@ def run(options: argparse.Namespace) -> None:
         if not samples:
             folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
             samples = [write_sample(folder / "sample.mkv", _SAMPLE_FRAMES, amount.size, amount.codec)]
-        costs = measure(extractors, samples, resources_of(options), options.batch_size)
+        costs = measure(extractors, samples, resources_of(options), options.batch_size, options.fps)
     document = _document(options, amount, costs)
     document["assumed"] = list(_assumed(options, amount, costs))
     say(json.dumps(document, indent=2) if options.json else _table(document))
@@ -114,10 +122,11 @@ def _amount(options: argparse.Namespace) -> tuple[Extent, list[Path]]:
             "nothing to estimate", "give one of --dataset, --manifest, or --videos with --frames"
         )
     if options.manifest:
-        amount, samples = _of_manifest(options.manifest)
+        amount, samples = _of_manifest(options.manifest, options.fps)
         return amount, options.sample or samples
     if options.dataset:
         amount = published()[options.dataset]
+        amount = replace(amount, frames=round(amount.frames * share_kept(amount.fps, options.fps)))
     else:
         amount = Extent(options.videos, options.frames, (256, 340), "libx264", "the command line")
     if options.size:
@@ -128,14 +137,15 @@ def _amount(options: argparse.Namespace) -> tuple[Extent, list[Path]]:
     return amount, options.sample or []
 
 
-def _of_manifest(table: Path) -> tuple[Extent, list[Path]]:
+def _of_manifest(table: Path, fps: float) -> tuple[Extent, list[Path]]:
     paths = list(from_manifest(table).values())
-    frames: dict[Path, int] = {}
+    frames: dict[Path, float] = {}
     size = (0, 0)
     for path in _spread(paths, _OPENED):
         with contextlib.suppress(VideoError), open_video(path) as video:
             next(iter(video))
-            frames[path], size = video.expected_frames, (video.height, video.width)
+            frames[path] = video.expected_frames * share_kept(video.rate, fps)
+            size = (video.height, video.width)
     if not any(frames.values()):
         raise CoConError(f"no video of {table} that was tried can be opened or declares its length")
     source = f"the manifest; the frames from what {len(frames)} of its videos declare"
@@ -171,6 +181,8 @@ def _document(options: argparse.Namespace, amount: Extent, costs: Sequence[Cost]
 def _assumed(options: argparse.Namespace, amount: Extent, costs: Sequence[Cost]) -> Iterator[str]:
     height, width = amount.size
     yield f"{amount.videos:,} videos, {amount.frames:,} frames of {width}x{height} px: {amount.source}"
+    if options.fps:
+        yield f"only stored frames are counted, at most {options.fps:g} a second"
     if options.manifest or options.sample:
         yield "the measured videos are like the others"
     else:

@@ -8,6 +8,7 @@ import os
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
 import cv2
 
@@ -35,6 +36,7 @@ def extract(
     was_there: Mapping[str, bool] | None = None,
     checksums: Mapping[str, str] | None = None,
     remember: bool = False,
+    fps: float = 0.0,
 ) -> Summary:
     """Write one shard per output; every video is decoded once for all of them.
 
@@ -59,6 +61,7 @@ def extract(
         checksums: sha256 by id, of those videos of which it is known.
         remember: keep a hidden second name of each shard, for the next run, in case the shard is removed
             first.
+        fps: frames per second that are stored, the same ones in every view; 0: all.
 
     Returns:
         What was done in this call, and how long each stage took.
@@ -74,7 +77,7 @@ def extract(
     wanted = []
     sources = {video_id: FileState.of(path) for video_id, path in videos.items()}
     for output in outputs:
-        if _up_to_date(output, sources, checksums or {}):
+        if _up_to_date(output, sources, checksums or {}, fps):
             progress.up_to_date(output.path)
         else:
             check_output(output.path)
@@ -88,11 +91,11 @@ def extract(
     writers: dict[ShardWriter, Extractor] = {}
     with contextlib.ExitStack() as stack, _full_disk_explained(writers):
         for output in wanted:
-            writer = stack.enter_context(_writer(output, sources, remember))
+            writer = stack.enter_context(_writer(output, sources, remember, fps))
             log.debug("%s: %d of %d videos to do", output.path, len(writer.pending), len(sources))
             writers[writer] = output.extractor
         if any(writer.pending for writer in writers):
-            stages = Stages(writers, resources, batch_size, progress, summary, was_there or {})
+            stages = Stages(writers, resources, batch_size, progress, summary, was_there or {}, fps)
             began = time.perf_counter()
             stages.run(videos)
             summary.seconds = time.perf_counter() - began
@@ -134,27 +137,33 @@ def _read(path: Path, expected: str, source: FileState) -> FileState:
     return source._replace(sha256=found)
 
 
-def _writer(output: Output, sources: Mapping[str, FileState], remember: bool) -> ShardWriter:
+def _parameters(output: Output, fps: float) -> dict[str, Any]:
+    return output.extractor.parameters | ({"fps": fps} if fps else {})
+
+
+def _writer(output: Output, sources: Mapping[str, FileState], remember: bool, fps: float) -> ShardWriter:
     extractor = output.extractor
     return ShardWriter(
         output.path,
         view=extractor.view,
         video_ids=list(sources),
-        parameters=extractor.parameters,
+        parameters=_parameters(output, fps),
         codec=extractor.codec,
         sources=sources,
         remember=remember,
     )
 
 
-def _up_to_date(output: Output, sources: Mapping[str, FileState], checksums: Mapping[str, str]) -> bool:
+def _up_to_date(
+    output: Output, sources: Mapping[str, FileState], checksums: Mapping[str, str], fps: float
+) -> bool:
     try:
         written = output.path.stat().st_mtime_ns
         rows = verify(output.path)
         shard = Shard(output.path)
     except (OSError, ShardError):
         return False
-    view, parameters = output.extractor.view, output.extractor.parameters
+    view, parameters = output.extractor.view, _parameters(output, fps)
     same = shard.view == view and essential(view, shard.parameters) == essential(view, parameters)
     if not same or [row.id for row in rows] != list(sources):
         return False

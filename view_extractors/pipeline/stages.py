@@ -10,14 +10,13 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-import numpy as np
-
 from cocon.shards import ShardWriter
 from cocon.shards.writer import MISSING
-from cocon.video import VideoError, VideoMissingError, open_video
+from cocon.video import Instant, VideoError, VideoMissingError, open_video
+from cocon.video.times import share_kept
 from view_extractors.base import Extractor, Resources, finished
 from view_extractors.pipeline.gpu_memory import FittingBatches
-from view_extractors.pipeline.inference import frames_at_once, network_key, on_gpu
+from view_extractors.pipeline.inference import frames_at_once, network_key, on_gpu, work_of
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.threads import Behind, ahead
 from view_extractors.pipeline.work_item import Results, WorkItem
@@ -42,6 +41,7 @@ class Stages:
         progress: its methods are called at every step.
         summary: is filled.
         was_there: whether a video's file was there when the videos were listed, where that is known.
+        fps: frames per second that are stored; 0: all.
     """
 
     def __init__(
@@ -52,7 +52,9 @@ class Stages:
         progress: Progress,
         summary: Summary,
         was_there: Mapping[str, bool] | None = None,
+        fps: float = 0.0,
     ) -> None:
+        self._fps = fps
         self._writers = writers
         self._resources = resources
         self._progress = progress
@@ -89,12 +91,12 @@ class Stages:
             stack.enter_context(self._open)
             room = _PENDING_BYTES if self._on_gpu else self._depth
             sink = stack.enter_context(Behind(self._write, room))
-            for item, frames in stack.enter_context(ahead(self._decode(items), self._depth)):
+            for item, batch in stack.enter_context(ahead(self._decode(items), self._depth)):
                 with self._summary.at_work("inference"), item.named_in_errors("inference"):
-                    results = self._infer(item, frames)
-                sink.put(results, max(_size(frames), *map(_size, results.of_writers)) if self._on_gpu else 1)
+                    results = self._infer(item, batch)
+                sink.put(results, max(_bytes(batch), *map(_size, results.of_writers)) if self._on_gpu else 1)
 
-    def _decode(self, items: Iterator[WorkItem]) -> Generator[tuple[WorkItem, list[np.ndarray]], None, None]:
+    def _decode(self, items: Iterator[WorkItem]) -> Generator[tuple[WorkItem, list[Instant]], None, None]:
         """Batches of RGB frames; an empty one ends its video."""
         for item in items:
             with item.named_in_errors("decoding"):
@@ -110,27 +112,30 @@ class Stages:
                     item.skipped, item.reason = True, error.message
                 yield item, []
 
-    def _batches(self, item: WorkItem) -> Iterator[tuple[WorkItem, list[np.ndarray]]]:
+    def _batches(self, item: WorkItem) -> Iterator[tuple[WorkItem, list[Instant]]]:
         with contextlib.ExitStack() as stack:
             with self._summary.at_work("decode"):
                 video = stack.enter_context(open_video(item.path))
-            frames = iter(video)
-            while batch := self._batch(frames):
+            pairs = bool(self._fps) and any(extractor.motion for extractor in item.writers.values())
+            instants, share = video.instants(self._fps, pairs=pairs), share_kept(video.rate, self._fps)
+            while batch := self._batch(instants):
                 if not any(item.size):
-                    item.start(video.height, video.width, video.rate)
-                item.expected_frames = video.expected_frames
+                    item.start(video.height, video.width, video.rate * share)
+                item.expected_frames = round(video.expected_frames * share)
+                item.frames += len(batch)
                 yield item, batch
-            item.frames, item.fps, item.reason = video.frames, video.fps, video.reason
+            item.fps, item.reason = video.fps * (item.frames / video.frames), video.reason
 
-    def _batch(self, frames: Iterator[np.ndarray]) -> list[np.ndarray]:
+    def _batch(self, instants: Iterator[Instant]) -> list[Instant]:
         with self._summary.at_work("decode"):
-            batch = list(itertools.islice(frames, 1))
+            batch = list(itertools.islice(instants, 1))
             if batch:
-                room = max(1, _BATCH_BYTES // batch[0].nbytes)
-                batch += itertools.islice(frames, min(self._batch_size, room) - 1)
+                room = max(1, _BATCH_BYTES // _bytes(batch))
+                batch += itertools.islice(instants, min(self._batch_size, room) - 1)
             return batch
 
-    def _infer(self, item: WorkItem, frames: Sequence[np.ndarray]) -> Results:
+    def _infer(self, item: WorkItem, batch: Sequence[Instant]) -> Results:
+        frames = [instant.frame for instant in batch]
         extractors = list(item.writers.values())
         if item.skipped:
             return Results(item, 0, [[] for _ in extractors])
@@ -147,7 +152,7 @@ class Stages:
             item,
             len(frames),
             [
-                self._fitting(extractor.process, found[key] if key else frames)
+                self._fitting(*work_of(extractor, batch, found[key] if key else frames))
                 for extractor, key in zip(extractors, keys, strict=True)
             ],
         )
@@ -172,6 +177,10 @@ class Stages:
         else:
             self._summary.count(*item.outcome)
             self._progress.video(item.id, *item.outcome)
+
+
+def _bytes(batch: Sequence[Instant]) -> int:
+    return sum(_size(instant.pair or [instant.frame]) for instant in batch)
 
 
 def _size(arrays: Sequence[Any]) -> int:

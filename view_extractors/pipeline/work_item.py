@@ -27,9 +27,9 @@ class WorkItem:
         spools: per writer, where the stored frames go.
         expected_frames: how many the file declares; 0: none.
         size: height and width of the frames, px.
-        fps: frames per second.
+        fps: stored frames per second of the video.
         started: inference has begun.
-        frames: decoded frames; final, like the next two, when decoding has ended.
+        frames: to be stored; final, like the next two, when decoding has ended.
         reason: what was wrong with the file.
         skipped: no frame can be decoded, or no view can store one, for this reason.
         refused: the reason, per shard whose view cannot store the video; ``writers`` has it no longer.

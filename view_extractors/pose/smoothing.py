@@ -15,9 +15,8 @@ import numpy as np
 
 from cocon.config.schema import OneEuroParameters
 from cocon.shards.tracks import pairs
+from cocon.video.times import USUAL_FPS
 
-USUAL_FPS = 25.0
-"""Used if a file has no number of frames per second, or an impossible one."""
 _LIKELY_FPS = (4.0, 130.0)
 LOST_SECONDS = 0.25
 """After a longer gap without a detection, a track ends."""

@@ -71,7 +71,7 @@ def score_pose(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures
     """
     detected, correct = [], []
     for info, path in pairs:
-        truth = load(path, info, ("joints", "joints_visible"))
+        truth = load(path, shards, info, ("joints", "joints_visible"))
         source = np.array([info.source_width, info.source_height])
         found = shards.keypoints(info.id)
         for persons, joints, visible in zip(found, truth["joints"], truth["joints_visible"], strict=True):
@@ -89,7 +89,7 @@ def score_mask(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures
     """Intersection over union at the stored size, both masks cut at .5, mean over frames with a person."""
     ratios = []
     for info, path in pairs:
-        truth = load(path, info, ("mask_packed", "size"))
+        truth = load(path, shards, info, ("mask_packed", "size"))
         true_THW = true_masks(truth["mask_packed"], truth, info)
         found_THW = shards.read(info.id, np.arange(info.frames))[..., 0] > 127
         union_T = (true_THW | found_THW).sum(axis=(1, 2))
@@ -107,7 +107,7 @@ def score_flow(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures
     bounds = {video_id: _bound(shard) for shard in shards.shards for video_id in shard.videos}
     sums = np.zeros(6)
     for info, path in pairs:
-        truth = load(path, info, ("flow_index", "flow", "mask_packed", "size"))
+        truth = load(path, shards, info, ("flow_index", "flow", "mask_packed", "size"))
         person_THW = true_masks(truth["mask_packed"], truth, info)[truth["flow_index"]]
         found_FHW2 = bytes_to_flow(shards.read(info.id, truth["flow_index"]), bounds[info.id])
         for found, raw, person in zip(found_FHW2, truth["flow"], person_THW, strict=True):

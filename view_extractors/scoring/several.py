@@ -50,7 +50,7 @@ def score_poses(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> dict[s
     frames = false = 0
     persons: list[_Person] = []
     for info, path in pairs:
-        truth = load(path, info, ("joints", "joints_inside", "joints_visible"))
+        truth = load(path, shards, info, ("joints", "joints_inside", "joints_visible"))
         source = np.array([info.source_width, info.source_height])
         smallest = _smallest(truth)
         for t, found_FJ3 in enumerate(shards.keypoints(info.id)):
@@ -132,7 +132,7 @@ def score_masks(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> dict[s
     of_smaller: list[float] = []
     for info, path in pairs:
         names = ("mask_packed", "size", "persons_packed", "joints", "joints_visible")
-        truth = load(path, info, names)
+        truth = load(path, shards, info, names)
         true_THW = true_masks(truth["mask_packed"], truth, info)
         persons_TPHW = true_masks(truth["persons_packed"], truth, info)
         found_THW = shards.read(info.id, np.arange(info.frames))[..., 0] > 127

@@ -13,7 +13,8 @@ import numpy as np
 
 from cocon.errors import CoConError
 from cocon.files.checked import read_npz, reading, require
-from cocon.shards import VideoInfo
+from cocon.shards import ShardSet, VideoInfo
+from cocon.video.times import period_of
 from cocon.views import COCO_KEYPOINTS
 
 Truth = dict[str, np.ndarray]
@@ -24,6 +25,7 @@ PCK_RADIUS = 0.2
 _SHOULDERS = [COCO_KEYPOINTS.index("left_shoulder"), COCO_KEYPOINTS.index("right_shoulder")]
 _HIPS = [COCO_KEYPOINTS.index("left_hip"), COCO_KEYPOINTS.index("right_hip")]
 _OF_SEVERAL = "persons_packed"
+_NOT_BY_FRAME = ("size", "flow", "flow_index")
 
 
 def is_of_several(path: Path) -> bool:
@@ -40,12 +42,13 @@ def is_of_several(path: Path) -> bool:
         return f"{_OF_SEVERAL}.npy" in members.namelist()
 
 
-def load(path: Path, info: VideoInfo, names: tuple[str, ...]) -> Truth:
-    """Some arrays of a truth.
+def load(path: Path, shards: ShardSet, info: VideoInfo, names: tuple[str, ...]) -> Truth:
+    """Some arrays of a truth, of the frames that are stored.
 
     Args:
         path: the file.
-        info: of the same video in a shard.
+        shards: of a view.
+        info: of the same video in them.
         names: of the arrays.
 
     Raises:
@@ -55,6 +58,11 @@ def load(path: Path, info: VideoInfo, names: tuple[str, ...]) -> Truth:
     with reading(path, "file of the truth", CoConError, missing=again, damaged=again):
         arrays = read_npz(path)
         truth = {name: _check(name, arrays) for name in names}
+    if fps := shards.shards[0].parameters.get("fps"):
+        frames = len(arrays["mask_packed"])
+        rate = info.fps * frames / info.frames
+        periods_T = [period_of(frame / rate, fps) for frame in range(frames)]
+        truth = _of_frames(truth, np.unique(periods_T, return_index=True)[1])
     lengths = {len(truth[name]) for name in ("joints", "mask_packed") if name in truth}
     if lengths - {info.frames}:
         raise CoConError(
@@ -62,6 +70,15 @@ def load(path: Path, info: VideoInfo, names: tuple[str, ...]) -> Truth:
             "the videos were rendered again: extract their views again",
         )
     return truth
+
+
+def _of_frames(truth: Truth, frames_S: np.ndarray) -> Truth:
+    """The truth of a video that has these frames only."""
+    kept = {name: array if name in _NOT_BY_FRAME else array[frames_S] for name, array in truth.items()}
+    if "flow" in truth:
+        _, kept["flow_index"], rows_F = np.intersect1d(frames_S, truth["flow_index"], return_indices=True)
+        kept["flow"] = truth["flow"][rows_F]
+    return kept
 
 
 def _check(name: str, arrays: Truth) -> np.ndarray:

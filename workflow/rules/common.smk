@@ -14,7 +14,7 @@ from snakemake.logging import logger
 from snakemake.settings.types import RerunTrigger
 
 from cocon.commands.summary import say_results
-from cocon.config.defaults import keep_release, kept_keys, release_of
+from cocon.config.defaults import keep_release, kept_keys, release_for
 from cocon.config.load import load_config
 from cocon.errors import CoConError
 from cocon.files import check_folder
@@ -139,7 +139,7 @@ def changed(job, **given):
 def keep_defaults():
     """Note by which release's defaults the data sets of a run are made."""
     for name in PLANNED & set(CONFIG.datasets):
-        keep_release(CONFIG.results / name)
+        keep_release(CONFIG.results / name, release_for(CONFIG, name))
 
 
 # ---- From wildcards to values.

@@ -19,7 +19,7 @@ class Clip(Section):
     frames_per_block: PositiveInt = Field(5, description="K, frames per block (Rai et al. 2021)")
     stride: PositiveInt = Field(
         3,
-        description="frames of the video from one used frame to the next; fewer in a video that is too short",
+        description="stored frames from one used frame to the next; fewer in a video that is too short",
     )
     predicted_blocks: PositiveInt = Field(
         3, description="the last blocks of a clip, which are predicted from the others (Rai et al. 2021)"

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, ClassVar, Literal
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import Field
 
@@ -47,6 +48,12 @@ class Extraction(Section):
 
     moved: ClassVar[frozenset[str]] = frozenset({"max_failed_fraction"})
 
+    fps: float = Field(
+        0.0,
+        ge=0,
+        description="frames per second that are stored, the same ones in every view; flow is that to the "
+        "next frame of the video. 0: all",
+    )
     rgb: RgbExtraction = RgbExtraction()
     flow: FlowExtraction = FlowExtraction()
     mask: MaskExtraction = MaskExtraction()
@@ -55,3 +62,7 @@ class Extraction(Section):
         MAX_FAILED_FRACTION,
         description="fraction of a shard's videos; now under jobs.extract, which counts if both are given",
     )
+
+    def in_use(self, views: Iterable[str]) -> dict[str, Any]:
+        """What the shards of these views depend on, as a JSON document."""
+        return {"fps": self.fps, **{view: getattr(self, view).in_use() for view in views}}

@@ -183,3 +183,20 @@ def test_flow_without_its_bound_is_a_sentence(tmp_path, truth, parameters):
     write(tmp_path, "flow", parameters=parameters, frames=[still] * FRAMES)
     with pytest.raises(CoConError, match="does not record the bound of its flow"):
         score(tmp_path / "shards", truth)
+
+
+def test_some_frames_are_compared_with_their_own_truth(tmp_path, truth):
+    """Of four frames at 32 a second, 0 and 2 are stored."""
+    arrays = dict(np.load(truth / "walk" / "a.npz"))
+    arrays["joints"] += np.float32([0, 20, 40, 60])[:, None, None]
+    arrays["flow_index"][0], arrays["flow"][0] = 1, 640
+    np.savez(truth / "walk" / "a.npz", **arrays)
+    found = [persons(joints) for joints in arrays["joints"][::2]]
+    write(tmp_path, "pose", "keypoints", {"sigma": 1.5, "fps": 16}, keypoints=found)
+    flow = rescale_flow(arrays["flow"][1] / np.float32(64), (STORED, STORED))
+    frames = [encode(flow_to_bytes(each, 4), 100) for each in (0 * flow, flow)]
+    write(tmp_path, "flow", parameters={"bound": 4, "fps": 16}, frames=frames)
+    figures = score(tmp_path / "shards", truth)
+    assert figures["pose"]["PCK@0.2"] == 1
+    assert figures["flow"]["end-point error on the person"] < 0.05
+    assert figures["flow"]["end-point error on the person, still"] == pytest.approx(2.5)

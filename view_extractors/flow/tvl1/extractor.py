@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
@@ -45,6 +46,13 @@ class Tvl1(FlowExtractor):
 
             self._queue = FlowQueue(Tvl1OnGpu(self._scheme, torch_device(resources)))
 
+    def process_pairs(self, pairs: Sequence[Sequence[np.ndarray]]) -> list[Any]:
+        """The result of each pair; the threads of a CPU share them."""
+        if self._queue or self.resources.threads == 1:
+            return super().process_pairs(pairs)
+        with ThreadPoolExecutor(self.resources.threads) as pool:
+            return list(pool.map(lambda pair: self.between(self.pictures(pair))[0], pairs))
+
     def between(self, pictures: list[np.ndarray]) -> list[Any]:
         """Flow from a CPU; from a GPU pending bytes, see the base class."""
         if self._queue:
@@ -54,7 +62,7 @@ class Tvl1(FlowExtractor):
     def flows(self, pictures: np.ndarray) -> np.ndarray:
         """Motion between neighbours on a CPU, see the base class."""
         pairs, threads = len(pictures) - 1, self.resources.threads
-        if threads == 1:
+        if 1 in (threads, pairs):
             return np.stack(list(cpu.flows(pictures, self._scheme)))
         ends = [pairs * part // threads for part in range(threads + 1)]
         parts = [pictures[begin : end + 1] for begin, end in pairwise(ends) if end > begin]
