@@ -26,7 +26,6 @@ class Roles:
         classes: number of labels.
         source: where the numbers come from.
         splits: that are evaluated.
-        listed: number of splits that the lists have.
     """
 
     videos: int
@@ -37,7 +36,6 @@ class Roles:
     classes: int
     source: str
     splits: tuple[str, ...] = ("1",)
-    listed: int = 1
 
 
 def roles_of(name: str, settings: Dataset) -> tuple[Roles, list[Video]]:
@@ -63,7 +61,6 @@ def roles_of(name: str, settings: Dataset) -> tuple[Roles, list[Video]]:
             classes=official.classes,
             source=extent.source,
             splits=splits,
-            listed=len(splits),
         )
         return roles, []
     splits, pretrained_on = evaluated_splits(settings, videos), pretraining_splits(settings, videos)
@@ -95,5 +92,4 @@ def count(videos: list[Video], splits: Sequence[str], pretrained_on: Sequence[st
         classes=len({video.label for video in videos} - {""}),
         source=source,
         splits=tuple(splits),
-        listed=len({name for video in videos for name in video.splits}),
     )

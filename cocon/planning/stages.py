@@ -13,7 +13,6 @@ from functools import cached_property
 
 from cocon.config.schema import Config, Finetune, Linear, PretrainingJob, Recipe, Stage
 from cocon.data.sampling import eval_windows
-from cocon.datasets.splits import stand_apart
 from cocon.errors import ConfigError
 from cocon.planning.amount import Roles
 from cocon.planning.extraction import ExtractionCosts
@@ -34,7 +33,7 @@ _STATE = 3
 
 @dataclass(frozen=True)
 class PlannedJobs:
-    """PlannedJobs that are alike.
+    """Jobs that are alike.
 
     Attributes:
         name: what they do.
@@ -107,8 +106,7 @@ class Plan:
     @cached_property
     def evaluated(self) -> Evaluated:
         """The jobs of the evaluation."""
-        apart = stand_apart(self.config.datasets[self.dataset], self.roles.listed)
-        return Evaluated(self.config, self.dataset, self.roles.splits, apart)
+        return Evaluated(self.config, self.dataset, self.roles.splits)
 
     @property
     def windows(self) -> int:

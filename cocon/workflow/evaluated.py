@@ -1,6 +1,6 @@
-"""What an evaluation consists of: which metrics there are, which encoders they need, and which tables.
+"""What an evaluation consists of: which metrics there are, and which encoders they need.
 
-Targets, documents and plans use this module, so that they have the same jobs.
+Targets, records and plans use this module, so that they have the same jobs.
 """
 
 from __future__ import annotations
@@ -10,10 +10,9 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from cocon.config.schema import Config
-from cocon.datasets.splits import ANY
 from cocon.pretrainings import RANDOM, STAGE1, start_of
 from cocon.protocols import FEATURES, PROTOCOLS
-from cocon.workflow.paths import ENSEMBLE, Paths, part_of_split
+from cocon.workflow.paths import ENSEMBLE, Paths
 
 
 class Cell(NamedTuple):
@@ -66,14 +65,11 @@ class Evaluated:
         config: the configuration.
         dataset: the data set.
         splits: that it is evaluated on.
-        apart: whether a change of one split leaves the results of the others alone, see
-            :func:`cocon.datasets.splits.stand_apart`.
     """
 
     config: Config
     dataset: str
     splits: tuple[str, ...]
-    apart: bool
 
     @property
     def paths(self) -> Paths:
@@ -106,18 +102,3 @@ class Evaluated:
         for run, pretraining in with_starts(self.paths, ((c.run, c.pretraining) for c in self.cells)):
             found.setdefault(pretraining, []).append(run)
         return found
-
-    @property
-    def tables(self) -> set[str]:
-        """The part of each table of videos that is read: by the page, by evaluations, for features."""
-        splits = {*self.splits, *([ANY] if any(self.on_features(c.protocol) for c in self.cells) else [])}
-        return {"", *map(self._part, splits)}
-
-    @property
-    def training_tables(self) -> set[str]:
-        """The part of each table that a pretraining of this data set reads."""
-        runs = {run for name, runs in self.encoder_runs.items() if name != RANDOM for run in runs}
-        return {self._part(self.paths.pretrained_on(self.dataset, run)) for run in runs}
-
-    def _part(self, split: str) -> str:
-        return part_of_split(split) if self.apart else ""

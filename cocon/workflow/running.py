@@ -58,11 +58,6 @@ def protocol_runs(config: Config, dataset: str, protocol: str) -> dict[str, Any]
     return {kind: running_settings(job, evaluation.section(protocol))}
 
 
-def report_runs(config: Config) -> dict[str, Any]:
-    """Where a report runs its networks, as a part of the command's settings."""
-    return {"device": config.device}
-
-
 def max_failed_fraction(config: Config, dataset: str) -> float:
     """The part of a shard's videos that may fail."""
     job, extraction = config.jobs.extract, config.recipe_of(dataset).extraction

@@ -137,7 +137,7 @@ def test_numbers_of_videos() -> None:
 
 
 def test_encoders_for_every_split_are_trained_and_read_once_for_each() -> None:
-    several = replace(plan(config()), roles=replace(ROLES, splits=("1", "2", "3"), listed=3))
+    several = replace(plan(config()), roles=replace(ROLES, splits=("1", "2", "3")))
     once, found = jobs(plan(config())), jobs(several)
     for name in ("stage1 flow", "stage2 cocon"):
         assert found[name].count == 3 * once[name].count
@@ -156,7 +156,7 @@ def test_folds_are_planned_with_their_pretrainings(tmp_path: Path) -> None:
     for pretrain_split, trainings, pretrained in (("each", 4, 9), ("all", 1, 12)):
         settings = config(**files, folds=4, pretrain_split=pretrain_split)
         roles, _ = roles_of("mine", settings.datasets["mine"])
-        assert (roles.splits, roles.listed, roles.pretrained) == (("1", "2", "3", "4"), 4, pretrained)
+        assert (roles.splits, roles.pretrained) == (("1", "2", "3", "4"), pretrained)
         assert (roles.train, roles.test) == (9, 3)
         assert replace(plan(settings), roles=roles).trainings == trainings
 

@@ -482,6 +482,16 @@ def test_videos_that_moved_to_another_folder_are_the_same(changed: Project) -> N
     assert plan == follows(VIEWS, more={**TABLES, **one_shard(*VIEWS)})
 
 
+def test_the_plan_says_why_and_a_change_back_repeats_nothing(changed: Project) -> None:
+    add_video(changed)
+    changed.configure(with_key("recipes.r.extraction.flow.bound", 4))
+    said = changed.run("-n", TARGET)
+    assert "flow of mine: extraction.flow.bound 20.0 → 4.0" in said
+    assert "table of mine: 44 videos → 45" in said
+    changed.restore()
+    assert changed.plan(TARGET) == NOTHING
+
+
 def test_several_changes_at_once_are_one_run(changed: Project) -> None:
     relabel(changed)
     add_video(changed)

@@ -1,4 +1,4 @@
-"""Which metrics, encoders and tables an evaluation consists of."""
+"""Which metrics and encoders an evaluation consists of."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def evaluated(evaluation: Any, splits: tuple[str, ...] = ("1", "2"), **keys: Any
         "datasets": {"mine": MINE | keys, "other": MINE},
         "recipes": {"r": {"evaluation": evaluation}},
     }
-    return Evaluated(Config.model_validate(document), "mine", splits, apart=len(splits) > 1)
+    return Evaluated(Config.model_validate(document), "mine", splits)
 
 
 def test_a_cell_for_each_encoder_view_protocol_and_split() -> None:
@@ -61,31 +61,6 @@ def test_random_networks_are_the_same_for_all_splits_of_a_seed() -> None:
     paths = Paths(evaluated({}).config)
     found = with_starts(paths, [("seed7/split2/", "cmc"), ("seed7/", "cmc"), ("seed7/split2/", "cpc")])
     assert found[3:] == [("seed7/", "random"), ("seed7/split2/", "stage1")]
-
-
-@pytest.mark.parametrize(
-    ("protocols", "splits", "tables"),
-    [
-        (["linear"], ("1",), {""}),
-        (["linear"], ("1", "2"), {"", "_any", "_split1", "_split2"}),
-        (["finetune"], ("1", "2"), {"", "_split1", "_split2"}),
-    ],
-)
-def test_tables(protocols: list[str], splits: tuple[str, ...], tables: set[str]) -> None:
-    assert evaluated({"protocols": protocols}, splits).tables == tables
-
-
-@pytest.mark.parametrize(
-    ("pretrainings", "pretrain_split", "tables"),
-    [
-        (["cocon"], "each", {"_split1", "_split2"}),
-        (["cocon"], "common", {"_common"}),
-        (["random"], "each", set()),
-    ],
-)
-def test_tables_of_pretraining(pretrainings: list[str], pretrain_split: str, tables: set[str]) -> None:
-    evaluation = {"protocols": ["linear"], "pretrainings": pretrainings}
-    assert evaluated(evaluation, pretrain_split=pretrain_split).training_tables == tables
 
 
 def test_features_are_made_for_protocols_that_read_them() -> None:
