@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import gc
 import os
 import signal
 import sys
@@ -42,6 +43,7 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Whole workflows first: they take minutes, and other files fill the other processes meanwhile."""
     items.sort(key=lambda item: item.get_closest_marker("e2e") is None)
+    gc.freeze()  # all modules and tests stay: no need to search them for garbage again and again
 
 
 # Read when Triton is imported, which torchvision does: without a GPU its kernels run in its interpreter.

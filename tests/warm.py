@@ -27,7 +27,15 @@ MODULES = {"cocon": "cocon", "view-extractors": "view_extractors", "snakemake": 
 FOLDER = "COCON_TESTS_WARM"
 #: imported before the first request for one of them: what they import once they know what to do
 NEEDED = {
-    "snakemake": ("snakemake.cli", "snakemake.report.html_reporter", "cocon.workflow.ablations"),
+    "snakemake": (
+        "snakemake.cli",
+        "snakemake.report.html_reporter",
+        "snakemake.executors.local",
+        "snakemake.executors.dryrun",
+        "cocon.commands.summary",
+        "cocon.workflow.former",
+        "cocon.workflow.jobs",
+    ),
     "cocon": (
         "cocon.evaluation.finetune",
         "cocon.evaluation.run",
@@ -37,6 +45,7 @@ NEEDED = {
         "cocon.training.initialise",
         "cocon.training.pretrain",
         "sklearn.linear_model",
+        "torch._dynamo",  # the first optimiser imports it
     ),
     "view_extractors": ("view_extractors.cli",),
 }
@@ -138,6 +147,7 @@ def serve(listener: socket.socket) -> dict[str, Any]:
             request = json.loads(caller.recv(int.from_bytes(size), socket.MSG_WAITALL))
             for module in NEEDED[request["module"]]:
                 importlib.import_module(module)
+            gc.set_threshold(50_000)  # they are short-lived
             gc.freeze()  # or the process would copy all of it
             process = os.fork()
             if process == 0:

@@ -32,7 +32,7 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[list[str]]:
     """The commands that would measure; each is answered with one second per stage and frame."""
     commands: list[list[str]] = []
 
-    def answer(command: list[str]) -> Any:
+    def answer(command: list[str], scratch: Path) -> Any:
         commands.append(command)
         views = command[4 : command.index("--settings")]
         cost = {"decode": 1, "inference": 1, "write": 1, "bytes": 10, "on_gpu": "flow" in views}
@@ -78,6 +78,13 @@ def test_without_videos_the_published_or_rendered_numbers_serve(asked, tmp_path:
         measure_extraction(config(), "mine", videos(tmp_path, present=0))
 
 
+def test_the_frames_that_a_project_stores_are_counted(asked, tmp_path: Path) -> None:
+    kept = config()
+    kept.keep_recipe("demo", config(recipes={"r": {"extraction": {"fps": 8}}}).recipes["r"])
+    measure_extraction(kept, "demo", videos(tmp_path, present=0))
+    assert [asked[0][asked[0].index(option) + 1] for option in ("--frames", "--fps")] == ["200", "8.0"]
+
+
 def test_each_backend_is_measured_by_its_own_interpreter(asked) -> None:
     own = config(
         interpreters={"mmpose": "/other/python"},
@@ -89,6 +96,6 @@ def test_each_backend_is_measured_by_its_own_interpreter(asked) -> None:
     assert json.loads(settings[0])["backend"] == "mmpose"
 
 
-def test_what_the_tool_complains_of_is_handed_on() -> None:
+def test_what_the_tool_complains_of_is_handed_on(tmp_path: Path) -> None:
     with pytest.raises(CoConError, match="could not measure"):
-        extraction._ask([sys.executable, "-c", "import sys; sys.exit('no backend')", "", ""])
+        extraction._ask([sys.executable, "-c", "import sys; sys.exit('no backend')", "", ""], tmp_path)

@@ -358,8 +358,8 @@ def test_errors_name_the_data_set(folder: Path) -> None:
 
 def test_a_shard_made_in_one_pass_depends_on_both_views(folder: Path) -> None:
     jobs = Jobs(config(folder), VideoLists(config(folder)))
-    assert set(jobs.extract("mine", "00001", "flow").depends["extraction"]) == {"flow"}
-    assert set(jobs.extract("mine", "00001").depends["extraction"]) == {"mask", "pose"}
+    assert set(jobs.extract("mine", "00001", "flow").depends["extraction"]) == {"fps", "flow"}
+    assert set(jobs.extract("mine", "00001").depends["extraction"]) == {"fps", "mask", "pose"}
 
 
 def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was(folder: Path) -> None:
