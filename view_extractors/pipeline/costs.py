@@ -136,12 +136,12 @@ def _steps(
             batch = frames[first : first + batch_size]
             began = time.perf_counter()
             pictures = [instant.frame for instant in batch]
-            process = partial(*work_of(extractor, batch, network.infer(pictures) if network else pictures))
+            process, found = work_of(extractor, batch, network.infer(pictures) if network else pictures)
             infer = time.perf_counter() - began
             yield {
                 "frames": len(batch),
                 "infer": infer,
-                **_results(extractor, partial(_all_but_pending, process, pending)),
+                **_results(extractor, partial(_all_but_pending, partial(process, found), pending)),
             }
         # Some backends do much of their work here, on buffered frames; a GPU has done it by then.
         yield {"frames": 0, "infer": 0, **_results(extractor, partial(_at_last, extractor, pending))}
