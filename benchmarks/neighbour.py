@@ -2,9 +2,9 @@
 
     python -m benchmarks.neighbour [--quick]
 
-The step is the demo's: four small views. Three processes take steps in turn: CoCon's, whose threads sleep
-while they wait and on two cores take a view each; one without such lanes; and one whose threads also
-spin, as OpenMP's do by themselves. The neighbour takes a share of the cores; *fair* is the time that a
+The step is the demo's: four small views, two networks' worth of short operations, after each of which the
+threads wait for one another. Two processes take steps in turn, one with CoCon's way of waiting and one whose
+threads spin as OpenMP's do by themselves. The neighbour takes a share of the cores; *fair* is the time that a
 step would need on what it leaves. The last line is one JSON object; ``ratio`` is the time of a step beside
 the neighbour over the fair one, 1 if nothing is lost.
 """
@@ -25,11 +25,11 @@ from cocon.machine.host import available_cores
 
 #: what OpenMP does unless it is told otherwise, GNU's and LLVM's
 SPINNING = {"GOMP_SPINCOUNT": "300000", "KMP_BLOCKTIME": "200"}
-VARIANTS: dict[str, dict[str, str]] = {"cocon": {}, "no lanes": {}, "spinning": SPINNING}
+VARIANTS: dict[str, dict[str, str]] = {"cocon": {}, "spinning": SPINNING}
 BATCH, SIDE = 8, {"rgb": 44, "flow": 44, "mask": 32, "pose": 32}
 
 
-def serve(lanes: bool) -> None:
+def serve() -> None:
     """Take one step for each line on standard input, and print its seconds."""
     from benchmarks.train_step import make_trainer
     from cocon.config.schema import Clip, Network
@@ -39,8 +39,6 @@ def serve(lanes: bool) -> None:
     network = Network(layers=[1, 1, 1, 1], width=16, features=128, dropout=0.0)
     with tempfile.TemporaryDirectory() as folder, world("cpu"):
         trainer = make_trainer(clip, BATCH, {}, Path(folder), network=network)
-        if not lanes:
-            trainer.module.lanes = None
         data = next(iter(trainer.loader))
         trainer.model.train()
         for _ in sys.stdin:
@@ -52,15 +50,15 @@ def serve(lanes: bool) -> None:
 class Stepper:
     """A process that takes steps when it is asked to."""
 
-    def __init__(self, variant: str) -> None:
+    def __init__(self, environment: dict[str, str]) -> None:
         ours = {
             name: value
             for name, value in os.environ.items()
             if not name.startswith(("OMP_", "GOMP_", "KMP_"))
         }
         self.process = subprocess.Popen(
-            [sys.executable, "-m", "benchmarks.neighbour", "--serve", variant],
-            env=ours | VARIANTS[variant], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1,
+            [sys.executable, "-m", "benchmarks.neighbour", "--serve"],
+            env=ours | environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1,
         )  # fmt: skip
 
     def steps(self, count: int) -> float:
@@ -96,13 +94,13 @@ def beside_a_neighbour(stepper: Stepper, count: int) -> tuple[float, float]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--quick", action="store_true", help="fewer steps, about a minute")
-    parser.add_argument("--serve", help=argparse.SUPPRESS)
+    parser.add_argument("--serve", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.serve:
-        return serve(lanes=options.serve == "cocon")
+        return serve()
     rounds, count = (2, 3) if options.quick else (4, 5)
     cores = available_cores()
-    steppers = {name: Stepper(name) for name in VARIANTS}
+    steppers = {name: Stepper(environment) for name, environment in VARIANTS.items()}
     found: dict[str, list[tuple[float, float, float]]] = {name: [] for name in VARIANTS}
     for stepper in steppers.values():
         stepper.steps(2)

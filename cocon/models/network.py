@@ -63,13 +63,10 @@ class ViewNetwork(nn.Module):
         Raises:
             ValueError: if no block is left as context, or none is predicted.
         """
-        return self.predict(self.encode(x_BNCKHW), predicted)
-
-    def predict(self, z_BNDSS: Tensor, predicted: int) -> tuple[Tensor, Tensor]:
-        """:meth:`forward` of blocks that are encoded already."""
-        blocks = z_BNDSS.shape[1]
+        blocks = x_BNCKHW.shape[1]
         if not 1 <= predicted < blocks:
             raise ValueError(f"cannot predict {predicted} of {blocks} blocks: need 1 <= predicted < blocks")
+        z_BNDSS = self.encode(x_BNCKHW)
         state = F.normalize(self.aggregator(_to_rows(z_BNDSS[:, : blocks - predicted])), dim=1)
         predictions = []
         for step in range(predicted):

@@ -191,10 +191,8 @@ def _trainer(recipe: Recipe, views: Sequence[str], device: torch.device, name: s
 def _rate(step: Callable[[], object], clips: Clips, device: torch.device, threads: int) -> Rate:
     """Seconds and operations per clip of a step that has been done once before."""
     batch = len(clips.video_id)
-    torch.set_num_threads(1)  # the counter would not see what lanes compute
     with FlopCounterMode(display=False) as counter:
         step()
-    torch.set_num_threads(threads)
     times: list[float] = []
     while not times or (sum(times) < _PATIENCE and len(times) < 20):
         _wait(device)

@@ -25,7 +25,6 @@ from cocon.models.network import ViewNetwork
 from cocon.pretrainings import PRESETS
 from cocon.training.collapse import likeness, terms_at_chance
 from cocon.training.context import RunContext
-from cocon.training.lanes import LANES, Lanes
 from cocon.training.log import GROUP_KNN, Averages, Row
 from cocon.training.loop import Loop
 from cocon.training.probe import GroupProbe, Probe
@@ -44,29 +43,18 @@ class ViewNetworks(nn.Module):
         networks: the networks by view.
         predicted_blocks: number of blocks that each predicts.
         queue: past clips for the loss, held here so that checkpoints include it; None: no queue.
-        lanes: for training steps with two threads; None: views are always encoded in turn.
     """
 
     def __init__(
-        self,
-        networks: dict[str, ViewNetwork],
-        predicted_blocks: int,
-        queue: ClipQueue | None = None,
-        lanes: Lanes | None = None,
+        self, networks: dict[str, ViewNetwork], predicted_blocks: int, queue: ClipQueue | None = None
     ) -> None:
         super().__init__()
         self.by_view = nn.ModuleDict(networks)
         self.predicted_blocks = predicted_blocks
         self.queue = queue
-        self.networks, self.lanes = networks, lanes
 
     def forward(self, inputs: dict[str, Tensor]) -> dict[str, tuple[Tensor, Tensor]]:
         """Per view from x_BNCKHW to (z_BNDSS, p_BPDSS)."""
-        if self.lanes and torch.is_grad_enabled() and torch.get_num_threads() == LANES:
-            encoded = self.lanes.encode(self.networks, inputs)
-            return {
-                view: self.networks[view].predict(z, self.predicted_blocks) for view, z in encoded.items()
-            }
         return {view: self.by_view[view](x, self.predicted_blocks) for view, x in inputs.items()}
 
 
@@ -105,14 +93,11 @@ class Trainer(Loop[Clips]):
         batch_bytes = stage.batch_size * clip_bytes(self.clip, networks)
         workers = number_of_workers(settings.workers, world.device, batch_bytes)
         queue = _queue(networks, settings, preset)
-        switches = Switches.of(settings, world.device)
-        plain = world.device.type == "cpu" and world.size == 1 and switches == Switches()
-        lanes = Lanes() if plain and Lanes.suit(networks) else None
-        module: nn.Module = ViewNetworks(networks, self.clip.predicted_blocks, queue, lanes).to(world.device)
+        module: nn.Module = ViewNetworks(networks, self.clip.predicted_blocks, queue).to(world.device)
         if settings.sync_batch_norm and world.size > 1:
             module = synchronised(module, world.device)
         for network in networks.values():
-            switches.apply(network, world.device)
+            Switches.of(settings, world.device).apply(network, world.device)
         if world.size > 1 and not PRESETS[preset].predicts:
             _freeze_predictions(networks)
         steps = steps_per_epoch(len(train), stage.batch_size, accumulate=stage.accumulate, size=world.size)
