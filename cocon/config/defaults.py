@@ -87,11 +87,17 @@ def release_of(folder: Path) -> str:
 
 def _release_by_table(folder: Path) -> str:
     """The release that wrote a data set's table of videos: 0.1.0 did not note when a file was changed."""
-    for table in sorted(folder.glob("manifest*.csv")):
+    for table in _tables(folder):
         with table.open(encoding="utf-8", errors="replace") as lines:
             if header := lines.readline().strip():
                 return "0.2.0" if "modified" in header.split(",") else "0.1.0"
     return __version__
+
+
+def _tables(folder: Path) -> Iterator[Path]:
+    """The tables of videos among results; a project that is not evaluated yet may have no manifest."""
+    for pattern in ("manifest*.csv", "pretraining*.csv", "logs/extract/*.videos.csv"):
+        yield from sorted(folder.glob(pattern))
 
 
 def keep_release(folder: Path, release: str = __version__) -> None:
@@ -109,7 +115,7 @@ def release_for(config: Config, dataset: str) -> str:
     """The release whose defaults count for a data set; a new one follows the shards or encoders it reads."""
     names = (dataset, config.owner_of_shards(dataset), config.trained_on(dataset))
     folders = [config.results / name for name in names]
-    begun = (folder for folder in folders if (folder / FILE).exists() or any(folder.glob("manifest*.csv")))
+    begun = (folder for folder in folders if (folder / FILE).exists() or any(_tables(folder)))
     return release_of(next(begun, folders[0]))
 
 

@@ -114,6 +114,15 @@ def test_results_that_were_copied_without_their_videos_hinder_no_other_target(
     assert "eval_mine" in copied.run("--list-target-rules")
 
 
+def test_a_project_that_was_only_extracted_keeps_its_shards(project: Callable[[str], Project]) -> None:
+    extracted = project("0.2.0")
+    results = extracted.folder / "results/mine"
+    (results / "logs/extract").mkdir(parents=True)  # the archive has no logs; each job left its table there
+    (results / "manifest.csv").rename(results / "logs/extract/rgb_00000.videos.csv")
+    (results / "pretraining.csv").unlink()
+    assert extracted.plan("extract_mine") == {}
+
+
 def test_rules_by_their_former_names(project: Callable[[str], Project]) -> None:
     """On the command line, and in a profile of the user's own."""
     finished = project("0.1.0")
