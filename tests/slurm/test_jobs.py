@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import re
+import time
 from collections import defaultdict
 from pathlib import Path
 
@@ -72,6 +73,12 @@ def ranks(folder: Path) -> list[str]:
     return sorted(path.read_text().splitlines()) if path.exists() else []
 
 
+def start_again(cluster: Cluster, job: str) -> None:
+    """Start a requeued job once its revoked credential has expired; SLURM would wait for two minutes."""
+    time.sleep(4)
+    cluster.ask("scontrol", "update", f"JobId={job}", "StartTime=now")
+
+
 def test_a_signal_saves_requeues_and_resumes(cluster: Cluster, sbatch, trainer: str, tmp_path: Path) -> None:
     job = sbatch(trainer, *WIDE)
     wait_until(lambda: len(ranks(tmp_path)) == 4, "four processes", 120)
@@ -85,7 +92,7 @@ def test_a_signal_saves_requeues_and_resumes(cluster: Cluster, sbatch, trainer: 
         lambda: cluster.jobs("%i %T", state="pending") == [f"{job} PENDING"], "the job to be requeued", 120
     )
     assert sorted((tmp_path / "signals").read_text().split()[::2]) == ["0", "1", "2", "3"]
-    cluster.ask("scontrol", "update", f"JobId={job}", "StartTime=now")  # SLURM would wait for two minutes
+    start_again(cluster, job)
     wait_until(lambda: len(ranks(tmp_path)) == 8, "the same job again", 120)
     cluster.ask("scontrol", "requeue", job)  # what pre-emption does
     wait_until(lambda: len((tmp_path / "signals").read_text().splitlines()) == 8, "all to save", 120)
@@ -93,7 +100,7 @@ def test_a_signal_saves_requeues_and_resumes(cluster: Cluster, sbatch, trainer: 
     wait_until(
         lambda: cluster.jobs("%i %T", state="pending") == [f"{job} PENDING"], "the job to be requeued", 120
     )
-    cluster.ask("scontrol", "update", f"JobId={job}", "StartTime=now")
+    start_again(cluster, job)
     assert ended(cluster, job) == {job: "COMPLETED"}
 
 
