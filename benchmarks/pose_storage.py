@@ -22,7 +22,7 @@ import numpy as np
 
 from cocon.config.schema import PoseExtraction
 from cocon.shards import Shard, ShardWriter, VideoRecord
-from cocon.shards.heatmaps import render_heatmaps
+from cocon.shards.codecs import render_heatmaps
 
 HEIGHT, WIDTH, CLIP = 75, 100, 40
 SIGMA = PoseExtraction().sigma

@@ -40,7 +40,7 @@ from cocon.shards import Shard
 from cocon.shards.codecs import encode
 from cocon.training.devices import keep_freed_memory
 from view_extractors.base import Output
-from view_extractors.pipeline.rendered import write_sample
+from view_extractors.pipeline.estimate import write_sample
 from view_extractors.pipeline.run import extract
 from view_extractors.registry import extractor_class
 

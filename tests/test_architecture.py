@@ -149,7 +149,7 @@ def test_extractors_import_only_the_shard_format_and_small_helpers(repository: P
     "module",
     [
         *("cocon.config.load", "cocon.shards", "cocon.video", "cocon.datasets.registry", "cocon.cli"),
-        *("cocon.pretrainings", "cocon.workflow.jobs", "cocon.workflow.lists", "cocon.workflow.paper"),
+        *("cocon.pretrainings", "cocon.workflow.jobs", "cocon.workflow.lists", "cocon.workflow.evaluated"),
     ],
 )
 def test_what_the_workflow_imports_is_light(module: str) -> None:

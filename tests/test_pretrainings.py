@@ -104,7 +104,7 @@ from cocon.text.brace_paths import expanded
 from cocon.report.headline import _title
 from cocon.report.inputs import order_pretrainings
 from cocon.report.style import colour_of, mark_of
-from cocon.config.selection import loss_settings
+from cocon.config.keys_read import loss_settings
 from cocon.workflow.ablations import Ablations
 from cocon.workflow.lists import VideoLists
 from cocon.workflow.paths import Paths

@@ -18,8 +18,8 @@ RECIPE: dict[str, Any] = {
     "extraction": {
         "rgb": {"short_side": 36},
         "flow": {"short_side": 36, "compute_short_side": 48, "tvl1": {"preset": "fast"}},
-        "mask": {"short_side": 36},
-        "pose": {"short_side": 36, "sigma": 1.0},
+        "mask": {"short_side": 36, "selfie": {"movenet": {"frame_long_side": 128}}},
+        "pose": {"short_side": 36, "sigma": 1.0, "movenet": {"frame_long_side": 128}},
     },
     "clip": {
         "blocks": 4,

@@ -8,26 +8,35 @@ from __future__ import annotations
 
 import argparse
 import contextlib
-from collections.abc import Sequence
+import importlib.util
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.backends import BACKENDS
+from pydantic import BaseModel
+
+from cocon.backends import BACKENDS, Backend
 from cocon.config.schema import Extraction
 from cocon.errors import CoConError
 from cocon.files import output_file, write_json
 from cocon.machine.exit_status import run
 from cocon.shards import shard_of
 from cocon.text.messages import Parser, of_command
-from cocon.text.terminal import say
+from cocon.text.terminal import aligned, say
 from cocon.versions import __version__
-from view_extractors.arguments import add_fps, add_machine_arguments, extractor_of, resources_of
+from view_extractors.arguments import (
+    add_fps,
+    add_machine_arguments,
+    extractor_of,
+    from_manifest,
+    from_names,
+    resources_of,
+)
 from view_extractors.base import Output
 from view_extractors.pipeline import estimate
-from view_extractors.pipeline.console import ConsoleProgress
-from view_extractors.pipeline.inputs import from_manifest, from_names
-from view_extractors.pipeline.overview import backends_table, description, settings_help, views_in_short
+from view_extractors.pipeline.progress import ConsoleProgress
 from view_extractors.pipeline.run import extract
+from view_extractors.registry import default_backend, section_of, to_install
 from view_extractors.scoring import comparison
 
 _EXAMPLES = """examples:
@@ -195,3 +204,59 @@ def _score(options: argparse.Namespace) -> None:
     say(table(figures))
     if options.output:
         write_json(options.output, figures)
+
+
+def description(view: str) -> str:
+    """What a view is: the first line of its settings' docstring in the schema."""
+    return (section_of(view).__doc__ or "").partition("\n")[0]
+
+
+def views_in_short() -> str:
+    """A line per view: its description and the names of its backends."""
+    lines = ["views and their backends (*: default, -: not installed, see view-extractors backends):"]
+    for view, backends in BACKENDS.items():
+        names = [
+            f"{name}{'*' * (name == default_backend(view))}{'-' * bool(to_install(entry))}"
+            for name, entry in backends.items()
+        ]
+        lines += [f"  {view:<6} {description(view)}", f"  {'':<6} {', '.join(names)}"]
+    return "\n".join(lines)
+
+
+def backends_table() -> str:
+    """A line per backend: view, method, where it runs, whether it is installed or how to get it."""
+    rows = [("view", "backend", "method", "runs on", "installed")]
+    for view, backends in BACKENDS.items():
+        for name, entry in backends.items():
+            default = " (default)" if name == default_backend(view) else ""
+            advice = to_install(entry)
+            installed = f"no: {advice}" if advice else "yes"
+            rows.append((view, name + default, entry.title, _runs_on(entry, bool(advice)), installed))
+    return aligned(rows, left=5)
+
+
+def _runs_on(entry: Backend, missing: bool) -> str:
+    if entry.gpu == "never":
+        return "CPU"
+    if entry.gpu == "cuda":
+        return "CPU; GPU with --device cuda"
+    return "GPU or CPU" if missing or importlib.util.find_spec("torch") else "CPU; GPU with torch"
+
+
+def settings_help(view: str) -> str:
+    """The keys of a view's settings with defaults and meanings."""
+    return "\n".join(
+        ["settings (--settings '{key: value, ...}'), with their defaults:", *_keys(section_of(view))]
+    )
+
+
+def _keys(section: type[BaseModel], indent: str = "  ") -> Iterator[str]:
+    for name, field in section.model_fields.items():
+        default = field.default
+        key = field.alias or name
+        if isinstance(default, BaseModel):
+            yield f"{indent}{key}:"
+            yield from _keys(type(default), indent + "  ")
+        else:
+            text = f"{indent}{key}: {default}"
+            yield f"{text:<34} {field.description or ''}".rstrip()

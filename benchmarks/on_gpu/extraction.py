@@ -21,8 +21,8 @@ from cocon.machine.host import available_cores
 from view_extractors.arguments import extractor_of
 from view_extractors.base import Output, Resources
 from view_extractors.flow.tvl1.scheme import scheme_of
+from view_extractors.pipeline.estimate import write_sample
 from view_extractors.pipeline.progress import STAGES
-from view_extractors.pipeline.rendered import write_sample
 from view_extractors.pipeline.run import extract
 
 

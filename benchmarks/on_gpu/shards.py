@@ -11,7 +11,7 @@ from cocon.shards import Shard, ShardSet, ShardWriter, VideoRecord
 from cocon.shards.codecs import encode_as
 from view_extractors.base import Output
 from view_extractors.flow.dis import Dis
-from view_extractors.pipeline.rendered import write_sample
+from view_extractors.pipeline.estimate import write_sample
 from view_extractors.pipeline.run import extract
 from view_extractors.rgb.decode import Rgb
 

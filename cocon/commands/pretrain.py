@@ -40,8 +40,7 @@ def run(args: argparse.Namespace) -> None:
     """Pretrain, and write encoders and log."""
     from cocon.training.devices import world
     from cocon.training.pretrain import pretrain
-    from cocon.training.pretrain_job import PretrainJob
-    from cocon.training.settings import PretrainSettings
+    from cocon.training.pretrain_job import PretrainJob, PretrainSettings
 
     job = PretrainJob(
         manifest=args.manifest,

@@ -121,7 +121,7 @@ def first_video(paths: Iterable[Path]) -> str:
 def verify_all(paths: Sequence[Path]) -> None:
     """Print a line per shard and a summary; raises ShardError if one is bad or cannot be read."""
     from cocon.shards.header import DamagedShardError
-    from cocon.shards.verify import verify
+    from cocon.shards.reader import verify
 
     bad = unread = 0
     for path in paths:

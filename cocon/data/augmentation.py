@@ -17,7 +17,7 @@ from cocon.views import VIEWS
 
 log = logging.getLogger(__name__)
 #: from clips (``uint8`` (B, T, C, H, W)), their view, random numbers and blocks to network input
-Way = Callable[[Tensor, str, Mapping[str, Tensor], Clip], Tensor]
+Augment = Callable[[Tensor, str, Mapping[str, Tensor], Clip], Tensor]
 #: of values that are of size 1, by rounding
 _APART = 1e-3
 
@@ -161,7 +161,7 @@ def by_operations(x_u8_BTCHW: Tensor, view: str, draws: Mapping[str, Tensor], cl
 
 
 @functools.cache
-def way_on(device: torch.device) -> Way:
+def way_on(device: torch.device) -> Augment:
     """The kernels on a GPU, if they run there with correct results; else operations, on a GPU with a warning.
 
     Triton comes with torch where there is a GPU, but it needs a C compiler and a GPU that it supports.
@@ -181,7 +181,7 @@ def way_on(device: torch.device) -> Way:
     return augment
 
 
-def check(way: Way, device: torch.device) -> None:
+def check(way: Augment, device: torch.device) -> None:
     """Compare a way to augment with operations of torch, on small clips of every view.
 
     Raises:

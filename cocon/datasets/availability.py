@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.datasets.checks import check_files, same_files
 from cocon.datasets.findings import against_official, leaks, spellings
+from cocon.datasets.list_checks import check_files, same_files
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import SOURCES, source
 from cocon.datasets.source import Download

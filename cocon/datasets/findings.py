@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from cocon.datasets import registry
-from cocon.datasets.checks import same_files, with_likely_file
+from cocon.datasets.list_checks import same_files, with_likely_file
 from cocon.datasets.manifest import TEST, TRAIN, Facts, Video, in_order
 from cocon.datasets.source import Official
 from cocon.datasets.splits import evaluated_splits, pretraining_splits, pretraining_videos

@@ -16,9 +16,9 @@ from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.folder_table import table_from_folder
-from cocon.datasets.folds import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.datasets.source import Source
+from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
 from cocon.text.tables import cell_text, check_text, open_table

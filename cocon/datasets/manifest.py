@@ -11,7 +11,7 @@ from pathlib import Path
 
 from cocon.errors import DatasetError
 from cocon.files import atomic_path
-from cocon.shards.file_state import UNKNOWN, FileState, sha256_in
+from cocon.shards.format import UNKNOWN, FileState, sha256_in
 from cocon.text.tables import open_table
 from cocon.text.words import look_alike
 

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from pkgutil import resolve_name
 from typing import Any
 
-from cocon.datasets.checks import check_classes, check_ids, check_same_classes
+from cocon.datasets.list_checks import check_classes, check_ids, check_same_classes
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
 from cocon.datasets.source import Source
 from cocon.datasets.splits import evaluated_splits, tested_instead

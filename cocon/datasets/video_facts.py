@@ -13,7 +13,7 @@ from pathlib import Path
 from cocon.datasets.manifest import Facts, Video
 from cocon.files import file_lock, sha256_of
 from cocon.machine.workers import worker_pool
-from cocon.shards.file_state import FileState
+from cocon.shards.format import FileState
 from cocon.video import VideoError, VideoMissingError, check_file, open_video
 
 OK, REPAIRED, SKIPPED, MISSING = "ok", "repaired", "skipped", "missing"

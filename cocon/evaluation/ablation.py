@@ -16,12 +16,12 @@ from typing import Any
 
 from cocon.datasets.manifest import in_order
 from cocon.errors import DatasetError
+from cocon.evaluation.class_similarity import read_likeness
 from cocon.evaluation.frame_size import FrameSize
 from cocon.evaluation.metrics import Result
-from cocon.evaluation.neighbours import read_likeness
 from cocon.evaluation.paired import Hits, PairedDifference, accuracy_interval, compare, hits_of
 from cocon.evaluation.relations import read_relations
-from cocon.evaluation.score_file import hits_in, read_scores
+from cocon.evaluation.scores import hits_in, read_scores
 from cocon.evaluation.summary import position, rank, read_document, read_results, result_of
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import json
-import os
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -16,7 +15,7 @@ import numpy as np
 
 from cocon.errors import DatasetError
 from cocon.files import atomic_path
-from cocon.files.checked import as_type, check_finite, distinct, parse_object, reading, require
+from cocon.files.checked import check_finite, reading
 
 ARRAYS = ("encoder", "encoder_max", "context")
 _BLOCK = 512  # bytes, the smallest user block of HDF5
@@ -89,30 +88,23 @@ def write_features(path: Path, features: Features) -> None:
 
 
 def read_features(path: Path) -> Features:
-    """Read what `write_features` wrote, and check all of it; a file of an earlier version has no checksum.
+    """Read what `write_features` wrote; a file of 0.1.0 has no checksum.
 
     Raises:
-        DatasetError: The file is missing, damaged, no file of features, or has features that are not finite.
+        DatasetError: The file is missing, damaged, or no file of features.
     """
     again = "give a file of features; if this is one, delete it and run `cocon features` again"
     with reading(path, "file of features", DatasetError, missing="run `cocon features` first", damaged=again):
         with Path(path).open("rb") as handle:
             _check_sum(handle)
         with h5py.File(path, "r", locking=False) as file:  # some network file systems have no locks
-            ids = _array(file, "ids", "S", (None,))
-            shapes = {name: (len(ids), None) for name in ARRAYS}
-            arrays = {name: _array(file, name, "f", shape) for name, shape in shapes.items()}
-            features = Features(
-                ids=distinct((video.decode("utf-8", "surrogateescape") for video in ids), "its videos"),
-                **arrays,
-                windows=_array(file, "windows", "iu", (len(ids),)),
-                view=as_type(str, file.attrs["view"]),
-                pretraining=as_type(str, file.attrs["pretraining"]),
-                settings=parse_object(as_type(str, file.attrs["settings"])),
+            return Features(
+                ids=[video.decode("utf-8", "surrogateescape") for video in file["ids"][()]],
+                **{name: file[name][()] for name in (*ARRAYS, "windows")},
+                view=file.attrs["view"],
+                pretraining=file.attrs["pretraining"],
+                settings=json.loads(file.attrs["settings"]),
             )
-        for name in ARRAYS:
-            check_finite(f"{path}: the features ({name})", features.ids, getattr(features, name), _DIVERGED)
-    return features
 
 
 def check_known(path: Path, features: Features, videos: Container[str]) -> None:
@@ -148,16 +140,3 @@ def _check_sum(handle: IO[bytes]) -> None:
             raise ValueError("its checksum is wrong")
     elif not block.startswith(_HDF5):
         raise ValueError("it has another header")
-
-
-def _array(file: h5py.File, name: str, kinds: str, shape: tuple[int | None, ...]) -> np.ndarray:
-    """An array stored contiguously in this file, with as much data as its header claims."""
-    own = isinstance(file.get(name, getlink=True), h5py.HardLink)
-    array = file[name] if own else None
-    if not isinstance(array, h5py.Dataset):
-        raise KeyError(name)
-    plain = array.id.get_create_plist().get_layout() == h5py.h5d.CONTIGUOUS and array.external is None
-    if not plain or array.size * array.dtype.itemsize > os.fstat(file.id.get_vfd_handle()).st_size:
-        raise ValueError(f"'{name}' is not stored in this file")
-    require(array, name, kinds, shape)
-    return np.asarray(array[()])

@@ -16,7 +16,7 @@ import numpy as np
 from cocon.errors import DatasetError
 from cocon.evaluation.splits import Split
 from cocon.files import write_json
-from cocon.files.checked import as_type, number, read_object, reading
+from cocon.files.checked import as_type, read_object, reading
 
 NAME = "frame size"
 
@@ -80,6 +80,4 @@ def read_frame_size(path: Path) -> FrameSize:
     """
     hint = "run `cocon sizes` for it"
     with reading(path, "file of `cocon sizes`", DatasetError, missing=hint, damaged=hint):
-        found = as_type(FrameSize, read_object(path))
-        number(found.top1, 0, 1)
-    return found
+        return as_type(FrameSize, read_object(path))

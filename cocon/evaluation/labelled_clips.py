@@ -13,8 +13,7 @@ from torch.utils.data import Dataset
 from cocon.config.schema import Augmentation, Clip
 from cocon.data import colour
 from cocon.data.augmentation import by_operations, mirror_some, way_on
-from cocon.data.cache import FrameCache
-from cocon.data.clips import Key
+from cocon.data.clips import FrameCache, Key
 from cocon.data.crops import crop_size, resized_crop_at, scaled
 from cocon.data.network_input import normalise
 from cocon.data.sampling import clip_frames

@@ -8,12 +8,11 @@ from pathlib import Path
 from cocon.config.schema import Relations, Section
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError, DatasetError
-from cocon.evaluation.chosen_views import best_views
+from cocon.evaluation.class_similarity import Likeness, likeness, write_likeness
 from cocon.evaluation.compared import Compared
-from cocon.evaluation.ensemble import VIEW, fuse_features, fuse_probabilities, view_weights
+from cocon.evaluation.ensemble import VIEW, best_views, fuse_features, fuse_probabilities, view_weights
 from cocon.evaluation.features import Features, check_known, read_features
 from cocon.evaluation.metrics import Result, Task
-from cocon.evaluation.neighbours import Likeness, likeness, write_likeness
 from cocon.evaluation.relations import ClassRelations, relate, write_relations
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.settings import EnsembleSettings

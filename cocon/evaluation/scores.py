@@ -1,21 +1,32 @@
-"""Scores per test video, the output of a protocol; accuracies, fusion and figures use them."""
+"""Scores per test video, the output of a protocol, and their ``.npz`` file."""
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Protocol
 
 import numpy as np
 
+from cocon.errors import DatasetError
 from cocon.evaluation.metrics import Result, Task, interval
-from cocon.evaluation.score_file import read_probabilities, save_arrays
 from cocon.evaluation.splits import Split
-from cocon.files import write_json
-from cocon.files.checked import as_type, check_finite, parse_object
+from cocon.files import atomic_path, write_json
+from cocon.files.checked import (
+    CHECKSUM,
+    as_type,
+    check_finite,
+    checksum_of_arrays,
+    parse_object,
+    read_npz,
+    reading,
+)
 
 _DIVERGED = "the training diverged, or the encoder is damaged: look at its loss, and lower the learning rate"
+
+_COMMON = {"ids", "classes", "labels", "listed", "chance", "task"}
 
 
 class Scores(Protocol):
@@ -107,12 +118,12 @@ class ClassScores:
 
     @classmethod
     def load(cls, path: Path) -> ClassScores:
-        """Read what `save` wrote, and check all of it.
+        """Read what `save` wrote.
 
         Raises:
             DatasetError: The file is missing, damaged or holds no class probabilities.
         """
-        arrays = read_probabilities(path)
+        arrays = read_scores(path, "probabilities")
         return cls(
             task=as_type(Task, parse_object(str(arrays["task"]))),
             ids=[str(video) for video in arrays["ids"]],
@@ -212,3 +223,50 @@ def write_result(
     scores.save(output.with_suffix(".npz"))
     write_json(output, result.row())
     return result
+
+
+def save_arrays(path: Path, task: Task, listed: int, chance: float, **arrays: np.ndarray) -> None:
+    """Write arrays with what was evaluated, and the checksum of all that, atomically.
+
+    Args:
+        path: The ``.npz`` file.
+        task: What was evaluated.
+        listed: Number of videos in the test list.
+        chance: Accuracy of a guess.
+        **arrays: The scores; ``ids`` is one of them.
+    """
+    arrays["listed"] = np.array(listed)
+    arrays["coverage"] = np.array(len(arrays["ids"]) / listed)
+    arrays["chance"] = np.array(chance)
+    arrays["task"] = np.array(json.dumps(asdict(task)))
+    arrays[CHECKSUM] = np.array(checksum_of_arrays(arrays))
+    with atomic_path(path) as temporary:
+        np.savez_compressed(temporary, allow_pickle=False, **arrays)
+
+
+def read_scores(path: Path, *needed: str) -> dict[str, np.ndarray]:
+    """The arrays of a file of scores, of a classifier or of neighbours.
+
+    Raises:
+        DatasetError: The file is missing, damaged, holds something else, or lacks a ``needed`` array.
+    """
+    again = (
+        "pass the .npz file that `cocon evaluate` or `cocon finetune` wrote for this view; "
+        "if it is one, delete it and run the protocol again"
+    )
+    with reading(
+        path, "file of scores", DatasetError, missing="run the protocol for this view", damaged=again
+    ):
+        arrays = read_npz(path)
+        if absent := _COMMON.union(needed) - arrays.keys():
+            raise KeyError(min(absent))
+    return arrays
+
+
+def hits_in(scores: Mapping[str, np.ndarray]) -> np.ndarray:
+    """Whether each test video was classified correctly, bool (n,); of what `read_scores` returned."""
+    if "neighbours" in scores:
+        found_N = scores["gallery_labels"][scores["neighbours"][:, 0]]
+    else:
+        found_N = scores["probabilities"].argmax(1)
+    return np.asarray(found_N == scores["labels"])

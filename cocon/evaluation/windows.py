@@ -20,7 +20,7 @@ from cocon.data.clips import read_windows
 from cocon.data.loader import Loader, clip_bytes, number_of_workers
 from cocon.data.network_input import normalise, to_network_input, unit_range
 from cocon.data.sampling import eval_windows
-from cocon.machine.host_to_device import Late
+from cocon.machine.host_to_device import PendingCopy
 from cocon.shards import ShardSet
 from cocon.text.terminal import printable
 
@@ -143,7 +143,7 @@ def apply_to_windows(
     item_bytes = windows.most * clip_bytes(clip, [shards.view])
     loader = Loader(windows, workers=number_of_workers(workers, device, item_bytes, at_most=True))
 
-    def computed(batch: list[Window]) -> tuple[list[str], dict[str, Late]]:
+    def computed(batch: list[Window]) -> tuple[list[str], dict[str, PendingCopy]]:
         x_u8_BTCHW = _uploaded([window for _, window in batch], device)
         with torch.inference_mode():
             outputs = apply(to_network_input(x_u8_BTCHW, shards.view, clip))
@@ -151,7 +151,7 @@ def apply_to_windows(
                 x_BTCHW = mirror(unit_range(x_u8_BTCHW), shards.view)
                 mirrored = apply(normalise(x_BTCHW, shards.view, clip))
                 outputs = {name: (y_BD + mirrored[name]) / 2 for name, y_BD in outputs.items()}
-            late = {name: Late(y_BD.float()) for name, y_BD in outputs.items()}
+            late = {name: PendingCopy(y_BD.float()) for name, y_BD in outputs.items()}
         return [video for video, _ in batch], late
 
     for videos, outputs in _one_late(map(computed, _batched(loader, batch_size))):

@@ -136,7 +136,7 @@ class Encoder:
     def _windows(self, shards: ShardSet, ids: Sequence[str], batch_size: int) -> list[np.ndarray]:
         """Features of the windows of each video, (W, D)."""
         network = self.networks[shards.view]
-        judged = apply_to_windows(
+        evaluated = apply_to_windows(
             lambda x_BNCKHW: {"": network(x_BNCKHW)},
             shards,
             ids,
@@ -145,7 +145,7 @@ class Encoder:
             batch_size=batch_size,
         )
         rows: dict[str, list[np.ndarray]] = {video: [] for video in ids}
-        for videos, outputs in judged:
+        for videos, outputs in evaluated:
             for video, y_D in zip(videos, outputs[""], strict=True):
                 rows[video].append(y_D)
         return [np.stack(of_video) for of_video in rows.values()]

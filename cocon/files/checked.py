@@ -1,6 +1,7 @@
-"""Validates files on reading: checksums, shapes and types, with one error class for all faults.
+"""Reads files so that any fault is one sentence: :func:`reading`, checksums, and checks of types.
 
-A damaged or hostile file can make a library raise anything; :func:`reading` makes that an error for users.
+Results of the workflow are written atomically and trusted once their checksum is right. Networks travel
+between people, so their shapes and types are checked, too.
 """
 
 from __future__ import annotations
@@ -9,7 +10,6 @@ import contextlib
 import hashlib
 import json
 import math
-import zipfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
@@ -22,7 +22,6 @@ from cocon.errors import CoConError, DatasetError
 CHECKSUM = "sha256"
 """Name of the array, or of the entry of the metadata, that holds a file's :func:`checksum`."""
 
-_LARGEST_NPZ = 1 << 32  # bytes, unpacked: more than any file of ours, less than what deflated zeros can claim
 _LARGEST_NUMBER = 1e300  # an integer of JSON can be larger than any float
 _LONGEST_REASON = 200
 _SHOWN_FAULTS = 3
@@ -160,56 +159,16 @@ def number(value: Any, low: float = -math.inf, high: float = math.inf) -> float:
 def read_npz(path: Path) -> dict[str, np.ndarray]:
     """All arrays of an ``.npz`` file; for use within :func:`reading`.
 
-    What the file claims is compared with its size before memory is taken. The zip file's own checksums are
-    compared, and that in the array ``sha256`` where there is one.
+    The zip file's own checksums are compared, and that in the array ``sha256`` where there is one.
 
     Raises:
-        ValueError: it has arrays of objects, of other sizes than it claims, too large ones, or is damaged.
-        BadZipFile, KeyError, OSError: it is damaged or something else.
+        BadZipFile, OSError, ValueError: it is damaged, something else, or has arrays of objects.
     """
-    arrays: dict[str, np.ndarray] = {}
-    with zipfile.ZipFile(path) as archive:
-        members = archive.infolist()
-        if sum(info.file_size for info in members) > _LARGEST_NPZ:
-            raise ValueError(f"it claims to hold more than {_LARGEST_NPZ >> 30} GiB")
-        for info in members:
-            name = info.filename.removesuffix(".npy")
-            if name in arrays:
-                raise ValueError(f"'{name}' is in it twice")
-            with archive.open(info) as member:
-                _check_header(member, info.file_size, name)
-            with archive.open(info) as member:
-                arrays[name] = np.lib.format.read_array(member, allow_pickle=False)
-                member.read(1)  # the end of the member, where its checksum is compared
+    with Path(path).open("rb") as handle, np.lib.npyio.NpzFile(handle, allow_pickle=False) as file:
+        arrays = dict(file)
     if CHECKSUM in arrays and str(arrays[CHECKSUM]) != checksum_of_arrays(arrays):
         raise ValueError("its checksum is wrong")
     return arrays
-
-
-def _check_header(member: Any, size: int, name: str) -> None:
-    """Refuse an array whose header promises another size than the member has."""
-    version = np.lib.format.read_magic(member)
-    reader = {(1, 0): np.lib.format.read_array_header_1_0, (2, 0): np.lib.format.read_array_header_2_0}
-    shape, _, dtype = reader[version](member)
-    if dtype.hasobject:
-        raise ValueError(f"'{name}' holds objects")
-    if any(length < 0 for length in shape) or math.prod(shape) * dtype.itemsize != size - member.tell():
-        raise ValueError(f"'{name}' has another size than it claims")
-
-
-def require(array: np.ndarray, name: str, kinds: str, shape: tuple[int | None, ...]) -> np.ndarray:
-    """``array`` if it has one of the kinds of NumPy (``"f"``, ``"iu"``, ...) and the shape; None: any length.
-
-    Raises:
-        ValueError: it does not.
-    """
-    fits = array.ndim == len(shape) and all(
-        wanted in (None, found) for wanted, found in zip(shape, array.shape, strict=True)
-    )
-    if array.dtype.kind not in kinds or not fits:
-        wanted = ", ".join("any" if length is None else str(length) for length in shape)
-        raise ValueError(f"'{name}' is {array.dtype} {array.shape}, not ({wanted}) of kind {kinds}")
-    return array
 
 
 def check_finite(what: str, ids: Sequence[str], values_ND: np.ndarray, hint: str) -> None:

@@ -40,7 +40,7 @@ def constant(values: tuple[float, ...], device: torch.device, dtype: torch.dtype
     return sent(torch.tensor(values, dtype=dtype), device)
 
 
-class Late:
+class PendingCopy:
     """A pending transfer to the host of numbers that a device may still be computing.
 
     Args:

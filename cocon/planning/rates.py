@@ -68,7 +68,7 @@ class Rates:
 
     Attributes:
         alone: a clip of stage 1, per view.
-        judged: inference on a clip, per view.
+        evaluated: inference on a clip, per view.
         together: a clip of stage 2, all views.
         probe: seconds per training video and iteration of the linear probe.
         search: seconds per pair of a query and a gallery video.
@@ -76,7 +76,7 @@ class Rates:
     """
 
     alone: dict[str, Rate]
-    judged: dict[str, Rate]
+    evaluated: dict[str, Rate]
     together: Rate
     probe: float
     search: float
@@ -122,20 +122,20 @@ def measure_rates(
         threads: of the CPU; the caller has set them.
     """
     alone: dict[str, Rate] = {}
-    judged: dict[str, Rate] = {}
+    evaluated: dict[str, Rate] = {}
     parameters: dict[str, int] = {}
     for view in views:
         trainer, clips = _trainer(recipe, [view], device, "stage1")
         alone[view] = _rate(partial(trainer.train_step, [clips]), clips, device, threads)
         network = trainer.networks[view].eval()
         x_BNCKHW = to_network_input(clips.views[view].to(device), view, recipe.clip)
-        judged[view] = _rate(partial(_judge, network, x_BNCKHW), clips, device, threads)
+        evaluated[view] = _rate(partial(_evaluate, network, x_BNCKHW), clips, device, threads)
         parameters[view] = sum(p.numel() for p in network.parameters())
     trainer, clips = _trainer(recipe, views, device, "stage2")
     together = _rate(partial(trainer.train_step, [clips]), clips, device, threads)
     features = recipe.network.features
     probe = _probe_seconds(len(ARRAYS) * features, classes)
-    return Rates(alone, judged, together, probe, _search_seconds(features), parameters)
+    return Rates(alone, evaluated, together, probe, _search_seconds(features), parameters)
 
 
 def _probe_seconds(features: int, classes: int) -> float:
@@ -160,7 +160,7 @@ def _search_seconds(features: int) -> float:
 
 
 @torch.inference_mode()
-def _judge(network: ViewNetwork, x_BNCKHW: Tensor) -> Tensor:
+def _evaluate(network: ViewNetwork, x_BNCKHW: Tensor) -> Tensor:
     return network.context(network.encode(x_BNCKHW))
 
 

@@ -209,7 +209,7 @@ class Plan:
                     f"features {view}",
                     "features",
                     runs,
-                    videos * self.windows * self._seconds(self.rates.judged[view]),
+                    videos * self.windows * self._seconds(self.rates.evaluated[view]),
                     self.config.jobs.features.threads_with(self._gpu),
                     self._gpu,
                     runs * videos * _FEATURES * self.recipe.network.features * _FLOAT,
@@ -237,15 +237,15 @@ class Plan:
         """Training a clip costs what it costs in stage 1, of the same networks; frozen ones are only run."""
         section, kind = self.recipe.evaluation.section(protocol), self.recipe.evaluation.kind(protocol)
         assert isinstance(section, Finetune)
-        roles, judged = self.roles, self._seconds(self.rates.judged[view])
-        trained = self._seconds(self.rates.alone[view]) if section.backbone_rate else judged
+        roles, evaluated = self.roles, self._seconds(self.rates.evaluated[view])
+        trained = self._seconds(self.rates.alone[view]) if section.backbone_rate else evaluated
         batch = section.model_copy(update={"batch_size": min(section.batch_size, max(1, roles.train))})
         clips = section.whole_epochs(_steps(roles.train, batch)) * roles.train
         return PlannedJobs(
             f"{protocol} {view}",
             "finetune",
             count,
-            clips * trained + roles.test * self.windows * section.test_crops * judged,
+            clips * trained + roles.test * self.windows * section.test_crops * evaluated,
             getattr(self.config.jobs, PROTOCOLS[kind].job).threads_with(self._gpu),
             self._gpu,
             count * roles.test * roles.classes * _FLOAT,

@@ -17,7 +17,7 @@ from cocon.renderer.camera import Camera, Filming
 from cocon.renderer.liveliness import enliven, smooth_noise
 from cocon.renderer.outfit import Figure, Looks, dress
 from cocon.renderer.painter import Painter
-from cocon.renderer.posture import REFERENCE_LEG, Motion, Way, animate, mirrored
+from cocon.renderer.posture import REFERENCE_LEG, Motion, Route, animate, mirrored
 from cocon.renderer.scene import Scene
 from cocon.renderer.truth import Truth, behind_others, coco_joints, flow_to_next
 
@@ -168,16 +168,16 @@ def act(key: ClipKey, body: Body, seconds: np.ndarray, radius: float) -> Motion:
     return Motion(motion.joints - middle, skinning)
 
 
-def _fitting_way(length: float, radius: float, rng: np.random.Generator) -> Way:
+def _fitting_way(length: float, radius: float, rng: np.random.Generator) -> Route:
     """A straight way if ``length`` m fit into a circle of ``radius`` m, else an arc that stays inside it."""
     side = rng.choice([-1.0, 1.0])
     slight = rng.uniform(0, 0.15)
     if length <= 2 * radius:
-        return Way(side * slight)
-    return Way(side / (0.95 * radius))
+        return Route(side * slight)
+    return Route(side / (0.95 * radius))
 
 
-def _leaning(channels: dict[str, np.ndarray], way: Way, seconds: np.ndarray) -> dict[str, np.ndarray]:
+def _leaning(channels: dict[str, np.ndarray], way: Route, seconds: np.ndarray) -> dict[str, np.ndarray]:
     """Lean into the curve as far as speed and gravity ask for."""
     if len(seconds) < 2:
         return channels

@@ -132,7 +132,7 @@ def make_pair(name: str, seed: int = 0, frames: int = FRAMES, size: int = SIZE) 
     seconds = np.arange(frames) / FRAMES_PER_SECOND
     subject = _FIRST_SUBJECT + 2 * list(PAIRS).index(name)
     actors = [
-        _actor(replace(key, action=role.action, subject=number), role, filming.azimuth, seconds)
+        actor_in(replace(key, action=role.action, subject=number), role, filming.azimuth, seconds)
         for number, role in ((subject, pair.first), (subject + 1, pair.second))
     ]
     hips_PT3 = np.array([a.motion.joints[:, a.body.template.bone("Hips")] for a in actors])
@@ -145,7 +145,7 @@ def make_pair(name: str, seed: int = 0, frames: int = FRAMES, size: int = SIZE) 
     return with_sensor_noise(pictures, key.of_clip("sensor")), truth
 
 
-def _actor(key: ClipKey, role: Role, azimuth: float, seconds: np.ndarray) -> Actor:
+def actor_in(key: ClipKey, role: Role, azimuth: float, seconds: np.ndarray) -> Actor:
     """A person in their place, for a camera at this azimuth (radians) as seen from the scene."""
     chance = key.chance("person", key.subject)
     body, sex = Body.random(chance)

@@ -104,7 +104,7 @@ def mirrored(channels: Channels) -> Channels:
 
 
 @dataclass(frozen=True)
-class Way:
+class Route:
     """The line on the floor along which "forward" runs: straight, or an arc that turns to the left.
 
     Attributes:
@@ -139,7 +139,7 @@ class Motion:
     skinning: np.ndarray
 
 
-def animate(body: Body, channels: Channels, way: Way) -> Motion:
+def animate(body: Body, channels: Channels, way: Route) -> Motion:
     """Let ``body`` act out ``channels``; the floor is y = 0."""
     scale = body.legs["Left"].length / REFERENCE_LEG
     heading = way.heading(channels["root"][:, 0] * scale)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 import numpy as np
 from markupsafe import Markup
 
-from cocon.report.heatmap import shaded
+from cocon.report.charts import shaded
 from cocon.report.inputs import UNREADABLE, Inputs, PageSection, reason
 from cocon.report.pictures import fit, grey_to_rgb, jpeg_uri, shown_by
 from cocon.report.sheets import spaced

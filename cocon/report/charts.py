@@ -1,4 +1,4 @@
-"""Line charts as SVG; colours come from the style sheet of the page or figure."""
+"""Line charts and shaded matrices as SVG; colours come from the style sheet of the page or figure."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal
 
+import numpy as np
 from markupsafe import Markup
 
 from cocon.report.style import marker_path
@@ -23,6 +24,8 @@ _FARTHEST = 1e12  # of x, which counts epochs
 _SAME = 1e-9  # values that differ by less, relatively, are drawn as one
 HUGE = 1e100
 """Numbers from this size on are left out of a chart, like those that are not finite."""
+
+LEVELS = 10
 
 
 @dataclass(frozen=True)
@@ -285,3 +288,31 @@ def spread(positions: Sequence[float], gap: float, low: float, high: float) -> l
     if placed and placed[0] < low:
         placed = [position + low - placed[0] for position in placed]
     return placed
+
+
+def shades(share_NM: np.ndarray, cell: float, margin: float = 0.0, levels: int = LEVELS) -> Markup:
+    """Squares of ``cell`` px for values in [0, 1], the top left one at (margin, margin); 0 is left out."""
+    level_NM = np.ceil(share_NM * levels - 1e-9).astype(int)
+    parts = []
+    for level in range(1, levels + 1):
+        cells = "".join(
+            f"M{margin + column * cell:.5g} {margin + row * cell:.5g}h{cell:.4g}v{cell:.4g}h-{cell:.4g}z"
+            for row, column in zip(*np.nonzero(level_NM == level), strict=True)
+        )
+        if cells:
+            parts.append(
+                Markup('<path class="heat" style="--level:{}" d="{}"/>').format(level / levels, cells)
+            )
+    return Markup("").join(parts)
+
+
+def shaded(share_NM: np.ndarray, name: str, cell: float = 12.0) -> Markup:
+    """A drawing of values in [0, 1], with its name as alternative text."""
+    rows, columns = share_NM.shape
+    return Markup(
+        '<svg class="heatmap" viewBox="-1 -1 {w:.0f} {h:.0f}" role="img" aria-label="{n}">{s}'
+        '<rect class="frame" width="{x}" height="{y}"/></svg>'
+    ).format(
+        w=columns * cell + 2, h=rows * cell + 2, n=name, s=shades(share_NM, cell, levels=20),
+        x=columns * cell, y=rows * cell,
+    )  # fmt: skip

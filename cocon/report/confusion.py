@@ -8,7 +8,7 @@ import numpy as np
 from markupsafe import Markup
 
 from cocon.pretrainings import RANDOM
-from cocon.report.heatmap import shades
+from cocon.report.charts import shades
 from cocon.report.inputs import ENSEMBLE, UNREADABLE, Inputs, PageSection, reason
 
 _LABELLED = 32

@@ -12,7 +12,7 @@ from cocon.files import atomic_path
 from cocon.report.flow_colour import colour_of_flow, pixels_of_stored
 from cocon.report.pictures import PERSONS, draw_skeleton, grey_to_rgb, numbers_of_persons
 from cocon.shards import Shard
-from cocon.shards.heatmaps import render_heatmaps
+from cocon.shards.codecs import render_heatmaps
 from cocon.views import COCO_KEYPOINTS, PHOTOGRAPH, VIEWS
 
 _GAP, _BAR = 2, 16

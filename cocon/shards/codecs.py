@@ -13,6 +13,7 @@ from typing import Literal
 import numpy as np
 
 from cocon.shards import dct, delta
+from cocon.shards.format import KEYPOINT_SHAPE
 from cocon.shards.picture import HEADER, Header
 
 PictureCodec = Literal["jpeg", "dct", "delta"]
@@ -115,3 +116,27 @@ def _decode_jpeg(data: bytes | memoryview, channels: int) -> np.ndarray:
         raise ValueError(f"a picture of {image.shape[0]} rows does not hold {channels} channels")
     stacked_CHW = image.reshape(channels, -1, image.shape[1])
     return np.ascontiguousarray(stacked_CHW.transpose(1, 2, 0))
+
+
+def render_heatmaps(
+    points_NJ3: np.ndarray, counts_T: Sequence[int], height: int, width: int, sigma: float
+) -> np.ndarray:
+    """Draw the keypoints of T frames as Gaussians; ``uint8`` (T, height, width, J).
+
+    A pixel's value is the largest over the persons of 255 * score * exp(-d^2 / 2 sigma^2), d being its
+    distance from the keypoint; pixel centres lie at half-integers. No person gives an empty map. Only the
+    pixels in which a Gaussian rounds to more than zero are computed.
+
+    Args:
+        points_NJ3: ``float32``, the persons of all frames: x and y as fractions of the picture, score.
+        counts_T: persons per frame.
+        height: px.
+        width: px.
+        sigma: of the Gaussians, px.
+    """
+    from cocon.shards.kernels import draw_gaussians
+
+    heat_THWJ = np.zeros((len(counts_T), height, width, KEYPOINT_SHAPE[0]), np.uint8)
+    if len(points_NJ3):
+        draw_gaussians(points_NJ3, np.cumsum([0, *counts_T]), float(sigma), heat_THWJ)
+    return heat_THWJ

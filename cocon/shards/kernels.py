@@ -36,7 +36,7 @@ def integrate(difference_N: np.ndarray, out_HX: np.ndarray) -> None:
 
 @kernel
 def draw_gaussians(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, out_THWJ: np.ndarray) -> None:
-    """Draw persons ``first_T[t]`` to ``first_T[t + 1]`` into frame t, see :mod:`cocon.shards.heatmaps`."""
+    """Draw persons ``first_T[t]`` to ``first_T[t + 1]`` into frame t, see :mod:`cocon.shards.codecs`."""
     frames, height, width, joints = out_THWJ.shape
     scale = _f4(-0.5 / (sigma * sigma))
     radius = math.ceil(sigma * math.sqrt(2 * math.log(510.0)))  # 255 exp(-r^2 / 2 sigma^2) = .5

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Protocol
 
 from cocon.errors import ShardError
-from cocon.shards.file_state import FileState
+from cocon.shards.format import FileState
 from cocon.shards.reader import ShardSet
 
 

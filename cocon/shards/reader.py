@@ -1,9 +1,10 @@
-"""Reads shards: no HDF5 lock, safe after fork and spawn, one page cache for all workers."""
+"""Reads and verifies shards: no HDF5 lock, safe after fork and spawn, one page cache for all workers."""
 
 from __future__ import annotations
 
 import logging
 import os
+import zlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property, lru_cache
 from pathlib import Path
@@ -13,10 +14,9 @@ import numpy as np
 from xxhash import xxh64_intdigest
 
 from cocon.errors import ShardError
-from cocon.shards.codecs import decode_into
+from cocon.shards.codecs import decode_into, render_heatmaps
 from cocon.shards.format import KEYPOINT_SHAPE, PERSON_BYTES, VideoInfo
 from cocon.shards.header import DamagedShardError
-from cocon.shards.heatmaps import render_heatmaps
 from cocon.shards.tables import read_contents
 from cocon.views import VIEWS
 
@@ -88,7 +88,7 @@ class Shard:
     Raises:
         ShardError: when the file is missing or cannot be read, is no shard, of another version, truncated, or
             its tables are damaged. Damaged frames are found when they are read (in version 2 by
-            :func:`cocon.shards.verify.verify` only).
+            :func:`cocon.shards.reader.verify` only).
     """
 
     def __init__(self, path: Path) -> None:
@@ -265,3 +265,22 @@ class ShardSet:
     def keypoints(self, video_id: str) -> list[np.ndarray]:
         """As :meth:`Shard.keypoints`."""
         return self.of_video(video_id).keypoints(video_id)
+
+
+def verify(path: Path) -> list[VideoInfo]:
+    """Read the whole shard and compare every checksum.
+
+    Returns:
+        The rows of the video table.
+
+    Raises:
+        ShardError: naming the first error.
+    """
+    shard = Shard(path)
+    for row, frames in shard.all_stored():
+        crc32 = 0
+        for data in frames:
+            crc32 = zlib.crc32(data, crc32)
+        if crc32 != row.crc32:
+            raise DamagedShardError(f"{path}: the checksum of video '{row.id}' is wrong")
+    return list(shard.videos.values())

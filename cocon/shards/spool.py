@@ -14,8 +14,7 @@ from xxhash import xxh64_intdigest
 
 from cocon.files import sync_folder
 from cocon.shards.codecs import is_of
-from cocon.shards.file_state import FileState
-from cocon.shards.format import KEYPOINT_SHAPE, Codec, Status, VideoInfo
+from cocon.shards.format import KEYPOINT_SHAPE, Codec, FileState, Status, VideoInfo
 
 _INDEX = np.dtype([("length", "<i8"), ("checksum", "<u8")])
 

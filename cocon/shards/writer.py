@@ -22,12 +22,10 @@ import numpy as np
 from cocon.errors import CoConError, ShardError
 from cocon.files import atomic_path, file_lock, fingerprint, no_room, read_json, write_json, write_text
 from cocon.shards.assemble import copy_frames, seal, write_tables
-from cocon.shards.file_state import UNKNOWN, FileState
-from cocon.shards.format import VERSION, Codec, VideoInfo, VideoRecord
+from cocon.shards.format import UNKNOWN, VERSION, Codec, FileState, VideoInfo, VideoRecord
 from cocon.shards.parameters import VERSIONS, essential
-from cocon.shards.reader import Shard
+from cocon.shards.reader import Shard, verify
 from cocon.shards.spool import VideoSpool, read_index
-from cocon.shards.verify import verify
 
 #: the reason of a row without a file
 MISSING = "file is missing"
@@ -343,7 +341,7 @@ def _states(sources: Any, video_ids: Sequence[str]) -> Mapping[str, FileState]:
     ):
         return sources or {}
     warnings.warn(
-        "ShardWriter(sources=...) is a mapping from a video's id to its cocon.shards.file_state.FileState",
+        "ShardWriter(sources=...) is a mapping from a video's id to its cocon.shards.format.FileState",
         FutureWarning,
         stacklevel=3,
     )

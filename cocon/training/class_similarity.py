@@ -84,9 +84,9 @@ def nearest_share(
     shares: list[np.ndarray] = []
     chances: list[np.ndarray] = []
     for rows, same_RN, other_RN in pairs.blocks():
-        judged_R = same_RN.any(1)
-        same_JN, compared_JN = same_RN[judged_R], (same_RN | other_RN)[judged_R]
-        cosines_JN = (x_ND[rows] @ x_ND.T)[judged_R]
+        evaluated_R = same_RN.any(1)
+        same_JN, compared_JN = same_RN[evaluated_R], (same_RN | other_RN)[evaluated_R]
+        cosines_JN = (x_ND[rows] @ x_ND.T)[evaluated_R]
         shares.append(_share(np.where(compared_JN, cosines_JN, -np.inf), same_JN, nearest))
         chances.append(same_JN.sum(1) / compared_JN.sum(1))
     share_N, chance_N = np.concatenate(shares), np.concatenate(chances)

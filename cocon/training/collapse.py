@@ -15,7 +15,7 @@ import torch.nn.functional as F
 
 from cocon.data.clips import ClipDataset
 from cocon.data.crops import crop_size
-from cocon.data.selection import scattered
+from cocon.data.training_videos import scattered
 from cocon.losses.cocon import CoConLoss
 from cocon.models.network import ViewNetwork
 from cocon.pretrainings import PRESETS, TERMS

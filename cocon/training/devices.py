@@ -15,7 +15,7 @@ import torch
 from torch import Tensor, distributed
 
 from cocon.errors import CoConError, ConfigError
-from cocon.machine.host_to_device import Late
+from cocon.machine.host_to_device import PendingCopy
 from cocon.machine.process_group import LISTENER, LOST
 
 ResultT = TypeVar("ResultT")
@@ -35,17 +35,17 @@ class Vote:
         answers: the values, or a pending transfer of them.
     """
 
-    def __init__(self, answers: Sequence[bool] | Late) -> None:
+    def __init__(self, answers: Sequence[bool] | PendingCopy) -> None:
         self._answers = answers
 
     @property
     def known(self) -> bool:
         """Whether :meth:`read` returns without waiting."""
-        return not isinstance(self._answers, Late)
+        return not isinstance(self._answers, PendingCopy)
 
     def read(self) -> list[bool]:
         """Wait for the answers and return them."""
-        answers = self._answers.read() if isinstance(self._answers, Late) else self._answers
+        answers = self._answers.read() if isinstance(self._answers, PendingCopy) else self._answers
         return [bool(answer) for answer in answers]
 
 
@@ -74,7 +74,7 @@ class World:
             return Vote(flags)
         votes = torch.stack([torch.full((), float(flag), device=self.device) for flag in flags])
         distributed.all_reduce(votes, distributed.ReduceOp.MAX)
-        return Vote(Late(votes))
+        return Vote(PendingCopy(votes))
 
     def sum_(self, values: Tensor) -> Tensor:
         """Sum a tensor over all processes, in place."""

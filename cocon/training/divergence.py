@@ -6,7 +6,7 @@ import math
 from collections.abc import Sequence
 
 from cocon.errors import CoConError
-from cocon.machine.host_to_device import Late
+from cocon.machine.host_to_device import PendingCopy
 from cocon.training.devices import World
 from cocon.training.log import Row
 
@@ -34,7 +34,7 @@ class StepValues:
     def __init__(
         self,
         names: Sequence[str],
-        means: Late,
+        means: PendingCopy,
         video_ids: Sequence[str],
         world: World,
         *,

@@ -10,8 +10,8 @@ from cocon.config.schema import Network
 from cocon.models.network import ViewNetwork, build_network
 from cocon.models.published import load_published
 from cocon.training.checkpoint import save_encoder
+from cocon.training.pretrain_job import InitSettings
 from cocon.training.seeds import derived_seed
-from cocon.training.settings import InitSettings
 
 
 def initial_network(view: str, settings: Network, seed: int) -> ViewNetwork:

@@ -15,18 +15,16 @@ from torch import nn
 from torch.utils.data import Dataset
 
 from cocon.config.schema import Training
-from cocon.data.batches import EpochBatches, steps_per_epoch
 from cocon.data.clips import Key
-from cocon.data.loader import Loader, workers_watched
+from cocon.data.loader import EpochBatches, Loader, steps_per_epoch, workers_watched
 from cocon.errors import CheckpointError
 from cocon.files.checked import reading
-from cocon.training.best import BestEpoch
 from cocon.training.context import RunContext
 from cocon.training.devices import Vote
 from cocon.training.divergence import StepValues, check_validation
 from cocon.training.interrupt import StopRequest, TrainingInterruptedError, stop_requests
 from cocon.training.log import Averages, Row, Stopwatch, Timing
-from cocon.training.saving import Checkpoints
+from cocon.training.saving import BestEpoch, Checkpoints
 from cocon.training.schedule import Schedule
 from cocon.training.step import BatchT, Optimisation
 from cocon.training.switches import Switches

@@ -8,10 +8,10 @@ from dataclasses import asdict, replace
 from typing import Any
 
 from cocon.config.differences import defaults_of
-from cocon.config.selection import pooling, pretraining_settings
+from cocon.config.keys_read import pooling, pretraining_settings
 from cocon.data.clips import ClipDataset
 from cocon.data.crops import centre_crop, crop_size
-from cocon.data.selection import Choosing, Selection, choosing_videos, select_videos
+from cocon.data.training_videos import BestEpochVideos, Selection, choosing_videos, select_videos
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.files import fingerprint, sha256_of
 from cocon.losses.cocon import canonical_order
@@ -187,7 +187,7 @@ def _description(
     job: PretrainJob,
     shards: dict[str, ShardSet],
     selection: Selection,
-    choosing: Choosing | None,
+    choosing: BestEpochVideos | None,
     world: World,
 ) -> dict[str, Any]:
     """Everything that the result depends on; ``run`` names its purpose."""

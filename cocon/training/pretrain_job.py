@@ -1,4 +1,4 @@
-"""The arguments of ``cocon pretrain``, and checks on them."""
+"""The arguments and settings of ``cocon init`` and ``cocon pretrain``, and checks on them."""
 
 from __future__ import annotations
 
@@ -7,12 +7,24 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
-from cocon.config.schema import Stage
-from cocon.data.batches import steps_per_epoch
+from cocon.config.schema import Clip, Network, Pretraining, Section, Stage
+from cocon.data.loader import steps_per_epoch
 from cocon.errors import ConfigError
 from cocon.files import check_output
 from cocon.pretrainings import PRESETS, STAGE1, WITHOUT_STAGE1
-from cocon.training.settings import PretrainSettings
+
+
+class InitSettings(Section):
+    """Settings of ``cocon init``."""
+
+    clip: Clip = Clip()
+    network: Network = Network()
+
+
+class PretrainSettings(InitSettings):
+    """Settings of ``cocon pretrain``."""
+
+    pretraining: Pretraining = Pretraining()
 
 
 @dataclass(frozen=True)

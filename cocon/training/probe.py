@@ -20,7 +20,7 @@ from torch import Tensor
 from cocon.config.schema import Clip
 from cocon.data.clips import ClipDataset
 from cocon.data.network_input import to_network_input
-from cocon.data.selection import Choosing, Selection, group_of, scattered
+from cocon.data.training_videos import BestEpochVideos, Selection, group_of, scattered
 from cocon.datasets.manifest import Video
 from cocon.losses.cocon import canonical_order
 from cocon.losses.instances import instance_features
@@ -132,13 +132,15 @@ class GroupProbe:
     Uses no random numbers.
 
     Args:
-        videos: all labelled; see :func:`cocon.data.selection.choosing_videos`.
+        videos: all labelled; see :func:`cocon.data.training_videos.choosing_videos`.
         shards: the frames by view.
         clip: what a clip is.
         batch_size: clips at once.
     """
 
-    def __init__(self, videos: Choosing, shards: dict[str, ShardSet], clip: Clip, batch_size: int) -> None:
+    def __init__(
+        self, videos: BestEpochVideos, shards: dict[str, ShardSet], clip: Clip, batch_size: int
+    ) -> None:
         ids = list(videos.labels)
         self._features = MiddleClips(shards, ids, clip, batch_size)
         self._labels_N = torch.tensor(list(videos.labels.values()))

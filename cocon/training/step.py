@@ -13,7 +13,7 @@ from torch.nn.parallel import DistributedDataParallel
 from torch.nn.utils import clip_grads_with_norm_, get_total_norm
 
 from cocon.config.schema import Training
-from cocon.machine.host_to_device import Late
+from cocon.machine.host_to_device import PendingCopy
 from cocon.training.devices import World, autocast
 from cocon.training.divergence import StepValues
 from cocon.training.schedule import Schedule
@@ -144,7 +144,7 @@ class Optimisation(ABC, Generic[BatchT]):
         means = sums.div_(len(window)).double()
         result = StepValues(
             (*names, "gradient_norm"),
-            Late(self.world.sum_(means) / self.world.size),
+            PendingCopy(self.world.sum_(means) / self.world.size),
             [name for batch in window for name in batch.video_id],
             self.world,
             scaled=self.scaler.is_enabled(),

@@ -13,14 +13,13 @@ from torch import Tensor, nn
 
 from cocon.config.schema import Pretraining, Stage
 from cocon.data.augmentation import Augmenter
-from cocon.data.batches import fixed_batches, shares, steps_per_epoch
 from cocon.data.clips import ClipDataset, Clips
-from cocon.data.loader import clip_bytes, number_of_workers
+from cocon.data.loader import clip_bytes, fixed_batches, number_of_workers, shares, steps_per_epoch
 from cocon.data.network_input import to_network_input
 from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss
 from cocon.machine.distributed import alone
-from cocon.machine.host_to_device import Late
+from cocon.machine.host_to_device import PendingCopy
 from cocon.models.network import ViewNetwork
 from cocon.pretrainings import PRESETS
 from cocon.training.collapse import likeness, terms_at_chance
@@ -209,7 +208,7 @@ class Trainer(Loop[Clips]):
             }
             with contextlib.nullcontext() if self.shares_validation else alone():
                 values = self.compare(inputs, batch.video_id)
-            late.append((values.keys(), Late(torch.stack(list(values.values())))))
+            late.append((values.keys(), PendingCopy(torch.stack(list(values.values())))))
         for names, values_of_batch in late:
             averages.add(dict(zip(names, values_of_batch.read(), strict=True)))
         return self.world.mean(averages.means())

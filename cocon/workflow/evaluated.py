@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from cocon.config.schema import Config
+from cocon.config.schema import Config, Network
+from cocon.evaluation.paper import NETWORKS, Setting, wanted
 from cocon.pretrainings import RANDOM, STAGE1, start_of
 from cocon.protocols import FEATURES, PROTOCOLS
 from cocon.workflow.paths import ENSEMBLE, Paths
@@ -42,7 +43,7 @@ def cells_of(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
     return [
         Cell(paths.run_for(dataset, pretraining, split), pretraining, view, protocol, split)
         for protocol in evaluation.protocols
-        for pretraining in dict.fromkeys(evaluation.judged_by(protocol))
+        for pretraining in dict.fromkeys(evaluation.evaluated_by(protocol))
         for view in views_and_ensemble(paths.config, dataset)
         for split in splits
     ]
@@ -102,3 +103,34 @@ class Evaluated:
         for run, pretraining in with_starts(self.paths, ((c.run, c.pretraining) for c in self.cells)):
             found.setdefault(pretraining, []).append(run)
         return found
+
+
+def setting_of(config: Config, dataset: str) -> Setting:
+    """What a published figure must have in common with a result to be compared with it."""
+    source = config.trained_on(dataset)
+    network = config.recipe_of(source).network.of("rgb")
+    return Setting(
+        kind=config.datasets[dataset].kind,
+        pretrained_on=config.datasets[source].kind,
+        layers=network.layers,
+        pixels=config.recipe_of(dataset).clip.crop.get("rgb", 1),
+        views=len(config.views_of(source)),
+        **_shape(network),
+    )
+
+
+def _shape(network: Network) -> dict[str, Any]:
+    """What else of a network counts: nothing where its layers already are those of no published figure."""
+    return network.model_dump(include={"encoder", "width", "features"}) if network.layers in NETWORKS else {}
+
+
+def paper_cells(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
+    """The metrics behind the cells that belong to a data set."""
+    found = wanted(setting_of(paths.config, dataset))
+    if paths.config.datasets[dataset].shards_of:  # what owns the shards has the same random networks
+        found = [(pretraining, view) for pretraining, view in found if pretraining != RANDOM]
+    return [
+        Cell(paths.run_for(dataset, pretraining, split), pretraining, view, "finetune", split)
+        for pretraining, view in found
+        for split in splits
+    ]

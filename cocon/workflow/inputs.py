@@ -10,9 +10,8 @@ from collections.abc import Iterable
 from cocon.config.schema import Config
 from cocon.datasets.splits import ANY
 from cocon.pretrainings import RANDOM
-from cocon.workflow.evaluated import Cell, cells_of
+from cocon.workflow.evaluated import Cell, cells_of, paper_cells
 from cocon.workflow.lists import VideoLists
-from cocon.workflow.paper import paper_cells
 from cocon.workflow.paths import Paths
 
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from cocon.config.selection import Document
+from cocon.config.keys_read import Document
 
 
 @dataclass(frozen=True)

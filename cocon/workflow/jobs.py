@@ -13,8 +13,7 @@ from functools import cache
 from typing import Any
 
 from cocon.config.config_files import merged
-from cocon.config.schema import Config, Finetune
-from cocon.config.selection import (
+from cocon.config.keys_read import (
     Document,
     clip_settings,
     network_settings,
@@ -24,13 +23,13 @@ from cocon.config.selection import (
     shown_in_report,
     values_of,
 )
+from cocon.config.schema import Config, Finetune
 from cocon.datasets.splits import ANY
 from cocon.versions import STAGES, extraction_version, version_of
 from cocon.workflow.ablations import Ablations
-from cocon.workflow.evaluated import Cell, cells_of
+from cocon.workflow.evaluated import Cell, cells_of, paper_cells, setting_of
 from cocon.workflow.job import Job, changed_keys, chosen_keys, given
 from cocon.workflow.lists import VideoLists, identity_of_table, said_by_shard
-from cocon.workflow.paper import paper_cells, setting_of
 from cocon.workflow.passes import backend_of, passes, settings_of_extraction
 from cocon.workflow.paths import ENSEMBLE, Paths, split_of_part
 from cocon.workflow.running import max_failed_fraction, pretraining_runs, protocol_runs

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from cocon.config.schema import Config, Dataset
-from cocon.data.selection import check_batches
+from cocon.data.training_videos import check_batches
 from cocon.datasets.availability import check_videos
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.registry import check_labels, list_videos
@@ -32,7 +32,7 @@ from cocon.datasets.splits import (
 )
 from cocon.errors import CoConError
 from cocon.shards import Shard, shard_of
-from cocon.shards.file_state import FileState
+from cocon.shards.format import FileState
 from cocon.workflow.paths import part_of_split
 from cocon.workflow.running import max_failed_fraction
 

@@ -11,8 +11,8 @@ from typing import Any
 
 from pydantic import BaseModel
 
+from cocon.config.keys_read import RUNNING
 from cocon.config.schema import Config, Running
-from cocon.config.selection import RUNNING
 from cocon.protocols import PROTOCOLS
 
 
@@ -30,7 +30,7 @@ def config_files(own: Sequence[str], given: Sequence[str], alone: bool) -> list[
 
 
 def running_settings(job: BaseModel, section: BaseModel) -> dict[str, Any]:
-    """The keys that a user has set and documents leave out: RUNNING of :mod:`cocon.config.selection`, and
+    """The keys that a user has set and documents leave out: RUNNING of :mod:`cocon.config.keys_read`, and
     those whose earlier defaults count as defaults.
 
     Args:

@@ -14,7 +14,7 @@ from cocon.config.schema import Config, Section
 
 #: sections that commands take, and that they write into files
 ELSEWHERE = (
-    "cocon.training.settings",
+    "cocon.training.pretrain_job",
     "cocon.evaluation.settings",
     "cocon.evaluation.paper",
     "cocon.report.settings",

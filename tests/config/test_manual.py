@@ -13,9 +13,8 @@ import pytest
 import yaml
 
 from cocon.cli import main
-from cocon.config.json_schema import compact, json_schema
 from cocon.config.load import load_config
-from cocon.config.manual import default_file, page
+from cocon.config.manual import compact, default_file, json_schema, page
 from cocon.config.schema import Config, Recipe, Section
 
 REPOSITORY = Path(__file__).parents[2]

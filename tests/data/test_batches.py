@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from cocon.data.batches import EpochBatches, fixed_batches, shares, steps_per_epoch
+from cocon.data.loader import EpochBatches, fixed_batches, shares, steps_per_epoch
 from cocon.errors import DatasetError
 
 

@@ -7,8 +7,8 @@ from unittest.mock import patch
 import numpy as np
 import pytest
 
-from cocon.data import cache as module
-from cocon.data.cache import FrameCache
+from cocon.data import clips as module
+from cocon.data.clips import FrameCache
 from cocon.shards import ShardSet
 
 BYTES = 6 * 24 * 32 * 3  # of one video below

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.folds import divide, folds_of
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import check_labels, list_videos
+from cocon.datasets.splits import divide, folds_of
 from cocon.errors import DatasetError
 
 Row = tuple[str, str, str, str]

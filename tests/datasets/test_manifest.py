@@ -9,7 +9,7 @@ from cocon.cli import main
 from cocon.datasets.manifest import Facts, Video, read_manifest, videos_of, write_manifest
 from cocon.errors import DatasetError
 from cocon.files import read_csv
-from cocon.shards.file_state import UNKNOWN, FileState
+from cocon.shards.format import UNKNOWN, FileState
 
 VIDEOS = [
     Video("a/x", Path("v/a/x.mp4"), "a", "g1", {"1": "train", "2": "test"}),

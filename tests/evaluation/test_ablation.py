@@ -20,11 +20,11 @@ from cocon.evaluation.ablation import (
     write_ablation,
 )
 from cocon.evaluation.ablation_table import format_ablation
+from cocon.evaluation.class_similarity import Likeness, write_likeness
 from cocon.evaluation.compared import Compared
 from cocon.evaluation.features import Features, write_features
 from cocon.evaluation.frame_size import FrameSize, write_frame_size
 from cocon.evaluation.metrics import Result, Task
-from cocon.evaluation.neighbours import Likeness, write_likeness
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.files import read_csv, read_json, write_json
 

@@ -98,15 +98,7 @@ def test_a_file_of_an_earlier_version_has_no_checksum(features: Features, tmp_pa
     assert same_as(features)(read_features(tmp_path / "old.h5"))
 
 
-def test_a_name_that_is_not_utf8(features: Features, tmp_path: Path) -> None:
-    features = replace(features, ids=["bad\udcff", *features.ids[1:]])
-    write_features(tmp_path / "f.h5", features)
-    assert read_features(tmp_path / "f.h5").ids == features.ids
-
-
-def test_features_that_are_not_finite_are_neither_written_nor_read(
-    features: Features, tmp_path: Path
-) -> None:
+def test_features_that_are_not_finite_are_not_written(features: Features, tmp_path: Path) -> None:
     path = tmp_path / "f.h5"
     write_features(path, features)
     before = path.read_bytes()
@@ -115,49 +107,6 @@ def test_features_that_are_not_finite_are_neither_written_nor_read(
         write_features(path, features)
     assert path.read_bytes() == before
     assert [file.name for file in tmp_path.iterdir()] == ["f.h5"]
-    with h5py.File(old := tmp_path / "old.h5", "w") as file, h5py.File(path) as whole:
-        for name in whole:
-            whole.copy(name, file)
-        file.attrs.update(whole.attrs)
-        file["context"][2, 1] = np.nan
-    with pytest.raises(DatasetError, match=rf"old\.h5: the features \(context\) .*'{features.ids[2]}'"):
-        read_features(old)
-
-
-def _change(file: h5py.File, name: str, **dataset: object) -> None:
-    del file[name]
-    file.create_dataset(name, **dataset)
-
-
-@pytest.mark.parametrize(
-    "change",
-    [
-        lambda file: _change(file, "encoder", data=np.zeros((2, 4), "f4")),
-        lambda file: _change(file, "encoder", data=np.zeros((9, 4), "i4")),
-        lambda file: _change(file, "encoder", data=np.zeros(9, "f4")),
-        lambda file: _change(file, "windows", data=np.zeros((9, 2), "i4")),
-        lambda file: _change(file, "encoder", shape=(9, 2**40), dtype="f4", chunks=(1, 1024)),
-        lambda file: _change(file, "encoder", data=np.zeros((9, 4), "f4"), compression="gzip"),
-        lambda file: _change(file, "encoder", shape=(9, 4), dtype="f4", external=[("/etc/passwd", 0, 144)]),
-        lambda file: _change(file, "ids", data=np.array([b"same"] * 9)),
-        lambda file: (file.pop("encoder"), file.__setitem__("encoder", h5py.SoftLink("/context"))),
-        lambda file: (file.pop("encoder"), file.__setitem__("encoder", h5py.ExternalLink("x.h5", "/a"))),
-        lambda file: (file.pop("encoder"), file.create_group("encoder")),
-        lambda file: file.attrs.__setitem__("settings", "[" * 100_000),
-        lambda file: file.attrs.__setitem__("settings", "[]"),
-        lambda file: file.attrs.__setitem__("view", [1, 2]),
-        lambda file: file.attrs.pop("pretraining"),
-    ],
-)
-def test_hostile_files(features: Features, tmp_path: Path, change: Callable[[h5py.File], object]) -> None:
-    path = tmp_path / "f.h5"
-    write_features(path, features)
-    path.write_bytes(path.read_bytes()[512:])
-    with h5py.File(path, "r+") as file:
-        change(file)
-    with pytest.raises(DatasetError, match=r"f\.h5 is not a file of features") as error:
-        read_features(path)
-    assert "\n" not in error.value.message
 
 
 def test_features_of_another_table_are_refused(

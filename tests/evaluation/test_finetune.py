@@ -16,8 +16,7 @@ from cocon.data.network_input import to_network_input
 from cocon.errors import CoConError, ConfigError, ShardError
 from cocon.evaluation import finetune as module
 from cocon.evaluation.classifier_file import load_classifier
-from cocon.evaluation.classifier_trainer import ClassifierTrainer
-from cocon.evaluation.finetune import FinetuneJob, finetune
+from cocon.evaluation.finetune import ClassifierTrainer, FinetuneJob, finetune
 from cocon.evaluation.scores import ClassScores
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.files import read_json

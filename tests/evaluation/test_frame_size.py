@@ -43,6 +43,6 @@ def test_videos_without_frames_are_left_out(striped: Path, capsys: pytest.Captur
     found = read_frame_size(output)
     assert (found.sizes, found.n) == (1, 5), "run/test1 was skipped"
     assert "1 sizes; " in capsys.readouterr().out
-    write_json(output, {"split": "1", "sizes": 1, "top1": 3, "n": 5})
+    write_json(output, {"split": "1", "sizes": 1, "top1": "all", "n": 5})
     with pytest.raises(DatasetError, match="is not a file of `cocon sizes`"):
         read_frame_size(output)

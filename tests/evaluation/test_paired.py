@@ -117,7 +117,7 @@ def test_splits_weigh_the_same_and_a_video_of_two_is_drawn_once() -> None:
     assert (found.low, found.high) == pytest.approx((0, 1 / 3))
 
 
-def test_only_videos_that_both_have_judged_are_compared() -> None:
+def test_only_videos_that_both_have_evaluated_are_compared() -> None:
     mine, others = hits([1, 1, 0]), {"1": {"v1": np.array([False]), "new": np.array([True])}}
     found = compared(mine, others)
     assert (found.n, found.difference) == (1, 1)

@@ -10,7 +10,7 @@ from cocon.config.schema import Config
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.paper import Setting, cells_beside, format_cells, wanted, whole_table
 from cocon.files import read_csv, read_json, write_json
-from cocon.workflow.paper import setting_of
+from cocon.workflow.evaluated import setting_of
 
 R18, R34 = (2, 2, 2, 2), (3, 4, 6, 3)
 UCF = Setting(kind="ucf101", pretrained_on="ucf101", layers=R18, pixels=128, views=4)

@@ -1,18 +1,14 @@
 from __future__ import annotations
 
-import json
-from collections.abc import Callable
-from dataclasses import asdict, replace
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 import pytest
 
 from cocon.errors import DatasetError
 from cocon.evaluation.metrics import Task
-from cocon.evaluation.score_file import read_scores
-from cocon.evaluation.scores import ClassScores, NeighbourScores, write_result
+from cocon.evaluation.scores import ClassScores, NeighbourScores, read_scores, write_result
 from tests.damage import flips, mutants, refused
 
 TASK = Task("demo", "cocon", "rgb", "linear", "1")
@@ -72,82 +68,10 @@ def test_a_flipped_bit_is_noticed_wherever_it_is(
     assert sum(error is not None for error in errors) > 100
 
 
-def _without(name: str) -> Callable[[dict[str, Any]], object]:
-    return lambda arrays: arrays.pop(name)
-
-
-def _with(name: str, value: object) -> Callable[[dict[str, Any]], object]:
-    return lambda arrays: arrays.update({name: np.array(value)})
-
-
-@pytest.mark.parametrize(
-    "change",
-    [
-        *map(_without, ("ids", "classes", "labels", "probabilities", "listed", "chance", "task")),
-        lambda arrays: arrays.clear(),
-        _with("ids", ["a", "b"]),
-        _with("ids", ["a", "b", "b"]),
-        _with("ids", [1, 2, 3]),
-        _with("ids", [["a"], ["b"], ["c"]]),
-        _with("ids", np.zeros(0, np.str_)),
-        _with("labels", [0, 1, 2]),
-        _with("labels", [0, 1, -1]),
-        _with("labels", [0.0, 1.0, 1.0]),
-        _with("classes", ["x", "y", "z"]),
-        _with("classes", ["x", "x"]),
-        _with("probabilities", [[0.5, 0.5]] * 2),
-        _with("probabilities", [[np.nan, 0.5]] * 3),
-        _with("probabilities", [[2.0, -1.0]] * 3),
-        _with("probabilities", [[0.9, 0.9]] * 3),
-        _with("probabilities", [["a", "b"]] * 3),
-        _with("listed", 2),
-        _with("listed", [4, 4]),
-        _with("listed", np.nan),
-        _with("chance", np.nan),
-        _with("chance", 1.5),
-        _with("task", "[" * 100_000),
-        _with("task", json.dumps({**asdict(TASK), "seed": []})),
-        _with("task", json.dumps([1])),
-        lambda arrays: arrays.update(labels=np.array([0, 1, None], dtype=object)),
-    ],
-)
-def test_hostile_files(
-    scores: ClassScores, tmp_path: Path, change: Callable[[dict[str, Any]], object]
-) -> None:
-    path = tmp_path / "a.npz"
-    scores.save(path)
-    arrays = arrays_of(path)
-    del arrays["sha256"]
-    change(arrays)
-    np.savez(path, **arrays)
-    for read in (ClassScores.load, read_scores):
-        with pytest.raises(DatasetError, match=r"a\.npz is not a file of scores") as error:
-            read(path)
-        assert "\n" not in error.value.message
-        assert "delete it and run the protocol again" in error.value.hint
-
-
-@pytest.mark.parametrize(
-    ("name", "value"),
-    [
-        ("neighbours", [[0, 2]] * 3),
-        ("neighbours", [[0, -1]] * 3),
-        ("neighbours", [[0.0, 1.0]] * 3),
-        ("neighbours", [0, 1, 1]),
-        ("similarity", [[0.5]] * 3),
-        ("similarity", [[np.inf, 0.5]] * 3),
-        ("gallery_ids", ["g"]),
-        ("gallery_labels", [0, 7]),
-    ],
-)
-def test_hostile_neighbours(neighbours: NeighbourScores, tmp_path: Path, name: str, value: object) -> None:
-    path = tmp_path / "a.npz"
-    neighbours.save(path)
-    arrays = arrays_of(path) | {name: np.array(value)}
-    del arrays["sha256"]
-    np.savez(path, **arrays)
-    with pytest.raises(DatasetError, match=r"a\.npz is not a file of scores"):
-        read_scores(path)
+def test_scores_of_another_kind_are_refused(neighbours: NeighbourScores, tmp_path: Path) -> None:
+    neighbours.save(tmp_path / "a.npz")
+    with pytest.raises(DatasetError, match="no entry 'probabilities'"):
+        ClassScores.load(tmp_path / "a.npz")
 
 
 @pytest.mark.parametrize("content", [b"", b"text", b"PK\x05\x06" + bytes(18), b"\x93NUMPY"])

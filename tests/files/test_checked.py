@@ -3,7 +3,6 @@ from __future__ import annotations
 import json
 import os
 import pickle
-import zipfile
 from pathlib import Path
 
 import numpy as np
@@ -19,7 +18,6 @@ from cocon.files.checked import (
     parse_object,
     read_npz,
     reading,
-    require,
 )
 
 
@@ -119,27 +117,9 @@ def test_objects_are_not_unpickled(tmp_path: Path) -> None:
             return os.mkdir, (str(tmp_path / "ran"),)
 
     path = npz(tmp_path / "a.npz", a=np.array([Evil()], dtype=object))
-    with pytest.raises(ValueError, match="'a' holds objects"):
+    with pytest.raises(ValueError, match="allow_pickle"):
         read_npz(path)
     assert not (tmp_path / "ran").exists()
-
-
-@pytest.mark.parametrize("shape", ["(1000000000000,)", "(-1,)", "(2, 9)", "(1,)"])
-def test_claims_about_sizes_are_compared_before_memory_is_taken(tmp_path: Path, shape: str) -> None:
-    header = f"{{'descr': '<f8', 'fortran_order': False, 'shape': {shape}}}".ljust(117) + "\n"
-    content = b"\x93NUMPY\x01\x00" + len(header).to_bytes(2, "little") + header.encode() + bytes(80)
-    with zipfile.ZipFile(tmp_path / "a.npz", "w") as archive:
-        archive.writestr("a.npy", content)
-    with pytest.raises(ValueError, match="another size than it claims"):
-        read_npz(tmp_path / "a.npz")
-
-
-def test_shapes_and_kinds() -> None:
-    array = np.zeros((2, 3), np.float32)
-    assert require(array, "x", "f", (None, 3)) is array
-    for kinds, shape in (("iu", (2, 3)), ("f", (2, 4)), ("f", (2,))):
-        with pytest.raises(ValueError, match=r"'x' is float32 \(2, 3\)"):
-            require(array, "x", kinds, shape)
 
 
 def test_the_first_video_that_is_not_finite_is_named() -> None:

@@ -25,8 +25,8 @@ def test_every_recipe_can_be_measured(name: str, monkeypatch: pytest.MonkeyPatch
         "network": recipe.network.model_copy(update={"layers": (1, 1, 1, 1), "width": 8, "features": 16}),
     }
     found = rates.measure_rates(recipe.model_copy(update=small), views, 3, torch.device("cpu"), 1)
-    assert list(found.alone) == list(found.judged) == list(found.parameters) == views
+    assert list(found.alone) == list(found.evaluated) == list(found.parameters) == views
     for view in views:
         # forth and back are about three times as much as forth alone
-        assert 2 < found.alone[view].flops / found.judged[view].flops < 4
+        assert 2 < found.alone[view].flops / found.evaluated[view].flops < 4
     assert found.together.flops > sum(rate.flops for rate in found.alone.values())

@@ -25,10 +25,10 @@ def config(**changes: Any) -> Config:
 
 
 def plan(settings: Config, gpus: int = 0, gpu_tflops: float | None = None) -> Plan:
-    # A frame takes 10 ms per view, a clip 1 s alone, .25 s to be judged, 3 s in all views.
+    # A frame takes 10 ms per view, a clip 1 s alone, .25 s to be evaluated, 3 s in all views.
     rate = {view: Rate(1.0, 1e12, "cpu", 1) for view in VIEWS}
-    judged = {view: Rate(0.25, 0.25e12, "cpu", 1) for view in VIEWS}
-    rates = Rates(rate, judged, Rate(3.0, 3e12, "cpu", 1), 1e-6, 1e-9, dict.fromkeys(VIEWS, 1000))
+    evaluated = {view: Rate(0.25, 0.25e12, "cpu", 1) for view in VIEWS}
+    rates = Rates(rate, evaluated, Rate(3.0, 3e12, "cpu", 1), 1e-6, 1e-9, dict.fromkeys(VIEWS, 1000))
     # Videos of 120 frames: one window each.
     costs = ExtractionCosts(dict.fromkeys(VIEWS, ViewCost(0.01, 100.0, False)), 120_000, ())
     return Plan(settings, "mine", ROLES, costs, rates, gpus, gpu_tflops)

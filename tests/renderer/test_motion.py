@@ -11,7 +11,7 @@ from cocon.renderer.actions import Style, perform
 from cocon.renderer.body import Body
 from cocon.renderer.camera import Camera, Filming
 from cocon.renderer.liveliness import enliven
-from cocon.renderer.posture import CHANNELS, Posture, Way, animate, interpolate, mirrored
+from cocon.renderer.posture import CHANNELS, Posture, Route, animate, interpolate, mirrored
 from cocon.renderer.rotations import align, euler, limb, pitch, roll, unit, yaw
 
 SECONDS = np.arange(64) / 32
@@ -78,7 +78,7 @@ def test_inverse_kinematics_reaches_the_ankle(body):
     leg = body.legs["Left"]
     scale = leg.length / 0.83
     posture = Posture(root=(0, -0.25, 0), left_foot=(0.2, 0.1, -0.2), right_foot=(-0.15, 0, 0.15))
-    motion = animate(body, interpolate([(0, posture), (1, posture)], np.array([0.5])), Way())
+    motion = animate(body, interpolate([(0, posture), (1, posture)], np.array([0.5])), Route())
     for side, foot in (("Left", posture.left_foot), ("Right", posture.right_foot)):
         hip, knee, ankle = (bone(motion, body, side + name)[0] for name in ("UpLeg", "Leg", "Foot"))
         assert np.allclose(ankle, np.array(foot) * scale + [0, leg.ankle_height, 0], atol=1e-6)
@@ -91,7 +91,7 @@ def test_inverse_kinematics_reaches_the_ankle(body):
 def test_feet_of_those_who_stand_do_not_move(body, action):
     rng = np.random.default_rng(5)
     channels = enliven(perform(action, Style.random(rng), rng, SECONDS), rng, SECONDS)
-    motion = animate(body, channels, Way())
+    motion = animate(body, channels, Route())
     for name in ("LeftFoot", "RightFoot", "LeftToeBase", "RightToeBase"):
         assert np.ptp(bone(motion, body, name), axis=0).max() < 1e-6
 
@@ -104,7 +104,7 @@ def test_a_foot_in_stance_is_planted_and_running_has_a_flight(body, action, curv
     channels |= {
         name: channels[name] - [channels["root"][0, 0], 0, 0] for name in ("root", "left_foot", "right_foot")
     }
-    motion = animate(body, channels, Way(curvature))
+    motion = animate(body, channels, Route(curvature))
     down = {}
     for side, tilt in (("Left", channels["heels"][:, 0]), ("Right", channels["heels"][:, 1])):
         down[side] = channels[f"{side.lower()}_foot"][:, 1] == 0
@@ -122,7 +122,7 @@ def test_a_foot_in_stance_is_planted_and_running_has_a_flight(body, action, curv
 
 def test_running_lifts_knee_and_heel(body):
     rng = np.random.default_rng(2)
-    motion = animate(body, perform("run", Style.random(rng), rng, SECONDS), Way())
+    motion = animate(body, perform("run", Style.random(rng), rng, SECONDS), Route())
     hips, knee, ankle = (bone(motion, body, name) for name in ("Hips", "RightLeg", "RightFoot"))
     assert (knee[:, 0] - hips[:, 0]).max() > 0.22  # knee drive
     behind = ankle[:, 0] < hips[:, 0]
@@ -131,7 +131,7 @@ def test_running_lifts_knee_and_heel(body):
 
 
 def test_an_arc_keeps_distances_along_the_way():
-    way = Way(curvature=0.4)
+    way = Route(curvature=0.4)
     steps = np.linspace(0, 3, 301)
     points = way.place(np.stack([steps, 0 * steps, 0 * steps], 1))
     assert np.linalg.norm(np.diff(points, axis=0), axis=1).sum() == pytest.approx(3, rel=1e-4)

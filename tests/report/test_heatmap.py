@@ -2,7 +2,7 @@ from xml.etree import ElementTree
 
 import numpy as np
 
-from cocon.report.heatmap import LEVELS, shaded, shades
+from cocon.report.charts import LEVELS, shaded, shades
 
 
 def test_stronger_values_have_stronger_shades_and_zero_has_none() -> None:

@@ -13,7 +13,7 @@ from xxhash import xxh64_intdigest
 from cocon.errors import ShardError
 from cocon.shards import Shard, ShardWriter, VideoRecord
 from cocon.shards.codecs import encode_as
-from cocon.shards.verify import verify
+from cocon.shards.reader import verify
 
 VIEWS = {"dct": "rgb", "jpeg": "rgb", "delta": "flow", "keypoints": "pose"}
 

@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from cocon.shards.file_state import UNKNOWN, FileState, same_time
+from cocon.shards.format import UNKNOWN, FileState, same_time
 
 SECOND = 10**9
 

@@ -15,7 +15,7 @@ import pytest
 
 from cocon.errors import ShardError
 from cocon.shards import Shard, ShardWriter, VideoRecord, tables
-from cocon.shards.verify import verify
+from cocon.shards.reader import verify
 from tests.shards.hostile import edit, replace, sealed, write
 
 

@@ -9,7 +9,7 @@ from cocon.datasets.manifest import Video
 from cocon.errors import ShardError
 from cocon.shards import ShardSet, ShardWriter, VideoRecord
 from cocon.shards.codecs import encode_as
-from cocon.shards.file_state import UNKNOWN, FileState
+from cocon.shards.format import UNKNOWN, FileState
 from cocon.shards.membership import check
 from tests.shards.hostile import PICTURES
 

@@ -14,10 +14,9 @@ import pytest
 
 from cocon.errors import ShardError
 from cocon.shards import Shard, ShardSet, ShardWriter, VideoRecord, shard_of
-from cocon.shards.codecs import encode
-from cocon.shards.file_state import FileState
-from cocon.shards.heatmaps import render_heatmaps
-from cocon.shards.verify import verify
+from cocon.shards.codecs import encode, render_heatmaps
+from cocon.shards.format import FileState
+from cocon.shards.reader import verify
 
 rng = np.random.default_rng(0)
 

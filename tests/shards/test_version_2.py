@@ -16,8 +16,8 @@ import pytest
 from cocon.cli import main
 from cocon.errors import ShardError
 from cocon.shards import Shard, ShardSet
-from cocon.shards.file_state import UNKNOWN
-from cocon.shards.verify import verify
+from cocon.shards.format import UNKNOWN
+from cocon.shards.reader import verify
 
 PICTURES = (np.arange(3 * 6 * 8) * 5 % 256).astype(np.uint8).reshape(3, 6, 8, 1)
 

@@ -17,8 +17,8 @@ from cocon.errors import ShardError
 from cocon.files import fingerprint, read_json
 from cocon.shards import Shard, ShardWriter
 from cocon.shards.codecs import encode_as
-from cocon.shards.file_state import FileState
-from cocon.shards.verify import verify
+from cocon.shards.format import FileState
+from cocon.shards.reader import verify
 from tests import full_disk
 
 SIZE = {"height": 12, "width": 16, "source_height": 24, "source_width": 32, "fps": 25.0}

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 import pytest
 import yaml
 
+from tests import warm
 from tests.slurm.cluster import Cluster, why_not
 from tests.training.conftest import dataset
 
@@ -46,11 +47,11 @@ class Run:
     def start(self, *arguments: str, profile: str = "--profile") -> subprocess.Popen[str]:
         """A run on the cluster; its output goes to ``snakemake.log``."""
         slurm = [profile, str(self.repository / "profiles" / "slurm"), *QUICK]
-        return self._start(*slurm, *arguments)
+        return self._start(sys.executable, *slurm, *arguments)
 
     def start_here(self, *arguments: str) -> subprocess.Popen[str]:
         """A run on this machine."""
-        return self._start("--cores", "2", *arguments)
+        return self._start(str(warm.folder() / "python"), "--cores", "2", *arguments)
 
     def finish(self, process: subprocess.Popen[str]) -> str:
         """Wait for a run that must succeed; its output."""
@@ -66,9 +67,9 @@ class Run:
         found.sort(key=lambda job: int(job.number))
         return [job for job in found if state in ("", job.state)]
 
-    def _start(self, *arguments: str) -> subprocess.Popen[str]:
+    def _start(self, python: str, *arguments: str) -> subprocess.Popen[str]:
         where = ["--snakefile", str(self.repository / "Snakefile"), "--directory", str(self.folder)]
-        command = [sys.executable, "-m", "snakemake", *where, "--nocolor", *arguments]
+        command = [python, "-m", "snakemake", *where, "--nocolor", *arguments]
         # The nodes have no names that could be resolved; all of them are here.
         environment = {**self.cluster.environment, "GLOO_SOCKET_IFNAME": "lo"}
         with (self.folder / "snakemake.log").open("w") as log:

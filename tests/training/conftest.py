@@ -14,8 +14,7 @@ from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
 from cocon.training.devices import World, resolve_device
 from cocon.training.pretrain import pretrain
-from cocon.training.pretrain_job import PretrainJob
-from cocon.training.settings import PretrainSettings
+from cocon.training.pretrain_job import PretrainJob, PretrainSettings
 
 SIZE, FRAMES = 36, 10
 SETTINGS: dict[str, Any] = {

@@ -30,8 +30,7 @@ from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.log import Reporter, read_log
 from cocon.training.loggers import Loggers
 from cocon.training.pretrain import pretrain
-from cocon.training.pretrain_job import PretrainJob
-from cocon.training.settings import PretrainSettings
+from cocon.training.pretrain_job import PretrainJob, PretrainSettings
 from cocon.training.state import RunState
 from cocon.training.trainer import Trainer
 from tests.counting import Collectives

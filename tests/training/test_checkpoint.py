@@ -14,7 +14,7 @@ from cocon.errors import CheckpointError
 from cocon.training.checkpoint import load_encoder, read_info, save_encoder
 from cocon.training.initialise import initial_network, write_initial_encoders
 from cocon.training.network_file import changed_normalisation
-from cocon.training.settings import InitSettings
+from cocon.training.pretrain_job import InitSettings
 from cocon.views import VIEWS
 from tests.damage import flips, mutants, refused
 

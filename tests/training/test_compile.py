@@ -31,7 +31,7 @@ SHAPES: dict[str, dict[str, Any]] = {"resnet2d3d": {"layers": (1, 1, 1, 1)}, "r2
 @pytest.fixture(autouse=True)
 def only_traced(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """Graphs are made, and run operator by operator; more of them than the limit are an error."""
-    monkeypatch.setattr(nn.Module, "compile", partialmethod(nn.Module.compile, backend="aot_eager"))
+    monkeypatch.setattr(nn.Module, "compile", partialmethod(nn.Module.compile, backend="eager"))
     torch._dynamo.reset()
     counters.clear()
     with torch._dynamo.config.patch(recompile_limit=8, fail_on_recompile_limit_hit=True):
@@ -93,7 +93,9 @@ def test_evaluation_is_not_compiled_and_names_stay(context: RunContext) -> None:
     assert made() == before
 
 
-def test_the_layout_of_weights_stays(context: RunContext) -> None:
+def test_the_layout_of_weights_stays(context: RunContext, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Here the backward pass is traced, too, which takes several times as long."""
+    monkeypatch.setattr(nn.Module, "compile", partialmethod(nn.Module.compile, backend="aot_eager"))
     settings = {"channels_last_3d": True, "clip_gradient": 1.0}
     shape = network("resnet2d3d")
     plain = steps(pretraining(context, "cocon", 4, VIEWS, shape, **settings), 2)

@@ -13,7 +13,7 @@ from torch.utils.data import Dataset
 from cocon.config.schema import Augmentation, Clip, Finetune, Network, Pretraining, Stage
 from cocon.data.augmentation import Augmenter
 from cocon.data.clips import Clips
-from cocon.evaluation.classifier_trainer import ClassifierTrainer
+from cocon.evaluation.finetune import ClassifierTrainer
 from cocon.evaluation.labelled_clips import LabelledClip
 from cocon.models.classifier import Classifier
 from cocon.pretrainings import PRESETS

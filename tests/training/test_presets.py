@@ -17,8 +17,7 @@ from cocon.pretrainings import PRESETS, TERMS
 from cocon.training.divergence import StepValues
 from cocon.training.initialise import write_initial_encoders
 from cocon.training.log import read_log
-from cocon.training.pretrain_job import PretrainJob
-from cocon.training.settings import PretrainSettings
+from cocon.training.pretrain_job import PretrainJob, PretrainSettings
 from cocon.training.trainer import Trainer
 from tests.training.test_pretrain import assert_same_result, interrupted_after
 

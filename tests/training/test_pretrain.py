@@ -27,8 +27,7 @@ from cocon.training.initialise import initial_network
 from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.log import Row, read_log
 from cocon.training.pretrain import pretrain
-from cocon.training.pretrain_job import PretrainJob
-from cocon.training.settings import PretrainSettings
+from cocon.training.pretrain_job import PretrainJob, PretrainSettings
 from cocon.training.trainer import Trainer
 
 Run = Callable[[PretrainJob], None]

@@ -14,11 +14,12 @@ from sklearn.model_selection import LeaveOneGroupOut, cross_val_predict
 from sklearn.neighbors import KNeighborsClassifier
 from sklearn.preprocessing import StandardScaler
 
-from cocon.data.selection import Selection
+from cocon.data.training_videos import Selection
 from cocon.datasets.manifest import Video
 from cocon.losses.instances import instance_features
 from cocon.shards import ShardSet
 from cocon.training.log import Row
+from cocon.training.pretrain_job import PretrainSettings
 from cocon.training.probe import (
     Probe,
     ProbeVideos,
@@ -27,7 +28,6 @@ from cocon.training.probe import (
     knn_accuracy,
     ridge_accuracy,
 )
-from cocon.training.settings import PretrainSettings
 
 
 def videos(groups: int, labelled: bool = True) -> list[Video]:

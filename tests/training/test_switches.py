@@ -9,8 +9,8 @@ import pytest
 import torch
 from torch import nn
 
+from cocon.config.keys_read import pretraining_settings, training_settings
 from cocon.config.schema import Finetune, Pretraining, Recipe, Training
-from cocon.config.selection import pretraining_settings, training_settings
 from cocon.errors import ConfigError
 from cocon.training.provenance import hardware
 from cocon.training.switches import Switches, _say_no_bf16, allow_compilations

@@ -16,7 +16,7 @@ import pytest
 from cocon.config.schema import RgbExtraction
 from cocon.errors import ShardError
 from cocon.shards import Shard
-from cocon.shards.verify import verify
+from cocon.shards.reader import verify
 from tests.full_disk import files_up_to
 from view_extractors.base import Output
 from view_extractors.cli import main

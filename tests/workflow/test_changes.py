@@ -14,9 +14,9 @@ from typing import Any, Literal, get_args, get_origin
 import pytest
 from pydantic import BaseModel
 
+from cocon.config.keys_read import RUNNING
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema import Jobs as JobSettings
-from cocon.config.selection import RUNNING
 from cocon.workflow.jobs import Jobs
 from cocon.workflow.lists import VideoLists
 from tests.workflow.conftest import Workflow

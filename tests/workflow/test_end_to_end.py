@@ -16,7 +16,7 @@ import pytest
 
 from cocon.datasets.manifest import read_manifest
 from cocon.shards import ShardSet
-from cocon.shards.verify import verify
+from cocon.shards.reader import verify
 from tests import tiny
 
 pytestmark = pytest.mark.e2e

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from cocon.config.config_files import merged
+from cocon.config.keys_read import RUNNING
 from cocon.config.load import load_config
 from cocon.config.schema import Config, Jobs, Recipe, Section
-from cocon.config.selection import RUNNING
 from cocon.pretrainings import PRESETS
 from cocon.views import VIEWS
 from cocon.workflow.ignored import ignored_keys
@@ -195,7 +195,7 @@ def changed(path: str, value: Any) -> dict[str, Any]:
 
 
 def is_moved(path: str) -> bool:
-    """Whether a key says how something runs; :mod:`cocon.config.selection` names these."""
+    """Whether a key says how something runs; :mod:`cocon.config.keys_read` names these."""
     return path.rpartition(".")[2] in {*RUNNING, "max_failed_fraction"}
 
 

@@ -12,7 +12,7 @@ import pytest
 from cocon.config.schema import Config, RgbExtraction
 from cocon.errors import CoConError
 from cocon.evaluation.settings import FinetuneSettings
-from cocon.training.settings import PretrainSettings
+from cocon.training.pretrain_job import PretrainSettings
 from cocon.workflow.inputs import JobInputs
 from cocon.workflow.jobs import Jobs
 from cocon.workflow.lists import VideoLists

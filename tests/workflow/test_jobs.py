@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 
-from cocon.config import selection
+from cocon.config import keys_read
 from cocon.config.differences import defaults_of
+from cocon.config.keys_read import shown_in_report
 from cocon.config.schema import Config, Recipe
-from cocon.config.selection import shown_in_report
 from cocon.errors import CoConError
-from cocon.training.settings import PretrainSettings
+from cocon.training.pretrain_job import PretrainSettings
 from cocon.workflow.jobs import Jobs
 from cocon.workflow.lists import VideoLists
 from cocon.workflow.paths import Paths
@@ -45,7 +45,7 @@ def job(name: str, recipe: Any, *wildcards: str, **changes: Any) -> Any:
 def pretraining(stage: str = "stage2", preset: str = "cocon", views: Any = VIEWS, **keys: Any) -> Any:
     """What a training reads of the section `pretraining`."""
     recipe = Recipe.model_validate({"pretraining": keys})
-    document = chosen(selection.pretraining_settings(recipe, stage, preset, views))
+    document = chosen(keys_read.pretraining_settings(recipe, stage, preset, views))
     return document.get("pretraining", {})
 
 
@@ -132,13 +132,13 @@ def test_steps_stand_in_a_document_in_place_of_epochs() -> None:
     assert pretraining(stage="stage1", preset="cpc", views=["rgb"], **keys) == {"stage1": keys["stage1"]}
     recipe = Recipe.model_validate({"pretraining": keys})
     for preset in ("cmc", "cocon"):
-        document = selection.pretraining_settings(recipe, "stage2", preset, VIEWS)
+        document = keys_read.pretraining_settings(recipe, "stage2", preset, VIEWS)
         passed = PretrainSettings.model_validate(document).pretraining
         assert passed.whole_epochs("stage2", preset, 7) == recipe.pretraining.whole_epochs(
             "stage2", preset, 7
         )
     finetune = Recipe.model_validate({"evaluation": {"finetune": {"steps": 90}}}).evaluation.finetune
-    assert selection.training_settings(finetune)["steps"] == 90
+    assert keys_read.training_settings(finetune)["steps"] == 90
 
 
 @pytest.mark.parametrize(
@@ -172,7 +172,7 @@ def test_what_is_left_out_gives_the_same_networks_and_clips(views: list[str]) ->
             "network": {"width": 32, "layers": [1, 1, 1, 1], "views": {"rgb": {"layers": [3, 4, 6, 3]}}},
         }
     )
-    document = selection.pretraining_settings(recipe, "stage2", "cocon", views)
+    document = keys_read.pretraining_settings(recipe, "stage2", "cocon", views)
     settings = PretrainSettings.model_validate(document)
     for view in views:
         assert settings.network.of(view) == recipe.network.of(view)
@@ -190,12 +190,12 @@ def test_a_table_by_view_counts_as_if_all_views_were_named() -> None:
     )
     for views in (["rgb"], ["flow"], list(VIEWS)):
         for document in (
-            lambda recipe, views=views: selection.pretraining_settings(recipe, "stage2", "cocon", views),
+            lambda recipe, views=views: keys_read.pretraining_settings(recipe, "stage2", "cocon", views),
             lambda recipe, views=views: shown_in_report(recipe, views),
         ):
             assert document(part) == document(whole)
-    assert chosen(selection.clip_settings(part.clip, ["flow", "mask"])) == {}
-    assert chosen(selection.clip_settings(part.clip, ["rgb"])) == {"clip": {"crop": {"rgb": 64}}}
+    assert chosen(keys_read.clip_settings(part.clip, ["flow", "mask"])) == {}
+    assert chosen(keys_read.clip_settings(part.clip, ["rgb"])) == {"clip": {"crop": {"rgb": 64}}}
 
 
 MIXED = {
@@ -216,14 +216,14 @@ MIXED = {
 )
 def test_documents_of_other_encoders_give_the_same_networks(views: list[str], network: Any) -> None:
     recipe = Recipe.model_validate({"network": network})
-    document = selection.pretraining_settings(recipe, "stage2", "cocon", views)
+    document = keys_read.pretraining_settings(recipe, "stage2", "cocon", views)
     settings = PretrainSettings.model_validate(document)
     assert [settings.network.of(view) for view in views] == [recipe.network.of(view) for view in views]
 
 
 def test_the_document_of_a_view_has_the_keys_that_its_encoder_reads() -> None:
     network = Recipe.model_validate({"network": MIXED}).network
-    documents = {view: chosen(selection.network_settings(network, [view]))["network"] for view in VIEWS}
+    documents = {view: chosen(keys_read.network_settings(network, [view]))["network"] for view in VIEWS}
     assert documents == {
         "rgb": {"encoder": "s3d", "features": 64},
         "flow": {"layers": [1, 1, 1, 1], "features": 64},
@@ -247,8 +247,8 @@ def test_maps_that_were_pooled_otherwise_are_trained_again(
     recipe: Any, preset: str, expected: dict[str, int]
 ) -> None:
     learning = Recipe.model_validate(recipe)
-    assert selection.pooling(learning, preset, ["rgb", "flow"]) == expected
-    assert selection.pooling(learning, preset, ["rgb"]) == {}
+    assert keys_read.pooling(learning, preset, ["rgb", "flow"]) == expected
+    assert keys_read.pooling(learning, preset, ["rgb"]) == {}
 
 
 def config(folder: Path, **changes: Any) -> Config:

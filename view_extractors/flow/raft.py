@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from cocon.files.weights import WEIGHTS, load_weights
 from view_extractors.base import Resources
 from view_extractors.flow.base import FlowExtractor
 from view_extractors.networks.devices import at_once, torch_device, torchvision_models, upload
-from view_extractors.networks.weights import WEIGHTS, load_weights
 
 if TYPE_CHECKING:
     import torch

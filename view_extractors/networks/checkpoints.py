@@ -17,7 +17,7 @@ import numpy as np
 
 from cocon.errors import AssetError
 from cocon.files.checked import reading
-from view_extractors.networks.weights import check_finite, resolve
+from cocon.files.weights import check_finite, resolve
 
 if TYPE_CHECKING:
     import torch
@@ -98,7 +98,7 @@ def load_published(network: torch.nn.Module, name: str) -> None:
     """Load the weights ``name`` into ``network``.
 
     Raises:
-        AssetError: see :func:`view_extractors.networks.weights.resolve`; or they belong to another
+        AssetError: see :func:`cocon.files.weights.resolve`; or they belong to another
             network, or are not finite.
     """
     path = resolve(name)

@@ -15,13 +15,13 @@ import numpy as np
 
 from cocon.config.schema import RcnnParameters
 from cocon.errors import CoConError
+from cocon.files.weights import WEIGHTS
 from cocon.installation import failed_import
 from view_extractors.base import Resources, SharedNetwork
 from view_extractors.networks.checkpoints import load_published
 from view_extractors.networks.devices import at_once, half_precision, keep_float32, placed, torch_device
 from view_extractors.networks.persons import best_persons
 from view_extractors.networks.resizing import scaled_by_pillow
-from view_extractors.networks.weights import WEIGHTS
 
 if TYPE_CHECKING:
     import torch

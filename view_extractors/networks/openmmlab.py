@@ -49,7 +49,7 @@ class OpenMMLabNetwork:
     Args:
         package: ``mmpose`` or ``mmdet``.
         config: path of the configuration in the package.
-        weights: name of the weights, see :data:`view_extractors.networks.weights.WEIGHTS`.
+        weights: name of the weights, see :data:`cocon.files.weights.WEIGHTS`.
         device: where it runs.
 
     Attributes:

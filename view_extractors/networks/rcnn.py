@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import numpy as np
 
 from cocon.config.schema import RcnnParameters
+from cocon.files.weights import WEIGHTS, load_weights
 from view_extractors.base import MAX_SIDE, Resources, SharedNetwork, scaled_size
 from view_extractors.networks.devices import (
     at_once,
@@ -24,7 +25,6 @@ from view_extractors.networks.devices import (
 )
 from view_extractors.networks.persons import Persons, best_persons
 from view_extractors.networks.resizing import scaled
-from view_extractors.networks.weights import WEIGHTS, load_weights
 
 if TYPE_CHECKING:
     import torch

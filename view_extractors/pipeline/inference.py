@@ -1,9 +1,10 @@
-"""Where an extractor's inference runs, and by which network."""
+"""Where an extractor's inference runs, by which network, and in batches that fit into a GPU's memory."""
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, TypeVar
 
 from pydantic import BaseModel
 
@@ -11,6 +12,9 @@ from cocon.backends import BACKENDS
 from cocon.video import Instant
 from view_extractors.base import Extractor, Resources, SharedNetwork
 from view_extractors.networks.devices import uses_gpu
+
+T = TypeVar("T")
+R = TypeVar("R")
 
 
 def on_gpu(extractor: Extractor, resources: Resources) -> bool:
@@ -39,3 +43,47 @@ def work_of(
     if extractor.motion and batch[0].pair:
         return extractor.process_pairs, [instant.pair for instant in batch]
     return extractor.process, found
+
+
+class FittingBatches:
+    """Calls functions on batches that fit the GPU's memory, and keeps the batch size that fitted.
+
+    The results do not change: no backend's result depends on how frames are cut into batches, and one that
+    raises keeps its state (see :meth:`view_extractors.base.Extractor.process`).
+
+    Args:
+        halved: called with the new size of the batches.
+    """
+
+    def __init__(self, halved: Callable[[int], None]) -> None:
+        self._halved = halved
+        self._largest = sys.maxsize
+
+    def __call__(self, function: Callable[[Sequence[T]], list[R]], batch: Sequence[T]) -> list[R]:
+        """The results of ``function`` for the whole batch, one or several parts at a time.
+
+        Raises:
+            Exception: what the function raises, if that is not a lack of GPU memory for several frames.
+        """
+        results: list[R] = []
+        done = 0
+        while done < len(batch):
+            part = batch[done : done + self._largest]
+            try:
+                results += function(part)
+                done += len(part)
+                continue
+            except Exception as error:
+                if len(part) == 1 or not _out_of_memory(error):
+                    raise
+            # The exception has been released by now, and with it the memory of the failed call.
+            self._largest = len(part) // 2
+            sys.modules["torch"].cuda.empty_cache()
+            self._halved(self._largest)
+        return results
+
+
+def _out_of_memory(error: Exception) -> bool:
+    """Whether this is torch's error; torch is only imported where a backend uses it."""
+    torch = sys.modules.get("torch")
+    return torch is not None and isinstance(error, torch.OutOfMemoryError)

@@ -15,9 +15,9 @@ import cv2
 from cocon.errors import ShardError
 from cocon.files import check_output, no_room, sha256_of
 from cocon.shards import Shard, ShardWriter, nobody
-from cocon.shards.file_state import FileState
+from cocon.shards.format import FileState
 from cocon.shards.parameters import essential
-from cocon.shards.verify import verify
+from cocon.shards.reader import verify
 from view_extractors.base import Extractor, Output, Resources
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.stages import Stages

@@ -15,10 +15,9 @@ from cocon.shards.writer import MISSING
 from cocon.video import Instant, VideoError, VideoMissingError, open_video
 from cocon.video.times import share_kept
 from view_extractors.base import Extractor, Resources, finished
-from view_extractors.pipeline.gpu_memory import FittingBatches
-from view_extractors.pipeline.inference import frames_at_once, network_key, on_gpu, work_of
+from view_extractors.pipeline.inference import FittingBatches, frames_at_once, network_key, on_gpu, work_of
 from view_extractors.pipeline.progress import Progress, Summary
-from view_extractors.pipeline.threads import Behind, ahead
+from view_extractors.pipeline.threads import WriterThread, prefetched
 from view_extractors.pipeline.work_item import Results, WorkItem
 
 log = logging.getLogger(__name__)
@@ -90,8 +89,8 @@ class Stages:
                 self._map = stack.enter_context(ThreadPoolExecutor(self._resources.threads - 1)).map
             stack.enter_context(self._open)
             room = _PENDING_BYTES if self._on_gpu else self._depth
-            sink = stack.enter_context(Behind(self._write, room))
-            for item, batch in stack.enter_context(ahead(self._decode(items), self._depth)):
+            sink = stack.enter_context(WriterThread(self._write, room))
+            for item, batch in stack.enter_context(prefetched(self._decode(items), self._depth)):
                 with self._summary.at_work("inference"), item.named_in_errors("inference"):
                     results = self._infer(item, batch)
                 sink.put(results, max(_bytes(batch), *map(_size, results.of_writers)) if self._on_gpu else 1)

@@ -1,4 +1,4 @@
-"""Stages that work at the same time on one ordered stream: :func:`ahead` produces, :class:`Behind` consumes.
+"""Concurrent stages of one ordered stream: :func:`prefetched` produces, :class:`WriterThread` consumes.
 
 Both keep the order, hold a bounded number of items, pass errors to the caller's thread and leave no thread
 running. With no room they start none: the same code then runs one stage after the other.
@@ -19,7 +19,7 @@ _END = object()
 
 
 @contextlib.contextmanager
-def ahead(items: Generator[T, None, None], depth: int) -> Iterator[Iterator[T]]:
+def prefetched(items: Generator[T, None, None], depth: int) -> Iterator[Iterator[T]]:
     """Iterate over ``items`` in a thread of its own, while up to ``depth`` of them wait.
 
     An error of ``items`` is raised where the next item would have been taken. Leaving the context closes
@@ -55,7 +55,7 @@ def ahead(items: Generator[T, None, None], depth: int) -> Iterator[Iterator[T]]:
             room.release()
             yield item
 
-    thread = threading.Thread(target=produce, name="ahead", daemon=True)
+    thread = threading.Thread(target=produce, name="prefetched", daemon=True)
     thread.start()
     try:
         yield consume()
@@ -65,7 +65,7 @@ def ahead(items: Generator[T, None, None], depth: int) -> Iterator[Iterator[T]]:
         thread.join()
 
 
-class Room:
+class Budget:
     """Limits the sum of the weights of what is under way; a single item may be heavier than the limit."""
 
     def __init__(self, size: int) -> None:
@@ -85,7 +85,7 @@ class Room:
             self._changed.notify_all()
 
 
-class Behind(Generic[T]):
+class WriterThread(Generic[T]):
     """Calls ``consume`` for every item in a thread of its own, while items of up to ``room`` in weight wait.
 
     An error of ``consume`` is raised by the next :meth:`put`, or when the context is left; after it, items
@@ -95,9 +95,9 @@ class Behind(Generic[T]):
     def __init__(self, consume: Callable[[T], None], room: int) -> None:
         self._consume = consume
         self._waiting: SimpleQueue[Any] = SimpleQueue()
-        self._room = Room(room)
+        self._room = Budget(room)
         self._error: BaseException | None = None
-        self._thread = threading.Thread(target=self._work, name="behind", daemon=True) if room else None
+        self._thread = threading.Thread(target=self._work, name="writer", daemon=True) if room else None
 
     def __enter__(self) -> Self:
         if self._thread:

@@ -19,9 +19,14 @@ from cocon.errors import AssetError, CoConError
 from cocon.files import output_file, write_json
 from cocon.shards import Shard
 from cocon.text.terminal import say
-from view_extractors.arguments import add_machine_arguments, extractor_of, resources_of
+from view_extractors.arguments import (
+    add_machine_arguments,
+    extractor_of,
+    from_manifest,
+    from_names,
+    resources_of,
+)
 from view_extractors.base import Output, Resources
-from view_extractors.pipeline.inputs import from_manifest, from_names
 from view_extractors.pipeline.run import extract
 from view_extractors.registry import to_install
 from view_extractors.scoring.score import MEASURES, MEASURES_OF_SEVERAL, Figures, of_several, score
@@ -51,7 +56,7 @@ class Comparison:
 
 
 @dataclass(frozen=True)
-class Known:
+class VideosWithTruth:
     """Videos whose truth is known.
 
     Attributes:
@@ -62,10 +67,10 @@ class Known:
     videos: Mapping[str, Path]
     truth: Path
 
-    def some(self, count: int) -> Known:
+    def some(self, count: int) -> VideosWithTruth:
         """``count`` of them, evenly spread."""
         videos, count = list(self.videos.items()), min(count, len(self.videos))
-        return Known(dict(videos[i * len(videos) // count] for i in range(count)), self.truth)
+        return VideosWithTruth(dict(videos[i * len(videos) // count] for i in range(count)), self.truth)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -107,19 +112,19 @@ def run(options: argparse.Namespace) -> None:
         write_json(options.output, document | ({"two_persons": list(pairs.videos)} if pairs else {}))
 
 
-def _known(videos: Mapping[str, Path], truth: Path, source: Path) -> Known:
+def _known(videos: Mapping[str, Path], truth: Path, source: Path) -> VideosWithTruth:
     known = {video_id: path for video_id, path in videos.items() if (truth / f"{video_id}.npz").is_file()}
     if not known:
         raise CoConError(f"no video of {source} has its truth in {truth}")
-    return Known(known, truth)
+    return VideosWithTruth(known, truth)
 
 
 def compare(
-    known: Known,
+    known: VideosWithTruth,
     views: Iterable[str],
     resources: Resources,
     batch_size: int | None = None,
-    several: Known | None = None,
+    several: VideosWithTruth | None = None,
 ) -> Iterator[Comparison]:
     """Extract the videos with every backend of the views, and score the result.
 
@@ -146,7 +151,7 @@ def compare(
 
 
 def _measure(
-    view: str, backend: str, known: Known, resources: Resources, batch_size: int | None
+    view: str, backend: str, known: VideosWithTruth, resources: Resources, batch_size: int | None
 ) -> Comparison:
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / view / "00000.h5"
@@ -167,7 +172,9 @@ def _measure(
         return Comparison(view, backend, 1000 * seconds / frames, figures[view])
 
 
-def _of_several(row: Comparison, several: Known, resources: Resources, batch_size: int | None) -> Figures:
+def _of_several(
+    row: Comparison, several: VideosWithTruth, resources: Resources, batch_size: int | None
+) -> Figures:
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / row.view / "00000.h5"
         extractor = extractor_of(row.view, f"{{backend: {row.backend}}}")

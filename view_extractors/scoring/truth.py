@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from cocon.errors import CoConError
-from cocon.files.checked import read_npz, reading, require
+from cocon.files.checked import read_npz, reading
 from cocon.shards import ShardSet, VideoInfo
 from cocon.video.times import period_of
 from cocon.views import COCO_KEYPOINTS
@@ -90,32 +90,47 @@ def _check(name: str, arrays: Truth) -> np.ndarray:
     array = arrays[name]
     persons: tuple[int, ...] = ()
     if _OF_SEVERAL in arrays:
-        persons = require(arrays["joints"], "joints", "f", (None, None, JOINTS, 2)).shape[1:2]
+        persons = _require(arrays["joints"], "joints", "f", (None, None, JOINTS, 2)).shape[1:2]
         if persons == (0,):
             raise ValueError("'joints' has no person")
     if name == "joints":
-        require(array, name, "f", (None, *persons, JOINTS, 2))
+        _require(array, name, "f", (None, *persons, JOINTS, 2))
     elif name in ("joints_visible", "joints_inside"):
-        require(array, name, "b", (len(arrays["joints"]), *persons, JOINTS))
+        _require(array, name, "b", (len(arrays["joints"]), *persons, JOINTS))
     elif name == "size":
-        require(array, name, "iu", (2,))
+        _require(array, name, "iu", (2,))
         if array.min() < 1:
             raise ValueError("'size' is not positive")
     else:
         height, width = (int(side) for side in _check("size", arrays))
         frames = len(arrays["mask_packed"])
         if name == "mask_packed":
-            require(array, name, "u", (None, height, -(-width // 8)))
+            _require(array, name, "u", (None, height, -(-width // 8)))
         elif name == "persons_packed":
-            require(array, name, "u", (frames, *persons, height, -(-width // 8)))
+            _require(array, name, "u", (frames, *persons, height, -(-width // 8)))
         elif name == "flow":
-            require(array, name, "i", (len(arrays["flow_index"]), height, width, 2))
+            _require(array, name, "i", (len(arrays["flow_index"]), height, width, 2))
         elif name == "flow_index":
-            require(array, name, "iu", (None,))
+            _require(array, name, "iu", (None,))
             if len(array) and not (0 <= array.min() <= array.max() < frames):
                 raise ValueError(f"'flow_index' has frames outside of 0 to {frames - 1}")
     if array.dtype.kind == "f" and not np.isfinite(array).all():
         raise ValueError(f"'{name}' has numbers that are not finite")
+    return array
+
+
+def _require(array: np.ndarray, name: str, kinds: str, shape: tuple[int | None, ...]) -> np.ndarray:
+    """``array`` if it has one of the kinds of NumPy (``"f"``, ``"iu"``, ...) and the shape; None: any length.
+
+    Raises:
+        ValueError: it does not.
+    """
+    fits = array.ndim == len(shape) and all(
+        wanted in (None, found) for wanted, found in zip(shape, array.shape, strict=True)
+    )
+    if array.dtype.kind not in kinds or not fits:
+        wanted = ", ".join("any" if length is None else str(length) for length in shape)
+        raise ValueError(f"'{name}' is {array.dtype} {array.shape}, not ({wanted}) of kind {kinds}")
     return array
 
 

@@ -165,7 +165,7 @@ class Config(Section):
         for recipe, settings in self.recipes.items():
             evaluation = settings.evaluation
             for protocol in evaluation.protocols:
-                for name in evaluation.judged_by(protocol):
+                for name in evaluation.evaluated_by(protocol):
                     yield recipe, name
 
     @model_validator(mode="after")

@@ -103,7 +103,7 @@ class Evaluation(BuiltIn):
         """Whether the ensemble of a protocol reads the views' features, not their scores."""
         return PROTOCOLS[self.kind(protocol)].fuses_features(self.ensemble_views)
 
-    def judged_by(self, protocol: str) -> tuple[PretrainingName, ...]:
+    def evaluated_by(self, protocol: str) -> tuple[PretrainingName, ...]:
         """The encoders that a protocol evaluates."""
         on_frames = PROTOCOLS[self.kind(protocol)].reads == FRAMES
         return self.finetune_pretrainings if on_frames else self.pretrainings

@@ -15,8 +15,7 @@ from view_extractors.base import Extractor, Pending, Resources, SharedNetwork, r
 from view_extractors.cli import main
 from view_extractors.pipeline import costs
 from view_extractors.pipeline.costs import Cost, measure
-from view_extractors.pipeline.estimate import published
-from view_extractors.pipeline.rendered import write_sample
+from view_extractors.pipeline.estimate import published, write_sample
 from view_extractors.rgb.decode import Rgb
 
 SMALL = ("--settings", "rgb", "{short_side: 16}")

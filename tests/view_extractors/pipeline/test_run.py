@@ -10,7 +10,7 @@ from cocon.config.schema import FlowExtraction, MaskExtraction, PoseExtraction, 
 from cocon.errors import ShardError
 from cocon.files import sha256_of
 from cocon.shards import Shard
-from cocon.shards.verify import verify
+from cocon.shards.reader import verify
 from view_extractors.base import Extractor, Output, Resources, SharedNetwork
 from view_extractors.flow.tvl1_opencv import Tvl1OpenCv
 from view_extractors.pipeline.progress import Progress

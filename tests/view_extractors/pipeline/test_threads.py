@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from view_extractors.pipeline.threads import Behind, ahead
+from view_extractors.pipeline.threads import WriterThread, prefetched
 
 
 def wait_for(condition):
@@ -38,7 +38,7 @@ def no_thread_is_left():
 @pytest.mark.parametrize("depth", [0, 1, 3])
 def test_order_is_kept(depth):
     seen = []
-    with Behind(seen.append, depth) as sink, ahead(numbers(50), depth) as items:
+    with WriterThread(seen.append, depth) as sink, prefetched(numbers(50), depth) as items:
         for item in items:
             sink.put(10 * item)
     assert seen == [10 * i for i in range(50)]
@@ -46,7 +46,7 @@ def test_order_is_kept(depth):
 
 def test_production_runs_ahead_but_not_far():
     made = []
-    with ahead(numbers(50, made), 2) as items:
+    with prefetched(numbers(50, made), 2) as items:
         assert next(items) == 0
         wait_for(lambda: len(made) == 4)  # one taken, two waiting, one in the maker's hand
         time.sleep(0.02)
@@ -59,7 +59,7 @@ def test_error_of_production_comes_after_the_items_before_it(depth):
     taken = []
 
     def run():
-        with ahead(numbers(9, fail_at=3), depth) as items:
+        with prefetched(numbers(9, fail_at=3), depth) as items:
             for item in items:
                 taken.append(item)
 
@@ -73,7 +73,7 @@ def test_leaving_early_closes_the_source(depth):
     made = []
 
     def run():
-        with ahead(numbers(50, made), depth) as items:
+        with prefetched(numbers(50, made), depth) as items:
             next(items)
             raise KeyboardInterrupt
 
@@ -91,7 +91,7 @@ def test_waiting_items_are_bounded():
         seen.append(item)
 
     def fill():
-        with Behind(consume, 2) as sink:
+        with WriterThread(consume, 2) as sink:
             for i in range(8):
                 sink.put(i)
                 put.append(i)
@@ -116,7 +116,7 @@ def test_error_of_consumption_reaches_the_caller_and_what_follows_is_dropped():
         seen.append(item)
 
     def run(count):
-        with Behind(consume, 2) as sink:
+        with WriterThread(consume, 2) as sink:
             for i in range(count):
                 sink.put(i)
 
@@ -135,7 +135,7 @@ def test_what_was_put_is_consumed_even_when_the_caller_fails():
         seen.append(item)
 
     def run():
-        with Behind(slow, 3) as sink:
+        with WriterThread(slow, 3) as sink:
             for i in range(3):
                 sink.put(i)
             raise KeyboardInterrupt
@@ -149,7 +149,7 @@ def test_heavy_items_take_more_room_and_one_alone_may_be_too_heavy():
     release, put = threading.Semaphore(0), []
 
     def fill():
-        with Behind(lambda _: release.acquire(timeout=10), 10) as sink:
+        with WriterThread(lambda _: release.acquire(timeout=10), 10) as sink:
             for weight in (25, 4, 6, 1):
                 sink.put(weight, weight)
                 put.append(weight)

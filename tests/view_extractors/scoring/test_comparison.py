@@ -14,7 +14,7 @@ from view_extractors.base import Extractor, Resources
 from view_extractors.cli import main
 from view_extractors.flow.dis import Dis
 from view_extractors.scoring import comparison
-from view_extractors.scoring.comparison import Comparison, Known, compare, table
+from view_extractors.scoring.comparison import Comparison, VideosWithTruth, compare, table
 
 FRAMES, HEIGHT, WIDTH = 4, 96, 128
 
@@ -79,7 +79,7 @@ def test_a_backend_that_cannot_run_is_named_and_the_others_go_on(known, two_meth
     monkeypatch.setattr(
         comparison, "to_install", lambda entry: "pip install it" if entry.name == "farneback" else ""
     )
-    rows = list(compare(Known({"a": known / "a.mp4"}, known / "truth"), ["flow"], Resources()))
+    rows = list(compare(VideosWithTruth({"a": known / "a.mp4"}, known / "truth"), ["flow"], Resources()))
     assert [row.absent for row in rows] == ["the weights are nowhere", "not installed: pip install it"]
 
 
@@ -193,7 +193,7 @@ def test_a_truth_in_the_wrong_place_is_named(known, two_persons, monkeypatch, ca
     [(11, 6, [0, 1, 3, 5, 7, 9]), (240, 6, [0, 40, 80, 120, 160, 200]), (3, 6, [0, 1, 2]), (5, 1, [0])],
 )
 def test_videos_are_chosen_evenly(tmp_path, there, count, chosen):
-    known = Known({str(i): tmp_path / str(i) for i in range(there)}, tmp_path)
+    known = VideosWithTruth({str(i): tmp_path / str(i) for i in range(there)}, tmp_path)
     assert list(known.some(count).videos) == [str(i) for i in chosen]
 
 

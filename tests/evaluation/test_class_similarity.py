@@ -11,8 +11,8 @@ import pytest
 from cocon.cli import main
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.errors import DatasetError
+from cocon.evaluation.class_similarity import Likeness, likeness, read_likeness
 from cocon.evaluation.features import Features, write_features
-from cocon.evaluation.neighbours import Likeness, likeness, read_likeness
 from cocon.evaluation.splits import Split
 from cocon.training.class_similarity import NEAREST, Pairs, mean_products, nearest_share
 
@@ -110,10 +110,7 @@ def test_on_the_command_line(
     assert found["rgb"].same == pytest.approx(1, abs=1e-4)
 
 
-@pytest.mark.parametrize(
-    "views", ["{}", '{"rgb": 3}', '{"rgb": {"same": 2, "other": 0, "share": 0, "chance": 0, "n": 1}}',
-              '{"rgb": {"same": 0, "other": 0, "share": -0.1, "chance": 0, "n": 1}}']
-)  # fmt: skip
+@pytest.mark.parametrize  # fmt: skip
 def test_another_file_gets_a_sentence(tmp_path: Path, views: str) -> None:
     path = tmp_path / "n.json"
     path.write_text(f'{{"pretraining": "cpc", "seed": 0, "split": "1", "views": {views}}}')

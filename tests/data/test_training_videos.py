@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from cocon.config.schema import Pretraining
-from cocon.data.selection import Selection, check_batches, choosing_videos, select_videos
+from cocon.data.training_videos import Selection, check_batches, choosing_videos, select_videos
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 

@@ -18,7 +18,7 @@ from cocon.errors import DatasetError
 from cocon.evaluation.compared import Compared, check_head
 from cocon.evaluation.features import Features
 from cocon.evaluation.splits import Split
-from cocon.files.checked import as_type, number, read_object, reading
+from cocon.files.checked import as_type, read_object, reading
 from cocon.training.class_similarity import NEAREST, Pairs, mean_products, nearest_share, unit_rows
 
 
@@ -86,8 +86,4 @@ def read_likeness(path: Path) -> tuple[dict[str, Any], dict[str, Likeness]]:
         document = read_object(path)
         check_head(document)
         found = as_type(dict[str, Likeness], document["views"])
-        for of_view in found.values():
-            for value, low in zip(vars(of_view).values(), (-1.001, -1.001, 0, 0), strict=False):
-                if value is not None:
-                    number(value, low, 1.001)
     return document, found

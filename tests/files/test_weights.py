@@ -12,8 +12,8 @@ import pytest
 import torch
 
 from cocon.errors import AssetError
-from view_extractors.networks import weights
-from view_extractors.networks.weights import (
+from cocon.files import weights
+from cocon.files.weights import (
     WEIGHTS,
     Weights,
     check_finite,

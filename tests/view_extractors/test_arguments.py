@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from cocon.errors import CoConError
-from view_extractors.pipeline.inputs import from_manifest, from_names
+from view_extractors.arguments import from_manifest, from_names
 
 
 @pytest.fixture

@@ -73,7 +73,7 @@ def select_videos(
 
 
 @dataclass(frozen=True)
-class Choosing:
+class BestEpochVideos:
     """Labelled training videos that select the best epoch by their neighbours.
 
     Attributes:
@@ -87,7 +87,7 @@ class Choosing:
     queries: list[str] = field(default_factory=list)
 
 
-def choosing_videos(videos: Sequence[Video], selection: Selection, count: int, seed: int) -> Choosing:
+def choosing_videos(videos: Sequence[Video], selection: Selection, count: int, seed: int) -> BestEpochVideos:
     """At most ``count`` labelled training videos, chosen by a hash of their names.
 
     No label of a video that is a test video in any split of the manifest is used. Queries are the videos
@@ -123,7 +123,7 @@ def choosing_videos(videos: Sequence[Video], selection: Selection, count: int, s
         )
     class_numbers = {label: number for number, label in enumerate(sorted(groups_of))}
     group_numbers = {name: number for number, name in enumerate(sorted(set().union(*groups_of.values())))}
-    return Choosing(
+    return BestEpochVideos(
         {name: class_numbers[labelled[name].label] for name in chosen},
         {name: group_numbers[group_of(labelled[name])] for name in chosen},
         [name for name in queries if name in found] or [name for name in chosen if name in found],

@@ -5,9 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from view_extractors.pipeline import console
-from view_extractors.pipeline.console import ConsoleProgress, describe
-from view_extractors.pipeline.progress import Summary
+from view_extractors.pipeline import progress as module
+from view_extractors.pipeline.progress import ConsoleProgress, Summary, describe
 
 
 def tell(progress):
@@ -55,7 +54,7 @@ def test_names_are_shown_and_not_executed(capsys, monkeypatch, terminal):
 
 @pytest.mark.usefixtures("as_program")
 def test_long_video_gives_a_sign_of_life(capsys, monkeypatch):
-    monkeypatch.setattr(console, "_PATIENCE", -1.0)
+    monkeypatch.setattr(module, "_PATIENCE", -1.0)
     progress = ConsoleProgress()
     progress.start(2)
     progress.frames(16, 100)

@@ -154,7 +154,7 @@ def protocol_settings(section: BaseModel) -> Document:
 def shown_in_report(recipe: Recipe, views: Sequence[str]) -> Document:
     """The recipe as far as any result of a data set depends on it: what its report shows."""
     evaluation = recipe.evaluation
-    evaluated = dict.fromkeys(name for each in evaluation.protocols for name in evaluation.judged_by(each))
+    evaluated = dict.fromkeys(name for each in evaluation.protocols for name in evaluation.evaluated_by(each))
     stages = [pretraining_settings(recipe, "stage1", "cpc", [view]) for view in views]
     stages += [pretraining_settings(recipe, "stage2", name, views) for name in evaluated if name in PRESETS]
     shown: Document = {key: getattr(evaluation, key) for key in ("protocols", "bootstrap", "ensemble_views")}

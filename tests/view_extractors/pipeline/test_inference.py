@@ -4,7 +4,7 @@ import pytest
 
 torch = pytest.importorskip("torch")
 
-from view_extractors.pipeline.gpu_memory import FittingBatches  # noqa: E402
+from view_extractors.pipeline.inference import FittingBatches  # noqa: E402
 
 
 class Gpu:
