@@ -99,12 +99,13 @@ def _check(args: argparse.Namespace) -> None:
 
     config = configuration(args)
     settings = _section(config, args)
-    clip = config.recipe_of(args.dataset).clip
+    recipe = config.recipe_of(args.dataset)
     output = args.output or config.results / args.dataset / "checked.csv"
     check(
         settings,
         output,
-        min_frames=clip.blocks * clip.frames_per_block,
+        min_frames=recipe.clip.frames,
+        fps=recipe.extraction.fps,
         decode=args.decode,
         processes=args.processes,
     )

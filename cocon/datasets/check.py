@@ -25,13 +25,16 @@ log = logging.getLogger(__name__)
 _COLUMNS, _GROUPS = 3, 4
 
 
-def check(settings: Any, output: Path, *, min_frames: int, decode: bool = True, processes: int = 1) -> None:
+def check(
+    settings: Any, output: Path, *, min_frames: int, fps: float = 0, decode: bool = True, processes: int = 1
+) -> None:
     """Print counts and faults, and write the manifest with all that is known of the files.
 
     Args:
         settings: section of the data set.
         output: the table; known facts are cached next to it.
         min_frames: a shorter video is reported.
+        fps: frames per second that are stored, and so counted; 0: all.
         decode: read all files; otherwise only check that they exist.
         processes: files read at the same time.
 
@@ -48,7 +51,7 @@ def check(settings: Any, output: Path, *, min_frames: int, decode: bool = True, 
     write_manifest(output, videos, facts)
     prepare_for_spreadsheets(output)
     say("\n".join(count_table(videos, facts, evaluated_splits(settings, videos))))
-    findings = list(find(settings, videos, facts, min_frames))
+    findings = list(find(settings, videos, facts, min_frames, fps))
     for finding in sorted(findings, key=lambda finding: not finding.serious):
         say(f"{'fault' if finding.serious else 'note '}  {finding.sentence}")
     say(output)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import os
 import unicodedata
 from collections import Counter, defaultdict
@@ -21,6 +22,7 @@ from cocon.datasets.video_facts import MISSING, REPAIRED, SKIPPED
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
 from cocon.text.words import look_alike
+from cocon.video.times import share_kept
 
 #: as many examples stand in a sentence
 _EXAMPLES = 3
@@ -40,7 +42,7 @@ class Finding:
 
 
 def find(
-    settings: Any, videos: Sequence[Video], facts: Mapping[str, Facts], min_frames: int
+    settings: Any, videos: Sequence[Video], facts: Mapping[str, Facts], min_frames: int, fps: float = 0
 ) -> Iterator[Finding]:
     """All faults of a data set.
 
@@ -49,6 +51,7 @@ def find(
         videos: those of its lists.
         facts: of their files, by id; files that were not read are not checked.
         min_frames: a shorter video is reported.
+        fps: frames per second that are stored, and so counted; 0: all.
     """
     published = registry.source(settings.kind).official
     yield from against_official(videos, published)
@@ -67,10 +70,11 @@ def find(
     twins = [group for group in by_content.values() if len(group) > 1] or same_files(videos)
     yield from leaks(twins)
     yield from several_names(twins)
-    short = [video for video in videos if 0 < facts[video.id].frames < min_frames]
-    if short:
-        named = _named(f"{video.id} ({facts[video.id].frames})" for video in short)
-        yield Finding(f"{_count(short)} fewer than {min_frames} frames: {named}", serious=False)
+    stored = {name: math.ceil(of.frames * share_kept(of.fps, fps)) for name, of in facts.items()}
+    if short := [video for video in videos if 0 < stored[video.id] < min_frames]:
+        named = _named(f"{video.id} ({stored[video.id]})" for video in short)
+        rate = f" at {fps:g} a second" if fps else ""
+        yield Finding(f"{_count(short)} fewer than {min_frames} frames{rate}: {named}", serious=False)
     folder = settings.root / "videos" if settings.rendered else settings.videos
     yield from in_the_folder(videos, folder)
 

@@ -72,6 +72,13 @@ def test_a_good_data_set(folder: Path, capsys: pytest.CaptureFixture[str]) -> No
     assert row["size"] == str((folder / "v" / "walk" / "a.mp4").stat().st_size)
 
 
+def test_a_video_is_short_by_its_stored_frames(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    config = folder / "config.yaml"
+    config.write_text(config.read_text().replace("{clip:", "{extraction: {fps: 10}, clip:"))
+    assert main(["data", "check", "mine"]) == 0
+    assert "5 videos have fewer than 8 frames at 10 a second" in capsys.readouterr().out
+
+
 def spoil(folder: Path, kind: str) -> None:
     videos = folder / "v"
     match kind:
