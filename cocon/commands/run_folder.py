@@ -21,7 +21,6 @@ from cocon.files import videos_below, write_csv, write_text
 from cocon.text.terminal import say
 
 _COLUMNS = ["video", "label", "split", "group"]
-_VIDEOS_PER_SHARD = 200
 _HEADER = """\
 # Settings for `cocon run {folder}`, on top of those of the program; yours to change.
 # The last line, without its #, is an example: another value in the recipe.
@@ -65,7 +64,7 @@ def describe_folder(
         section = {
             "kind": "folder",
             "recipe": recipe,
-            "shards": -(-len(found.rows) // _VIDEOS_PER_SHARD),
+            "shards": _shards_for(len(found.rows)),
             "videos": str(folder),
             "table": str(table),
         }
@@ -87,6 +86,11 @@ def describe_folder(
             "rename it, or work in another folder: it is never overwritten",
         )
     return _target(name, config), [settings]
+
+
+def _shards_for(videos: int) -> int:
+    """One per 200 videos. A shard is one core's work, so small folders get up to 8, of 30 videos or more."""
+    return max(-(-videos // 200), min(8, videos // 30))
 
 
 def _data_set_of(folder: Path, config: Config) -> str | None:

@@ -44,6 +44,12 @@ def described(folder: Path, *files: Path) -> tuple[str, list[Path]]:
     return describe_folder(folder, "small", load_config(*files), files)
 
 
+@pytest.mark.parametrize(("videos", "shards"), [(120, 4), (400, 8), (1801, 10)])
+def test_shards_keep_several_cores_busy(clips: Path, videos: int, shards: int) -> None:
+    put(clips, [f"v{number}.mp4" for number in range(videos)])
+    assert load_config(CONFIG, *described(clips)[1]).datasets["my_clips"].shards == shards
+
+
 def test_a_folder_gets_a_table_and_settings_once(clips: Path, capsys: pytest.CaptureFixture[str]) -> None:
     put(clips, [*WALKING, *RUNNING])
     assert described(clips) == ("eval_my_clips", [Path("my_clips.yaml")])
