@@ -44,6 +44,8 @@ COMMANDS = {
     "rank": "run a command as one process of a SLURM step (started by launch)",
     "schema": "write the JSON schema, the defaults and the manual of config.yaml",
 }
+#: steps of other commands and of ablations, which --help does not list
+_UNLISTED = {"relations", "neighbours", "sizes", "rank"}
 
 
 def build_parser(chosen: str | None) -> argparse.ArgumentParser:
@@ -57,7 +59,9 @@ def build_parser(chosen: str | None) -> argparse.ArgumentParser:
     parser.add_argument("--version", action="version", version=f"cocon {__version__}")
     subparsers = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     for name, about in COMMANDS.items():
-        subparser = subparsers.add_parser(name, help=about)
+        subparser = (
+            subparsers.add_parser(name) if name in _UNLISTED else subparsers.add_parser(name, help=about)
+        )
         if name == chosen:
             module = importlib.import_module(f"cocon.commands.{name}")
             subparser.description = module.__doc__

@@ -206,7 +206,7 @@ def _figures(inputs: Inputs, tables: list[ProtocolTable]) -> list[KeyFigure]:
         cells = table.cells.get(inputs.pretraining, {})
         if view not in cells:
             continue
-        name = "all views together" if view == ENSEMBLE else f"{view} alone"
+        name = "ensemble of views" if view == ENSEMBLE else f"{view} alone"
         title = f"{table.title}, {name}"
         figures.append(KeyFigure(title, cells[view], _against(table, inputs.pretraining, view)))
     if not figures:

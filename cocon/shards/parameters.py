@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
+from cocon.config.differences import flat
 from cocon.config.schema import Extraction
 from cocon.errors import ShardError
 from cocon.shards.reader import Shard
@@ -51,8 +52,10 @@ def essential(view: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
     A key added by a later version of the program is at its default in shards without it.
     """
     section = getattr(Extraction(), view, None)
-    defaults = dict(_leaves(section.model_dump(mode="json", by_alias=True))) if section else {}
-    return {key: value for key, value in _leaves(parameters) if key not in defaults or defaults[key] != value}
+    defaults = flat(section.model_dump(mode="json", by_alias=True)) if section else {}
+    return {
+        key: value for key, value in flat(parameters).items() if key not in defaults or defaults[key] != value
+    }
 
 
 def differences(expected: Mapping[str, Any], found: Mapping[str, Any]) -> dict[str, str]:
@@ -60,17 +63,9 @@ def differences(expected: Mapping[str, Any], found: Mapping[str, Any]) -> dict[s
 
     Keys of nested settings are joined by a point. Additional keys of ``found`` are ignored.
     """
-    theirs = dict(_leaves(found))
+    theirs = flat(found)
     return {
         key: f"{value} -> {theirs.get(key, _ABSENT)}"
-        for key, value in _leaves(expected)
+        for key, value in flat(expected).items()
         if theirs.get(key, _ABSENT) != value
     }
-
-
-def _leaves(document: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
-    for key, value in document.items():
-        if isinstance(value, Mapping):
-            yield from _leaves(value, f"{prefix}{key}.")
-        else:
-            yield f"{prefix}{key}", value

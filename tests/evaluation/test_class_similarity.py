@@ -110,7 +110,7 @@ def test_on_the_command_line(
     assert found["rgb"].same == pytest.approx(1, abs=1e-4)
 
 
-@pytest.mark.parametrize  # fmt: skip
+@pytest.mark.parametrize("views", ["{}", '{"rgb": 3}'])
 def test_another_file_gets_a_sentence(tmp_path: Path, views: str) -> None:
     path = tmp_path / "n.json"
     path.write_text(f'{{"pretraining": "cpc", "seed": 0, "split": "1", "views": {views}}}')
