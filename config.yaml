@@ -93,6 +93,10 @@ recipes:
         temperature: 0.07
         queue: 160
         cooperation: 1            # default since 0.3.0; with 10 the views agree that all videos are alike
+      augmentation:               # all views are mirrored; 0, and rgb_flip: 0, where left and right tell classes apart
+        flow_flip: 0.5            # default since 0.3.0
+        mask_flip: 0.5            # default since 0.3.0
+        pose_flip: 0.5            # default since 0.3.0
       validation_fraction: 0.0    # there are too few videos to hold any out
     evaluation:
       pretrainings: [random, cmc] # default since 0.3.0

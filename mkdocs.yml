@@ -42,6 +42,7 @@ nav:
       - What has not been run: limits.md
   - Project:
       - Contributing: contributing.md
+      - Decisions: design.md
       - Upgrade: upgrade.md
       - Security: security.md
 

@@ -9,28 +9,18 @@ ensembles on the same videos. In brackets: the 95 % interval of the difference, 
 from __future__ import annotations
 
 import argparse
-import json
 import subprocess
 import sys
 from pathlib import Path
-from statistics import mean
 
+from benchmarks.recipes import ONLY_RGB_MIRRORED, SETS, print_rows
 from cocon.config.config_files import PROGRAM
 from cocon.config.load import load_config
 from cocon.config.schema import Config
-from cocon.datasets.manifest import read_manifest
-from cocon.datasets.splits import evaluated_splits
-from cocon.evaluation.chosen_views import best_views
-from cocon.evaluation.ensemble import fuse_features
 from cocon.evaluation.features import read_features
-from cocon.evaluation.metrics import Task
-from cocon.evaluation.paired import Hits, compare, hits_of
-from cocon.evaluation.run import groups_in
-from cocon.evaluation.splits import labelled_split
 from cocon.files import write_json
 from cocon.workflow.paths import Paths
 
-SETS = PROGRAM / "config" / "validation.yaml"
 RECIPES = {
     "ten": {"extraction": {"fps": 10, "rgb": {"codec": "jpeg"}}, "clip": {"stride": 1}},
     "all": {"extraction": {"fps": 0, "rgb": {"codec": "dct"}}, "clip": {"stride": 3}},
@@ -45,6 +35,7 @@ def features(config: Config, dataset: str, seed: int) -> dict[str, str]:
 
 def computed(results: Path, recipe: dict[str, object], datasets: list[str], seeds: int) -> Config:
     """Run the workflow as far as it has not run; returns its configuration."""
+    recipe = recipe | {"pretraining": ONLY_RGB_MIRRORED}
     own = results / "settings.json"
     write_json(own, {"results": str(results), "recipes": {"small": recipe, "demo": recipe}})
     config = load_config(PROGRAM / "config.yaml", SETS, own)
@@ -56,41 +47,27 @@ def computed(results: Path, recipe: dict[str, object], datasets: list[str], seed
     return config
 
 
-def hits(config: Config, dataset: str, protocol: str, seeds: int) -> Hits:
-    """Which videos the ensemble is right about; in this process, as the workflow would need hundreds."""
-    manifest, evaluation = Path(Paths(config).manifest(dataset)), config.recipe_of(dataset).evaluation
-    videos, section, found = read_manifest(manifest), evaluation.section(protocol), {}
-    for seed in range(seeds):
-        tables = {view: read_features(Path(file)) for view, file in features(config, dataset, seed).items()}
-        for name in evaluated_splits(config.datasets[dataset], videos):
-            task, split = Task(dataset, "", "ensemble", protocol, name, seed), labelled_split(videos, name)
-            views = best_views(
-                protocol, task, split, groups_in(manifest), tables, evaluation.ensemble, section
-            )
-            chosen = {view: tables[view] for view in views}
-            scores = fuse_features(protocol, task, split, chosen, evaluation.ensemble, section)
-            found[seed, name] = scores.ids, scores.hits()
-    return hits_of(found)
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("datasets", nargs="*", default=["people", "ut", "hockey"])
     parser.add_argument("--seeds", type=int, default=2)
     parser.add_argument("--results", type=Path, default=Path("results/frame_rate"))
     args = parser.parse_args()
-    configs = [computed(args.results / name, own, args.datasets, args.seeds) for name, own in RECIPES.items()]
-    differences = {}
+    configs = {
+        name: computed(args.results / name, own, args.datasets, args.seeds) for name, own in RECIPES.items()
+    }
     for dataset in args.datasets:
-        groups = groups_in(Path(Paths(configs[0]).manifest(dataset)))
-        for protocol in ("linear", "retrieval"):
-            both = [hits(config, dataset, protocol, args.seeds) for config in configs]
-            ten, every = (mean(mean(x.mean() for x in split.values()) for split in h.values()) for h in both)
-            gain = compare("all", *both, groups, seed=0)
-            print(f"{dataset:8} {protocol:10} ten {ten:.1%}  all {every:.1%}  ", end="")
-            print(f"{gain.difference:+.1%} [{gain.low:+.1%}, {gain.high:+.1%}]", flush=True)
-            differences[f"{dataset} {protocol}"] = round(gain.difference, 4)
-    print(json.dumps(differences))
+        found = {
+            name: [
+                {
+                    view: read_features(Path(file))
+                    for view, file in features(configs[name], dataset, seed).items()
+                }
+                for seed in range(args.seeds)
+            ]
+            for name in ("all", "ten")
+        }
+        print_rows(configs["ten"], dataset, found)
 
 
 if __name__ == "__main__":

@@ -60,6 +60,9 @@ FORMER: tuple[Former, ...] = (
     Former("0.2.0", "evaluation.pretrainings", ["random", "cmc_sync"], now=["random", "cmc"]),
     Former("0.2.0", "evaluation.finetune_pretrainings", ["random", "cmc_sync"], now=["random", "cmc"]),
     Former("0.2.0", "pretraining.loss.cooperation", 10.0, now=1.0),
+    Former("0.2.0", "pretraining.augmentation.flow_flip", 0.0, now=0.5),
+    Former("0.2.0", "pretraining.augmentation.mask_flip", 0.0, now=0.5),
+    Former("0.2.0", "pretraining.augmentation.pose_flip", 0.0, now=0.5),
     Former("0.2.0", "extraction.mask.selfie.movenet.score", 0.2),
     Former("0.2.0", "extraction.pose.movenet.score", 0.2),
 )
