@@ -30,7 +30,7 @@ from benchmarks.on_gpu.rows import (
 )
 from benchmarks.train_step import NETWORK, clip_of, make_trainer
 from cocon.config.schema import Augmentation, Clip, Network
-from cocon.data.augmentation import Way, by_operations, way_on
+from cocon.data.augmentation import Augment, by_operations, way_on
 from cocon.data.clips import ClipDataset, Clips
 from cocon.machine.host import available_cores
 from cocon.training.devices import World, keep_freed_memory
@@ -130,7 +130,7 @@ def augmentation(task: Task, clips: int) -> Row:
         drawn = augmenter._draw(len(x), x.shape[1], view, torch.Generator().manual_seed(0))
         draws[view] = {name: values.to(task.place) for name, values in drawn.items()}
 
-    def by(way: Way) -> dict[str, torch.Tensor]:
+    def by(way: Augment) -> dict[str, torch.Tensor]:
         return {view: way(x, view, draws[view], clip) for view, x in views.items()}
 
     way = way_on(task.place)
