@@ -227,7 +227,7 @@ def test_clicks_sort_enlarge_and_change_tabs(html: str, tmp_path: Path) -> None:
     dialog = document[document.index('<dialog id="enlarged"') :]
     assert re.match(r"<dialog[^>]* open", dialog)
     assert dialog[: dialog.index("</dialog>")].count("<img") == 4
-    assert "box/box_s04 · frame 4" in dialog
+    assert "\u2068box/box_s04\u2069 · frame 4" in dialog
     assert re.search(r'id="confusion-1"[^>]* hidden', document)
     assert not re.search(r'id="confusion-2"[^>]* hidden', document)
 
