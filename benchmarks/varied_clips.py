@@ -13,24 +13,23 @@ import numpy as np
 
 from cocon.renderer.actions import ACTIONS
 from cocon.renderer.camera import Filming
-from cocon.renderer.clip import ClipKey, shoot
+from cocon.renderer.clip import ARM_REACH, ClipKey, shoot
 from cocon.renderer.pairs import Role, actor_in
 from cocon.renderer.scene import Scene
 from cocon.renderer.truth import Truth
 
 FRAMES, SIZE = 26, 72
 _FIRST_SUBJECT = 10_000  # far from the numbers of the demo's people
-_REACH = 0.9  # m from the pelvis to what a person stretches out
 
 
-def make_varied(number: int, seed: int = 0) -> dict[str, np.ndarray]:
+def make_varied(number: int) -> dict[str, np.ndarray]:
     """Render a clip of T = ``FRAMES`` frames of S = ``SIZE`` px, about ten a second.
 
     Returns:
         rgb: uint8 (T, S, S, 3); flow: float32 (T, S, S, 2), px between neighbours in a camera's video; mask:
         uint8 (T, S, S, 1); pose: float32 (T, P, 17, 3), x and y as fractions of the frame, and a score.
     """
-    key = ClipKey(seed, "varied", number, 1, FRAMES + 1, SIZE)
+    key = ClipKey(0, "varied", number, 1, FRAMES + 1, SIZE)
     pictures, truth = _filmed(key)
     rng = key.of_clip("faults")
     views = {
@@ -56,7 +55,7 @@ def _filmed(key: ClipKey) -> tuple[np.ndarray, Truth]:
         actors.append(actor_in(own, role, filming.azimuth, seconds))
     hips_PT3 = np.array([a.motion.joints[:, a.body.template.bone("Hips")] for a in actors])
     radius = float(np.linalg.norm(hips_PT3[..., [0, 2]], axis=-1).max())
-    scene = Scene.random(rng, radius, _REACH, filming.azimuth, seconds[-1])
+    scene = Scene.random(rng, radius, ARM_REACH, filming.azimuth, seconds[-1])
     looked_at_T3 = np.zeros((key.frames, 3)) if filming.static else hips_PT3.mean(0)
     cameras = filming.cameras(looked_at_T3, actors[0].body.height, key.size, seconds, rng)
     return shoot(actors, scene, cameras, seconds, flow_every=1)

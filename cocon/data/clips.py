@@ -33,7 +33,7 @@ Key = tuple[int, int]
 class FrameCache:
     """Reads frames of one or several views and keeps whole decoded videos while they fit.
 
-    A video that no longer fits is decoded at each use, and then only the requested frames. Nothing is
+    A video that does not fit is decoded at each use, and then only the requested frames. Nothing is
     evicted: an epoch visits every video once, in random order, so all videos are equally likely to be next.
 
     Args:

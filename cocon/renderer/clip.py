@@ -21,7 +21,7 @@ from cocon.renderer.posture import REFERENCE_LEG, Motion, Route, animate, mirror
 from cocon.renderer.scene import Scene
 from cocon.renderer.truth import Truth, behind_others, coco_joints, flow_to_next
 
-_ARM_REACH = 0.9  # m from the pelvis to what a person stretches out
+ARM_REACH = 0.9  # m from the pelvis to what a person stretches out
 
 
 @dataclass(frozen=True)
@@ -70,7 +70,7 @@ def make_clip(key: ClipKey, flow_every: int) -> tuple[np.ndarray, Truth]:
     seconds = np.arange(key.frames) / FRAMES_PER_SECOND
     room = filming.room_to_move(body.height)
     motion = act(key, body, seconds, room)
-    scene = Scene.random(key.of_clip("scene"), room, _ARM_REACH, filming.azimuth, seconds[-1])
+    scene = Scene.random(key.of_clip("scene"), room, ARM_REACH, filming.azimuth, seconds[-1])
     cameras = filming.cameras(
         motion.joints[:, body.template.bone("Hips")], body.height, key.size, seconds, key.of_clip("shake")
     )

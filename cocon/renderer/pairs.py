@@ -16,6 +16,7 @@ from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer.body import Body
 from cocon.renderer.camera import Filming
 from cocon.renderer.clip import (
+    ARM_REACH,
     Actor,
     ClipKey,
     act,
@@ -32,7 +33,6 @@ from cocon.renderer.truth import Truth
 
 FRAMES, SIZE, FLOW_EVERY = 40, 240, 10
 _STRAIGHT = 10.0  # m in which a walk needs no bend
-_REACH = 0.9  # m from the pelvis to what a person stretches out
 _FIRST_SUBJECT = 1001  # far from the numbers of the demo's people
 
 
@@ -137,7 +137,7 @@ def make_pair(name: str, seed: int = 0, frames: int = FRAMES, size: int = SIZE) 
     ]
     hips_PT3 = np.array([a.motion.joints[:, a.body.template.bone("Hips")] for a in actors])
     radius = float(np.linalg.norm(hips_PT3[..., [0, 2]], axis=-1).max())
-    scene = Scene.random(key.of_clip("scene"), radius, _REACH, filming.azimuth, seconds[-1])
+    scene = Scene.random(key.of_clip("scene"), radius, ARM_REACH, filming.azimuth, seconds[-1])
     looked_at_T3 = hips_PT3.mean(0) if pair.follows else np.zeros((frames, 3))
     height = float(np.mean([actor.body.height for actor in actors]))
     cameras = filming.cameras(looked_at_T3, height, size, seconds, key.of_clip("shake"))
