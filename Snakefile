@@ -65,19 +65,16 @@ onsuccess:
 rule all:
     default_target: True
     input:
-        [of(INPUTS.evaluated, dataset=name) for name in list(CONFIG.datasets)[:1]],
+        [of(tables.target, dataset=name) for name in list(CONFIG.datasets)[:1]],
 
 
 include: "workflow/rules/targets.smk"
-include: "workflow/rules/datasets.smk"
-include: "workflow/rules/views.smk"
-include: "workflow/rules/scores.smk"
-include: "workflow/rules/pretrain.smk"
-include: "workflow/rules/evaluate.smk"
-include: "workflow/rules/paper.smk"
-include: "workflow/rules/ablation.smk"
-include: "workflow/rules/report.smk"
-include: "workflow/rules/export.smk"
+include: "workflow/rules/videos.smk"
+include: "workflow/rules/extraction.smk"
+include: "workflow/rules/encoders.smk"
+include: "workflow/rules/evaluation.smk"
+include: "workflow/rules/tables.smk"
+include: "workflow/rules/ablations.smk"
 
 
 overwrite_as_named(workflow, logger.warning)

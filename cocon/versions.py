@@ -1,8 +1,7 @@
 """The version of the program, and the version of each stage's results.
 
-Raise the version of a stage when the same settings give another result: its outputs and all that depend on
-them are then recomputed. Do not raise it for changes that do not affect the result. Defaults of the
-configuration count as well: a changed default changes results without a change in a user's settings.
+Raise the version of a stage when the same settings give another result. Unfinished work of another version is
+not continued. Finished results note their version and stay: nothing is computed again unasked.
 """
 
 from __future__ import annotations

@@ -11,7 +11,6 @@ import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 
-import pytest
 import yaml
 
 from tests.test_environments import pins
@@ -145,18 +144,11 @@ def test_extractors_import_only_the_shard_format_and_small_helpers(repository: P
             assert allowed, f"{where} imports {name}, which extractors do not use"
 
 
-@pytest.mark.parametrize(
-    "module",
-    [
-        *("cocon.config.load", "cocon.shards", "cocon.video", "cocon.datasets.registry", "cocon.cli"),
-        *("cocon.pretrainings", "cocon.workflow.jobs", "cocon.workflow.lists", "cocon.workflow.evaluated"),
-    ],
-)
-def test_what_the_workflow_imports_is_light(module: str) -> None:
+def test_what_the_workflow_imports_is_light(repository: Path) -> None:
     """The Snakefile is read by every job's parent: neither torch nor OpenCV nor numba."""
-    code = (
-        f"import sys, {module}; print([m for m in ('torch', 'cv2', 'numba', 'sklearn') if m in sys.modules])"
-    )
+    rules = (repository / "workflow" / "rules" / "common.smk").read_text()
+    code = "".join(re.findall(r"^from cocon.*\n", rules, re.M)) + "import sys, cocon.cli, cocon.video\n"
+    code += "print([m for m in ('torch', 'cv2', 'numba', 'sklearn') if m in sys.modules])"
     result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert result.stdout.strip() == "[]"
 

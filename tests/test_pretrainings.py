@@ -100,21 +100,20 @@ from cocon.config.schema import Config, Loss, Recipe
 from cocon.evaluation.summary import _ORDERS
 from cocon.export.card import _method
 from cocon.losses.cocon import CoConLoss
-from cocon.text.brace_paths import expanded
 from cocon.report.headline import _title
 from cocon.report.inputs import order_pretrainings
 from cocon.report.style import colour_of, mark_of
 from cocon.config.keys_read import loss_settings
-from cocon.workflow.ablations import Ablations
-from cocon.workflow.lists import VideoLists
+from cocon.workflow.ablations import compare
+from cocon.workflow.project import Project
 from cocon.workflow.paths import Paths
 
 demo = {"kind": "demo", "recipe": "r", "shards": 1}
 ablations = {"a": {"dataset": "d"}}
 config = Config.model_validate({"datasets": {"d": demo}, "recipes": {"r": {}}, "ablations": ablations})
 assert config.ablations["a"].pretrainings[-1] == "mine"
-metrics = Ablations(config, VideoLists(config)).metrics("a")
-assert any("/mine/" in path for path in expanded(metrics))
+metrics = compare(Project(config), "d", "a").inputs["metrics"]
+assert any("/mine/" in path for path in metrics)
 assert Paths(config).start("d", "", "mine")[0].endswith("stage1/rgb.safetensors")
 loss = Loss(temperature=1, cooperation=2, contrast_temperature=3, margin=0.5)
 read = {"temperature": 1, "contrast_temperature": 3, "sync": "l1"}

@@ -34,7 +34,7 @@ NEEDED = {
         "snakemake.executors.dryrun",
         "cocon.commands.summary",
         "cocon.workflow.former",
-        "cocon.workflow.jobs",
+        "cocon.workflow.tables",
     ),
     "cocon": (
         "cocon.evaluation.finetune",

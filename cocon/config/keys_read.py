@@ -172,3 +172,18 @@ def shown_in_report(recipe: Recipe, views: Sequence[str]) -> Document:
     network = recipe.network.model_dump(mode="json", by_alias=True, exclude_defaults=True)
     document = merged(*stages) | {"network": network, "extraction": extraction, "evaluation": shown}
     return merged(document, {"clip": {"crop": crops}})
+
+
+def running_settings(job: BaseModel, section: BaseModel) -> dict[str, Any]:
+    """The keys that a user has set and documents leave out: :data:`RUNNING`, and
+    those whose earlier defaults count as defaults.
+
+    Args:
+        job: a section of ``jobs``; what is set there counts.
+        section: the section of the recipe, where the same keys are still read.
+    """
+    document: dict[str, Any] = {}
+    for source in (section, job):
+        left_out = {*RUNNING, *getattr(source, "as_default", ())}
+        document |= source.model_dump(mode="json", include=left_out & source.model_fields_set)
+    return document

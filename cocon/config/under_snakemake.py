@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import sys
 from argparse import ArgumentParser
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -81,3 +81,16 @@ def _plain(value: Any) -> Any:
     if isinstance(value, list | tuple):
         return [_plain(item) for item in value]
     return value if value is None or isinstance(value, str | int | float) else str(value)
+
+
+def config_files(own: Sequence[str], given: Sequence[str], alone: bool) -> list[Path]:
+    """The files of a configuration: the workflow's, if there is one, then those of ``--configfile``.
+
+    Args:
+        own: files that the workflow reads; Snakemake adds those of the command line to them.
+        given: files of the command line.
+        alone: whether those replace the workflow's.
+    """
+    named = [Path(file).absolute() for file in given]
+    others = [Path(file) for file in own if Path(file).absolute() not in named]
+    return named if alone else [*others, *named]

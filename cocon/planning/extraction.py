@@ -21,7 +21,7 @@ from cocon.errors import CoConError
 from cocon.machine.host import environment_for_others
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.video.times import share_kept
-from cocon.workflow.passes import passes
+from cocon.workflow.extraction import passes
 
 
 @dataclass(frozen=True)

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
+from cocon.config.keys_read import running_settings
 from cocon.config.schema import Config, Finetune, Linear, PretrainingJob, Recipe, Stage
 from cocon.data.sampling import eval_windows
 from cocon.errors import ConfigError
@@ -20,9 +21,8 @@ from cocon.planning.rates import Rate, Rates
 from cocon.pretrainings import RANDOM, STAGE1
 from cocon.protocols import PROTOCOLS
 from cocon.workflow.evaluated import Evaluated
-from cocon.workflow.passes import passes
+from cocon.workflow.extraction import passes
 from cocon.workflow.paths import ENSEMBLE
-from cocon.workflow.running import running_settings
 
 _FLOAT = 4
 #: arrays of features per video, see cocon.evaluation.features

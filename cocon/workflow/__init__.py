@@ -1,5 +1,8 @@
-"""The logic of the workflow in plain functions: the paths of files, and what each of them depends on.
+"""The logic of the workflow in plain functions, one module per stage.
 
-The rules in ``workflow/rules``, the states of unfinished trainings and the planner all use it, so that they
+``videos``, ``extraction``, ``encoders``, ``evaluation``, ``tables`` and ``ablations`` have a function for
+each rule, of its name, that takes its wildcards. It returns a :class:`~cocon.workflow.project.Job`: the
+files that the rule reads, the settings that its result depends on, and the options of its command.
+
 agree. Nothing in this package imports Snakemake, torch or OpenCV.
 """

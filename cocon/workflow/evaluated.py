@@ -124,7 +124,7 @@ def _shape(network: Network) -> dict[str, Any]:
     return network.model_dump(include={"encoder", "width", "features"}) if network.layers in NETWORKS else {}
 
 
-def paper_cells(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
+def cells_of_paper(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
     """The metrics behind the cells that belong to a data set."""
     found = wanted(setting_of(paths.config, dataset))
     if paths.config.datasets[dataset].shards_of:  # what owns the shards has the same random networks

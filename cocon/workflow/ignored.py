@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from cocon.config.schema import Config, Section
+from pydantic import BaseModel
+
+from cocon.config.keys_read import RUNNING
+from cocon.config.schema import Config, Running, Section
 from cocon.protocols import FRAMES, PROTOCOLS
-from cocon.workflow.running import moved_keys
 
 
 def notices(config: Config) -> Iterator[str]:
@@ -64,3 +66,21 @@ def _of_recipe(config: Config, name: str) -> Iterator[str]:
     processes = max(config.jobs.pretrain_stage1.processes, config.jobs.pretrain_stage2.processes)
     if recipe.pretraining.sync_batch_norm and processes == 1:
         yield f"{prefix}.pretraining.sync_batch_norm is not read: one process trains (jobs: gpus, nodes)"
+
+
+def moved_keys(config: Config) -> Iterator[str]:
+    """A line for each key that stands in a recipe and belongs under ``jobs``."""
+    for name, recipe in config.recipes.items():
+        evaluation = recipe.evaluation
+        if "max_failed_fraction" in recipe.extraction.model_fields_set:
+            yield f"recipes.{name}.extraction.max_failed_fraction is now jobs.extract.max_failed_fraction"
+        trained = "pretrain_stage1 and jobs.pretrain_stage2"
+        places: list[tuple[str, BaseModel, str]] = [("pretraining", recipe.pretraining, trained)]
+        for protocol in sorted({*evaluation.model_fields_set, *evaluation.own} - {"own"}):
+            section = evaluation.own.get(protocol) or getattr(evaluation, protocol)
+            if isinstance(section, Running):
+                job = PROTOCOLS[evaluation.kind(protocol)].job
+                places.append((f"evaluation.{protocol}", section, job))
+        for place, section, job in places:
+            for key in sorted(RUNNING & section.model_fields_set):
+                yield f"recipes.{name}.{place}.{key} is now under jobs.{job}"

@@ -33,8 +33,7 @@ from cocon.datasets.splits import (
 from cocon.errors import CoConError
 from cocon.shards import Shard, shard_of
 from cocon.shards.format import FileState
-from cocon.workflow.paths import part_of_split
-from cocon.workflow.running import max_failed_fraction
+from cocon.workflow.paths import suffix_of_split
 
 Identity = dict[str, Any]
 """What identifies some videos: their number, and fingerprints of their rows and of their files."""
@@ -59,7 +58,7 @@ class VideoLists:
         self.training_labels = cache(self._training_labels)
         self.splits = cache(self._splits)
         self.compared_splits = cache(self._compared_splits)
-        self.apart = cache(self._apart)
+        self.splits_independent = cache(self._splits_independent)
         self.seen = cache(self._seen)
         self.check_labels = cache(self._check_labels)
         self.check_batches = cache(self._check_batches)
@@ -75,7 +74,7 @@ class VideoLists:
         with _named(dataset):
             videos = list_videos(settings)
             if not settings.rendered and self.look:
-                check_videos(dataset, settings, videos, max_failed_fraction(self.config, dataset))
+                check_videos(dataset, settings, videos, self.config.max_failed_fraction(dataset))
         # They stay until the end: the garbage collector need not scan them while jobs are planned.
         gc.freeze()
         return videos
@@ -110,14 +109,6 @@ class VideoLists:
         """Identifies the videos of a shard."""
         return members_of(self.shards(dataset)[shard], self._files(dataset))
 
-    def identity(self, dataset: str) -> str:
-        """Identifies all videos, as ``cocon index --expect`` takes it."""
-        return as_text(self.table(dataset, labels=True))
-
-    def expected(self, dataset: str, shard: int) -> str:
-        """The same of the videos of a shard."""
-        return as_text(self.members(dataset, shard))
-
     def _splits(self, dataset: str) -> tuple[str, ...]:
         """The splits that a data set is evaluated on."""
         return evaluated_splits(self.config.datasets[dataset], self.videos(dataset))
@@ -137,14 +128,14 @@ class VideoLists:
             )
         return settings.splits or known
 
-    def _apart(self, dataset: str) -> bool:
+    def _splits_independent(self, dataset: str) -> bool:
         """Whether a change of one split leaves the results of the others alone."""
         listed = {name for video in self.videos(dataset) for name in video.splits}
         return stand_apart(self.config.datasets[dataset], len(listed))
 
-    def part(self, dataset: str, split: str) -> str:
+    def table_suffix(self, dataset: str, split: str) -> str:
         """In the name of the table that results of a split depend on; empty: of all splits together."""
-        return part_of_split(split) if self.apart(dataset) else ""
+        return suffix_of_split(split) if self.splits_independent(dataset) else ""
 
     def _table(self, dataset: str, *, labels: bool, split: str = "") -> Identity:
         """Identifies the table of a data set's videos: groups, roles, files, and labels on request.
@@ -205,7 +196,7 @@ class VideoLists:
         videos = self.videos(dataset)
         with _named(dataset):
             for split in pretraining_splits(settings, videos):
-                table = self._for_pretraining(dataset, split if self.apart(dataset) else "")
+                table = self._for_pretraining(dataset, split if self.splits_independent(dataset) else "")
                 check_batches(table, split, pretraining, self.config.seed, processes)
 
 

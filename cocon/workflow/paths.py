@@ -60,13 +60,13 @@ class Paths:
         settings = self.config.datasets[dataset]
         return settings.pretrained_on(_parts(run)[1] or settings.first_split)
 
-    def manifest(self, dataset: str = "{dataset}", part: str = "") -> str:
-        """The table of the videos, with labels; see :func:`part_of_split`."""
-        return f"{self.dataset(dataset)}/manifest{part}.csv"
+    def manifest(self, dataset: str = "{dataset}", suffix: str = "") -> str:
+        """The table of the videos, with labels; see :func:`suffix_of_split`."""
+        return f"{self.dataset(dataset)}/manifest{suffix}.csv"
 
-    def training_videos(self, dataset: str = "{dataset}", part: str = "") -> str:
+    def training_videos(self, dataset: str = "{dataset}", suffix: str = "") -> str:
         """The same table, made again for another reason: pretraining does not depend on labels."""
-        return f"{self.dataset(dataset)}/pretraining{part}.csv"
+        return f"{self.dataset(dataset)}/pretraining{suffix}.csv"
 
     def among_results(self, dataset: str, view: str, shard: str) -> str:
         """Where a shard is, or would be without ``shard_storage``."""
@@ -80,8 +80,13 @@ class Paths:
     def shards(self, dataset: str, view: str) -> list[str]:
         """All shards of one view of a data set, its own or those of another one."""
         owner = self.config.owner_of_shards(dataset)
-        count = self.config.datasets[owner].shards
-        return [self.shard(owner, view, f"{number:05d}") for number in range(count)]
+        return [
+            self.shard(owner, view, f"{number:05d}") for number in range(self.config.shard_count(dataset))
+        ]
+
+    def all_shards(self, dataset: str) -> list[str]:
+        """All shards of all views."""
+        return [shard for view in self.config.views_of(dataset) for shard in self.shards(dataset, view)]
 
     def encoder(self, dataset: str, run: str, pretraining: str, view: str) -> str:
         """An encoder that was trained on a data set."""
@@ -94,10 +99,6 @@ class Paths:
     def trainings(self, dataset: str) -> str:
         """The folder of the encoders that are evaluated on a data set, with the logs of their trainings."""
         return f"{self.dataset(self.config.trained_on(dataset))}/pretrain"
-
-    def evaluated_encoder(self, dataset: str, run: str, pretraining: str, view: str) -> str:
-        """The encoder that is evaluated on a data set; it may have been trained on another one."""
-        return self.encoder(self.config.trained_on(dataset), run, pretraining, view)
 
     def start(self, dataset: str, run: str, pretraining: str) -> list[str]:
         """The encoders that stage 2 of a preset starts from."""
@@ -116,6 +117,10 @@ class Paths:
     def features(self, dataset: str, run: str, pretraining: str, view: str = "{view}") -> str:
         """Features of a data set's videos."""
         return f"{self.run(dataset, run)}features/{pretraining}/{view}.h5"
+
+    def all_features(self, dataset: str, run: str, pretraining: str) -> list[str]:
+        """The features of all views by one pretraining."""
+        return [self.features(dataset, run, pretraining, view) for view in self.config.views_of(dataset)]
 
     def evaluation(self, dataset: str, run: str, pretraining: str) -> str:
         """The folder of metrics and scores of one encoder."""
@@ -183,11 +188,11 @@ def _parts(run: str) -> tuple[str, str]:
     return found[1] or "", found[2] or ""
 
 
-def part_of_split(split: str) -> str:
+def suffix_of_split(split: str) -> str:
     """In names of tables: the split (or ``common``, ``all``, ``any``) that they are limited to."""
     return f"_split{split}" if split.isdecimal() else f"_{split}" if split else ""
 
 
-def split_of_part(part: str) -> str:
-    """The inverse of :func:`part_of_split`."""
-    return part.removeprefix("_").removeprefix("split")
+def split_of_suffix(suffix: str) -> str:
+    """The inverse of :func:`suffix_of_split`."""
+    return suffix.removeprefix("_").removeprefix("split")

@@ -22,7 +22,7 @@ from typing import Any
 from cocon.config.config_files import merged
 from cocon.config.defaults import recipe_of_release, release_of
 from cocon.config.differences import defaults_of, differences
-from cocon.workflow.job import Job
+from cocon.workflow.project import Job
 
 FOLDER = "made"
 #: seconds: a record may be younger than its job's end by so much, on slow file systems and other clocks

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from cocon.backends import backend_named
 from cocon.config.schema import Config
 from cocon.config.schema.jobs import GpuJob
-from cocon.workflow.passes import backend_of
+from cocon.workflow.extraction import backend_of
 
 
 @dataclass(frozen=True)

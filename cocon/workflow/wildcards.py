@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from cocon.config.schema import Config
 from cocon.protocols import that_read
-from cocon.workflow.passes import passes
+from cocon.workflow.extraction import passes
 
 RUN = r"(seed\d+/)?(split\w+/)?"
 """A seed or a split with encoders of its own has a folder of its own."""

@@ -5,14 +5,13 @@ from __future__ import annotations
 import base64
 import copy
 from typing import Any
-from unittest.mock import create_autospec
 
 import pytest
 
 from cocon.config.schema import Config
 from cocon.text.brace_paths import expanded
-from cocon.workflow.ablations import Ablations
-from cocon.workflow.lists import VideoLists
+from cocon.workflow import ablations
+from cocon.workflow.project import Project
 from tests.workflow.conftest import Workflow
 
 DOCUMENT: dict[str, Any] = {
@@ -42,16 +41,12 @@ def changed(*path: str, value: Any) -> dict[str, Any]:
     return document
 
 
-def ablations(document: dict[str, Any], splits: list[str]) -> Ablations:
-    """Those of a configuration whose data sets have these splits, and good labels."""
-    lists = create_autospec(VideoLists, instance=True)
-    lists.check_labels = lambda dataset: None
-    lists.compared_splits = lambda ablation: tuple(splits)
-    return Ablations(Config.model_validate(document), lists)
-
-
 def logs(document: dict[str, Any], splits: list[str]) -> set[str]:
-    found = expanded(ablations(document, splits).logs("few"))
+    """Of a configuration whose data sets have these splits, and good labels."""
+    project = Project(Config.model_validate(document))
+    project.lists.check_labels = lambda dataset: None
+    project.lists.compared_splits = lambda ablation: tuple(splits)
+    found = ablations.curves(project, project.config.ablations["few"].dataset, "few").inputs["logs"]
     assert len(found) == len(set(found)), "a log twice"
     return set(found)
 
@@ -100,7 +95,7 @@ def test_encoders_of_another_data_set_have_their_logs_there() -> None:
     ],
 )
 def test_there_is_a_figure_where_trainings_are_measured(document: dict[str, Any], drawn: bool) -> None:
-    assert ablations(document, []).has_curves("few") == drawn
+    assert ("few" in ablations.with_curves(Config.model_validate(document))) == drawn
 
 
 @pytest.fixture(scope="module")

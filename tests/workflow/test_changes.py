@@ -17,8 +17,8 @@ from pydantic import BaseModel
 from cocon.config.keys_read import RUNNING
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema import Jobs as JobSettings
-from cocon.workflow.jobs import Jobs
-from cocon.workflow.lists import VideoLists
+from cocon.workflow import encoders, evaluation, extraction, tables
+from cocon.workflow.project import Project
 from tests.workflow.conftest import Workflow
 
 VIEWS = ("rgb", "flow", "mask", "pose")
@@ -55,7 +55,7 @@ def write_table(folder: Path, rows: Iterable[tuple[str, ...]]) -> None:
     (folder / "table.csv").write_text("\n".join(["video,label,split", *lines]) + "\n")
 
 
-class Project(Workflow):
+class Finished(Workflow):
     """A finished project, and what it was finished with."""
 
     def restore(self) -> None:
@@ -74,8 +74,8 @@ class Project(Workflow):
 
 
 @pytest.fixture(scope="module")
-def project(tmp_path_factory: pytest.TempPathFactory) -> Project:
-    project = Project(tmp_path_factory.mktemp("project"))
+def project(tmp_path_factory: pytest.TempPathFactory) -> Finished:
+    project = Finished(tmp_path_factory.mktemp("project"))
     project.configure(DOCUMENT)
     project.rows = video_files(project.folder)
     write_table(project.folder, project.rows)
@@ -84,7 +84,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Project:
 
 
 @pytest.fixture
-def changed(project: Project) -> Iterator[Project]:
+def changed(project: Finished) -> Iterator[Finished]:
     """The project, whose videos and table a test may change."""
     yield project
     project.restore()
@@ -337,7 +337,7 @@ UNITS = {"epochs": ("epochs", "warmup_epochs"), "steps": ("steps", "warmup_steps
 
 
 @pytest.mark.parametrize("other", UNITS)
-def test_keys_without_effect_plan_nothing(project: Project, other: str) -> None:
+def test_keys_without_effect_plan_nothing(project: Finished, other: str) -> None:
     """All of them at once: how jobs run, and what belongs to a backend or a protocol not in use."""
     assert set(RUNNING) <= {path.rpartition(".")[2] for path in IDLE}
     document = DOCUMENT
@@ -363,14 +363,14 @@ def keys_by_plan() -> list[dict[str, Any]]:
 
 
 @pytest.mark.parametrize("keys", keys_by_plan(), ids=lambda keys: " ".join(keys)[:80])
-def test_keys_plan_their_stage_and_what_follows(project: Project, keys: dict[str, Any]) -> None:
+def test_keys_plan_their_stage_and_what_follows(project: Finished, keys: dict[str, Any]) -> None:
     document = DOCUMENT
     for path, value in keys.items():
         document = with_key(path, value, document)
     assert project.after(document) == EXPECTED[next(iter(keys))]
 
 
-def test_each_key_by_itself_changes_a_result(project: Project, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_each_key_by_itself_changes_a_result(project: Finished, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(project.folder)
     usual = depends(DOCUMENT)
     assert [path for path in ACTIVE if depends(with_key(path, KEYS[path])) == usual] == []
@@ -379,16 +379,30 @@ def test_each_key_by_itself_changes_a_result(project: Project, monkeypatch: pyte
 def depends(document: dict[str, Any]) -> list[Any]:
     """What a result of each kind depends on."""
     config = Config.model_validate(document)
-    jobs = Jobs(config, VideoLists(config))
-    found = [jobs.summary("mine"), jobs.page("mine"), jobs.pretrain_stage2("mine", "", "cocon")]
+    project = Project(config)
+    found = [
+        tables.summary(project, "mine"),
+        tables.page(project, "mine"),
+        encoders.pretrain_stage2(project, "mine", "", "cocon"),
+    ]
     for view in VIEWS:
-        found += [jobs.extract("mine", "00000", view), jobs.initialise("mine", "", view)]
-        found += [jobs.pretrain_stage1("mine", "", view), jobs.features("mine", "", "cocon", view)]
-        found += [jobs.finetune("mine", "", "cocon", view, "finetune", "1")]
         found += [
-            jobs.evaluate_features("mine", "", "cocon", view, name, "1") for name in ("linear", "retrieval")
+            extraction.extract(project, "mine", "00000", view),
+            encoders.initialise(project, "mine", "", view),
         ]
-    found += [jobs.ensemble("mine", "", "cocon", name, "1") for name in ("linear", "retrieval", "finetune")]
+        found += [
+            encoders.pretrain_stage1(project, "mine", "", view),
+            evaluation.features(project, "mine", "", "cocon", view),
+        ]
+        found += [evaluation.finetune(project, "mine", "", "cocon", view, "finetune", "1")]
+        found += [
+            evaluation.evaluate_features(project, "mine", "", "cocon", view, name, "1")
+            for name in ("linear", "retrieval")
+        ]
+    found += [
+        evaluation.ensemble(project, "mine", "", "cocon", name, "1")
+        for name in ("linear", "retrieval", "finetune")
+    ]
     return [job.depends for job in found]
 
 
@@ -400,50 +414,50 @@ def one_shard(*views: str) -> dict[str, int]:
     return extracted(*views, shards=1)
 
 
-def add_video(project: Project) -> None:
+def add_video(project: Finished) -> None:
     write_video(project.folder, "a99")
     write_table(project.folder, [*project.rows, ("a99", "a", "train")])
 
 
-def remove_video(project: Project) -> None:
+def remove_video(project: Finished) -> None:
     write_table(project.folder, project.rows[1:])
 
 
-def move_to_the_test_videos(project: Project) -> None:
+def move_to_the_test_videos(project: Finished) -> None:
     write_table(project.folder, [(*project.rows[0][:2], "test"), *project.rows[1:]])
 
 
-def relabel(project: Project) -> None:
+def relabel(project: Finished) -> None:
     write_table(project.folder, [(project.rows[0][0], "b", "train"), *project.rows[1:]])
 
 
-def relabel_and_add(project: Project) -> None:
+def relabel_and_add(project: Finished) -> None:
     write_video(project.folder, "a99")
     rows = [(project.rows[0][0], "b", "train"), *project.rows[1:]]
     write_table(project.folder, [*rows, ("a99", "a", "train")])
 
 
-def replace_by_a_newer_file(project: Project) -> None:
+def replace_by_a_newer_file(project: Finished) -> None:
     write_video(project.folder, "a0", time=LONG_AGO + 1000)
 
 
-def replace_by_an_older_file(project: Project) -> None:
+def replace_by_an_older_file(project: Finished) -> None:
     write_video(project.folder, "a0", time=LONG_AGO - 1000)
 
 
-def date_a_file_in_the_future(project: Project) -> None:
+def date_a_file_in_the_future(project: Finished) -> None:
     write_video(project.folder, "a0", time=2_130_000_000)
 
 
-def replace_by_a_longer_file_of_the_same_time(project: Project) -> None:
+def replace_by_a_longer_file_of_the_same_time(project: Finished) -> None:
     write_video(project.folder, "a0", content=b"another video")
 
 
-def touch_the_table(project: Project) -> None:
+def touch_the_table(project: Finished) -> None:
     (project.folder / "table.csv").touch()
 
 
-def reorder_the_table(project: Project) -> None:
+def reorder_the_table(project: Finished) -> None:
     write_table(project.folder, project.rows[::-1])
 
 
@@ -468,13 +482,13 @@ EVALUATED_AGAIN = follows(features=True, linear=True, retrieval=True, finetune=T
     ],
 )
 def test_a_change_of_the_videos(
-    changed: Project, change: Callable[[Project], None], plan: dict[str, int]
+    changed: Finished, change: Callable[[Finished], None], plan: dict[str, int]
 ) -> None:
     change(changed)
     assert changed.plan(TARGET) == plan
 
 
-def test_videos_that_moved_to_another_folder_are_the_same(changed: Project) -> None:
+def test_videos_that_moved_to_another_folder_are_the_same(changed: Finished) -> None:
     shutil.copytree(changed.folder / "videos", changed.folder / "elsewhere", copy_function=shutil.copy2)
     assert changed.after(with_key("datasets.mine.videos", "elsewhere")) == NOTHING
     os.utime(changed.folder / "elsewhere" / "a0.mp4")
@@ -482,7 +496,7 @@ def test_videos_that_moved_to_another_folder_are_the_same(changed: Project) -> N
     assert plan == follows(VIEWS, more={**TABLES, **one_shard(*VIEWS)})
 
 
-def test_the_plan_says_why_and_a_change_back_repeats_nothing(changed: Project) -> None:
+def test_the_plan_says_why_and_a_change_back_repeats_nothing(changed: Finished) -> None:
     add_video(changed)
     changed.configure(with_key("recipes.r.extraction.flow.bound", 4))
     said = changed.run("-n", TARGET)
@@ -492,7 +506,7 @@ def test_the_plan_says_why_and_a_change_back_repeats_nothing(changed: Project) -
     assert changed.plan(TARGET) == NOTHING
 
 
-def test_several_changes_at_once_are_one_run(changed: Project) -> None:
+def test_several_changes_at_once_are_one_run(changed: Finished) -> None:
     relabel(changed)
     add_video(changed)
     document = with_key("recipes.r.pretraining.stage2.learning_rate", 0.01)
@@ -521,11 +535,11 @@ def test_several_changes_at_once_are_one_run(changed: Project) -> None:
         ("views", ["pose", "mask", "flow", "rgb"], NOTHING),
     ],
 )
-def test_keys_outside_of_recipes(project: Project, path: str, value: Any, plan: dict[str, int]) -> None:
+def test_keys_outside_of_recipes(project: Finished, path: str, value: Any, plan: dict[str, int]) -> None:
     assert project.after(with_key(path, value)) == plan
 
 
-def test_a_configuration_that_cannot_be_trained_is_an_error_of_a_finished_project(project: Project) -> None:
+def test_a_configuration_that_cannot_be_trained_is_an_error_of_a_finished_project(project: Finished) -> None:
     project.configure(with_key("jobs.pretrain_stage1.gpus", 8))
     try:
         for target in (TARGET, "pretrain_mine"):
@@ -534,14 +548,14 @@ def test_a_configuration_that_cannot_be_trained_is_an_error_of_a_finished_projec
         project.configure(DOCUMENT)
 
 
-def test_a_protocol_more_evaluates_only_that(project: Project) -> None:
+def test_a_protocol_more_evaluates_only_that(project: Finished) -> None:
     plan = project.after(
         with_key("recipes.r.evaluation.protocols", ["linear", "retrieval", "finetune", "linear_sgd"])
     )
     assert plan == {"finetune": 8, "ensemble": 2, "summary": 1, "page": 1, TARGET: 1}
 
 
-def test_a_pretraining_more_trains_only_that(project: Project) -> None:
+def test_a_pretraining_more_trains_only_that(project: Finished) -> None:
     plan = project.after(with_key("recipes.r.evaluation.pretrainings", [*PRETRAININGS, "cmc"]))
     assert plan == {
         "pretrain_stage2": 1,
@@ -569,7 +583,7 @@ def test_a_pretraining_more_trains_only_that(project: Project) -> None:
     ],
 )
 def test_what_was_planned_stays_planned_when_a_job_fails(
-    project: Project, tmp_path: Path, path: str, value: Any, lost: str
+    project: Finished, tmp_path: Path, path: str, value: Any, lost: str
 ) -> None:
     """Snakemake removes the outputs of a failed job and their records; what follows is still there."""
     copied = Workflow(tmp_path / "copy")

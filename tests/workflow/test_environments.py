@@ -148,7 +148,7 @@ def test_only_commands_that_use_an_environment_name_one(repository: Path):
             assert environment, text
             starts_python = "python=of(" in text
             assert environment[1] == (
-                "of(passes.environment, config=CONFIG)" if starts_python else "beside_snakemake"
+                "of(extraction.environment)" if starts_python else "beside_snakemake"
             ), text
             rules += 1
     assert rules > 20

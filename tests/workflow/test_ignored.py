@@ -14,9 +14,9 @@ from cocon.config.load import load_config
 from cocon.config.schema import Config, Jobs, Recipe, Section
 from cocon.pretrainings import PRESETS
 from cocon.views import VIEWS
+from cocon.workflow import ablations, encoders, evaluation, extraction, tables
 from cocon.workflow.ignored import ignored_keys
-from cocon.workflow.jobs import Jobs as JobsOf
-from cocon.workflow.lists import VideoLists
+from cocon.workflow.project import Project
 from tests.workflow.test_changes import another_value, leaves
 
 DEMO = {"kind": "demo", "recipe": "r", "shards": 2}
@@ -173,17 +173,25 @@ def test_a_probe_that_is_off_measures_no_videos() -> None:
 def documents(recipe: dict[str, Any]) -> list[Any]:
     """All that results depend on of a recipe, with every preset and one process."""
     config = Config.model_validate(merged(BASE, {"recipes": {"r": recipe}}))
-    jobs, run = JobsOf(config, VideoLists(config)), ("demo", "")
-    found = [jobs.page("demo"), jobs.relations(*run, "cocon", "1")]
-    found += [jobs.pretrain_stage2(*run, preset) for preset in PRESETS]
+    project, run = Project(config), ("demo", "")
+    found = [tables.page(project, "demo"), ablations.relations(project, *run, "cocon", "1")]
+    found += [encoders.pretrain_stage2(project, *run, preset) for preset in PRESETS]
     for view in VIEWS:
-        found += [jobs.extract("demo", "00000", view), jobs.initialise(*run, view)]
-        found += [jobs.pretrain_stage1(*run, view), jobs.features(*run, "cocon", view)]
+        found += [
+            extraction.extract(project, "demo", "00000", view),
+            encoders.initialise(project, *run, view),
+        ]
+        found += [
+            encoders.pretrain_stage1(project, *run, view),
+            evaluation.features(project, *run, "cocon", view),
+        ]
         for name in ("linear", "retrieval"):
-            found.append(jobs.evaluate_features(*run, "cocon", view, name, "1"))
+            found.append(evaluation.evaluate_features(project, *run, "cocon", view, name, "1"))
         for name in ("finetune", "linear_sgd"):
-            found.append(jobs.finetune(*run, "cocon", view, name, "1"))
-    found += [jobs.ensemble(*run, "cocon", name, "1") for name in ("linear", "retrieval", "finetune")]
+            found.append(evaluation.finetune(project, *run, "cocon", view, name, "1"))
+    found += [
+        evaluation.ensemble(project, *run, "cocon", name, "1") for name in ("linear", "retrieval", "finetune")
+    ]
     return [job.depends for job in found]
 
 

@@ -13,13 +13,12 @@ from cocon.config.schema import Config, RgbExtraction
 from cocon.errors import CoConError
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.training.pretrain_job import PretrainSettings
-from cocon.workflow.inputs import JobInputs
-from cocon.workflow.jobs import Jobs
-from cocon.workflow.lists import VideoLists
-from cocon.workflow.passes import environment, python, settings_of_extraction
+from cocon.workflow import encoders, evaluation, videos
+from cocon.workflow.extraction import environment, python, settings_of_extraction
 from cocon.workflow.paths import Paths
+from cocon.workflow.project import Project
 
-DEMO = {"kind": "demo", "recipe": "r", "shards": 2, "frames": 20, "train_subjects": 1, "test_subjects": 1}
+DEMO = {"kind": "demo", "recipe": "r", "shards": 2, "frames": 20, "train_subjects": 8, "test_subjects": 1}
 
 
 @pytest.fixture
@@ -40,15 +39,11 @@ def mine(tmp_path: Path) -> Callable[..., Config]:
     return configured
 
 
-def inputs(config: Config) -> JobInputs:
-    return JobInputs(config, VideoLists(config))
-
-
 def test_only_rendered_videos_are_made_by_a_job(mine: Callable[..., Config]) -> None:
-    found = inputs(mine())
-    assert found.rendered("mine") == []
-    everything = found.rendered("demo")
-    shards = [found.rendered("demo", f"{number:05d}") for number in range(2)]
+    found = Project(mine())
+    assert videos.rendered(found, "mine") == []
+    everything = videos.rendered(found, "demo")
+    shards = [videos.rendered(found, "demo", f"{number:05d}") for number in range(2)]
     assert everything == [*shards[0], *shards[1]]
     assert all(shards)
 
@@ -56,30 +51,29 @@ def test_only_rendered_videos_are_made_by_a_job(mine: Callable[..., Config]) -> 
 def test_tables_are_of_a_split_where_splits_stand_apart(mine: Callable[..., Config]) -> None:
     batches = {"pretraining": {"validation_fraction": 0}}
     batches["pretraining"] |= {stage: {"batch_size": 2} for stage in ("stage1", "stage2")}
-    found = inputs(mine(batches))
+    found = Project(mine(batches))
     assert found.manifest("mine") == "results/mine/manifest_any.csv"
     assert found.manifest("mine", "2") == "results/mine/manifest_split2.csv"
-    assert found.training_videos("mine", "split2/") == "results/mine/pretraining_split2.csv"
+    job = encoders.pretrain_stage1(found, "mine", "split2/", "rgb")
+    assert job.inputs["videos"] == "results/mine/pretraining_split2.csv"
     assert found.manifest("demo", "1") == "results/demo/manifest.csv"
 
 
 def test_too_few_videos_for_a_batch_are_an_error_of_the_plan(mine: Callable[..., Config]) -> None:
     with pytest.raises(CoConError, match="data set 'mine'"):
-        inputs(mine({"pretraining": {"stage1": {"batch_size": 64}}})).training_videos("mine", "")
+        encoders.target(Project(mine({"pretraining": {"stage1": {"batch_size": 64}}})), "mine")
 
 
 def test_an_ensemble_is_of_scores_or_of_joined_features(mine: Callable[..., Config]) -> None:
-    found = inputs(mine({"evaluation": {"own": {"near": {"like": "retrieval"}}}}))
+    found = Project(mine({"evaluation": {"own": {"near": {"like": "retrieval"}}}}))
     where = ("mine", "split2/", "cocon")
     folder = "results/mine/split2"
-    assert found.fused(*where, "linear", "2") == [
-        f"{folder}/evaluation/cocon/{view}/linear_split2.npz" for view in ("rgb", "flow")
-    ]
-    assert found.manifest_of_joined("mine", "linear", "2") == []
+    scores = [f"{folder}/evaluation/cocon/{view}/linear_split2.npz" for view in ("rgb", "flow")]
+    assert evaluation.ensemble(found, *where, "linear", "2").inputs == {"views": scores, "manifest": []}
     features = [f"{folder}/features/cocon/{view}.h5" for view in ("rgb", "flow")]
     for protocol in ("retrieval", "near"):
-        assert found.fused(*where, protocol, "2") == features
-        assert found.manifest_of_joined("mine", protocol, "2") == ["results/mine/manifest_split2.csv"]
+        inputs = evaluation.ensemble(found, *where, protocol, "2").inputs
+        assert inputs == {"views": features, "manifest": ["results/mine/manifest_split2.csv"]}
 
 
 @pytest.mark.parametrize(
@@ -94,15 +88,15 @@ def test_an_ensemble_is_of_scores_or_of_joined_features(mine: Callable[..., Conf
 def test_a_model_card_waits_for_accuracies_that_there_are(
     mine: Callable[..., Config], keys: Any, pretraining: str, has_summary: bool
 ) -> None:
-    found = inputs(mine(**keys)).exported_summary("mine", pretraining)
+    found = encoders.export(Project(mine(**keys)), "mine", pretraining).inputs["summary"]
     assert found == ["results/mine/summary.json"] * has_summary
 
 
 def test_random_encoders_are_exported_with_their_shards(mine: Callable[..., Config]) -> None:
-    found = inputs(mine())
-    assert found.exported_shards("mine", "cocon") == []
-    assert found.exported_shards("mine", "random") == found.all_shards("mine")
-    assert len(found.all_shards("mine")) == 4
+    found = Project(mine())
+    assert encoders.export(found, "mine", "cocon").inputs["shards"] == []
+    assert encoders.export(found, "mine", "random").inputs["shards"] == found.paths.all_shards("mine")
+    assert len(found.paths.all_shards("mine")) == 4
 
 
 def test_a_report_compares_a_demo_with_the_truth(mine: Callable[..., Config]) -> None:
@@ -140,12 +134,12 @@ def test_an_extraction_gets_the_section_of_the_recipe(mine: Callable[..., Config
 def test_a_training_computes_as_the_recipe_says(mine: Callable[..., Config], keys: Any) -> None:
     """Also where a value is left out of documents, because it was the default once."""
     config = mine({"pretraining": keys, "evaluation": {"finetune": keys, "protocols": ["finetune"]}})
-    jobs = Jobs(config, VideoLists(config))
+    project = Project(config)
     trained, tuned = (
         json.loads(job.options[job.options.index("--settings") + 1])
         for job in (
-            jobs.pretrain_stage1("mine", "", "rgb"),
-            jobs.finetune("mine", "", "random", "rgb", "finetune", "1"),
+            encoders.pretrain_stage1(project, "demo", "", "rgb"),
+            evaluation.finetune(project, "mine", "", "random", "rgb", "finetune", "1"),
         )
     )
     for found in (

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import os
-import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -12,14 +10,15 @@ import pytest
 
 from cocon.config import keys_read
 from cocon.config.differences import defaults_of
-from cocon.config.keys_read import shown_in_report
+from cocon.config.keys_read import running_settings, shown_in_report
 from cocon.config.schema import Config, Recipe
 from cocon.errors import CoConError
 from cocon.training.pretrain_job import PretrainSettings
-from cocon.workflow.jobs import Jobs
+from cocon.workflow import encoders, extraction, videos
+from cocon.workflow.ignored import moved_keys
 from cocon.workflow.lists import VideoLists
 from cocon.workflow.paths import Paths
-from cocon.workflow.running import max_failed_fraction, moved_keys, running_settings
+from cocon.workflow.project import Project
 
 VIEWS = ("rgb", "flow", "mask", "pose")
 
@@ -34,12 +33,6 @@ def chosen(document: Any, *, prefix: str = "") -> Any:
         if inner not in ({}, usual.get(f"{prefix}{key}", {})):
             found[key] = inner
     return found
-
-
-def job(name: str, recipe: Any, *wildcards: str, **changes: Any) -> Any:
-    """What the result of a job depends on, for a recipe."""
-    settings = config(Path("nowhere"), recipes={"r": recipe}, **changes)
-    return getattr(Jobs(settings, VideoLists(settings, look=False)), name)("mine", *wildcards).depends
 
 
 def pretraining(stage: str = "stage2", preset: str = "cocon", views: Any = VIEWS, **keys: Any) -> Any:
@@ -157,8 +150,9 @@ def test_views_read_their_own_augmentation(views: list[str], keys: dict[str, Any
 
 def test_normalisation_over_processes_counts_where_there_are_several() -> None:
     recipe, several = {"pretraining": {"sync_batch_norm": True}}, {"pretrain_stage1": {"nodes": 2, "gpus": 2}}
-    alone = job("pretrain_stage1", recipe, "", "rgb")
-    together = job("pretrain_stage1", recipe, "", "rgb", jobs=several)
+    document = {"datasets": {"demo": {"kind": "demo", "recipe": "r", "shards": 1}}, "recipes": {"r": recipe}}
+    projects = (Project(Config.model_validate(document | {"jobs": jobs})) for jobs in ({}, several))
+    alone, together = (encoders.pretrain_stage1(project, "demo", "", "rgb").depends for project in projects)
     assert ("sync_batch_norm" in alone["pretraining"], alone["processes"]) == (False, 1)
     assert (together["pretraining"]["sync_batch_norm"], together["processes"]) == (True, 4)
 
@@ -315,7 +309,7 @@ def test_labels_of_training_videos_count_where_they_choose_the_encoders(
     found = []
     for text in ((folder / "t.csv").read_text(), (folder / "t.csv").read_text().replace(old, new)):
         (folder / "t.csv").write_text(text)
-        found.append(Jobs(settings, VideoLists(settings)).index_for_pretraining("mine").depends)
+        found.append(videos.index_for_pretraining(Project(settings), "mine").depends)
     assert (found[0] != found[1]) == again
 
 
@@ -357,9 +351,9 @@ def test_errors_name_the_data_set(folder: Path) -> None:
 
 
 def test_a_shard_made_in_one_pass_depends_on_both_views(folder: Path) -> None:
-    jobs = Jobs(config(folder), VideoLists(config(folder)))
-    assert set(jobs.extract("mine", "00001", "flow").depends["extraction"]) == {"fps", "flow"}
-    assert set(jobs.extract("mine", "00001").depends["extraction"]) == {"fps", "mask", "pose"}
+    project = Project(config(folder))
+    assert set(extraction.extract(project, "mine", "00001", "flow").depends["extraction"]) == {"fps", "flow"}
+    assert set(extraction.extract(project, "mine", "00001").depends["extraction"]) == {"fps", "mask", "pose"}
 
 
 def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was(folder: Path) -> None:
@@ -369,8 +363,8 @@ def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was(folder: Path) -> 
     section = document.recipes["r"].pretraining
     assert running_settings(document.jobs.pretrain_stage1, section) == {"workers": 5, "loggers": ["wandb"]}
     assert running_settings(document.jobs.pretrain_stage2, section) == {"workers": 3, "loggers": ["wandb"]}
-    assert max_failed_fraction(document, "mine") == 0.5
-    assert max_failed_fraction(config(folder, jobs={"extract": {"max_failed_fraction": 0.1}}), "mine") == 0.1
+    assert document.max_failed_fraction("mine") == 0.5
+    assert config(folder, jobs={"extract": {"max_failed_fraction": 0.1}}).max_failed_fraction("mine") == 0.1
     assert list(moved_keys(document)) == [
         "recipes.r.extraction.max_failed_fraction is now jobs.extract.max_failed_fraction",
         "recipes.r.pretraining.loggers is now under jobs.pretrain_stage1 and jobs.pretrain_stage2",
@@ -398,16 +392,10 @@ def test_paths(folder: Path) -> None:
     assert paths.start("mine", "", "cocon")[0] == "results/mine/pretrain/stage1/rgb.safetensors"
 
 
-def test_the_package_is_light() -> None:
-    code = "import sys, cocon.workflow.jobs, cocon.workflow.records; print('torch' in sys.modules)"
-    result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
-    assert result.stdout.strip() == "False"
-
-
 def test_the_parameters_of_a_filter_count_where_it_is_used(folder: Path) -> None:
     def document(**pose: Any) -> Any:
         settings = config(folder, recipes={"r": {"extraction": {"pose": pose}}})
-        found = Jobs(settings, VideoLists(settings)).extract("mine", "00000").depends["extraction"]
+        found = extraction.extract(Project(settings), "mine", "00000").depends["extraction"]
         return chosen({"extraction": found}).get("extraction", {}).get("pose", {})
 
     assert document(one_euro={"beta": 5}) == {}

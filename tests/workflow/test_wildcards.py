@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from cocon.config.schema import Config
+from cocon.config.under_snakemake import config_files
 from cocon.protocols import FEATURES, FRAMES
 from cocon.workflow import wildcards
-from cocon.workflow.running import config_files
 
 DEMO = {"kind": "demo", "recipe": "r", "shards": 1}
 MINE = {"kind": "folder", "recipe": "apart", "shards": 1, "videos": ".", "table": "t.csv"}

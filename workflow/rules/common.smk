@@ -16,23 +16,20 @@ from snakemake.settings.types import RerunTrigger
 from cocon.commands.summary import say_results
 from cocon.config.defaults import keep_release, kept_keys, release_for
 from cocon.config.load import load_config
+from cocon.config.under_snakemake import config_files
 from cocon.errors import CoConError
 from cocon.files import check_folder
 from cocon.former_names import group_as_named, overwrite_as_named
 from cocon.machine.host import code_for_others, gpu_count, keep_to_ourselves, put_commands_on_path
 from cocon.machine.slurm import cancel_orphans
 from cocon.machine.storage import keep_bucket, why_no_room
-from cocon.text.brace_paths import expanded
 from cocon.pretrainings import PRESETS, PRETRAININGS
 from cocon.protocols import FEATURES, FRAMES
 from cocon.text.terminal import printable
-from cocon.workflow import ignored, passes, running, wildcards as values
-from cocon.workflow.ablations import Ablations
+from cocon.workflow import ablations, encoders, evaluation, extraction, ignored, tables, videos
+from cocon.workflow import wildcards as values
 from cocon.workflow.former import take_over
-from cocon.workflow.inputs import JobInputs
-from cocon.workflow.jobs import Jobs
-from cocon.workflow.lists import VideoLists
-from cocon.workflow.paths import Paths
+from cocon.workflow.project import Project
 from cocon.workflow.records import Records
 from cocon.workflow.resources import Gpus
 
@@ -64,7 +61,7 @@ def on_cluster():
 
 # The lowest supported version of Snakemake lacks this option.
 ALONE = getattr(workflow.config_settings, "replace_workflow_config", False)
-FILES = running.config_files(workflow.configfiles, workflow.overwrite_configfiles, ALONE)
+FILES = config_files(workflow.configfiles, workflow.overwrite_configfiles, ALONE)
 CONFIG = checked(load_config)(*FILES, overrides=config)
 if workflow.is_main_process:
     # What is said of tables and lists goes the way of Snakemake's own messages.
@@ -72,12 +69,8 @@ if workflow.is_main_process:
     messages.parent, messages.propagate = logger, True
     messages.setLevel(logging.INFO)
 
-JOBS, RESULTS = CONFIG.jobs, str(CONFIG.results)
-PATHS = Paths(CONFIG)
-LISTS = VideoLists(CONFIG, look=workflow.is_main_process)
-INPUTS = JobInputs(CONFIG, LISTS)
-ABLATIONS = Ablations(CONFIG, LISTS)
-WORK = Jobs(CONFIG, LISTS)
+PROJECT = Project(CONFIG, look=workflow.is_main_process)
+JOBS, RESULTS, PATHS = CONFIG.jobs, str(CONFIG.results), PROJECT.paths
 GPUS = Gpus(CONFIG, gpu_count(), on_cluster)
 # A training of a data set's encoders and all that is made of them.
 RUN = PATHS.run()
@@ -103,37 +96,31 @@ if workflow.is_main_process:
     for name in CONFIG.datasets:
         take_over(RECORDS, name, Path(".snakemake/metadata"))
         if RECORDS.restore_times(name):
-            LISTS.restore_times(name)
+            PROJECT.lists.restore_times(name)
         if keys := kept_keys(CONFIG, name):
             shown = ", ".join(f"{key}: {kept} (today {today})" for key, (kept, today) in keys.items())
             logger.info(f"{name} keeps the defaults that it was made with: {shown}; see docs/reruns.md")
 
 
-def changed(job, **given):
-    """A function from wildcards to the input that repeats a job: none, if its result is as it should be."""
-    of_job = of(job, **given)
-
-    def look(wildcards):
-        if not workflow.is_main_process:
-            return []
-        if not PLANNED:
-            # Only now does Snakemake know these. Its own notes of settings do not outlive a new release.
-            workflow.dag_settings.rerun_triggers = frozenset({RerunTrigger.MTIME})
-            workflow.log_missing_metadata_info = lambda: None
-            group_as_named(workflow)
-        found = of_job(wildcards)
-        PLANNED.add(found.dataset)
-        if reasons := RECORDS.reasons(found, touch=workflow.touch):
-            line = f"{found.title}: {', '.join(reasons)}"
-            if line not in TOLD:
-                TOLD.add(line)
-                logger.info(line)
-            CHANGED.parent.mkdir(exist_ok=True)
-            CHANGED.write_text(str(time_ns()))  # of a small input the content has to differ, too
-            return [str(CHANGED)]
+def changed(job):
+    """The input that repeats a job: none, if its result is as it should be."""
+    if not workflow.is_main_process:
         return []
-
-    return look
+    if not PLANNED:
+        # Only now does Snakemake know these. Its own notes of settings do not outlive a new release.
+        workflow.dag_settings.rerun_triggers = frozenset({RerunTrigger.MTIME})
+        workflow.log_missing_metadata_info = lambda: None
+        group_as_named(workflow)
+    PLANNED.add(job.dataset)
+    if not (reasons := RECORDS.reasons(job, touch=workflow.touch)):
+        return []
+    line = f"{job.title}: {', '.join(reasons)}"
+    if line not in TOLD:
+        TOLD.add(line)
+        logger.info(line)
+    CHANGED.parent.mkdir(exist_ok=True)
+    CHANGED.write_text(str(time_ns()))  # of a small input the content has to differ, too
+    return [str(CHANGED)]
 
 
 def keep_defaults():
@@ -145,27 +132,35 @@ def keep_defaults():
 # ---- From wildcards to values.
 
 
-def of(function, *, then=None, **given):
-    """A function from wildcards to what a function returns for those of its arguments that they have."""
-    names = set(inspect.signature(function).parameters) - set(given)
-    found = checked(functools.partial(function, **given))
+def of(function, **given):
+    """A function from wildcards to what a function returns; of them and the project it gets what it names."""
+    names = inspect.signature(function).parameters
 
     def of_wildcards(wildcards):
-        value = found(**{name: value for name, value in wildcards.items() if name in names})
-        return then(value) if then else value
+        known = {"project": PROJECT, "config": CONFIG, **dict(wildcards.items()), **given}
+        return checked(function)(**{name: known[name] for name in names if name in known})
 
     return of_wildcards
 
 
-def options(job, **given):
-    """The options of a job's command."""
-    return of(job, then=lambda found: found.options, **given)
+def inputs(function, **given):
+    """The files that the job of a function of cocon.workflow reads, by name."""
+    job_of = of(function, **given)
+
+    def of_wildcards(wildcards):
+        job = job_of(wildcards)
+        return {**job.inputs, "shards": stored(job.inputs.get("shards", [])), "changed": changed(job)}
+
+    return of_wildcards
 
 
-def record(job, **given):
-    """The command that notes what a result was made with: the last one of a job."""
-    found = of(job, **given)
-    return lambda wildcards, output: RECORDS.command(found(wildcards), output)
+def options_and_record(function, **given):
+    """The options of that job's command, and the command that notes what its result was made with."""
+    job_of = of(function, **given)
+    return dict(
+        options=lambda wildcards: job_of(wildcards).options,
+        record=lambda wildcards, output: RECORDS.command(job_of(wildcards), output),
+    )
 
 
 def stored(paths):

@@ -153,6 +153,16 @@ class Config(Section):
         """The data set whose shards a data set reads: another one of the same videos, or itself."""
         return self.datasets[dataset].shards_of or dataset
 
+    def shard_count(self, dataset: str) -> int:
+        """Shards per view that a data set reads."""
+        return self.datasets[self.owner_of_shards(dataset)].shards
+
+    def max_failed_fraction(self, dataset: str) -> float:
+        """The part of a shard's videos that may fail: of ``jobs``, else of the recipe, its former place."""
+        if "max_failed_fraction" in self.jobs.extract.model_fields_set:
+            return self.jobs.extract.max_failed_fraction
+        return self.recipe_of(dataset).extraction.max_failed_fraction
+
     def trained_on(self, dataset: str) -> str:
         """The data set whose encoders are evaluated on a data set: another one, or itself."""
         return self.datasets[dataset].pretrain_on or dataset

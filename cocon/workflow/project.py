@@ -1,25 +1,33 @@
-"""What the workflow has to know of a job."""
+"""A project (its configuration, videos and paths), and what the workflow has to know of one of its jobs."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Collection, Sequence
+import os
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from pydantic import BaseModel
 
 from cocon.config.keys_read import Document
+from cocon.config.schema import Config
+from cocon.datasets.splits import ANY
+from cocon.workflow.lists import VideoLists
+from cocon.workflow.paths import Paths
+
+Inputs = Mapping[str, str | list[str]]
 
 
 @dataclass(frozen=True)
 class Job:
-    """What the result of a job depends on, and the options of its command but for files.
+    """What a job reads, what its result depends on, and the options of its command but for files.
 
     Attributes:
         results: its main outputs, named from the folder of all results; those in a storage are named like the
             others.
-        depends: what the result depends on, as a JSON-like document.
+        inputs: the files that it reads, by their names in its rule; a newer one repeats the job.
+        depends: the settings that count, named as in the configuration; see :mod:`cocon.workflow.records`.
         options: of its command.
         title: the result in messages.
         said: what a result without a record says of itself, in place of parts of ``depends``.
@@ -27,6 +35,7 @@ class Job:
     """
 
     results: tuple[str, ...]
+    inputs: Inputs
     depends: Document
     options: Sequence[str] = ()
     title: str = ""
@@ -37,6 +46,39 @@ class Job:
     def dataset(self) -> str:
         """The data set that the result belongs to; empty: to several."""
         return self.results[0].rpartition("/")[0].partition("/")[0]
+
+
+class Project:
+    """A configuration with the videos of its data sets and the paths of its results.
+
+    Args:
+        config: the configuration.
+        look: whether to check that the videos exist, see :class:`~cocon.workflow.lists.VideoLists`.
+    """
+
+    def __init__(self, config: Config, look: bool = True) -> None:
+        self.config = config
+        self.lists = VideoLists(config, look)
+        self.paths = Paths(config)
+
+    def job(
+        self,
+        paths: str | Sequence[str],
+        title: str,
+        inputs: Inputs,
+        depends: Document,
+        said: Callable[[], Document] = dict,
+        /,
+        **options: Any,
+    ) -> Job:
+        """The job that makes some files, with the options of its command as :func:`given` takes them."""
+        paths = [paths] if isinstance(paths, str) else paths
+        results = tuple(os.path.relpath(path, self.config.results) for path in paths)
+        return Job(results, inputs, depends, given(**options), title, said)
+
+    def manifest(self, dataset: str, split: str = ANY) -> str:
+        """The table that an evaluation reads: of its split, or, for features, of the videos of any split."""
+        return self.paths.manifest(dataset, self.lists.table_suffix(dataset, split))
 
 
 def given(**options: Any) -> list[str]:

@@ -3,9 +3,7 @@
 
 rule relations:
     input:
-        views=of(INPUTS.features_of_views),
-        manifest=of(INPUTS.manifest),
-        changed=changed(WORK.relations),
+        unpack(inputs(ablations.relations)),
     output:
         f"{RUN}evaluation/{{pretraining}}/relations_split{{split}}.json",
     log:
@@ -18,9 +16,8 @@ rule relations:
         mem_mb=growing(4000),
         runtime=growing(10),
     params:
+        **options_and_record(ablations.relations),
         features=by_view,
-        options=options(WORK.relations),
-        record=record(WORK.relations),
     message:
         "Comparing the classes of {wildcards.dataset} in all views of {wildcards.pretraining}"
     shell:
@@ -31,9 +28,7 @@ rule relations:
 
 rule neighbours:
     input:
-        views=of(INPUTS.features_of_views),
-        manifest=of(INPUTS.manifest),
-        changed=changed(WORK.neighbours),
+        unpack(inputs(ablations.neighbours)),
     output:
         f"{RUN}evaluation/{{pretraining}}/neighbours_split{{split}}.json",
     log:
@@ -46,9 +41,8 @@ rule neighbours:
         mem_mb=growing(4000),
         runtime=growing(10),
     params:
+        **options_and_record(ablations.neighbours),
         features=by_view,
-        options=options(WORK.neighbours),
-        record=record(WORK.neighbours),
     message:
         "Looking how alike the videos of a class of {wildcards.dataset} are to {wildcards.pretraining}"
     shell:
@@ -59,9 +53,7 @@ rule neighbours:
 
 rule frame_size:
     input:
-        manifest=of(INPUTS.manifest),
-        shards=of(INPUTS.shards_of_first_view, then=stored),
-        changed=changed(WORK.frame_size),
+        unpack(inputs(ablations.frame_size)),
     output:
         PATHS.frame_size(),
     log:
@@ -75,9 +67,8 @@ rule frame_size:
         mem_mb=growing(2000),
         runtime=growing(10),
     params:
+        **options_and_record(ablations.frame_size),
         shards=folder_of_shards,
-        options=options(WORK.frame_size),
-        record=record(WORK.frame_size),
     message:
         "What follows from the size of the frames of {wildcards.dataset} alone"
     shell:
@@ -87,13 +78,7 @@ rule frame_size:
 
 rule compare:
     input:
-        metrics=of(ABLATIONS.metrics, then=expanded),
-        scores=of(ABLATIONS.scores, then=expanded),
-        relations=of(ABLATIONS.relations, then=expanded),
-        neighbours=of(ABLATIONS.neighbours, then=expanded),
-        sizes=of(ABLATIONS.frame_sizes, then=expanded),
-        manifest=PATHS.manifest(),
-        changed=changed(WORK.compare),
+        unpack(inputs(ablations.compare)),
     output:
         json=f"{RESULTS}/{{dataset}}/ablation_{{ablation}}.json",
         table=report(
@@ -114,8 +99,7 @@ rule compare:
         mem_mb=growing(4000),
         runtime=growing(60),
     params:
-        options=options(WORK.compare),
-        record=record(WORK.compare),
+        **options_and_record(ablations.compare),
     message:
         "Comparing the pretrainings of the ablation {wildcards.ablation}"
     shell:
@@ -125,8 +109,7 @@ rule compare:
 
 rule curves:
     input:
-        logs=of(ABLATIONS.logs, then=expanded),
-        changed=changed(WORK.curves),
+        unpack(inputs(ablations.curves)),
     output:
         report(
             f"{RESULTS}/{{dataset}}/ablation_{{ablation}}.svg",
@@ -139,25 +122,15 @@ rule curves:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/curves_{{ablation}}.tsv"
     wildcard_constraints:
-        dataset=values.datasets_of(CONFIG, filter(ABLATIONS.has_curves, CONFIG.ablations)),
+        dataset=values.datasets_of(CONFIG, ablations.with_curves(CONFIG)),
     conda:
         beside_snakemake
     resources:
         mem_mb=growing(1000),
         runtime=growing(10),
     params:
-        options=options(WORK.curves),
-        record=record(WORK.curves),
+        **options_and_record(ablations.curves),
     message:
         "Drawing how the pretrainings of the ablation {wildcards.ablation} went"
     shell:
         "cocon curves {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"
-
-
-for name in CONFIG.ablations:
-
-    rule:
-        name:
-            f"ablation_{name}"
-        input:
-            ABLATIONS.target(name),

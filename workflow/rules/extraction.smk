@@ -12,8 +12,7 @@ EXTRACT = (
 
 rule extract:
     input:
-        videos=of(INPUTS.rendered),
-        changed=changed(WORK.extract),
+        unpack(inputs(extraction.extract)),
     output:
         stored(PATHS.shard()),
     log:
@@ -21,18 +20,17 @@ rule extract:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/extract/{{view}}_{{shard}}.tsv"
     conda:
-        of(passes.environment, config=CONFIG)
+        of(extraction.environment)
     threads: of(GPUS.threads_of_extraction)
     resources:
         mem_mb=growing(of(GPUS.memory_mb_of_extraction)),
         runtime=growing(JOBS.extract.runtime_minutes),
         gpu=of(GPUS.of_extraction),
     params:
-        listing=of(WORK.listing),
+        **options_and_record(extraction.extract),
+        listing=of(extraction.listing),
         table=f"{RESULTS}/{{dataset}}/logs/extract/{{view}}_{{shard}}.videos.csv",
-        python=of(passes.python, config=CONFIG),
-        options=options(WORK.extract),
-        record=record(WORK.extract),
+        python=of(extraction.python),
     message:
         "Extracting {wildcards.view} of {wildcards.dataset}, shard {wildcards.shard}"
     shell:
@@ -46,8 +44,7 @@ ruleorder: extract_persons > extract
 
 rule extract_persons:
     input:
-        videos=of(INPUTS.rendered),
-        changed=changed(WORK.extract),
+        unpack(inputs(extraction.extract)),
     output:
         mask=stored(PATHS.shard(view="mask")),
         pose=stored(PATHS.shard(view="pose")),
@@ -58,19 +55,18 @@ rule extract_persons:
     wildcard_constraints:
         dataset=values.any_of(values.extracting_persons_in_one_pass(CONFIG)),
     conda:
-        of(passes.environment, config=CONFIG)
+        of(extraction.environment)
     threads: of(GPUS.threads_of_extraction)
     resources:
         mem_mb=growing(of(GPUS.memory_mb_of_extraction)),
         runtime=growing(JOBS.extract.runtime_minutes),
         gpu=of(GPUS.of_extraction),
     params:
-        listing=of(WORK.listing),
+        **options_and_record(extraction.extract),
+        listing=of(extraction.listing),
         table=f"{RESULTS}/{{dataset}}/logs/extract/mask_pose_{{shard}}.videos.csv",
-        python=of(passes.python, config=CONFIG),
-        options=options(WORK.extract),
-        mask=of(passes.settings_of_extraction, config=CONFIG, view="mask"),
-        record=record(WORK.extract),
+        python=of(extraction.python),
+        mask=of(extraction.settings_of_extraction, view="mask"),
     message:
         "Extracting mask and pose of {wildcards.dataset} in one pass, shard {wildcards.shard}"
     shell:
@@ -78,3 +74,56 @@ rule extract_persons:
         f"{EXTRACT} pose --manifest {{params.table:q}} --remember {{params.options:q}}"
         " --threads {threads} --output {output.pose:q} --also mask {output.mask:q}"
         " --also-settings mask {params.mask:q} >> {log:q} 2>&1 && {params.record}"
+
+
+rule score_shards:
+    input:
+        unpack(inputs(extraction.score_shards)),
+    output:
+        PATHS.scores_of_shards(),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/scores.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/scores.tsv"
+    wildcard_constraints:
+        dataset=values.any_of(values.rendered(CONFIG)),
+    conda:
+        beside_snakemake
+    resources:
+        disk_mb=DISK_MB,
+        mem_mb=growing(4000),
+        runtime=growing(60),
+    params:
+        **options_and_record(extraction.score_shards),
+        shards=folder_of_shards,
+    message:
+        "Comparing the views with the truth"
+    shell:
+        "view-extractors score --shards {params.shards:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
+        " && {params.record}"
+
+
+rule score_backends:
+    input:
+        unpack(inputs(extraction.score_backends)),
+    output:
+        PATHS.scores_of_backends(),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/backends.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/backends.tsv"
+    wildcard_constraints:
+        dataset=values.any_of(values.rendered(CONFIG)),
+    conda:
+        beside_snakemake
+    resources:
+        gpu=of(GPUS.of_job),
+        mem_mb=growing(8000),
+        runtime=growing(240),
+    params:
+        **options_and_record(extraction.score_backends),
+    message:
+        "Comparing every installed backend with the truth"
+    shell:
+        "cocon lease --gpus {resources.gpu} -- view-extractors compare --manifest {input.manifest:q}"
+        " {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"

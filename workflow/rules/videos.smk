@@ -8,9 +8,9 @@ for name, suffix in values.rendering(CONFIG).items():
         name:
             f"render{suffix}"
         input:
-            changed=changed(WORK.render, dataset=name),
+            unpack(inputs(videos.render, dataset=name)),
         output:
-            videos=checked(INPUTS.rendered)(name),
+            videos=checked(videos.rendered)(PROJECT, name),
         log:
             f"{RESULTS}/{name}/logs/render.log",
         benchmark:
@@ -22,8 +22,7 @@ for name, suffix in values.rendering(CONFIG).items():
             mem_mb=growing(JOBS.render.memory_mb),
             runtime=growing(JOBS.render.runtime_minutes),
         params:
-            options=options(WORK.render, dataset=name),
-            record=record(WORK.render, dataset=name),
+            **options_and_record(videos.render, dataset=name),
         message:
             "Rendering the videos of the embedded demo"
         shell:
@@ -34,7 +33,7 @@ for name, suffix in values.rendering(CONFIG).items():
         name:
             f"render_pairs{suffix}"
         input:
-            changed=changed(WORK.render_pairs, dataset=name),
+            unpack(inputs(videos.render_pairs, dataset=name)),
         output:
             table=PATHS.pairs(name),
         log:
@@ -48,18 +47,17 @@ for name, suffix in values.rendering(CONFIG).items():
             mem_mb=growing(JOBS.render.memory_mb),
             runtime=growing(JOBS.render.runtime_minutes),
         params:
-            options=options(WORK.render_pairs, dataset=name),
-            record=record(WORK.render_pairs, dataset=name),
+            **options_and_record(videos.render_pairs, dataset=name),
         message:
             "Rendering videos with two persons in a frame"
         shell:
             "cocon render --persons 2 {params.options:q} --processes {threads} > {log:q} 2>&1 && {params.record}"
 
 
-# Only the targets below need its output: a run never starts a download by itself.
+# Only the targets get_<data set> need its output: a run never starts a download by itself.
 rule get:
     input:
-        changed=changed(WORK.get),
+        unpack(inputs(videos.get)),
     output:
         f"{RESULTS}/{{dataset}}/received.json",
     log:
@@ -74,8 +72,7 @@ rule get:
     resources:
         mem_mb=2000,
     params:
-        options=options(WORK.get),
-        record=record(WORK.get),
+        **options_and_record(videos.get),
     message:
         "Getting the archives and videos of a public data set"
     shell:
@@ -83,22 +80,12 @@ rule get:
         " && {params.record}"
 
 
-for name in values.published(CONFIG):
-
-    rule:
-        name:
-            f"get_{name}"
-        input:
-            f"{RESULTS}/{name}/received.json",
-
-
 # Of one split, or of all: a change of one split of your own table does not affect the results of the others.
 rule index:
     input:
-        videos=of(INPUTS.rendered),
-        changed=changed(WORK.index),
+        unpack(inputs(videos.index)),
     output:
-        PATHS.manifest(part="{part}"),
+        PATHS.manifest(suffix="{part}"),
     log:
         f"{RESULTS}/{{dataset}}/logs/index{{part}}.log",
     benchmark:
@@ -109,8 +96,7 @@ rule index:
         mem_mb=growing(2000),
         runtime=growing(10),
     params:
-        options=options(WORK.index),
-        record=record(WORK.index),
+        **options_and_record(videos.index),
     message:
         "Listing the videos of {wildcards.dataset}"
     shell:
@@ -122,10 +108,9 @@ rule index:
 # of the time of training.)
 rule index_for_pretraining:
     input:
-        videos=of(INPUTS.rendered),
-        changed=changed(WORK.index_for_pretraining),
+        unpack(inputs(videos.index_for_pretraining)),
     output:
-        PATHS.training_videos(part="{part}"),
+        PATHS.training_videos(suffix="{part}"),
     log:
         f"{RESULTS}/{{dataset}}/logs/index_for_pretraining{{part}}.log",
     benchmark:
@@ -136,8 +121,7 @@ rule index_for_pretraining:
         mem_mb=growing(2000),
         runtime=growing(10),
     params:
-        options=options(WORK.index_for_pretraining),
-        record=record(WORK.index_for_pretraining),
+        **options_and_record(videos.index_for_pretraining),
     message:
         "Listing the videos of {wildcards.dataset} for pretraining"
     shell:

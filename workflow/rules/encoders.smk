@@ -1,9 +1,9 @@
-# From shards to encoders: random, stage 1 (each view alone), stage 2 (all views together).
+# From shards to encoders: random, stage 1 (each view alone), stage 2 (all views together); their export.
 
 
 rule initialise:
     input:
-        changed=changed(WORK.initialise),
+        unpack(inputs(encoders.initialise)),
     output:
         f"{RUN}pretrain/random/{{view}}.safetensors",
     log:
@@ -16,9 +16,8 @@ rule initialise:
         mem_mb=growing(2000),
         runtime=growing(10),
     params:
-        options=options(WORK.initialise),
+        **options_and_record(encoders.initialise),
         folder=folder_of_output,
-        record=record(WORK.initialise),
     message:
         "Initialising the encoder of {wildcards.view} at random for {wildcards.dataset}"
     shell:
@@ -28,9 +27,7 @@ rule initialise:
 
 rule pretrain_stage1:
     input:
-        videos=of(INPUTS.training_videos),
-        shards=of(PATHS.shards, then=stored),
-        changed=changed(WORK.pretrain_stage1),
+        unpack(inputs(encoders.pretrain_stage1)),
     output:
         encoder=f"{RUN}pretrain/stage1/{{view}}.safetensors",
         curve=f"{RUN}pretrain/stage1/{{view}}.log.jsonl",
@@ -44,12 +41,11 @@ rule pretrain_stage1:
     resources:
         **resources_of_training(JOBS.pretrain_stage1),
     params:
+        **options_and_record(encoders.pretrain_stage1),
         nodes=JOBS.pretrain_stage1.nodes,
         processes=JOBS.pretrain_stage1.gpus,
         shards=folder_of_shards,
         folder=folder_of_output,
-        options=options(WORK.pretrain_stage1),
-        record=record(WORK.pretrain_stage1),
     message:
         "Pretraining {wildcards.view} of {wildcards.dataset} alone (stage 1)"
     shell:
@@ -62,10 +58,7 @@ rule pretrain_stage1:
 # The views differ between data sets, but a rule's outputs are fixed: the encoders go into a folder.
 rule pretrain_stage2:
     input:
-        videos=of(INPUTS.training_videos),
-        shards=of(INPUTS.all_shards, then=stored),
-        start=of(PATHS.start),
-        changed=changed(WORK.pretrain_stage2),
+        unpack(inputs(encoders.pretrain_stage2)),
     output:
         encoders=directory(f"{RUN}pretrain/{{pretraining}}/together"),
         curve=f"{RUN}pretrain/{{pretraining}}/log.jsonl",
@@ -81,12 +74,11 @@ rule pretrain_stage2:
     resources:
         **resources_of_training(JOBS.pretrain_stage2),
     params:
+        **options_and_record(encoders.pretrain_stage2),
         nodes=JOBS.pretrain_stage2.nodes,
         processes=JOBS.pretrain_stage2.gpus,
         shards=folder_of_shards,
         init=lambda wildcards, input: os.path.dirname(input.start[0]),
-        options=options(WORK.pretrain_stage2),
-        record=record(WORK.pretrain_stage2),
     message:
         "Pretraining all views of {wildcards.dataset} together with the loss {wildcards.pretraining} (stage 2)"
     shell:
@@ -120,3 +112,27 @@ rule encoder:
     shell:
         "cp {input:q}/{wildcards.view}.safetensors {output:q}.part > {log:q} 2>&1"
         " && mv {output:q}.part {output:q}"
+
+
+rule export:
+    input:
+        unpack(inputs(encoders.export)),
+    output:
+        directory(f"{RESULTS}/{{dataset}}/export/{{pretraining}}"),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/export_{{pretraining}}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/export_{{pretraining}}.tsv"
+    conda:
+        beside_snakemake
+    resources:
+        mem_mb=growing(4000),
+        runtime=growing(10),
+    params:
+        **options_and_record(encoders.export),
+        more=options_of_export,
+    message:
+        "Exporting the encoders {wildcards.pretraining} of {wildcards.dataset}"
+    shell:
+        "cocon export --encoders {input.encoders:q} {params.options:q} {params.more:q} --output {output:q}"
+        " > {log:q} 2>&1 && {params.record}"

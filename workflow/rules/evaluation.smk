@@ -5,10 +5,7 @@ EVALUATION = f"{RUN}evaluation/{{pretraining}}"
 
 rule features:
     input:
-        manifest=of(INPUTS.manifest),
-        shards=of(PATHS.shards, then=stored),
-        encoder=of(PATHS.evaluated_encoder),
-        changed=changed(WORK.features),
+        unpack(inputs(evaluation.features)),
     output:
         f"{RUN}features/{{pretraining}}/{{view}}.h5",
     log:
@@ -24,9 +21,8 @@ rule features:
         mem_mb=growing(of(GPUS.memory_mb, job=JOBS.features)),
         runtime=growing(JOBS.features.runtime_minutes),
     params:
+        **options_and_record(evaluation.features),
         shards=folder_of_shards,
-        options=options(WORK.features),
-        record=record(WORK.features),
     message:
         "Features of {wildcards.dataset}: {wildcards.view} by the encoder {wildcards.pretraining}"
     shell:
@@ -37,9 +33,7 @@ rule features:
 
 rule evaluate_features:
     input:
-        manifest=of(INPUTS.manifest),
-        features=f"{RUN}features/{{pretraining}}/{{view}}.h5",
-        changed=changed(WORK.evaluate_features),
+        unpack(inputs(evaluation.evaluate_features)),
     output:
         metrics=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.json",
         scores=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.npz",
@@ -55,8 +49,7 @@ rule evaluate_features:
         mem_mb=growing(4000),
         runtime=growing(60),
     params:
-        options=options(WORK.evaluate_features),
-        record=record(WORK.evaluate_features),
+        **options_and_record(evaluation.evaluate_features),
     message:
         "{wildcards.protocol} of {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}, split {wildcards.split}"
     shell:
@@ -66,10 +59,7 @@ rule evaluate_features:
 
 rule finetune:
     input:
-        manifest=of(INPUTS.manifest),
-        shards=of(PATHS.shards, then=stored),
-        encoder=of(PATHS.evaluated_encoder),
-        changed=changed(WORK.finetune),
+        unpack(inputs(evaluation.finetune)),
     output:
         metrics=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.json",
         scores=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.npz",
@@ -91,9 +81,8 @@ rule finetune:
         mem_mb=growing(of(GPUS.memory_mb, job=JOBS.finetune)),
         runtime=JOBS.finetune.runtime_minutes,
     params:
+        **options_and_record(evaluation.finetune),
         shards=folder_of_shards,
-        options=options(WORK.finetune),
-        record=record(WORK.finetune),
     message:
         "{wildcards.protocol} of {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}, split {wildcards.split}"
     shell:
@@ -106,9 +95,7 @@ rule finetune:
 # From scores, or from joined features and the labels of their videos, depending on the protocol.
 rule ensemble:
     input:
-        views=of(INPUTS.fused),
-        manifest=of(INPUTS.manifest_of_joined),
-        changed=changed(WORK.ensemble),
+        unpack(inputs(evaluation.ensemble)),
     output:
         metrics=f"{EVALUATION}/ensemble/{{protocol}}_split{{split}}.json",
         scores=f"{EVALUATION}/ensemble/{{protocol}}_split{{split}}.npz",
@@ -122,43 +109,11 @@ rule ensemble:
         mem_mb=growing(4000),
         runtime=growing(60),
     params:
+        **options_and_record(evaluation.ensemble),
         inputs=by_view,
         manifest=lambda wildcards, input: ["--manifest", *input.manifest] if input.manifest else [],
-        options=options(WORK.ensemble),
-        record=record(WORK.ensemble),
     message:
         "Fusing the views of {wildcards.pretraining}: {wildcards.protocol} on {wildcards.dataset}"
     shell:
         "cocon ensemble {params.options:q} --inputs {params.inputs:q} {params.manifest:q}"
         " --output {output.metrics:q} > {log:q} 2>&1 && {params.record}"
-
-
-rule summary:
-    input:
-        metrics=of(INPUTS.all_metrics),
-        changed=changed(WORK.summary),
-    output:
-        json=f"{RESULTS}/{{dataset}}/summary.json",
-        table=report(
-            f"{RESULTS}/{{dataset}}/summary.csv",
-            caption="../report/summary.rst",
-            category="Accuracy",
-            labels={"data set": "{dataset}"},
-        ),
-    log:
-        f"{RESULTS}/{{dataset}}/logs/summary.log",
-    benchmark:
-        f"{RESULTS}/{{dataset}}/benchmarks/summary.tsv"
-    conda:
-        beside_snakemake
-    resources:
-        mem_mb=growing(2000),
-        runtime=growing(10),
-    params:
-        options=options(WORK.summary),
-        record=record(WORK.summary),
-    message:
-        "Summing up the results of {wildcards.dataset}"
-    shell:
-        "cocon summary --metrics {input.metrics:q} {params.options:q} --output {output.json:q}"
-        " --csv {output.table:q} > {log:q} 2>&1 && {params.record}"

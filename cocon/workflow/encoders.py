@@ -1,0 +1,115 @@
+"""Jobs that initialise, pretrain and export encoders."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from cocon.config.config_files import merged
+from cocon.config.keys_read import (
+    clip_settings,
+    network_settings,
+    pooling,
+    pretraining_settings,
+    running_settings,
+)
+from cocon.pretrainings import RANDOM, STAGE1
+from cocon.versions import STAGES
+from cocon.workflow.project import Job, Project, changed_keys
+
+
+def initialise(project: Project, dataset: str, run: str, view: str) -> Job:
+    """The encoder of a view before any training; its file says which clips it is for."""
+    recipe, seed = project.config.recipe_of(dataset), project.paths.seed_of(run)
+    depends = {
+        "version": STAGES["initialise"],
+        **clip_settings(recipe.clip, [view]),
+        **network_settings(recipe.network, [view]),
+        "seed": seed,
+    }
+    settings = {"clip": changed_keys(recipe.clip), "network": changed_keys(recipe.network)}
+    path = project.paths.encoder(dataset, run, RANDOM, view)
+    return project.job(path, f"random encoders of {dataset}", {}, depends, seed=seed, settings=settings)
+
+
+def pretrain_stage1(project: Project, dataset: str, run: str, view: str) -> Job:
+    """An encoder of stage 1."""
+    return _pretrain(project, dataset, run, STAGE1, [view])
+
+
+def pretrain_stage2(project: Project, dataset: str, run: str, pretraining: str) -> Job:
+    """The encoders of stage 2."""
+    return _pretrain(project, dataset, run, pretraining, project.config.views_of(dataset))
+
+
+def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views: list[str]) -> Job:
+    project.lists.check_batches(dataset)
+    config, paths = project.config, project.paths
+    stage, preset = (STAGE1, "cpc") if pretraining == STAGE1 else ("stage2", pretraining)
+    recipe, job = config.recipe_of(dataset), getattr(config.jobs, f"pretrain_{stage}")
+    seed, split = paths.seed_of(run), paths.pretrained_on(dataset, run)
+    # The command gets whole sections, so that no key can be lost on its way.
+    settings = {name: changed_keys(getattr(recipe, name)) for name in ("clip", "network", "pretraining")}
+    return project.job(
+        paths.log(dataset, run, pretraining, views[0]),
+        f"encoders by {pretraining} of {dataset}",
+        {
+            "videos": paths.training_videos(dataset, project.lists.table_suffix(dataset, split)),
+            "shards": [shard for view in views for shard in paths.shards(dataset, view)],
+            "start": [] if stage == STAGE1 else paths.start(dataset, run, pretraining),
+        },
+        {
+            "version": STAGES["pretrain"],
+            **pretraining_settings(recipe, stage, preset, sorted(views), job.processes),
+            **pooling(recipe, preset, views),
+            "views": sorted(views),  # their order in the configuration changes nothing
+            "split": split,
+            "seed": seed,
+            "processes": job.processes,
+        },
+        stage=stage,
+        preset=preset,
+        views=views,
+        split=split,
+        seed=seed,
+        device=config.device,
+        settings=merged(settings, {"pretraining": running_settings(job, recipe.pretraining)}),
+        state=f"{paths.run(dataset, run)}pretrain/.state",
+        shard_count=config.shard_count(dataset),
+    )
+
+
+def export(project: Project, dataset: str, pretraining: str) -> Job:
+    """Encoders for others. Random ones lack the settings of the extraction, which their shards have."""
+    config, paths, section = project.config, project.paths, project.config.datasets[dataset]
+    evaluated = pretraining in config.recipe_of(dataset).evaluation.pretrainings and not section.pretrain_on
+    return project.job(
+        f"{paths.dataset(dataset)}/export/{pretraining}",
+        f"export of {dataset}",
+        {
+            "encoders": paths.encoders(dataset, "", pretraining, config.views_of(dataset)),
+            "shards": paths.all_shards(dataset) if pretraining == RANDOM else [],
+            "summary": [paths.summary(dataset)] if section.card_accuracies and evaluated else [],
+        },
+        {"version": STAGES["export"]},
+        dataset=dataset,
+        shard_count=config.shard_count(dataset),
+    )
+
+
+def target(project: Project, dataset: str) -> list[str]:
+    """The encoders that ``pretrain_<dataset>`` is for: of one pretraining, for all splits."""
+    paths, views = project.paths, project.config.views_of(dataset)
+    chosen = project.config.recipe_of(dataset).evaluation.chosen
+    check_training(project, dataset, [chosen])
+    runs = dict.fromkeys(paths.run_for(dataset, chosen, split) for split in project.lists.splits(dataset))
+    return [path for run in runs for path in paths.encoders(dataset, run, chosen, views)]
+
+
+def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) -> None:
+    """For targets: Snakemake hides an error of a rule whose result is there, but none of a target.
+
+    Raises:
+        CoConError: the training videos do not fill a batch, or too many files are missing.
+    """
+    if set(pretrainings) != {RANDOM}:
+        project.lists.check_batches(project.config.trained_on(dataset))

@@ -1,0 +1,136 @@
+"""Jobs that evaluate encoders. The wildcards of a metric are the fields of a ``Cell``."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from cocon.config.config_files import merged
+from cocon.config.keys_read import (
+    Document,
+    clip_settings,
+    protocol_settings,
+    running_settings,
+)
+from cocon.config.schema import Config, Finetune
+from cocon.datasets.splits import ANY
+from cocon.protocols import PROTOCOLS
+from cocon.versions import STAGES, version_of
+from cocon.workflow.evaluated import (
+    Cell,
+)
+from cocon.workflow.paths import ENSEMBLE
+from cocon.workflow.project import Inputs, Job, Project, changed_keys
+
+_NONE: Document = {}
+
+
+def features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
+    """The features of a view."""
+    config, job = project.config, project.config.jobs.features
+    return project.job(
+        project.paths.features(dataset, run, pretraining, view),
+        f"features of {dataset}",
+        _frames(project, dataset, run, pretraining, view, ANY),
+        {"version": STAGES["features"], **_clips(config, dataset, view)},
+        settings={"clip": changed_keys(config.recipe_of(dataset).clip)},
+        device=config.device,
+        workers=job.workers,
+        batch_size=job.batch_size,
+        amp=job.amp,
+        shard_count=config.shard_count(dataset),
+    )
+
+
+def evaluate_features(
+    project: Project, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str
+) -> Job:
+    """The metrics of a view by its features."""
+    table = project.paths.features(dataset, run, pretraining, view)
+    inputs = {"manifest": project.manifest(dataset, split), "features": table}
+    return _metrics(project, dataset, Cell(run, pretraining, view, protocol, split), inputs)
+
+
+def finetune(
+    project: Project, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str
+) -> Job:
+    """The metrics of a protocol that trains on frames."""
+    config, recipe = project.config, project.config.recipe_of(dataset)
+    kind, section = recipe.evaluation.kind(protocol), recipe.evaluation.section(protocol)
+    job = getattr(config.jobs, PROTOCOLS[kind].job)
+    return _metrics(
+        project,
+        dataset,
+        Cell(run, pretraining, view, protocol, split),
+        _frames(project, dataset, run, pretraining, view, split),
+        _clips(config, dataset, view),
+        {"clip": changed_keys(recipe.clip), kind: running_settings(job, section)},
+        state=f"{project.paths.run(dataset, run)}evaluation/.state",
+        device=config.device,
+        shard_count=config.shard_count(dataset),
+    )
+
+
+def ensemble(project: Project, dataset: str, run: str, pretraining: str, protocol: str, split: str) -> Job:
+    """The metrics of all views together: of their features and the labels, or of their scores."""
+    evaluation, views = project.config.recipe_of(dataset).evaluation, project.config.views_of(dataset)
+    chosen: Document = {"ensemble": {v: weight for v, weight in evaluation.ensemble.items() if v in views}}
+    if evaluation.fuses_features(protocol):
+        chosen["ensemble_views"] = evaluation.ensemble_views
+        files = project.paths.all_features(dataset, run, pretraining)
+        inputs = {"views": files, "manifest": [project.manifest(dataset, split)]}
+    else:
+        files = [project.paths.scores(dataset, run, pretraining, view, protocol, split) for view in views]
+        inputs = {"views": files, "manifest": []}
+    cell = Cell(run, pretraining, ENSEMBLE, protocol, split)
+    return _metrics(project, dataset, cell, inputs, {"evaluation": chosen}, chosen)
+
+
+def _frames(project: Project, dataset: str, run: str, pretraining: str, view: str, split: str) -> Inputs:
+    """The inputs of a job that runs an encoder; it may have been trained on another data set."""
+    return {
+        "manifest": project.manifest(dataset, split),
+        "shards": project.paths.shards(dataset, view),
+        "encoder": project.paths.encoder(project.config.trained_on(dataset), run, pretraining, view),
+    }
+
+
+def _clips(config: Config, dataset: str, view: str) -> Document:
+    """What an encoder sees, the data set that it was trained on, and the one whose shards are read."""
+    return {
+        **clip_settings(config.recipe_of(dataset).clip, [view], without={"predicted_blocks"}),
+        "encoders of": config.trained_on(dataset),
+        "shards of": config.owner_of_shards(dataset),
+    }
+
+
+def _metrics(
+    project: Project,
+    dataset: str,
+    cell: Cell,
+    inputs: Inputs,
+    depends: Document = _NONE,
+    more: Document = _NONE,
+    **options: Any,
+) -> Job:
+    """The metrics of a protocol; what is given is added to what all of them depend on and get."""
+    evaluation, seed = project.config.recipe_of(dataset).evaluation, project.paths.seed_of(cell.run)
+    kind, section = evaluation.kind(cell.protocol), evaluation.section(cell.protocol)
+    read: Document = {"bootstrap": evaluation.bootstrap}
+    settings = dict(read)
+    if cell.view != ENSEMBLE or evaluation.fuses_features(cell.protocol):
+        read[kind] = protocol_settings(section)
+        settings[kind] = changed_keys(section, {"like"})
+    trained = STAGES["ensemble" if cell.view == ENSEMBLE else "finetune"]
+    version = trained if isinstance(section, Finetune) else version_of(kind)
+    return project.job(
+        project.paths.metrics(dataset, *cell),
+        f"{cell.protocol} of {dataset}",
+        inputs,
+        merged({"version": version, "kind": kind, "seed": seed, "evaluation": read}, depends),
+        protocol=kind,
+        name=cell.protocol,
+        split=cell.split,
+        seed=seed,
+        settings=merged(settings, more),
+        **options,
+    )

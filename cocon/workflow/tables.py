@@ -1,0 +1,84 @@
+"""Jobs that collect metrics: the summary, the paper's table and the report."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from cocon.config.keys_read import (
+    shown_in_report,
+)
+from cocon.versions import STAGES
+from cocon.workflow.encoders import check_training
+from cocon.workflow.evaluated import (
+    Cell,
+    cells_of,
+    cells_of_paper,
+    setting_of,
+)
+from cocon.workflow.project import Job, Project
+
+
+def summary(project: Project, dataset: str) -> Job:
+    """All metrics of a data set, and the setting in which published figures can be compared with them."""
+    project.lists.check_labels(dataset)
+    cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
+    more = {"seen": project.lists.seen(dataset), "encoders": project.paths.trainings(dataset)}
+    return _summary(project, project.paths.summary(dataset), dataset, cells, **more)
+
+
+def paper_cells(project: Project, dataset: str) -> Job:
+    """The cells of the paper's table that belong to a data set."""
+    project.lists.check_labels(dataset)
+    cells = cells_of_paper(project.paths, dataset, project.lists.splits(dataset))
+    return _summary(project, f"{project.paths.dataset(dataset)}/paper.json", dataset, cells)
+
+
+def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], **options: Any) -> Job:
+    setting = setting_of(project.config, dataset).model_dump(mode="json", exclude_defaults=True)
+    inputs = {"metrics": [project.paths.metrics(dataset, *cell) for cell in cells]}
+    depends = {"version": STAGES["summary"], "setting": setting, "metrics": sorted(c.name for c in cells)}
+    return project.job(path, f"summary of {dataset}", inputs, depends, setting=setting, **options)
+
+
+def reproduce_paper(project: Project) -> Job:
+    """The paper's table."""
+    datasets = list(project.config.paper)
+    inputs = {"cells": [f"{project.paths.dataset(name)}/paper.json" for name in datasets]}
+    depends = {"version": STAGES["summary"], "datasets": datasets}
+    return Job(("paper.json",), inputs, depends, title="table of the paper")
+
+
+def page(project: Project, dataset: str) -> Job:
+    """The report: all of the recipe that any result of a data set depends on."""
+    config, paths = project.config, project.paths
+    section, views = config.datasets[dataset], config.views_of(dataset)
+    settings = {
+        "kind": section.kind,
+        "recipe_name": section.recipe,
+        "recipe": shown_in_report(config.recipe_of(dataset), views),
+        "seed": config.seed,
+    }
+    return project.job(
+        f"{paths.dataset(dataset)}/report.html",
+        f"page of {dataset}",
+        {
+            "manifest": paths.manifest(dataset),
+            "summary": paths.summary(dataset),
+            "shards": paths.all_shards(dataset),
+            "truth": paths.truth_figures(dataset),
+        },
+        {"version": STAGES["report"], **settings},
+        views=views,
+        title=dataset,
+        encoders=paths.trainings(dataset),
+        shard_count=config.shard_count(dataset),
+        settings={**settings, "device": config.device},
+    )
+
+
+def target(project: Project, dataset: str) -> list[str]:
+    """What ``eval_<dataset>`` is for."""
+    cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
+    check_training(project, dataset, {cell.pretraining for cell in cells})
+    return [f"{project.paths.dataset(dataset)}/report.html", project.paths.summary(dataset)]

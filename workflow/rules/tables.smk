@@ -1,0 +1,110 @@
+# From metrics to the summary, the paper's table (of the data sets under `paper`), and the report.
+
+
+rule summary:
+    input:
+        unpack(inputs(tables.summary)),
+    output:
+        json=f"{RESULTS}/{{dataset}}/summary.json",
+        table=report(
+            f"{RESULTS}/{{dataset}}/summary.csv",
+            caption="../report/summary.rst",
+            category="Accuracy",
+            labels={"data set": "{dataset}"},
+        ),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/summary.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/summary.tsv"
+    conda:
+        beside_snakemake
+    resources:
+        mem_mb=growing(2000),
+        runtime=growing(10),
+    params:
+        **options_and_record(tables.summary),
+    message:
+        "Summing up the results of {wildcards.dataset}"
+    shell:
+        "cocon summary --metrics {input.metrics:q} {params.options:q} --output {output.json:q}"
+        " --csv {output.table:q} > {log:q} 2>&1 && {params.record}"
+
+
+rule paper_cells:
+    input:
+        unpack(inputs(tables.paper_cells)),
+    output:
+        json=f"{RESULTS}/{{dataset}}/paper.json",
+        table=f"{RESULTS}/{{dataset}}/paper.csv",
+    log:
+        f"{RESULTS}/{{dataset}}/logs/paper.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/paper.tsv"
+    conda:
+        beside_snakemake
+    resources:
+        mem_mb=growing(2000),
+        runtime=growing(10),
+    params:
+        **options_and_record(tables.paper_cells),
+    message:
+        "The cells of the paper's table that belong to {wildcards.dataset}"
+    shell:
+        "cocon summary --metrics {input.metrics:q} {params.options:q} --output {output.json:q}"
+        " --csv {output.table:q} > {log:q} 2>&1 && {params.record}"
+
+
+rule reproduce_paper:
+    input:
+        unpack(inputs(tables.reproduce_paper)),
+    output:
+        json=f"{RESULTS}/paper.json",
+        table=report(f"{RESULTS}/paper.csv", caption="../report/paper.rst", category="Accuracy"),
+    log:
+        f"{RESULTS}/paper.log",
+    benchmark:
+        f"{RESULTS}/paper.tsv"
+    conda:
+        beside_snakemake
+    resources:
+        mem_mb=growing(2000),
+        runtime=growing(10),
+    params:
+        **options_and_record(tables.reproduce_paper),
+    message:
+        "The paper's table of results, with ours beside the published figures"
+    shell:
+        "cocon summary --paper {input.cells:q} --output {output.json:q} --csv {output.table:q} > {log:q} 2>&1"
+        " && cat {log:q} && {params.record}"
+
+
+rule page:
+    input:
+        unpack(inputs(tables.page)),
+    output:
+        report(
+            f"{RESULTS}/{{dataset}}/report.html",
+            caption="../report/page.rst",
+            category="Report",
+            labels={"data set": "{dataset}"},
+        ),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/report.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/report.tsv"
+    conda:
+        beside_snakemake
+    resources:
+        disk_mb=DISK_MB,
+        mem_mb=growing(4000),
+        runtime=growing(60),
+    params:
+        **options_and_record(tables.page),
+        results=folder_of_output,
+        shards=folder_of_shards,
+    message:
+        "Writing the report of {wildcards.dataset}"
+    shell:
+        "cocon report --results {params.results:q} --manifest {input.manifest:q} --shards {params.shards:q}"
+        " --summary {input.summary:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
+        " && {params.record}"
