@@ -32,7 +32,8 @@ import numpy as np
 
 from cocon.config.load import load_config
 from cocon.config.schema import DemoDataset, FlowExtraction, Tvl1PresetParameters
-from cocon.datasets.demo import list_videos, render, truth_path
+from cocon.datasets.demo import list_videos, truth_path
+from cocon.renderer.demo import render
 from cocon.renderer.truth import Truth
 from cocon.video import VideoError, decode
 from view_extractors.base import Resources, resize, scaled_size

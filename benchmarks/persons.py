@@ -31,7 +31,7 @@ from pathlib import Path
 
 import numpy as np
 
-from cocon.backends import BACKENDS
+from cocon.registry.backends import BACKENDS
 from cocon.report.contact_sheet import write_sheet
 from cocon.shards import Shard
 from view_extractors.arguments import extractor_of

@@ -10,6 +10,7 @@ kept: after a change of a variant, delete its folders.
 from __future__ import annotations
 
 import argparse
+import math
 import subprocess
 import sys
 from dataclasses import dataclass, field, replace
@@ -34,14 +35,16 @@ from cocon.evaluation.paired import Hits, compare, hits_of
 from cocon.evaluation.run import groups_in
 from cocon.evaluation.splits import labelled_split
 from cocon.files import write_json
-from cocon.pretrainings import PAIRS, PRESETS, TERMS, PretrainingMethod, Term
+from cocon.losses.infonce import cmc_term
+from cocon.losses.sync import sync_term
+from cocon.registry.pretrainings import PAIRS, PRESETS, TERMS, PretrainingMethod, Term
+from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 from cocon.training.checkpoint import load_encoder
 from cocon.training.devices import World, world
 from cocon.training.initialise import write_initial_encoders
 from cocon.training.pretrain import pretrain
 from cocon.training.pretrain_job import PretrainJob, PretrainSettings
-from cocon.views import VIEWS
 from cocon.workflow.paths import Paths
 
 SETS = PROGRAM / "config" / "validation.yaml"
@@ -75,6 +78,12 @@ def taught(a_MD: Tensor, b_MD: Tensor, loss: Loss) -> Tensor:
     return (lesson(a_MD.detach(), b_MD) + lesson(b_MD.detach(), a_MD)) / 2
 
 
+def earned(a_MD: Tensor, b_MD: Tensor, loss: Loss) -> Tensor:
+    """L_sync times what the contrast of the two views has learned: 0 at chance, 1 if it makes no error."""
+    learned = 1 - cmc_term(a_MD.detach(), b_MD.detach(), loss) / math.log(len(a_MD))
+    return learned.clamp_min(0) * sync_term(a_MD, b_MD, loss)
+
+
 @dataclass(frozen=True)
 class Variant:
     """A start, random or rendered, and so many steps of L_cmc and a cooperative term.
@@ -95,6 +104,7 @@ VARIANTS = {
     "cmc": Variant(False, 600),
     "random": Variant(False, 0),
     "flips": Variant(False, 600, changes={"augmentation": FLIPS}),
+    "earned": Variant(False, 600, "earned", {"augmentation": FLIPS, "loss": {"cooperation": 20}}),
     "start": Variant(True, 0),
     "start_cmc": Variant(True, 200),
     "start_sync": Variant(True, 200, "sync", {"loss": {"cooperation": 10}}),

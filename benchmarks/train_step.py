@@ -34,6 +34,7 @@ from cocon.config.schema import Augmentation, Clip, Network, Pretraining, Stage
 from cocon.data.augmentation import Augmenter
 from cocon.data.clips import Clips
 from cocon.data.network_input import to_network_input
+from cocon.registry.views import VIEWS
 from cocon.training.context import RunContext
 from cocon.training.devices import World, keep_freed_memory
 from cocon.training.initialise import initial_network
@@ -41,7 +42,6 @@ from cocon.training.log import Reporter
 from cocon.training.loggers import Loggers
 from cocon.training.state import RunState
 from cocon.training.trainer import Trainer
-from cocon.views import VIEWS
 
 NETWORK = Network(dropout=0.0)
 SWITCHES: dict[str, dict[str, Any]] = {

@@ -25,7 +25,7 @@ OPTIONS = {("finetune", "--preset"): "--protocol"}
 NAMES = {
     "cocon.losses.clip_vectors": {"Clips": "ClipVectors"},
     "cocon.models.encoder": {"Encoder": "EncoderNetwork"},
-    "cocon.pretrainings": {"Pretraining": "PretrainingMethod"},
+    "cocon.registry.pretrainings": {"Pretraining": "PretrainingMethod"},
     "cocon.video": {"Video": "VideoReader"},
     "view_extractors.base": {"Network": "SharedNetwork"},
 }
@@ -33,6 +33,7 @@ NAMES = {
 
 MODULES = {
     "cocon.assets": "cocon.files.assets",
+    "cocon.backends": "cocon.registry.backends",
     "cocon.boundary": "cocon.machine.exit_status",
     "cocon.config.json_schema": "cocon.config.manual",
     "cocon.config.selection": "cocon.config.keys_read",
@@ -43,6 +44,7 @@ MODULES = {
     "cocon.datasets.folds": "cocon.datasets.splits",
     "cocon.distributed": "cocon.machine.distributed",
     "cocon.download": "cocon.files.download",
+    "cocon.encoders": "cocon.registry.encoders",
     "cocon.evaluation.classifier_trainer": "cocon.evaluation.finetune",
     "cocon.evaluation.neighbours": "cocon.evaluation.class_similarity",
     "cocon.evaluation.score_file": "cocon.evaluation.scores",
@@ -50,6 +52,8 @@ MODULES = {
     "cocon.locks": "cocon.files.locks",
     "cocon.messages": "cocon.text.messages",
     "cocon.patterns": "cocon.text.brace_paths",
+    "cocon.pretrainings": "cocon.registry.pretrainings",
+    "cocon.protocols": "cocon.registry.protocols",
     "cocon.report.heatmap": "cocon.report.charts",
     "cocon.shards.file_state": "cocon.shards.format",
     "cocon.shards.heatmaps": "cocon.shards.codecs",
@@ -61,6 +65,7 @@ MODULES = {
     "cocon.training.best": "cocon.training.saving",
     "cocon.training.settings": "cocon.training.pretrain_job",
     "cocon.transfer": "cocon.machine.host_to_device",
+    "cocon.views": "cocon.registry.views",
     "cocon.weights": "cocon.files.weights",
     "cocon.words": "cocon.text.words",
     "cocon.workers": "cocon.machine.workers",

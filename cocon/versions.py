@@ -6,7 +6,7 @@ not continued. Finished results note their version and stay: nothing is computed
 
 from __future__ import annotations
 
-from cocon.backends import BACKENDS
+from cocon.registry.backends import BACKENDS
 
 __version__ = "0.3.0"
 

@@ -16,7 +16,6 @@ import yaml
 from tests.test_environments import pins
 
 ALLOWED_BY_EXTRACTORS = {
-    "cocon.backends",
     "cocon.config.load",
     "cocon.config.schema",
     "cocon.datasets.manifest",
@@ -28,24 +27,25 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.installation",
     "cocon.machine.exit_status",
     "cocon.machine.host",
+    "cocon.registry",
     "cocon.shards",
     "cocon.text",
     "cocon.versions",
     "cocon.video",
-    "cocon.views",
 }
 
 
 #: of cocon, the lowest first: an import leads to the same package or to a lower layer
 LAYERS = (
-    "backends errors former_names protocols views",
-    "encoders installation pretrainings versions video",
+    "errors former_names",
+    "registry",
+    "installation versions video",
     "files text",
     "machine",
     "config",
-    "losses models renderer shards",
+    "losses models shards",
     "datasets",
-    "data",
+    "data renderer",
     "training",
     "evaluation",
     "export report workflow",

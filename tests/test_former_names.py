@@ -17,7 +17,7 @@ from cocon.losses.cocon import PRESETS, CoConLoss
     ("module", "former", "today"),
     [
         ("cocon.models.encoder", "Encoder", "EncoderNetwork"),
-        ("cocon.pretrainings", "Pretraining", "PretrainingMethod"),
+        ("cocon.registry.pretrainings", "Pretraining", "PretrainingMethod"),
         ("cocon.losses.clip_vectors", "Clips", "ClipVectors"),
     ],
 )

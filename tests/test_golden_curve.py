@@ -17,7 +17,7 @@ from cocon.config.schema import Augmentation, Clip, Loss, Network
 from cocon.data.augmentation import Augmenter
 from cocon.losses.cocon import CoConLoss
 from cocon.models.network import build_network
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 VIEWS_TRAINED = ("rgb", "flow", "mask")
 CLIP = Clip(blocks=4, frames_per_block=5, predicted_blocks=2)

@@ -15,11 +15,11 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from cocon.backends import BACKENDS, Backend
 from cocon.config.schema import Extraction
 from cocon.errors import CoConError
 from cocon.files import output_file, write_json
 from cocon.machine.exit_status import run
+from cocon.registry.backends import BACKENDS, Backend
 from cocon.shards import shard_of
 from cocon.text.messages import Parser, of_command
 from cocon.text.terminal import aligned, say

@@ -1,4 +1,4 @@
-"""The extractor of each view and backend, from the table in :mod:`cocon.backends`."""
+"""The extractor of each view and backend, from the table in :mod:`cocon.registry.backends`."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
 
-from cocon.backends import BACKENDS, Backend
 from cocon.config.schema import Extraction, ViewExtraction
 from cocon.errors import CoConError
 from cocon.installation import PKG_RESOURCES, how_to_install
+from cocon.registry.backends import BACKENDS, Backend
 from view_extractors.base import Extractor
 
 _ALSO_NEEDED = {"detectron2": ("model_zoo/model_zoo.py", "pkg_resources", PKG_RESOURCES)}
@@ -26,7 +26,9 @@ def __getattr__(name: str) -> Any:
     if name != "EXTRACTORS":
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     if not _former:
-        warnings.warn(f"{__name__}.EXTRACTORS is cocon.backends.BACKENDS", FutureWarning, stacklevel=2)
+        warnings.warn(
+            f"{__name__}.EXTRACTORS is cocon.registry.backends.BACKENDS", FutureWarning, stacklevel=2
+        )
         for view, backends in BACKENDS.items():
             _former[view] = {backend.name: backend.path for backend in backends.values()}
     return _former

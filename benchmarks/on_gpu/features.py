@@ -22,10 +22,10 @@ from cocon.data.crops import crop_size
 from cocon.evaluation.encode import encode_videos
 from cocon.machine.host import available_cores
 from cocon.models.network import ViewNetwork
+from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 from cocon.training.devices import autocast
 from cocon.training.initialise import initial_network
-from cocon.views import VIEWS
 
 BATCH = 16
 

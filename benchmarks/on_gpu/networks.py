@@ -18,8 +18,8 @@ from torch.utils.flop_counter import FlopCounterMode
 
 from benchmarks.on_gpu.rows import Measurement, Row, Skipped, Task, calls_per_second, forget_peak, peak_mb
 from benchmarks.on_gpu.tvl1 import rendered
-from cocon.backends import BACKENDS
 from cocon.files import assets
+from cocon.registry.backends import BACKENDS
 from view_extractors.arguments import extractor_of
 from view_extractors.base import Resources, resize
 from view_extractors.networks import detectron2, rcnn

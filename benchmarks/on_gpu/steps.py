@@ -33,9 +33,9 @@ from cocon.config.schema import Augmentation, Clip, Network
 from cocon.data.augmentation import Augment, by_operations, way_on
 from cocon.data.clips import ClipDataset, Clips
 from cocon.machine.host import available_cores
+from cocon.registry.views import VIEWS
 from cocon.training.devices import World, keep_freed_memory
 from cocon.training.trainer import Trainer
-from cocon.views import VIEWS
 
 BATCHES = (64, 16)
 SMALL = Network(layers=(1, 1, 1, 1), width=8, features=16, dropout=0.0)

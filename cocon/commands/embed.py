@@ -14,7 +14,7 @@ from pathlib import Path
 from cocon.commands.arguments import add_batch_size, add_device
 from cocon.errors import CoConError, ConfigError, DatasetError
 from cocon.files import output_file
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 log = logging.getLogger(__name__)
 

@@ -10,7 +10,7 @@ from cocon.errors import ConfigError
 from cocon.evaluation.run import evaluate_ensemble
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.files import output_file
-from cocon.protocols import PROTOCOLS
+from cocon.registry.protocols import PROTOCOLS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

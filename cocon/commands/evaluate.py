@@ -12,7 +12,7 @@ from cocon.config.load import parse_settings
 from cocon.evaluation.run import evaluate_features
 from cocon.evaluation.settings import EvaluateSettings
 from cocon.files import output_file
-from cocon.protocols import FEATURES, described, that_read
+from cocon.registry.protocols import FEATURES, described, that_read
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 from cocon.commands.arguments import add_inference, add_shards
 from cocon.config.load import parse_settings
 from cocon.files import output_file
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -12,8 +12,8 @@ from pathlib import Path
 from cocon.commands.arguments import add_device, add_shards
 from cocon.config.load import parse_settings
 from cocon.files import output_file, output_folder
-from cocon.protocols import FRAMES, PROTOCOLS, described, that_read
-from cocon.views import VIEWS
+from cocon.registry.protocols import FRAMES, PROTOCOLS, described, that_read
+from cocon.registry.views import VIEWS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -6,7 +6,7 @@ import argparse
 
 from cocon.config.load import parse_settings
 from cocon.files import output_folder
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -6,9 +6,9 @@ import argparse
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import DemoDataset
-from cocon.datasets.demo import render
 from cocon.errors import CoConError
 from cocon.files import output_folder
+from cocon.renderer.demo import render
 
 _EXAMPLES = """examples:
   cocon render --settings '{"kind": "demo", "recipe": "demo", "shards": 1}' --processes 2

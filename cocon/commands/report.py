@@ -10,8 +10,8 @@ from cocon.commands.arguments import add_shards
 from cocon.config.load import parse_settings
 from cocon.errors import ConfigError
 from cocon.files import output_file
+from cocon.registry.views import VIEWS
 from cocon.report.settings import ReportSettings
-from cocon.views import VIEWS
 
 log = logging.getLogger(__name__)
 

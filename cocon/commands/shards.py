@@ -12,8 +12,8 @@ from typing import Any
 
 from cocon.errors import ShardError
 from cocon.files import output_file
+from cocon.registry.views import VIEWS
 from cocon.text.terminal import printable, say
-from cocon.views import VIEWS
 
 _EXAMPLES = """examples:
   cocon shards verify results/demo/shards

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from cocon.commands.arguments import add_shards
 from cocon.files import output_file
+from cocon.registry.views import VIEWS
 from cocon.text.terminal import say
-from cocon.views import VIEWS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -22,9 +22,9 @@ from cocon.config.schema import (
     Recipe,
     Running,
 )
-from cocon.encoders import SHAPE
-from cocon.pretrainings import PREDICTIONS, PRESETS, TERMS, WITHOUT_STAGE1, keys_read
-from cocon.views import VIEWS
+from cocon.registry.encoders import SHAPE
+from cocon.registry.pretrainings import PREDICTIONS, PRESETS, TERMS, WITHOUT_STAGE1, keys_read
+from cocon.registry.views import VIEWS
 
 Document = dict[str, Any]
 

@@ -13,7 +13,7 @@ from cocon.config.schema import Augmentation, Clip
 from cocon.data import colour
 from cocon.data.network_input import normalise, unit_range
 from cocon.machine.host_to_device import constant, sent_together
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 log = logging.getLogger(__name__)
 #: from clips (``uint8`` (B, T, C, H, W)), their view, random numbers and blocks to network input

@@ -17,7 +17,7 @@ from torch import Tensor
 from cocon.config.schema import Clip
 from cocon.data.colour import LUMA
 from cocon.machine.host_to_device import constant
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 #: pixels, or values, of a program
 _BLOCK = 1024

@@ -24,8 +24,8 @@ from cocon.data.crops import (
 )
 from cocon.data.sampling import clip_frames, eval_windows
 from cocon.errors import ShardError
+from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
-from cocon.views import VIEWS
 
 Key = tuple[int, int]
 

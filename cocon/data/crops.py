@@ -12,7 +12,7 @@ import torch.nn.functional as F
 
 from cocon.config.schema import Clip
 from cocon.errors import ConfigError
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 
 @dataclass(frozen=True)

@@ -22,8 +22,8 @@ from cocon.config.schema.training import Workers
 from cocon.data.clips import Key
 from cocon.data.crops import crop_size
 from cocon.errors import CoConError, DatasetError
+from cocon.registry.views import VIEWS
 from cocon.text import messages
-from cocon.views import VIEWS
 
 log = logging.getLogger(__name__)
 _SHARED_MEMORY = Path("/dev/shm")

@@ -7,7 +7,7 @@ from torch import Tensor
 
 from cocon.config.schema import Clip
 from cocon.machine.host_to_device import constant
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 
 def unit_range(x_u8_BTCHW: Tensor) -> Tensor:

@@ -1,1 +1,1 @@
-"""Protocols that evaluate a pretrained encoder with the labels of a data set, see cocon/protocols.py."""
+"""Protocols that evaluate a pretrained encoder with labels, see cocon/registry/protocols.py."""

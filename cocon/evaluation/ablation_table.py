@@ -8,7 +8,7 @@ from statistics import mean
 from cocon.evaluation.ablation import AGREEMENT, COSINE, NEAR, REFERENCES, AblationCell, AblationResult
 from cocon.evaluation.paired import PairedDifference
 from cocon.evaluation.summary import aligned, listed_splits, rank, seen_sentence
-from cocon.protocols import PROTOCOLS
+from cocon.registry.protocols import PROTOCOLS
 from cocon.training.class_similarity import NEAREST
 
 _OTHER = (AGREEMENT, NEAR, COSINE)

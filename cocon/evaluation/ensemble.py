@@ -19,7 +19,7 @@ from cocon.evaluation.features import Features
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, Scores
 from cocon.evaluation.splits import Split
-from cocon.protocols import PROTOCOLS
+from cocon.registry.protocols import PROTOCOLS
 
 VIEW = "ensemble"
 ValueT = TypeVar("ValueT")

@@ -18,8 +18,8 @@ from cocon.data.crops import crop_size, resized_crop_at, scaled
 from cocon.data.network_input import normalise
 from cocon.data.sampling import clip_frames
 from cocon.machine.host_to_device import sent_together
+from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
-from cocon.views import VIEWS
 
 _AREA = 0.5, 1.0
 _ASPECT = 3 / 4, 4 / 3

@@ -18,7 +18,7 @@ from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.evaluation.splits import Split, labelled_split
 from cocon.files import check_output
-from cocon.protocols import PROTOCOLS
+from cocon.registry.protocols import PROTOCOLS
 
 
 def dataset_name(manifest: Path) -> str:

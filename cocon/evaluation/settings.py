@@ -11,7 +11,7 @@ from cocon.config.schema import Clip, Evaluation, PositiveInt, Relations, Sectio
 from cocon.config.schema.base import completed_by
 from cocon.config.schema.evaluation import CHOICE_OF_VIEWS, EnsembleViews
 from cocon.config.schema.protocols import sections_of
-from cocon.protocols import FEATURES, FRAMES, that_read
+from cocon.registry.protocols import FEATURES, FRAMES, that_read
 
 _DEFAULT = Evaluation()
 _BOOTSTRAP: PositiveInt = Field(_DEFAULT.bootstrap, description="resamples for the 95 % interval")

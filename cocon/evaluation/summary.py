@@ -16,10 +16,10 @@ from cocon.evaluation.ensemble import VIEW
 from cocon.evaluation.metrics import Result, Task
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
-from cocon.pretrainings import PRETRAININGS
-from cocon.protocols import PROTOCOLS
+from cocon.registry.pretrainings import PRETRAININGS
+from cocon.registry.protocols import PROTOCOLS
+from cocon.registry.views import VIEWS
 from cocon.text.terminal import aligned as in_columns
-from cocon.views import VIEWS
 
 _OURS = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
 _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]

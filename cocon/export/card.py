@@ -6,11 +6,11 @@ from collections.abc import Mapping, Sequence
 from string import Template
 from typing import Any
 
-from cocon.encoders import ENCODERS
 from cocon.evaluation.metrics import Result
 from cocon.evaluation.summary import format_tables
 from cocon.export.config import EncoderConfig, ExportedView
-from cocon.pretrainings import PRESETS, PRETRAININGS, STAGE1, TERMS
+from cocon.registry.encoders import ENCODERS
+from cocon.registry.pretrainings import PRESETS, PRETRAININGS, STAGE1, TERMS
 from cocon.training.checkpoint import CHOSEN_BY
 
 _POOLED = {

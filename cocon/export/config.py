@@ -10,7 +10,7 @@ from pydantic import Field, ValidationError
 from cocon.config.schema import Clip, Network, PositiveInt, Section
 from cocon.errors import CheckpointError
 from cocon.files.checked import in_short, read_object, reading
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 NAME, CARD = "config.json", "README.md"
 FORMAT: Final = "cocon-encoder"

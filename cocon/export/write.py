@@ -22,12 +22,12 @@ from cocon.export.embedder import Embedder, about
 from cocon.export.extraction import settings_of
 from cocon.files import full_disk_named, sha256_of, sync_folder, write_json, write_text
 from cocon.models.network import ViewNetwork
+from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 from cocon.shards.parameters import VERSIONS, common_parameters, differences
 from cocon.training.checkpoint import EncoderInfo, load_encoder
 from cocon.training.network_file import to_bytes
 from cocon.training.provenance import provenance
-from cocon.views import VIEWS
 
 #: metadata of a checkpoint on its training, without the extraction
 _TRAINING = (

@@ -23,8 +23,8 @@ from cocon.losses.cpc import location_rows
 from cocon.losses.instances import instance_features
 from cocon.machine.distributed import gather_together
 from cocon.machine.host_to_device import constant, sent
-from cocon.pretrainings import CLIPS, PAIRS, PREDICTIONS, PRESETS, TERMS
-from cocon.views import VIEWS
+from cocon.registry.pretrainings import CLIPS, PAIRS, PREDICTIONS, PRESETS, TERMS
+from cocon.registry.views import VIEWS
 
 
 @dataclass(frozen=True)
@@ -46,7 +46,7 @@ class CoConLoss:
 
     Args:
         loss: temperatures, weights and kinds of the terms.
-        preset: one of :data:`cocon.pretrainings.PRESETS`, which has its terms.
+        preset: one of :data:`cocon.registry.pretrainings.PRESETS`, which has its terms.
         queue: clips of past batches, for L_coclr; None: there are none.
 
     Attributes:
@@ -176,7 +176,7 @@ def _numbers(videos: Sequence[str], clips: int) -> Tensor:
 
 
 def canonical_order(views: Iterable[str]) -> list[str]:
-    """The views in the order of :data:`cocon.views.VIEWS`, then any others by name.
+    """The views in the order of :data:`cocon.registry.views.VIEWS`, then any others by name.
 
     The order of summation, and so the last bit of the loss, is always the same.
     """

@@ -1,4 +1,4 @@
-"""The base class of all encoders; :mod:`cocon.encoders` lists them and specifies the interface."""
+"""The base class of all encoders; :mod:`cocon.registry.encoders` lists them and specifies the interface."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 from torch import Tensor, nn
 
 from cocon.config.schema import Network
-from cocon.encoders import ENCODERS
 from cocon.former_names import in_module
+from cocon.registry.encoders import ENCODERS
 
 if not TYPE_CHECKING:
     __getattr__ = in_module(__name__)
@@ -59,5 +59,5 @@ def build_encoder(channels: int, network: Network) -> EncoderNetwork:
 
 
 def encoder_class(name: str) -> Any:
-    """The class of a name in :data:`cocon.encoders.ENCODERS`, a subclass of :class:`EncoderNetwork`."""
+    """The subclass of :class:`EncoderNetwork` of a name in :data:`cocon.registry.encoders.ENCODERS`."""
     return resolve_name(ENCODERS[name].path)

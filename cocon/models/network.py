@@ -15,7 +15,7 @@ from cocon.errors import ConfigError
 from cocon.models.conv_gru import ConvGRU
 from cocon.models.encoder import EncoderNetwork, build_encoder
 from cocon.models.predictor import Predictor
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 
 class ViewNetwork(nn.Module):

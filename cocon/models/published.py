@@ -12,7 +12,7 @@ from cocon.files.checked import reading
 from cocon.files.weights import resolve
 from cocon.models.encoder import EncoderNetwork
 from cocon.models.layers import Conv7x7
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 #: of the input that they were trained with
 _MEAN, _STD = (0.43216, 0.394666, 0.37645), (0.22803, 0.22145, 0.216989)

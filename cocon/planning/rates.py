@@ -24,6 +24,7 @@ from cocon.data.network_input import to_network_input
 from cocon.evaluation.features import ARRAYS
 from cocon.evaluation.retrieval import KEPT_NEIGHBOURS, nearest
 from cocon.models.network import ViewNetwork
+from cocon.registry.views import VIEWS
 from cocon.training.context import RunContext
 from cocon.training.devices import World
 from cocon.training.initialise import initial_network
@@ -31,7 +32,6 @@ from cocon.training.log import Reporter
 from cocon.training.loggers import Loggers
 from cocon.training.state import RunState
 from cocon.training.trainer import Trainer
-from cocon.views import VIEWS
 
 #: clips per step on a CPU, where the time per clip hardly depends on it; a GPU gets the recipe's batch
 _CPU_BATCH = 2

@@ -18,8 +18,8 @@ from cocon.errors import ConfigError
 from cocon.planning.amount import Roles
 from cocon.planning.extraction import ExtractionCosts
 from cocon.planning.rates import Rate, Rates
-from cocon.pretrainings import RANDOM, STAGE1
-from cocon.protocols import PROTOCOLS
+from cocon.registry.pretrainings import RANDOM, STAGE1
+from cocon.registry.protocols import PROTOCOLS
 from cocon.workflow.evaluated import Evaluated
 from cocon.workflow.extraction import passes
 from cocon.workflow.paths import ENSEMBLE

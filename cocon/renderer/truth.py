@@ -10,12 +10,12 @@ from typing import Any
 import numpy as np
 
 from cocon.files import atomic_path
+from cocon.registry.views import COCO_KEYPOINTS
 from cocon.renderer import background, raster
 from cocon.renderer.camera import Camera
 from cocon.renderer.makehuman import HumanTemplate
 from cocon.renderer.outfit import Figure
 from cocon.renderer.painter import Frame, Surface
-from cocon.views import COCO_KEYPOINTS
 
 FLOW_UNIT = 1 / 64
 """Pixels per step of the stored flow."""

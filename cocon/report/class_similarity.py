@@ -20,7 +20,7 @@ from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation.summary import rank
 from cocon.files import write_text
 from cocon.files.checked import number, reading
-from cocon.pretrainings import PRESETS, STAGE1, start_of
+from cocon.registry.pretrainings import PRESETS, STAGE1, start_of
 from cocon.report.charts import HEIGHT, WIDTH, Axes, Series, plot
 from cocon.report.inputs import order_pretrainings, read_lines
 from cocon.report.style import colour_of, light_colours, mark_of

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 import numpy as np
 from markupsafe import Markup
 
-from cocon.pretrainings import RANDOM
+from cocon.registry.pretrainings import RANDOM
 from cocon.report.charts import shades
 from cocon.report.inputs import ENSEMBLE, UNREADABLE, Inputs, PageSection, reason
 

@@ -9,11 +9,11 @@ import numpy as np
 
 from cocon.errors import ShardError
 from cocon.files import atomic_path
+from cocon.registry.views import COCO_KEYPOINTS, PHOTOGRAPH, VIEWS
 from cocon.report.flow_colour import colour_of_flow, pixels_of_stored
 from cocon.report.pictures import PERSONS, draw_skeleton, grey_to_rgb, numbers_of_persons
 from cocon.shards import Shard
 from cocon.shards.codecs import render_heatmaps
-from cocon.views import COCO_KEYPOINTS, PHOTOGRAPH, VIEWS
 
 _GAP, _BAR = 2, 16
 _PERSON = np.array([255, 80, 60], np.float32)

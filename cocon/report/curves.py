@@ -10,7 +10,7 @@ from pathlib import Path
 
 from markupsafe import Markup
 
-from cocon.pretrainings import PAIRS, RANDOM, STAGE1, TERMS, WITHOUT_STAGE1
+from cocon.registry.pretrainings import PAIRS, RANDOM, STAGE1, TERMS, WITHOUT_STAGE1
 from cocon.report.charts import HUGE, Scale, Series, has_points, line_chart
 from cocon.report.inputs import Inputs, PageSection, order_pretrainings, read_lines, reason
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from cocon.views import FLOW_ZERO
+from cocon.registry.views import FLOW_ZERO
 
 # From each corner of the colour circle to the next: how many steps it takes.
 _CORNERS = ((255, 0, 0), (255, 255, 0), (0, 255, 0), (0, 255, 255), (0, 0, 255), (255, 0, 255))

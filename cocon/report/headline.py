@@ -14,8 +14,8 @@ from cocon.datasets.manifest import in_order
 from cocon.evaluation.metrics import is_rank
 from cocon.evaluation.published import SOURCES, Published, published
 from cocon.evaluation.summary import listed_splits, seen_sentence
-from cocon.pretrainings import PRETRAININGS, RANDOM
-from cocon.protocols import PROTOCOLS
+from cocon.registry.pretrainings import PRETRAININGS, RANDOM
+from cocon.registry.protocols import PROTOCOLS
 from cocon.report.charts import WIDTH, axis
 from cocon.report.inputs import ENSEMBLE, Inputs, PageSection, order_pretrainings
 from cocon.report.style import MARKERS, mark_of, marker_path

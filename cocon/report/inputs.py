@@ -19,10 +19,10 @@ from cocon.evaluation.metrics import is_rank
 from cocon.evaluation.scores import read_scores
 from cocon.evaluation.splits import Split, labelled_split
 from cocon.files.checked import as_type, number, read_object, reading
-from cocon.pretrainings import PRETRAININGS, RANDOM, main_of
+from cocon.registry.pretrainings import PRETRAININGS, RANDOM, main_of
+from cocon.registry.views import VIEWS
 from cocon.report.settings import ReportSettings
 from cocon.shards import ShardSet, VideoInfo, membership
-from cocon.views import VIEWS
 
 ENSEMBLE = "ensemble"
 

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Sequence
 
 import numpy as np
 
+from cocon.registry.views import VIEWS
 from cocon.shards.tracks import Tracks
-from cocon.views import VIEWS
 
 Colour = tuple[int, int, int]
 

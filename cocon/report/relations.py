@@ -12,9 +12,9 @@ from cocon.config.schema import Network
 from cocon.evaluation.features import Features
 from cocon.evaluation.published import AGREEING_CLASSES
 from cocon.evaluation.relations import ClassRelations, relate
+from cocon.registry.views import VIEWS
 from cocon.report.charts import ticks
 from cocon.report.inputs import UNREADABLE, Inputs, PageSection, order_pretrainings, reason
-from cocon.views import VIEWS
 
 
 @dataclass(frozen=True)

@@ -9,9 +9,9 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from cocon.pretrainings import PRETRAININGS
+from cocon.registry.pretrainings import PRETRAININGS
+from cocon.registry.views import VIEWS
 from cocon.report.inputs import ENSEMBLE, Inputs, PageSection
-from cocon.views import VIEWS
 
 _EVALUATED = "|".join([*VIEWS, ENSEMBLE])
 #: the benchmark file of what an evaluation makes of one pretraining, with its view if it has one

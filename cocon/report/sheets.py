@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
+from cocon.registry.views import PHOTOGRAPH, VIEWS
 from cocon.report.flow_colour import colour_of_flow, pixels_of_stored, wheel_picture
 from cocon.report.inputs import UNREADABLE, Inputs, PageSection, reason
 from cocon.report.pictures import draw_skeleton, fit, grey_to_rgb, jpeg_uri, numbers_of_persons, png_uri
-from cocon.views import PHOTOGRAPH, VIEWS
 
 _SHEETS = 6
 _FRAMES = 8
@@ -44,7 +44,7 @@ class SheetsSection(PageSection):
     wheel: str = ""
 
     def of(self, content: str) -> list[str]:
-        """The views of such content; see :class:`cocon.views.View`."""
+        """The views of such content; see :class:`cocon.registry.views.View`."""
         return [view for view in self.views if VIEWS[view].content == content]
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from cocon.pretrainings import PRESETS, RANDOM, STAGE1
-from cocon.views import VIEWS
+from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1
+from cocon.registry.views import VIEWS
 
 _PATHS = {"circle": "M-4.2 0a4.2 4.2 0 1 0 8.4 0a4.2 4.2 0 1 0-8.4 0z", "diamond": "M0-5L5 0 0 5-5 0z",
             "up": "M0-5L5 4H-5z", "down": "M0 5L5-4H-5z", "square": "M-4-4H4V4H-4z"}  # fmt: skip

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Sequence
 import numpy as np
 from xxhash import xxh64_intdigest
 
+from cocon.registry.views import VIEWS
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import VideoInfo
-from cocon.views import VIEWS
 
 MANY = 0.2
 """A larger share of the frames is worth a look."""

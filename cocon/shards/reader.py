@@ -14,11 +14,11 @@ import numpy as np
 from xxhash import xxh64_intdigest
 
 from cocon.errors import ShardError
+from cocon.registry.views import VIEWS
 from cocon.shards.codecs import decode_into, render_heatmaps
 from cocon.shards.format import KEYPOINT_SHAPE, PERSON_BYTES, VideoInfo
 from cocon.shards.header import DamagedShardError
 from cocon.shards.tables import read_contents
-from cocon.views import VIEWS
 
 log = logging.getLogger(__name__)
 

@@ -18,10 +18,10 @@ from typing import Any, get_args
 import h5py
 import numpy as np
 
+from cocon.registry.views import VIEWS
 from cocon.shards.format import FORMAT, READABLE, Codec, Status, VideoInfo, columns
 from cocon.shards.header import DamagedShardError, ShardHeader
 from cocon.shards.nobody import count
-from cocon.views import VIEWS
 
 LARGEST_PICTURE = 1 << 26
 """Pixels. A picture of 8K has half of that."""

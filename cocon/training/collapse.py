@@ -18,7 +18,7 @@ from cocon.data.crops import crop_size
 from cocon.data.training_videos import scattered
 from cocon.losses.cocon import CoConLoss
 from cocon.models.network import ViewNetwork
-from cocon.pretrainings import PRESETS, TERMS
+from cocon.registry.pretrainings import PRESETS, TERMS
 from cocon.training.log import Row
 from cocon.training.probe import encoded
 

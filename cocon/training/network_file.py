@@ -22,7 +22,7 @@ from cocon.errors import CheckpointError
 from cocon.files import atomic_path
 from cocon.files.checked import CHECKSUM, checksum, in_short, parse_object, reading
 from cocon.models.encoder import encoder_class
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 AGAIN = "give a file that CoCon wrote; if this is one, delete it and run the command that wrote it again"
 """What to do about a file that cannot be used."""
@@ -175,8 +175,8 @@ def _document(path: Path, text: str, kind: str) -> dict[str, Any]:
     theirs = document.pop("normalisation", _UNRECORDED.get(view, ours))
     if theirs != ours:
         raise CheckpointError(
-            f"{path} was trained with another normalisation of the view '{view}' than cocon/views.py has: "
-            f"{str(theirs)[:200]}, not {str(ours)[:200]}",
+            f"{path} was trained with another normalisation of the view '{view}' than "
+            f"cocon/registry/views.py has: {str(theirs)[:200]}, not {str(ours)[:200]}",
             "restore mean and std there, or train it again",
         )
     return document

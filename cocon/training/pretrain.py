@@ -16,7 +16,7 @@ from cocon.datasets.manifest import Video, read_manifest
 from cocon.files import fingerprint, sha256_of
 from cocon.losses.cocon import canonical_order
 from cocon.models.network import ViewNetwork
-from cocon.pretrainings import PRESETS
+from cocon.registry.pretrainings import PRESETS
 from cocon.shards import ShardSet, membership
 from cocon.shards.parameters import common_parameters, read_with
 from cocon.training.checkpoint import CHOSEN_BY, load_encoder, save_encoder

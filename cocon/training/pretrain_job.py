@@ -11,7 +11,7 @@ from cocon.config.schema import Clip, Network, Pretraining, Section, Stage
 from cocon.data.loader import steps_per_epoch
 from cocon.errors import ConfigError
 from cocon.files import check_output
-from cocon.pretrainings import PRESETS, STAGE1, WITHOUT_STAGE1
+from cocon.registry.pretrainings import PRESETS, STAGE1, WITHOUT_STAGE1
 
 
 class InitSettings(Section):

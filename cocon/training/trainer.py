@@ -21,7 +21,7 @@ from cocon.losses.cocon import CoConLoss
 from cocon.machine.distributed import alone
 from cocon.machine.host_to_device import PendingCopy
 from cocon.models.network import ViewNetwork
-from cocon.pretrainings import PRESETS
+from cocon.registry.pretrainings import PRESETS
 from cocon.training.collapse import likeness, terms_at_chance
 from cocon.training.context import RunContext
 from cocon.training.log import GROUP_KNN, Averages, Row

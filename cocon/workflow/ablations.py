@@ -11,7 +11,7 @@ from cocon.config.keys_read import (
     values_of,
 )
 from cocon.config.schema import Config
-from cocon.pretrainings import RANDOM, STAGE1
+from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.text.brace_paths import expanded, one_of
 from cocon.versions import STAGES
 from cocon.workflow.evaluated import (

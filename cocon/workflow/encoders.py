@@ -12,7 +12,7 @@ from cocon.config.keys_read import (
     pretraining_settings,
     running_settings,
 )
-from cocon.pretrainings import RANDOM, STAGE1
+from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.versions import STAGES
 from cocon.workflow.project import Job, Project, changed_keys
 

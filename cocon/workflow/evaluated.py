@@ -11,8 +11,8 @@ from typing import Any, NamedTuple
 
 from cocon.config.schema import Config, Network
 from cocon.evaluation.paper import NETWORKS, Setting, wanted
-from cocon.pretrainings import RANDOM, STAGE1, start_of
-from cocon.protocols import FEATURES, PROTOCOLS
+from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
+from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.workflow.paths import ENSEMBLE, Paths
 
 

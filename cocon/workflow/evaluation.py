@@ -13,7 +13,7 @@ from cocon.config.keys_read import (
 )
 from cocon.config.schema import Config, Finetune
 from cocon.datasets.splits import ANY
-from cocon.protocols import PROTOCOLS
+from cocon.registry.protocols import PROTOCOLS
 from cocon.versions import STAGES, version_of
 from cocon.workflow.evaluated import (
     Cell,

@@ -6,9 +6,9 @@ import os
 from collections.abc import Sequence
 from typing import Any
 
-from cocon.backends import backend_named
 from cocon.config.config_files import merged
 from cocon.config.schema import Config, Recipe
+from cocon.registry.backends import backend_named
 from cocon.versions import STAGES, extraction_version
 from cocon.workflow.lists import as_text, said_by_shard
 from cocon.workflow.project import Job, Project, as_json, changed_keys, given

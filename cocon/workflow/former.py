@@ -15,7 +15,7 @@ from typing import Any
 from cocon.config.config_files import merged
 from cocon.config.defaults import FILE, keep_release, release_of
 from cocon.config.schema import Evaluation
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 from cocon.workflow.records import FOLDER, Records, write_record
 
 #: what the notes leave out of the settings of a view, since it was the first default

@@ -8,7 +8,7 @@ from pydantic import BaseModel
 
 from cocon.config.keys_read import RUNNING
 from cocon.config.schema import Config, Running, Section
-from cocon.protocols import FRAMES, PROTOCOLS
+from cocon.registry.protocols import FRAMES, PROTOCOLS
 
 
 def notices(config: Config) -> Iterator[str]:

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cocon.config.schema import EACH, Config, DemoDataset
-from cocon.pretrainings import RANDOM, STAGE1, start_of
+from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 
 ENSEMBLE = "ensemble"
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from cocon.backends import backend_named
 from cocon.config.schema import Config
 from cocon.config.schema.jobs import GpuJob
+from cocon.registry.backends import backend_named
 from cocon.workflow.extraction import backend_of
 
 

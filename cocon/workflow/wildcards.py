@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 
 from cocon.config.schema import Config
-from cocon.protocols import that_read
+from cocon.registry.protocols import that_read
 from cocon.workflow.extraction import passes
 
 RUN = r"(seed\d+/)?(split\w+/)?"
@@ -57,7 +57,7 @@ def protocols_that_read(config: Config, *what: str) -> list[str]:
 
     Args:
         config: the configuration.
-        what: ``FEATURES``, ``FRAMES`` or both of :mod:`cocon.protocols`.
+        what: ``FEATURES``, ``FRAMES`` or both of :mod:`cocon.registry.protocols`.
     """
     kinds = [name for each in what for name in that_read(each)]
     own = {

@@ -13,7 +13,7 @@ from cocon.config.load import dump_settings, load_config, parse_settings
 from cocon.config.schema import Config, Evaluation, Extraction, FirstStage, FlowExtraction, Recipe, Stage
 from cocon.errors import ConfigError
 from cocon.evaluation.settings import EnsembleSettings
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 VALID = """\
 datasets:

@@ -8,9 +8,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet, ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
-from cocon.views import VIEWS
 
 STEP = 5
 """Frame i has the value STEP * i everywhere (pose: at the keypoints)."""

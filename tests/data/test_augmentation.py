@@ -9,7 +9,7 @@ import torch
 from cocon.config.schema import Augmentation, Clip
 from cocon.data.augmentation import Augmenter, by_operations, check, mirror, way_on
 from cocon.data.network_input import to_network_input
-from cocon.views import COCO_KEYPOINTS, VIEWS
+from cocon.registry.views import COCO_KEYPOINTS, VIEWS
 
 CLIP = Clip(blocks=4, frames_per_block=2, predicted_blocks=1)
 OFF = Augmentation(rgb_flip=0, grey=0, brightness=0, contrast=0, saturation=0, hue=0)

@@ -19,7 +19,7 @@ pytest.importorskip("triton", reason="Triton is not installed; make test-backend
 from cocon.config.schema import Augmentation, Clip
 from cocon.data import augmentation_kernels as kernels
 from cocon.data.augmentation import Augmenter, by_operations, check
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 ON_GPU = torch.cuda.is_available()
 pytestmark = [pytest.mark.backends, *([pytest.mark.gpu] if ON_GPU else [])]

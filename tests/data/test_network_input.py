@@ -5,7 +5,7 @@ import torch
 
 from cocon.config.schema import Clip
 from cocon.data.network_input import to_network_input
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 CLIP = Clip(blocks=3, frames_per_block=2, predicted_blocks=1)
 

@@ -11,8 +11,8 @@ from cocon.data.augmentation import by_operations
 from cocon.data.network_input import to_network_input
 from cocon.evaluation import labelled_clips
 from cocon.evaluation.labelled_clips import LabelledClips, _resized_crop, augment_clips
+from cocon.registry.views import COCO_KEYPOINTS, VIEWS
 from cocon.shards import ShardSet
-from cocon.views import COCO_KEYPOINTS, VIEWS
 
 CLIP = Clip(blocks=2, frames_per_block=2, stride=1, predicted_blocks=1, crop={"mask": 16, "rgb": 16})
 LABELS = {"run/train0": 1, "walk/train3": 2}

@@ -10,13 +10,13 @@ import pytest
 
 from cocon.cli import main
 from cocon.config.schema import Network
-from cocon.encoders import ENCODERS
 from cocon.errors import CheckpointError
 from cocon.evaluation.features import read_features
 from cocon.export.config import read_config
 from cocon.export.encoder import load_encoder
 from cocon.export.write import ExportJob, export
 from cocon.files import read_json, write_json
+from cocon.registry.encoders import ENCODERS
 
 OTHERS = [name for name in ENCODERS if name != "resnet2d3d"]
 

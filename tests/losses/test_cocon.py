@@ -16,7 +16,7 @@ from cocon.losses.infonce import infonce_loss
 from cocon.losses.instances import instance_features
 from cocon.losses.sim import sim_loss
 from cocon.losses.sync import sync_loss
-from cocon.pretrainings import PRESETS, TERMS
+from cocon.registry.pretrainings import PRESETS, TERMS
 
 SETTINGS = Loss(temperature=0.1, cooperation=7.0, similarity=0.5)
 VIDEOS = ["a", "a"]

@@ -19,7 +19,7 @@ from cocon.config.schema import Loss
 from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss
 from cocon.machine.distributed import alone
-from cocon.pretrainings import PRESETS
+from cocon.registry.pretrainings import PRESETS
 from tests.counting import Collectives
 
 VIEWS = ("rgb", "flow", "mask")

@@ -1,4 +1,4 @@
-"""The contract of :mod:`cocon.encoders`, for every encoder."""
+"""The contract of :mod:`cocon.registry.encoders`, for every encoder."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ import pytest
 import torch
 
 from cocon.config.schema import EncoderName, Network
-from cocon.encoders import ENCODERS, SHAPE
 from cocon.models.encoder import EncoderNetwork, build_encoder, encoder_class
 from cocon.models.layers import StridedPointwise
 from cocon.models.network import ViewNetwork, build_network
+from cocon.registry.encoders import ENCODERS, SHAPE
 
 SMALL = {
     "resnet2d3d": Network(layers=(1, 1, 1, 1), width=4, features=8),

@@ -8,7 +8,7 @@ from torch import Tensor
 from cocon.config.schema import Network
 from cocon.errors import ConfigError
 from cocon.models.network import ViewNetwork, build_network
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 TINY = Network(layers=(1, 1, 1, 1), width=4, features=8)
 

@@ -13,8 +13,8 @@ from cocon.errors import AssetError
 from cocon.files import weights
 from cocon.models.encoder import EncoderNetwork, build_encoder
 from cocon.models.published import _MEAN, _STD, adapt_input, load_torchvision
+from cocon.registry.views import VIEWS
 from cocon.training.initialise import initial_network
-from cocon.views import VIEWS
 
 SIZES = {"r2plus1d_18": 512, "s3d": 1024}
 

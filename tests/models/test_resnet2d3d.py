@@ -5,8 +5,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from cocon.encoders import ENCODERS
 from cocon.models.resnet2d3d import ResNet2d3d, Stem
+from cocon.registry.encoders import ENCODERS
 from tests.models.agreement import parameters
 
 RESNET18 = (2, 2, 2, 2)

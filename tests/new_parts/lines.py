@@ -4,13 +4,13 @@
 from __future__ import annotations
 
 VIEW = {
-    "cocon/backends.py": [
+    "cocon/registry/backends.py": [
         (
             "_ALL = (\n",
             '    Backend("depth", "floor", "the floor is near", "view_extractors.depth.floor:Floor"),\n',
         )
     ],
-    "cocon/views.py": [
+    "cocon/registry/views.py": [
         (
             "    for view in (\n",
             '        View("depth", 1, (0.5,), (0.25,), ("#6a4fb3", "#a993f0"), crop=32),\n',
@@ -32,7 +32,7 @@ class DepthExtraction(ViewExtraction):
     ],
 }
 PRESET = {
-    "cocon/pretrainings.py": [
+    "cocon/registry/pretrainings.py": [
         (
             "TERMS: dict[str, Term] = {\n",
             '    "spread": Term(\n        "cocon.losses.spread:spread_term", "L_spread", "of both views", PAIRS, ("evenness",)\n    ),\n',
@@ -67,7 +67,7 @@ class HalvesDataset(_Dataset):
     ],
 }
 ENCODER = {
-    "cocon/encoders.py": [
+    "cocon/registry/encoders.py": [
         (
             "ENCODERS: dict[str, EncoderEntry] = {\n",
             '    "mean": EncoderEntry("cocon.models.mean:MeanEncoder", "Means", "nobody", stride=16, reads=()),\n',
@@ -75,7 +75,7 @@ ENCODER = {
     ]
 }
 PROTOCOL = {
-    "cocon/protocols.py": [
+    "cocon/registry/protocols.py": [
         (
             "PROTOCOLS: dict[str, Protocol] = {\n",
             '    "knn": Protocol("Vote of neighbours", "top-1", "Knn", "cocon.evaluation.knn:evaluate"),\n',

@@ -13,7 +13,7 @@ import pytest
 from cocon.cli import main
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import write_text
-from cocon.pretrainings import PRESETS
+from cocon.registry.pretrainings import PRESETS
 from cocon.report.class_similarity import Curve, curves_of, read_log, write_figure
 
 SVG = "{http://www.w3.org/2000/svg}"

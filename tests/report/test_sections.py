@@ -14,7 +14,7 @@ from cocon.datasets.manifest import Video
 from cocon.evaluation.features import read_features, write_features
 from cocon.files import write_json, write_text
 from cocon.models.network import build_network
-from cocon.pretrainings import PRETRAININGS, TERMS
+from cocon.registry.pretrainings import PRETRAININGS, TERMS
 from cocon.report import (
     alignment,
     confusion,

@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import re
 
-from cocon.pretrainings import PRESETS
+from cocon.registry.pretrainings import PRESETS
 from cocon.report.style import style_sheet
 
 

@@ -20,7 +20,7 @@ from torch import Tensor
 
 from cocon.data.clips import ClipDataset
 from cocon.data.network_input import to_network_input
-from cocon.pretrainings import PRESETS
+from cocon.registry.pretrainings import PRESETS
 from cocon.shards import ShardSet
 from cocon.training.context import RunContext
 from cocon.training.devices import World, world

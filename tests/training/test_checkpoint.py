@@ -11,11 +11,11 @@ from safetensors.torch import load_file, save_file
 
 from cocon.config.schema import Clip, Network
 from cocon.errors import CheckpointError
+from cocon.registry.views import VIEWS
 from cocon.training.checkpoint import load_encoder, read_info, save_encoder
 from cocon.training.initialise import initial_network, write_initial_encoders
 from cocon.training.network_file import changed_normalisation
 from cocon.training.pretrain_job import InitSettings
-from cocon.views import VIEWS
 from tests.damage import flips, mutants, refused
 
 NETWORK = Network(layers=(1, 1, 1, 1), width=8, features=16)

@@ -15,13 +15,13 @@ from torch._dynamo.utils import counters
 from torch.nn.parallel import DistributedDataParallel
 
 from cocon.config.schema import Network
+from cocon.registry.views import VIEWS as ALL
 from cocon.training.context import RunContext
 from cocon.training.devices import World
 from cocon.training.log import Reporter
 from cocon.training.loggers import Loggers
 from cocon.training.loop import Loop
 from cocon.training.state import RunState
-from cocon.views import VIEWS as ALL
 from tests.training.test_host_waits import finetuning, pretraining
 
 VIEWS = ("rgb", "flow")

@@ -12,8 +12,8 @@ import torch
 from safetensors.torch import load_file
 
 from cocon.config.schema import Network
-from cocon.encoders import ENCODERS
 from cocon.errors import CheckpointError
+from cocon.registry.encoders import ENCODERS
 from cocon.training.checkpoint import load_encoder, read_info
 from cocon.training.initialise import initial_network
 from cocon.training.log import read_log

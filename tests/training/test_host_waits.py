@@ -16,7 +16,8 @@ from cocon.data.clips import Clips
 from cocon.evaluation.finetune import ClassifierTrainer
 from cocon.evaluation.labelled_clips import LabelledClip
 from cocon.models.classifier import Classifier
-from cocon.pretrainings import PRESETS
+from cocon.registry.pretrainings import PRESETS
+from cocon.registry.views import VIEWS
 from cocon.training.context import RunContext
 from cocon.training.devices import World
 from cocon.training.initialise import initial_network
@@ -25,7 +26,6 @@ from cocon.training.loggers import Loggers
 from cocon.training.state import RunState
 from cocon.training.step import Optimisation
 from cocon.training.trainer import Trainer
-from cocon.views import VIEWS
 from tests.counting import META, Counting, let_meta_pass_for_a_gpu
 
 CLIP = Clip(blocks=4, frames_per_block=2, predicted_blocks=2, crop=dict.fromkeys(VIEWS, 32))

@@ -13,7 +13,7 @@ import torch
 
 from cocon.datasets.manifest import read_manifest, write_manifest
 from cocon.errors import ConfigError
-from cocon.pretrainings import PRESETS, TERMS
+from cocon.registry.pretrainings import PRESETS, TERMS
 from cocon.training.divergence import StepValues
 from cocon.training.initialise import write_initial_encoders
 from cocon.training.log import read_log

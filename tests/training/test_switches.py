@@ -12,9 +12,9 @@ from torch import nn
 from cocon.config.keys_read import pretraining_settings, training_settings
 from cocon.config.schema import Finetune, Pretraining, Recipe, Training
 from cocon.errors import ConfigError
+from cocon.registry.views import VIEWS
 from cocon.training.provenance import hardware
 from cocon.training.switches import Switches, _say_no_bf16, allow_compilations
-from cocon.views import VIEWS
 
 CPU, GPU = torch.device("cpu"), torch.device("cuda", 0)
 FAST = Switches(amp="bf16", tf32=True, channels_last_3d=True, fused=True, pinned=True)

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from cocon.backends import BACKENDS
 from cocon.errors import CoConError
+from cocon.registry.backends import BACKENDS
 from cocon.shards import Shard, shard_of
 from view_extractors import cli
 from view_extractors.cli import main

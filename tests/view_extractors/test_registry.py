@@ -11,12 +11,12 @@ from typing import get_args
 
 import pytest
 
-from cocon.backends import BACKENDS, Backend
 from cocon.config.schema import Config, Recipe
 from cocon.errors import CoConError
 from cocon.installation import EXTRA_OF
+from cocon.registry.backends import BACKENDS, Backend
+from cocon.registry.views import VIEWS
 from cocon.versions import EXTRACTION
-from cocon.views import VIEWS
 from cocon.workflow.extraction import backend_of, passes
 from view_extractors.base import Resources
 from view_extractors.pipeline import inference

@@ -7,8 +7,9 @@ import json
 import pytest
 
 from cocon.config.schema import DemoDataset
-from cocon.datasets.demo import list_videos, render
+from cocon.datasets.demo import list_videos
 from cocon.datasets.manifest import Video
+from cocon.renderer.demo import render
 from tests.datasets.rar import hmdb51_archives
 from tests.tiny import DEMO, HMDB51, RECIPE
 

@@ -12,8 +12,8 @@ from cocon.config.config_files import merged
 from cocon.config.keys_read import RUNNING
 from cocon.config.load import load_config
 from cocon.config.schema import Config, Jobs, Recipe, Section
-from cocon.pretrainings import PRESETS
-from cocon.views import VIEWS
+from cocon.registry.pretrainings import PRESETS
+from cocon.registry.views import VIEWS
 from cocon.workflow import ablations, encoders, evaluation, extraction, tables
 from cocon.workflow.ignored import ignored_keys
 from cocon.workflow.project import Project

@@ -16,7 +16,7 @@ from cocon.config.schema import Hmdb51Dataset, Ucf101Dataset
 from cocon.datasets import hmdb51, ucf101
 from cocon.datasets.manifest import read_manifest
 from cocon.datasets.registry import list_videos
-from cocon.pretrainings import PRESETS
+from cocon.registry.pretrainings import PRESETS
 from tests.datasets.rar import hmdb51_archives
 from tests.tiny import HMDB51
 from tests.workflow.conftest import runs

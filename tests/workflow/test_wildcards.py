@@ -9,7 +9,7 @@ import pytest
 
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import config_files
-from cocon.protocols import FEATURES, FRAMES
+from cocon.registry.protocols import FEATURES, FRAMES
 from cocon.workflow import wildcards
 
 DEMO = {"kind": "demo", "recipe": "r", "shards": 1}

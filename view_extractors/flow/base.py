@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from cocon.config.schema import FlowExtraction
-from cocon.views import FLOW_ZERO
+from cocon.registry.views import FLOW_ZERO
 from view_extractors.base import Extractor, resize, scaled_size
 
 #: bytes on either side of FLOW_ZERO

@@ -5,7 +5,7 @@ from __future__ import annotations
 import torch
 from torch import Tensor
 
-from cocon.views import FLOW_ZERO
+from cocon.registry.views import FLOW_ZERO
 from view_extractors.flow.base import REACH
 from view_extractors.networks.resizing import resize_weights
 

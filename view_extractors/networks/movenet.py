@@ -15,8 +15,8 @@ import numpy as np
 
 from cocon.config.schema import MovenetParameters
 from cocon.files import assets
+from cocon.registry.views import COCO_KEYPOINTS
 from cocon.shards.tracks import Tracks
-from cocon.views import COCO_KEYPOINTS
 from view_extractors.base import Resources, SharedNetwork, resize
 from view_extractors.networks.devices import OnGpu
 from view_extractors.networks.litert import Pool

@@ -15,7 +15,7 @@ import torch
 import torch.nn.functional as F
 from torch import nn
 
-from cocon.views import COCO_KEYPOINTS
+from cocon.registry.views import COCO_KEYPOINTS
 from view_extractors.networks.movenet import PERSONS
 from view_extractors.networks.tflite import TfliteModule
 

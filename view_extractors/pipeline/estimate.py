@@ -20,11 +20,11 @@ import av
 import cv2
 import numpy as np
 
-from cocon.backends import BACKENDS
 from cocon.datasets import registry
 from cocon.datasets.source import Extent
 from cocon.errors import CoConError
 from cocon.machine.host import available_cores
+from cocon.registry.backends import BACKENDS
 from cocon.text.terminal import aligned, duration, say
 from cocon.video import VideoError, open_video
 from cocon.video.times import share_kept

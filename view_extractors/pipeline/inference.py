@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 from pydantic import BaseModel
 
-from cocon.backends import BACKENDS
+from cocon.registry.backends import BACKENDS
 from cocon.video import Instant
 from view_extractors.base import Extractor, Resources, SharedNetwork
 from view_extractors.networks.devices import uses_gpu

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from cocon.config.schema import PoseExtraction
-from cocon.views import COCO_KEYPOINTS
+from cocon.registry.views import COCO_KEYPOINTS
 from view_extractors.base import Extractor
 from view_extractors.networks.devices import is_gpu
 from view_extractors.networks.persons import Persons

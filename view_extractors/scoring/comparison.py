@@ -14,9 +14,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
-from cocon.backends import BACKENDS
 from cocon.errors import AssetError, CoConError
 from cocon.files import output_file, write_json
+from cocon.registry.backends import BACKENDS
 from cocon.shards import Shard
 from cocon.text.terminal import say
 from view_extractors.arguments import (

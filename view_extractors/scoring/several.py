@@ -12,8 +12,8 @@ from pathlib import Path
 
 import numpy as np
 
+from cocon.registry.views import COCO_KEYPOINTS
 from cocon.shards import ShardSet, VideoInfo
-from cocon.views import COCO_KEYPOINTS
 from view_extractors.scoring.truth import JOINTS, PCK_RADIUS, Truth, load, torso, true_masks
 
 MATCH_RADIUS = 0.5

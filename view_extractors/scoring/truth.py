@@ -13,9 +13,9 @@ import numpy as np
 
 from cocon.errors import CoConError
 from cocon.files.checked import read_npz, reading
+from cocon.registry.views import COCO_KEYPOINTS
 from cocon.shards import ShardSet, VideoInfo
 from cocon.video.times import period_of
-from cocon.views import COCO_KEYPOINTS
 
 Truth = dict[str, np.ndarray]
 

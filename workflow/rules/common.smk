@@ -23,8 +23,8 @@ from cocon.former_names import group_as_named, overwrite_as_named
 from cocon.machine.host import code_for_others, gpu_count, keep_to_ourselves, put_commands_on_path
 from cocon.machine.slurm import cancel_orphans
 from cocon.machine.storage import keep_bucket, why_no_room
-from cocon.pretrainings import PRESETS, PRETRAININGS
-from cocon.protocols import FEATURES, FRAMES
+from cocon.registry.pretrainings import PRESETS, PRETRAININGS
+from cocon.registry.protocols import FEATURES, FRAMES
 from cocon.text.terminal import printable
 from cocon.workflow import ablations, encoders, evaluation, extraction, ignored, tables, videos
 from cocon.workflow import wildcards as values

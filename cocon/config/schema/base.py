@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, get_args
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_validator, model_validator
 
 from cocon.config.typed import as_meant
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 if TYPE_CHECKING:
     ViewName = str

@@ -7,7 +7,7 @@ from typing import Annotated
 from pydantic import Field, model_validator
 
 from cocon.config.schema.base import PositiveInt, Section, ViewName, completed_by
-from cocon.views import VIEWS
+from cocon.registry.views import VIEWS
 
 _CROPS = {view.name: view.crop for view in VIEWS.values()}
 

@@ -18,7 +18,7 @@ from cocon.config.schema.network import Network
 from cocon.config.schema.pretraining import Pretraining
 from cocon.config.schema.protocols import Protocol
 from cocon.config.typed import expanded
-from cocon.pretrainings import PRESETS, PRETRAININGS, RANDOM, WITHOUT_STAGE1
+from cocon.registry.pretrainings import PRESETS, PRETRAININGS, RANDOM, WITHOUT_STAGE1
 
 #: endings of the names of rules, which are those of targets with a data set's name: pretrain_stage1
 _NAMES_OF_RULES = {"stage1", "persons", "shards", "backends", "pairs"}

@@ -8,9 +8,9 @@ from pydantic import Field, create_model, model_validator
 
 from cocon.config.schema.base import Name, PositiveFloat, PositiveInt, Section, ViewName, completed_by
 from cocon.config.schema.protocols import OwnProtocol, sections_of
-from cocon.pretrainings import PRESETS, PRETRAININGS, main_of
-from cocon.protocols import FRAMES, PROTOCOLS
-from cocon.views import VIEWS
+from cocon.registry.pretrainings import PRESETS, PRETRAININGS, main_of
+from cocon.registry.protocols import FRAMES, PROTOCOLS
+from cocon.registry.views import VIEWS
 
 if TYPE_CHECKING:
     PretrainingName = str
@@ -20,7 +20,7 @@ else:
     BuiltIn = create_model(
         "BuiltIn",
         __base__=Section,
-        __doc__="A section for each protocol of :data:`cocon.protocols.PROTOCOLS`.",
+        __doc__="A section for each protocol of :data:`cocon.registry.protocols.PROTOCOLS`.",
         __module__=__name__,
         **sections_of(PROTOCOLS),
     )

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import Field
 
-from cocon.backends import BACKENDS
 from cocon.config.schema.base import Fraction, PositiveInt, Section, ViewExtraction
 from cocon.config.schema.flow import FlowExtraction
 from cocon.config.schema.persons import MaskExtraction, PoseExtraction
+from cocon.registry.backends import BACKENDS
 
 #: backends that can live in an environment of their own: those that need more than OpenCV
 _OWN = tuple(

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Literal
 
 from pydantic import ConfigDict, Field
 
-from cocon.backends import BACKENDS
 from cocon.config.schema.base import PositiveFloat, PositiveInt, Section, ViewExtraction
+from cocon.registry.backends import BACKENDS
 
 if TYPE_CHECKING:
     FlowBackend = str

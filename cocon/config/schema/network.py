@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from pydantic import Field, SerializerFunctionWrapHandler, model_serializer, model_validator
 
 from cocon.config.schema.base import Fraction, PositiveInt, Section, ViewName
-from cocon.encoders import ENCODERS, SHAPE, EncoderEntry
+from cocon.registry.encoders import ENCODERS, SHAPE, EncoderEntry
 
 if TYPE_CHECKING:
     EncoderName = str

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import Field
 
-from cocon.backends import BACKENDS
 from cocon.config.schema.base import Fraction, PositiveFloat, PositiveInt, Section, ViewExtraction
+from cocon.registry.backends import BACKENDS
 
 if TYPE_CHECKING:
     MaskBackend = str

@@ -8,8 +8,8 @@ from pydantic import Field, create_model, model_validator
 
 from cocon.config.schema.base import Fraction, PositiveFloat, PositiveInt, Range, Section, ViewName
 from cocon.config.schema.training import Epochs, LearningRate, Length, Probing, Training
-from cocon.pretrainings import PRESETS, STAGE1, TERMS, WITHOUT_STAGE1, keys_read
-from cocon.views import VIEWS, View
+from cocon.registry.pretrainings import PRESETS, STAGE1, TERMS, WITHOUT_STAGE1, keys_read
+from cocon.registry.views import VIEWS, View
 
 
 class Loss(Section):
@@ -64,8 +64,8 @@ class Loss(Section):
 _of_terms = set().union(*(term.may_read(name) for name, term in TERMS.items()))
 if _apart := sorted(_of_terms ^ Loss.model_fields.keys()):
     raise TypeError(
-        f"keys of Loss (cocon/config/schema/pretraining.py) and of TERMS (cocon/pretrainings.py) differ: "
-        f"{', '.join(_apart)}; a term lists what it depends on under weight, reads or kinds"
+        "keys of Loss (cocon/config/schema/pretraining.py) and of TERMS (cocon/registry/pretrainings.py) "
+        f"differ: {', '.join(_apart)}; a term lists what it depends on under weight, reads or kinds"
     )
 
 

@@ -1,4 +1,4 @@
-"""The settings of the protocols that encoders are evaluated by: a section each, see cocon/protocols.py."""
+"""The settings of each protocol of :mod:`cocon.registry.protocols`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from pydantic import Field, create_model
 
 from cocon.config.schema.base import Fraction, PositiveFloat, PositiveInt, Section, by_kind
 from cocon.config.schema.training import Epochs, LearningRate, Length, Training, WeightDecay
-from cocon.protocols import PROTOCOLS
+from cocon.registry.protocols import PROTOCOLS
 
 
 class Linear(Section):

@@ -7,8 +7,8 @@ import pytest
 
 from cocon.config.schema import MaskExtraction, PoseExtraction
 from cocon.errors import AssetError
+from cocon.registry.views import COCO_KEYPOINTS
 from cocon.shards.codecs import decode
-from cocon.views import COCO_KEYPOINTS
 from view_extractors.base import Resources
 from view_extractors.mask.blazepose import BlazePoseMask
 from view_extractors.networks.blazepose import (

@@ -10,9 +10,9 @@ import numpy as np
 import pytest
 import torch
 
-from cocon.backends import BACKENDS
 from cocon.config.schema import MaskExtraction, PoseExtraction
 from cocon.errors import CoConError
+from cocon.registry.backends import BACKENDS
 from cocon.shards.codecs import decode
 from tests.view_extractors.networks.fake_detectron2 import (
     BALL_RGB,

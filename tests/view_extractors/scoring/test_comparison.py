@@ -6,10 +6,10 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from cocon.backends import BACKENDS
 from cocon.config.schema import MaskExtraction, PoseExtraction
 from cocon.errors import AssetError
 from cocon.files import write_csv
+from cocon.registry.backends import BACKENDS
 from view_extractors.base import Extractor, Resources
 from view_extractors.cli import main
 from view_extractors.flow.dis import Dis

@@ -11,7 +11,7 @@ from typing import get_args
 import pytest
 
 from cocon.config.schema import Ablation, Config, Evaluation, Loss
-from cocon.pretrainings import (
+from cocon.registry.pretrainings import (
     PRESETS,
     PRETRAININGS,
     RANDOM,
@@ -40,7 +40,7 @@ def test_a_key_that_only_one_of_the_two_tables_has_is_an_error(reads: tuple[str,
     """It would never reach a training."""
     code = f"""
 from dataclasses import replace
-from cocon.pretrainings import TERMS
+from cocon.registry.pretrainings import TERMS
 TERMS["coclr"] = replace(TERMS["coclr"], reads={reads})
 import cocon.config.schema
 """
@@ -87,7 +87,7 @@ def test_the_schema_accepts_every_pretraining_and_an_ablation_has_all_presets() 
 def test_a_new_preset_is_one_entry() -> None:
     """The entry is added before anything else is imported."""
     code = """
-from cocon import pretrainings as table
+from cocon.registry import pretrainings as table
 fixed = {"cooperation": 3.0}
 terms = ("cpc", "cmc", "sync")
 mine = table.PretrainingMethod("Mine", "the one that is mine", "me", terms=terms, fixed=fixed)

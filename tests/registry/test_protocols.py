@@ -13,7 +13,7 @@ import pytest
 from cocon.config.schema import Evaluation, Finetune, Jobs
 from cocon.config.schema.protocols import SECTIONS
 from cocon.evaluation.settings import EnsembleSettings, EvaluateSettings, FinetuneSettings
-from cocon.protocols import FEATURES, FRAMES, PROTOCOLS, described, that_read
+from cocon.registry.protocols import FEATURES, FRAMES, PROTOCOLS, described, that_read
 from cocon.versions import STAGES
 
 
@@ -67,6 +67,8 @@ def test_the_documents_explain_every_protocol(repository: Path) -> None:
 
 
 def test_the_table_is_light() -> None:
-    code = "import sys, cocon.protocols; print({'torch', 'numpy', 'pydantic'} & set(sys.modules) or '')"
+    code = (
+        "import sys, cocon.registry.protocols; print({'torch', 'numpy', 'pydantic'} & set(sys.modules) or '')"
+    )
     result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert result.stdout.strip() == ""

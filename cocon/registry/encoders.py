@@ -5,7 +5,7 @@ A new encoder is a class in ``cocon/models``, an entry here, and tests. The clas
 
 * **Arguments.** ``channels`` of the view and ``features``, D, both by keyword, and the keys of the section
   ``network`` that its entry lists under ``reads``. The schema refuses the other keys for this encoder.
-* **Input.** ``forward`` gets (F, C, K, H, W): F blocks of K frames, normalised as in :mod:`cocon.views`.
+* **Input.** ``forward`` gets (F, C, K, H, W): F blocks of K frames, normalised as in ``views.py``.
   K is ``clip.frames_per_block``, 5 by default; any K >= 1 has to work. H = W = px is the view's crop; any
   px >= 1 has to work.
 * **Output.** (F, D, S, S) with S = ceil(px / stride), where ``stride`` stands in the entry, so S >= 1:

@@ -1,0 +1,1 @@
+"""What exists, one table each: views, backends, encoders, pretrainings and protocols."""
