@@ -35,6 +35,7 @@ from cocon.shards import Shard, shard_of
 from cocon.shards.format import FileState
 from cocon.workflow.paths import suffix_of_split
 
+_NAMED = 3  # of changed files
 Identity = dict[str, Any]
 """What identifies some videos: their number, and fingerprints of their rows and of their files."""
 
@@ -95,6 +96,13 @@ class VideoLists:
 
         Videos that stayed behind, or are somebody else's, are left to the targets that need them.
         """
+        with contextlib.suppress(OSError):
+            for path, then, now in self._changes(dataset):
+                if now.size == then.size:
+                    os.utime(path, ns=(then.modified, then.modified))
+
+    def _changes(self, dataset: str) -> Iterator[tuple[Path, FileState, FileState]]:
+        """The files whose state is not the one in the written table, with that and the present one."""
         if not tracked(self.config.datasets[dataset]):
             return
         with contextlib.suppress(CoConError, OSError):
@@ -102,8 +110,14 @@ class VideoLists:
             known = {video.id: video.source for video in table}
             for video in self.videos(dataset):
                 now, then = FileState.of(video.path), known.get(video.id, FileState())
-                if then.known and now.size == then.size and not now.same_state(then):
-                    os.utime(video.path, ns=(then.modified, then.modified))
+                if then.known and not now.same_state(then):
+                    yield video.path, then, now
+
+    def changed_files(self, dataset: str) -> str:
+        """Which videos have another size or time than in the written table, in words; empty: none."""
+        changes = [f"{path} {_difference(then, now)}" for path, then, now in self._changes(dataset)]
+        more = [f"and {len(changes) - _NAMED:,} more"] if len(changes) > _NAMED else []
+        return ", ".join(changes[:_NAMED] + more)
 
     def _members(self, dataset: str, shard: int) -> Identity:
         """Identifies the videos of a shard."""
@@ -207,6 +221,12 @@ def _named(dataset: str) -> Iterator[None]:
         yield
     except CoConError as error:
         raise CoConError(f"data set '{dataset}': {error.message}", error.hint) from error
+
+
+def _difference(then: FileState, now: FileState) -> str:
+    if not now.known:
+        return "is missing"
+    return "has another time" if now.size == then.size else "has another size"
 
 
 def tracked(settings: Dataset) -> bool:

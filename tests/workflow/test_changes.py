@@ -506,6 +506,17 @@ def test_the_plan_says_why_and_a_change_back_repeats_nothing(changed: Finished) 
     assert changed.plan(TARGET) == NOTHING
 
 
+def test_the_plan_names_the_files_that_changed(project: Finished, tmp_path: Path) -> None:
+    copied = Workflow(tmp_path / "copy")
+    shutil.copytree(project.folder, copied.folder, symlinks=True)
+    copied.run("--force", "results/mine/manifest.csv")
+    write_video(copied.folder, "a0", content=b"another video")
+    for name in ("a1", "b1", "b2", "b3"):
+        write_video(copied.folder, name, time=LONG_AGO + 5)
+    named = "videos/a0.mp4 has another size, videos/a1.mp4 has another time, videos/b1.mp4 has another time"
+    assert copied.run("-n", TARGET).count(f"files of mine: {named}, and 2 more") == 1
+
+
 def test_several_changes_at_once_are_one_run(changed: Finished) -> None:
     relabel(changed)
     add_video(changed)

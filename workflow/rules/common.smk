@@ -88,7 +88,7 @@ if ON_ONE_MACHINE and "gpu" not in workflow.global_resources:
 # and an input of the jobs whose records say other settings.
 RECORDS = Records(CONFIG.results)
 CHANGED = Path(".snakemake/settings_changed")
-TOLD, PLANNED = set(), set()
+PLANNED = set()
 
 if workflow.is_main_process:
     for line in ignored.notices(CONFIG):
@@ -100,6 +100,18 @@ if workflow.is_main_process:
         if keys := kept_keys(CONFIG, name):
             shown = ", ".join(f"{key}: {kept} (today {today})" for key, (kept, today) in keys.items())
             logger.info(f"{name} keeps the defaults that it was made with: {shown}; see docs/reruns.md")
+
+
+@functools.cache
+def tell(line):
+    """Say why something runs again, once."""
+    logger.info(printable(line))
+
+
+@functools.cache
+def tell_changed_files(dataset):
+    if files := PROJECT.lists.changed_files(dataset):
+        tell(f"files of {dataset}: {files}")
 
 
 def changed(job):
@@ -114,10 +126,9 @@ def changed(job):
     PLANNED.add(job.dataset)
     if not (reasons := RECORDS.reasons(job, touch=workflow.touch)):
         return []
-    line = f"{job.title}: {', '.join(reasons)}"
-    if line not in TOLD:
-        TOLD.add(line)
-        logger.info(line)
+    tell(f"{job.title}: {', '.join(reasons)}")
+    if "videos" in job.depends:
+        tell_changed_files(job.dataset)
     CHANGED.parent.mkdir(exist_ok=True)
     CHANGED.write_text(str(time_ns()))  # of a small input the content has to differ, too
     return [str(CHANGED)]
