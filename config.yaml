@@ -104,6 +104,8 @@ recipes:
       protocols: [linear, retrieval]
       ensemble: {rgb: 1, flow: 1, mask: 1, pose: 1}
       ensemble_views: best        # default since 0.3.0; without views that drag the others, chosen on training videos
+      retrieval:
+        standardise: true         # default since 0.3.0; false: as in published figures
       relations: {neighbours: 3, shared: 2}
 
   # ---- The choices of `small` at the paper's size of network and frames, for a thousand videos or more.

@@ -104,6 +104,7 @@ VARIANTS = {
     "cmc": Variant(False, 600),
     "random": Variant(False, 0),
     "flips": Variant(False, 600, changes={"augmentation": FLIPS}),
+    "muon": Variant(False, 450, changes={"augmentation": FLIPS, "optimiser": "muon"}),
     "earned": Variant(False, 600, "earned", {"augmentation": FLIPS, "loss": {"cooperation": 20}}),
     "start": Variant(True, 0),
     "start_cmc": Variant(True, 200),

@@ -359,6 +359,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # weights of convolutions have their channels last in memory; null: on a GPU (results are not made again between
       # null and false) [true or false or null]
       channels_last_3d: null
+      # adam, as in the paper; muon (Jordan et al. 2024) learns more in few steps, see docs/results.md [adam or muon]
+      optimiser: adam
       # how the learning rate falls; plateau: when the validation loss stalls (Rai et al. 2021); step: tenfold at every
       # milestone; cosine: down to the minimum, step by step [plateau, step, cosine or constant]
       schedule: plateau
@@ -453,6 +455,9 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         max_iterations: 2000  # iterations of L-BFGS, at most [whole number ≥ 1]
       retrieval:  # Nearest neighbours by cosine; gallery: training videos, queries: test videos (CoCLR's protocol).
         ranks: [1, 5, 10, 20, 50]  # k of the reported R@k [list, each whole number ≥ 1]
+        # compare mean and maximum of the features, standardised on the training videos; false: the plain mean, as in
+        # published figures [true or false]
+        standardise: false
       finetune:  # The encoder and the aggregator trained further with labels, as in CoCon (Rai et al. 2021).
         weight_decay: 1.0e-05
         warmup_epochs: 0.0

@@ -57,6 +57,7 @@ FORMER: tuple[Former, ...] = (
     Former("0.2.0", "extraction.rgb.codec", "dct", now="jpeg"),
     Former("0.2.0", "clip.stride", 3, now=1),
     Former("0.2.0", "evaluation.ensemble_views", "all", now="best"),
+    Former("0.2.0", "evaluation.retrieval.standardise", False, now=True),
     Former("0.2.0", "evaluation.pretrainings", ["random", "cmc_sync"], now=["random", "cmc"]),
     Former("0.2.0", "evaluation.finetune_pretrainings", ["random", "cmc_sync"], now=["random", "cmc"]),
     Former("0.2.0", "pretraining.loss.cooperation", 10.0, now=1.0),

@@ -15,6 +15,8 @@ from cocon.training.class_similarity import unit_rows
 
 KEPT_NEIGHBOURS = 10
 _QUERIES_AT_ONCE = 256
+#: a smaller deviation of a feature is rounding, as in a view in which nobody was ever found
+_CONSTANT = 1e-6
 
 
 def evaluate(task: Task, split: Split, features: Features, settings: Retrieval) -> NeighbourScores:
@@ -40,23 +42,18 @@ def evaluate_views(
         split: Gallery (training videos) and queries (test videos).
         features: Features by view.
         weights: Weight of each view; at least one is positive.
-        settings: The ranks to report.
+        settings: The ranks to report, and what is compared.
 
     Raises:
         DatasetError: Too few videos or classes are in all views, or features are not finite.
     """
     common = set.intersection(*(set(view.rows) for view in features.values()))
     gallery, queries = split.available(common)
-    pairs = [
-        (
-            unit_rows(view.select("encoder", queries)),
-            unit_rows(view.select("encoder", gallery)) * (weights[name] / sum(weights.values())),
-        )
-        for name, view in features.items()
-    ]
+    pairs = {name: _vectors(view, queries, gallery, settings) for name, view in features.items()}
+    total = sum(weights.values())
     # Side by side, the dot product of two rows is the weighted mean of the cosines.
-    query_ND = np.concatenate([query for query, _ in pairs], axis=1)
-    gallery_MD = np.concatenate([scaled for _, scaled in pairs], axis=1)
+    query_ND = np.hstack([query for query, _ in pairs.values()])
+    gallery_MD = np.hstack([rows * (weights[name] / total) for name, (_, rows) in pairs.items()])
     neighbours, similarity = nearest(query_ND, gallery_MD, max(KEPT_NEIGHBOURS, *settings.ranks))
     return NeighbourScores(
         task=task,
@@ -71,6 +68,22 @@ def evaluate_views(
         listed=len(split.test),
         chance=split.chance,
     )
+
+
+def _vectors(
+    features: Features, queries: list[str], gallery: list[str], settings: Retrieval
+) -> tuple[np.ndarray, np.ndarray]:
+    """What is compared of queries (N, D) and gallery (M, D) in a view: rows of length 1, or 0.
+
+    Plain cosines spread differently in each view, and the view with the widest spread decides for all.
+    """
+    names = ("encoder", "encoder_max") if settings.standardise else ("encoder",)
+    query_ND, gallery_MD = (np.hstack([features.select(n, ids) for n in names]) for ids in (queries, gallery))
+    if settings.standardise:
+        mean_D, deviation_D = gallery_MD.mean(0, dtype=float), gallery_MD.std(0, dtype=float)
+        deviation_D[deviation_D < _CONSTANT] = np.inf
+        query_ND, gallery_MD = (((x - mean_D) / deviation_D).astype(x.dtype) for x in (query_ND, gallery_MD))
+    return unit_rows(query_ND), unit_rows(gallery_MD)
 
 
 def nearest(query_ND: np.ndarray, gallery_MD: np.ndarray, k: int) -> tuple[np.ndarray, np.ndarray]:

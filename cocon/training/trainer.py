@@ -26,6 +26,7 @@ from cocon.training.collapse import likeness, terms_at_chance
 from cocon.training.context import RunContext
 from cocon.training.log import GROUP_KNN, Averages, Row
 from cocon.training.loop import Loop
+from cocon.training.muon import Muon
 from cocon.training.probe import GroupProbe, Probe
 from cocon.training.schedule import Schedule
 from cocon.training.switches import Switches
@@ -134,6 +135,12 @@ class Trainer(Loop[Clips]):
         self.validation_batches = fixed_batches(
             held_out, stage.batch_size, rank=world.rank, size=world.size, per_video=train.per_video
         )
+
+    def make_optimiser(self) -> torch.optim.Optimizer:
+        """The one that ``pretraining.optimiser`` names."""
+        if self.pretraining.optimiser == "adam":
+            return super().make_optimiser()
+        return Muon(self.parameters, self.schedule.learning_rate, weight_decay=self.settings.weight_decay)
 
     def fit(self, resume: Path | None = None) -> list[Row]:
         """See :meth:`Loop.fit`."""

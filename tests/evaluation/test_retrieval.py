@@ -5,6 +5,8 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from sklearn.metrics.pairwise import cosine_similarity
+from sklearn.preprocessing import StandardScaler
 
 from cocon.config.schema import Retrieval
 from cocon.datasets.manifest import Video
@@ -107,3 +109,24 @@ def test_a_collapsed_encoder_gives_chance(
     scores.check()
     assert scores.hits().mean() == pytest.approx(1 / 3)
     np.testing.assert_allclose(scores.similarity, min(scale, 1.0), rtol=1e-6)
+
+
+def test_standardised_on_the_training_videos_alone(make_videos, make_features, make_task) -> None:
+    videos = make_videos(5, 4)
+    features, split = make_features(videos, 3 + np.eye(3, 5), 0.8), labelled_split(videos, "1")
+    scores = retrieval.evaluate(make_task("retrieval"), split, features, Retrieval(standardise=True))
+    x_ND = np.hstack([features.encoder, features.encoder_max])
+    train, test = ([features.rows[video] for video in ids] for ids in (split.train, split.test))
+    x_ND = StandardScaler().fit(x_ND[train]).transform(x_ND)
+    assert scores.similarity == pytest.approx(-np.sort(-cosine_similarity(x_ND[test], x_ND[train])), abs=1e-5)
+
+
+def test_a_standardised_view_without_any_difference_has_no_say(make_videos, make_features, make_task) -> None:
+    videos = make_videos(5, 4)
+    task, split, settings = make_task("retrieval"), labelled_split(videos, "1"), Retrieval(standardise=True)
+    rgb, empty = (
+        make_features(videos, np.eye(3, 5), 0.8),
+        make_features(videos, np.full((3, 5), 0.1), 1e-8, 1),
+    )
+    both = retrieval.evaluate_views(task, split, {"rgb": rgb, "pose": empty}, {"rgb": 1, "pose": 1}, settings)
+    assert (both.neighbours == retrieval.evaluate(task, split, rgb, settings).neighbours).all()

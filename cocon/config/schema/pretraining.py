@@ -171,6 +171,11 @@ class Pretraining(Probing, Training):
     stage2: SecondStage = SecondStage()
     loss: Loss = Loss()
     augmentation: Augmentation = Augmentation()
+    optimiser: Literal["adam", "muon"] = Field(
+        "adam",
+        description="adam, as in the paper; muon (Jordan et al. 2024) learns more in few steps, see "
+        "docs/results.md",
+    )
     schedule: Literal["plateau", "step", "cosine", "constant"] = Field(
         "plateau",
         description="how the learning rate falls; plateau: when the validation loss stalls (Rai et al. 2021);"

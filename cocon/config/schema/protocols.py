@@ -27,6 +27,11 @@ class Retrieval(Section):
     """Nearest neighbours by cosine; gallery: training videos, queries: test videos (CoCLR's protocol)."""
 
     ranks: tuple[PositiveInt, ...] = Field((1, 5, 10, 20, 50), description="k of the reported R@k")
+    standardise: bool = Field(
+        False,
+        description="compare mean and maximum of the features, standardised on the training videos; false: "
+        "the plain mean, as in published figures",
+    )
 
 
 Optimiser = Annotated[Literal["adam", "sgd"], Field(description="adam (Kingma and Ba 2015), or sgd")]
