@@ -155,6 +155,8 @@ class Progress:
                 self._failed(fields)
             elif event == "error":
                 self.errors.append(sentence(record.getMessage()))
+            elif fields.get("why_again") and not self._quiet:
+                self._say(f"changed: {record.getMessage()}")
             elif not event and record.levelno == logging.WARNING:
                 self._say(record.getMessage())
             elif not event and record.levelno == logging.INFO and not record.getMessage().endswith("..."):

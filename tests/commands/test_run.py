@@ -248,3 +248,10 @@ def test_a_job_says_how_far_it_is(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     now = 150.0
     assert job.line(60) == "Pretraining, 2:30: epoch 12/30, about 80 s left"
     assert job.line(42) == "Pret.., 2:30: epoch 12/30, about 80 s left"
+
+
+def test_a_run_says_why_something_runs_again(capsys: pytest.CaptureFixture[str]) -> None:
+    progress = Progress()
+    for fields in ({"msg": "Provided cores: 2"}, {"msg": "table of mine: 8 videos → 9", "why_again": True}):
+        progress.take(logging.makeLogRecord({"levelno": logging.INFO, **fields}))
+    assert capsys.readouterr().err == "changed: table of mine: 8 videos → 9\n"

@@ -105,7 +105,7 @@ if workflow.is_main_process:
 @functools.cache
 def tell(line):
     """Say why something runs again, once."""
-    logger.info(printable(line))
+    logger.info(printable(line), extra={"why_again": True})
 
 
 @functools.cache
