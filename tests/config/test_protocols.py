@@ -22,7 +22,7 @@ def test_own_protocol_is_like_another_but_for_what_it_says() -> None:
     assert [evaluation.kind(name) for name in evaluation.protocols] == ["linear", "finetune_dpc", "retrieval"]
     expected = FinetuneDpc(epochs=30).model_dump(mode="json")
     assert settings_of(evaluation, "short") == {"finetune_dpc": expected}
-    assert settings_of(evaluation, "near") == {"retrieval": {"ranks": [1]}}
+    assert settings_of(evaluation, "near") == {"retrieval": {"ranks": [1], "standardise": False}}
     assert settings_of(evaluation, "linear") == {"linear": evaluation.linear.model_dump(mode="json")}
 
 
