@@ -29,7 +29,7 @@ class Muon(torch.optim.Adam):
     """Takes the arguments of Adam, which must not be fused. Weight decay is added to the gradient."""
 
     @torch.no_grad()
-    def step(self, closure: Any = None) -> None:
+    def step(self, closure: Any = None) -> Any:
         """One step; the gradients of matrices are gone afterwards, so that Adam passes them over."""
         for group in self.param_groups:
             for weight in group["params"]:
@@ -42,4 +42,4 @@ class Muon(torch.optim.Adam):
                 momentum = state["exp_avg"].lerp_(gradient, 1 - _MOMENTUM)
                 step_OI = orthogonal(gradient.lerp(momentum, _MOMENTUM).flatten(1))
                 weight.sub_(step_OI.view(weight.shape), alpha=group["lr"] * _RMS * max(step_OI.shape) ** 0.5)
-        super().step(closure)
+        return super().step(closure)
