@@ -27,7 +27,8 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.installation",
     "cocon.machine.exit_status",
     "cocon.machine.host",
-    "cocon.registry",
+    "cocon.registry.backends",
+    "cocon.registry.views",
     "cocon.shards",
     "cocon.text",
     "cocon.versions",
@@ -148,6 +149,7 @@ def test_what_the_workflow_imports_is_light(repository: Path) -> None:
     """The Snakefile is read by every job's parent: neither torch nor OpenCV nor numba."""
     rules = (repository / "workflow" / "rules" / "common.smk").read_text()
     code = "".join(re.findall(r"^from cocon.*\n", rules, re.M)) + "import sys, cocon.cli, cocon.video\n"
+    assert "cocon.workflow.project" in code
     code += "print([m for m in ('torch', 'cv2', 'numba', 'sklearn') if m in sys.modules])"
     result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert result.stdout.strip() == "[]"

@@ -17,10 +17,11 @@ from cocon.losses.cocon import PRESETS, CoConLoss
     ("module", "former", "today"),
     [
         ("cocon.models.encoder", "Encoder", "EncoderNetwork"),
-        ("cocon.registry.pretrainings", "Pretraining", "PretrainingMethod"),
+        ("cocon.pretrainings", "Pretraining", "PretrainingMethod"),
         ("cocon.losses.clip_vectors", "Clips", "ClipVectors"),
     ],
 )
+@pytest.mark.filterwarnings("ignore:cocon.pretrainings is the former name")
 def test_former_names(module: str, former: str, today: str) -> None:
     found = import_module(module)
     with pytest.warns(FutureWarning, match=today):

@@ -139,6 +139,22 @@ def test_resumed_is_the_same_as_uninterrupted(
     assert_same_result(this, whole)
 
 
+def test_muon_trains_otherwise_and_resumes(job: Job, run: Run, settings: Settings, tmp_path: Path) -> None:
+    adam, whole = (
+        job(settings=settings(optimiser=name), output=tmp_path / name, log=tmp_path / name / "log")
+        for name in ("adam", "muon")
+    )
+    run(adam)
+    run(whole)
+    assert read_log(adam.log)[-1]["loss"] != read_log(whole.log)[-1]["loss"]
+    this = job(settings=whole.settings)
+    with interrupted_after(5):
+        run(this)
+    assert not list(this.output.glob("*.safetensors"))
+    run(this)
+    assert_same_result(this, whole)
+
+
 def test_every_signal_stops_and_several_stops_are_no_harm(job: Job, run: Run, tmp_path: Path) -> None:
     whole = job(output=tmp_path / "whole", log=tmp_path / "whole" / "log")
     run(whole)

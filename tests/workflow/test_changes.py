@@ -6,6 +6,8 @@ import base64
 import copy
 import os
 import shutil
+import subprocess
+import sys
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
@@ -515,6 +517,9 @@ def test_the_plan_names_the_files_that_changed(project: Finished, tmp_path: Path
         write_video(copied.folder, name, time=LONG_AGO + 5)
     named = "videos/a0.mp4 has another size, videos/a1.mp4 has another time, videos/b1.mp4 has another time"
     assert copied.run("-n", TARGET).count(f"files of mine: {named}, and 2 more") == 1
+    command = [sys.executable, "-m", "cocon", "run", "results/mine/manifest.csv"]
+    said = subprocess.run(command, cwd=copied.folder, capture_output=True, text=True, check=True).stderr
+    assert f"changed: files of mine: {named}" in said
 
 
 def test_several_changes_at_once_are_one_run(changed: Finished) -> None:

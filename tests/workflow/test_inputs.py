@@ -60,8 +60,11 @@ def test_tables_are_of_a_split_where_splits_stand_apart(mine: Callable[..., Conf
 
 
 def test_too_few_videos_for_a_batch_are_an_error_of_the_plan(mine: Callable[..., Config]) -> None:
+    project = Project(mine({"pretraining": {"stage1": {"batch_size": 64}}}))
     with pytest.raises(CoConError, match="data set 'mine'"):
-        encoders.target(Project(mine({"pretraining": {"stage1": {"batch_size": 64}}})), "mine")
+        encoders.pretrain_stage1(project, "mine", "", "rgb")
+    with pytest.raises(CoConError, match="data set 'mine'"):
+        encoders.target(project, "mine")
 
 
 def test_an_ensemble_is_of_scores_or_of_joined_features(mine: Callable[..., Config]) -> None:
