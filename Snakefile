@@ -23,7 +23,7 @@ container: CONFIG.container
 wildcard_constraints:
     dataset=values.any_of(CONFIG.datasets),
     run=values.RUN,
-    part=r"(_\w+)?",
+    suffix=r"(_\w+)?",
     view=values.any_of(CONFIG.views),
     shard=r"\d{5}",
     pretraining=values.any_of(PRETRAININGS),

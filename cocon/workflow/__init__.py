@@ -4,5 +4,5 @@
 each rule, of its name, that takes its wildcards. It returns a :class:`~cocon.workflow.project.Job`: the
 files that the rule reads, the settings that its result depends on, and the options of its command.
 
-agree. Nothing in this package imports Snakemake, torch or OpenCV.
+Nothing in this package imports Snakemake, torch or OpenCV.
 """

@@ -7,18 +7,12 @@ from __future__ import annotations
 
 import os
 
-from cocon.config.keys_read import (
-    values_of,
-)
+from cocon.config.keys_read import values_of
 from cocon.config.schema import Config
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.text.brace_paths import expanded, one_of
 from cocon.versions import STAGES
-from cocon.workflow.evaluated import (
-    Cell,
-    views_and_ensemble,
-    with_starts,
-)
+from cocon.workflow.evaluated import Cell, views_and_ensemble, with_starts
 from cocon.workflow.project import Job, Project, changed_keys
 
 

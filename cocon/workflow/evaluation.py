@@ -5,19 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 from cocon.config.config_files import merged
-from cocon.config.keys_read import (
-    Document,
-    clip_settings,
-    protocol_settings,
-    running_settings,
-)
+from cocon.config.keys_read import Document, clip_settings, protocol_settings, running_settings
 from cocon.config.schema import Config, Finetune
 from cocon.datasets.splits import ANY
 from cocon.registry.protocols import PROTOCOLS
 from cocon.versions import STAGES, version_of
-from cocon.workflow.evaluated import (
-    Cell,
-)
+from cocon.workflow.evaluated import Cell
 from cocon.workflow.paths import ENSEMBLE
 from cocon.workflow.project import Inputs, Job, Project, changed_keys
 

@@ -10,7 +10,7 @@ import contextlib
 import gc
 import hashlib
 import os
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -97,25 +97,31 @@ class VideoLists:
         Videos that stayed behind, or are somebody else's, are left to the targets that need them.
         """
         with contextlib.suppress(OSError):
-            for path, then, now in self._changes(dataset):
+            for path, then, now in self._changes(
+                dataset, self._states
+            ):  # not the kept ones: they change here
                 if now.size == then.size:
                     os.utime(path, ns=(then.modified, then.modified))
 
-    def _changes(self, dataset: str) -> Iterator[tuple[Path, FileState, FileState]]:
+    def _changes(
+        self, dataset: str, states: Callable[[str], Mapping[str, FileState] | None]
+    ) -> Iterator[tuple[Path, FileState, FileState]]:
         """The files whose state is not the one in the written table, with that and the present one."""
         if not tracked(self.config.datasets[dataset]):
             return
         with contextlib.suppress(CoConError, OSError):
             table = read_manifest(self.config.results / dataset / "manifest.csv")
             known = {video.id: video.source for video in table}
+            files = states(dataset) or {}
             for video in self.videos(dataset):
-                now, then = FileState.of(video.path), known.get(video.id, FileState())
+                now, then = files[video.id], known.get(video.id, FileState())
                 if then.known and not now.same_state(then):
                     yield video.path, then, now
 
     def changed_files(self, dataset: str) -> str:
         """Which videos have another size or time than in the written table, in words; empty: none."""
-        changes = [f"{path} {_difference(then, now)}" for path, then, now in self._changes(dataset)]
+        found = self._changes(dataset, self._files)
+        changes = [f"{path} {_difference(then, now)}" for path, then, now in found]
         more = [f"and {len(changes) - _NAMED:,} more"] if len(changes) > _NAMED else []
         return ", ".join(changes[:_NAMED] + more)
 

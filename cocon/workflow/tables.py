@@ -5,17 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from cocon.config.keys_read import (
-    shown_in_report,
-)
+from cocon.config.keys_read import shown_in_report
 from cocon.versions import STAGES
 from cocon.workflow.encoders import check_training
-from cocon.workflow.evaluated import (
-    Cell,
-    cells_of,
-    cells_of_paper,
-    setting_of,
-)
+from cocon.workflow.evaluated import Cell, cells_of, cells_of_paper, setting_of
 from cocon.workflow.project import Job, Project
 
 

@@ -49,15 +49,15 @@ def get(project: Project, dataset: str) -> Job:
     return project.job(path, f"videos of {dataset}", {}, depends, settings=changed_keys(section))
 
 
-def index(project: Project, dataset: str, part: str = "") -> Job:
+def index(project: Project, dataset: str, suffix: str = "") -> Job:
     """The table of a data set's videos, or the part of it for a split."""
-    split = split_of_suffix(part)
-    return _table(project, project.paths.manifest(dataset, part), dataset, split, labels=split != ANY)
+    split = split_of_suffix(suffix)
+    return _table(project, project.paths.manifest(dataset, suffix), dataset, split, labels=split != ANY)
 
 
-def index_for_pretraining(project: Project, dataset: str, part: str = "") -> Job:
+def index_for_pretraining(project: Project, dataset: str, suffix: str = "") -> Job:
     """The same without the labels of test videos; it depends on labels only where they choose encoders."""
-    split, path = split_of_suffix(part), project.paths.training_videos(dataset, part)
+    split, path = split_of_suffix(suffix), project.paths.training_videos(dataset, suffix)
     job = _table(project, path, dataset, split, labels=False, for_pretraining=bool(split))
     if project.config.recipe_of(dataset).pretraining.reads_labels:
         job.depends["labels"] = project.lists.training_labels(dataset, split)

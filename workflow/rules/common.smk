@@ -145,11 +145,11 @@ def keep_defaults():
 
 def of(function, **given):
     """A function from wildcards to what a function returns; of them and the project it gets what it names."""
-    names = inspect.signature(function).parameters
+    names, call = inspect.signature(function).parameters, checked(function)
 
     def of_wildcards(wildcards):
         known = {"project": PROJECT, "config": CONFIG, **dict(wildcards.items()), **given}
-        return checked(function)(**{name: known[name] for name in names if name in known})
+        return call(**{name: known[name] for name in names if name in known})
 
     return of_wildcards
 

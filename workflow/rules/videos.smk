@@ -85,11 +85,11 @@ rule index:
     input:
         unpack(inputs(videos.index)),
     output:
-        PATHS.manifest(suffix="{part}"),
+        PATHS.manifest(suffix="{suffix}"),
     log:
-        f"{RESULTS}/{{dataset}}/logs/index{{part}}.log",
+        f"{RESULTS}/{{dataset}}/logs/index{{suffix}}.log",
     benchmark:
-        f"{RESULTS}/{{dataset}}/benchmarks/index{{part}}.tsv"
+        f"{RESULTS}/{{dataset}}/benchmarks/index{{suffix}}.tsv"
     conda:
         beside_snakemake
     resources:
@@ -110,11 +110,11 @@ rule index_for_pretraining:
     input:
         unpack(inputs(videos.index_for_pretraining)),
     output:
-        PATHS.training_videos(suffix="{part}"),
+        PATHS.training_videos(suffix="{suffix}"),
     log:
-        f"{RESULTS}/{{dataset}}/logs/index_for_pretraining{{part}}.log",
+        f"{RESULTS}/{{dataset}}/logs/index_for_pretraining{{suffix}}.log",
     benchmark:
-        f"{RESULTS}/{{dataset}}/benchmarks/index_for_pretraining{{part}}.tsv"
+        f"{RESULTS}/{{dataset}}/benchmarks/index_for_pretraining{{suffix}}.tsv"
     conda:
         beside_snakemake
     resources:
