@@ -121,9 +121,8 @@ def stacked(
     sources = files
     if overrides is not None:
         theirs = merged(*map(as_snakemake_reads, paths))
-        if (
-            merged(theirs, overrides) != overrides
-        ):  # a template, a part of the files for a module, or keys are gone
+        # a template, a part of the files for a module, or keys are gone
+        if merged(theirs, overrides) != overrides:
             document = theirs = {}
         changes = different(overrides, theirs)
         document = merged(document, changes)

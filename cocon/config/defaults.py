@@ -14,6 +14,7 @@ from typing import Any
 
 import yaml
 
+from cocon.config.differences import defaults_of, flat
 from cocon.config.reading import Location, read_file
 from cocon.config.schema import Config, Recipe
 from cocon.errors import CoConError, ConfigError
@@ -157,19 +158,19 @@ def recipe_of_release(release: str) -> Recipe:
 def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
     """The keys of a data set's recipe that keep a former default: that one, and the one of today."""
     recipe, own = config.recipes[config.datasets[dataset].recipe], config.recipe_of(dataset)
-    keys = dict.fromkeys(former.key for former in FORMER)
-    found = {key: (_value(own, key), _value(recipe, key)) for key in keys}
-    return {key: (kept, today) for key, (kept, today) in found.items() if kept != today}
+    kept, today = defaults_of(own), defaults_of(recipe)
+    keys = (former.key for former in FORMER)
+    return {key: (kept[key], today[key]) for key in keys if kept.get(key) != today.get(key)}
 
 
 def _kept(recipe: Recipe, release: str, marked: Collection[str] = ()) -> Iterator[tuple[str, Any]]:
     """The former defaults that count for a recipe; where one changed twice, that of the release."""
-    document = recipe.model_dump(mode="json", by_alias=True, exclude_unset=True)
+    values = flat(recipe.model_dump(mode="json", by_alias=True, exclude_unset=True))
     seen = set()
     for former in sorted(FORMER, key=lambda each: _number(each.until)):
         if former.key in seen or _number(former.until) < _number(release):
             continue
-        if former.counts(_in(document, former.key), former.key in marked):
+        if former.counts(values.get(former.key, _UNSET), former.key in marked):
             seen.add(former.key)
             yield former.key, former.value
 
@@ -184,18 +185,6 @@ def with_values(recipe: Recipe, values: Mapping[str, Any]) -> Recipe:
             section = section.setdefault(parent, {})
         section[key] = value
     return Recipe.model_validate(document)
-
-
-def _value(recipe: Recipe, key: str) -> Any:
-    return _in(recipe.model_dump(mode="json", by_alias=True), key)
-
-
-def _in(document: Any, path: str) -> Any:
-    for key in path.split("."):
-        if not isinstance(document, Mapping) or key not in document:
-            return _UNSET
-        document = document[key]
-    return document
 
 
 def _number(release: str) -> tuple[int, ...]:

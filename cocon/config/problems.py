@@ -103,7 +103,7 @@ def _where(path: Location, places: Mapping[Location, str]) -> str:
     return f"{known}: " if known else ""
 
 
-def _of_lists(errors: list[Any], document: Any) -> list[Any]:
+def _of_lists(errors: list[Any]) -> list[Any]:
     """One finding for a list with too few or too many values; pydantic has one for each that is missing."""
     found: dict[Location, Any] = {}
     for error in errors:
@@ -185,7 +185,7 @@ def sentences(
         document: that was read.
         places: where each key stands, for instance "line 3".
     """
-    errors = _of_lists(error.errors(include_url=False), document)
+    errors = _of_lists(error.errors(include_url=False))
     found: dict[str, str] = {}
     for item in errors:
         line = sentence(item, section, document, places)

@@ -18,9 +18,9 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from types import FrameType
-from typing import IO, Any
+from typing import IO
 
 from cocon.errors import CoConError
 
@@ -37,6 +37,7 @@ _HOST = "127.0.0.1"
 _LOOK = 0.05
 _SHOWN = 20_000
 _PR_SET_PDEATHSIG = 1
+_Process = subprocess.Popen[bytes]
 
 
 def run_together(count: int, command: Sequence[str]) -> int:
@@ -52,110 +53,86 @@ def run_together(count: int, command: Sequence[str]) -> int:
         0 when all have ended well. Otherwise the exit status of the process that failed first, with 128
         added to the number of a signal; those that failed because it was gone do not count.
     """
-    with _Group(count, command) as group:
-        group.wait()
-        return group.verdict()
+    processes: list[_Process] = []
+    signals: list[int] = []
 
-
-class _Group:
-    """The processes, in the order of their ranks.
-
-    Attributes:
-        ended: ranks in the order in which they ended without being killed.
-    """
-
-    def __init__(self, count: int, command: Sequence[str]) -> None:
-        self._count, self._command = count, list(command)
-        self._processes: list[subprocess.Popen[bytes]] = []
-        self._errors: list[IO[bytes]] = []
-        self._stack = contextlib.ExitStack()
-        self._stopped = False
-        self.ended: list[int] = []
-
-    def __enter__(self) -> _Group:
-        with contextlib.ExitStack() as stack:
-            stack.callback(self._kill)
-            stack.enter_context(_handled(self._forward))
-            listener = stack.enter_context(socket.create_server((_HOST, 0)))
-            for rank in range(self._count):
-                if not self._stopped:
-                    self._start(rank, listener, stack)
-            listener.close()  # it is the first process's now, and gone when that is gone
-            self._stack = stack.pop_all()
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._stack.close()
-
-    def _start(self, rank: int, listener: socket.socket, stack: contextlib.ExitStack) -> None:
-        variables = {
-            **{"RANK": rank, "LOCAL_RANK": rank, "WORLD_SIZE": self._count, "LOCAL_WORLD_SIZE": self._count},
-            **{"MASTER_ADDR": _HOST, "MASTER_PORT": listener.getsockname()[1], LISTENER: listener.fileno()},
-        }
-        errors = stack.enter_context(tempfile.TemporaryFile())  # noqa: SIM115 (the stack closes it)
-        self._errors.append(errors)
-        os.set_inheritable(listener.fileno(), rank == 0)
-        try:
-            process = subprocess.Popen(
-                self._command,
-                env=os.environ | {name: str(value) for name, value in variables.items()},
-                stderr=errors if rank else None,
-                close_fds=False,  # the GPUs are leased as long as one process has the locks open
-                start_new_session=True,  # Ctrl-C comes once, from here
-                preexec_fn=_end_with_parent,
-            )
-        except OSError as error:
-            raise CoConError(f"'{self._command[0]}' cannot be run: {error.strerror}") from error
-        log.debug("process %d of %d is %d: %s", rank, self._count, process.pid, shlex.join(self._command))
-        self._processes.append(process)
-
-    def _forward(self, number: int, frame: FrameType | None) -> None:
-        self._stopped = True
-        for process in self._processes:
+    def forward(number: int, frame: FrameType | None) -> None:
+        signals.append(number)
+        for process in processes:
             process.send_signal(number)
 
-    def _kill(self) -> None:
-        for process in self._processes:
-            process.kill()
-            process.wait()
-
-    def wait(self) -> None:
-        """Return when all have ended; if one fails, the others have a minute."""
-        running = set(range(len(self._processes)))
-        deadline = float("inf")
-        while running:
-            for rank in sorted(running):
-                if (status := self._processes[rank].poll()) is not None:
-                    running.remove(rank)
-                    self.ended.append(rank)
-                    if status:
-                        deadline = min(deadline, time.monotonic() + PATIENCE)
-            if time.monotonic() > deadline:
-                return self._kill()
-            time.sleep(_LOOK)
-        return None
-
-    def verdict(self) -> int:
-        """The status of all, with a message where the first process has not written one itself."""
-        failed = [rank for rank in self.ended if self._processes[rank].returncode]
-        causes = [rank for rank in failed if self._processes[rank].returncode != LOST] or failed
-        if not causes:
-            return 0 if len(self._processes) == self._count else 128 + signal.SIGTERM
+    with contextlib.ExitStack() as stack:
+        stack.callback(_kill, processes)
+        for number in _SIGNALS:
+            stack.callback(signal.signal, number, signal.signal(number, forward))
+        errors = [stack.enter_context(tempfile.TemporaryFile()) for _ in range(count)]
+        # Once all are started the listener is the first process's, and gone when that is gone.
+        with socket.create_server((_HOST, 0)) as listener:
+            for rank in range(count):
+                if not signals:
+                    processes.append(_start(command, rank, count, listener, errors[rank]))
+        failed = _wait(processes)
+        if not failed:
+            return 0 if len(processes) == count else 128 + signal.SIGTERM
+        causes = [rank for rank, status in failed.items() if status != LOST] or list(failed)
         rank = 0 if 0 in causes else causes[0]
-        status: int = self._processes[rank].returncode
-        if status < 0:
-            name = signal.Signals(-status).name
-            log.error("cocon launch: process %d of %d was ended by %s", rank, self._count, name)
-            if status == -signal.SIGKILL:
-                log.error("  hint: the kernel does this when memory runs out; look at `dmesg`")
-        elif rank:
-            log.error("cocon launch: process %d of %d ended with status %d:", rank, self._count, status)
-        if rank:
-            self._show(rank)
-        return status if status > 0 else 128 - status
+        _tell(rank, count, failed[rank], errors[rank])
+        return failed[rank] if failed[rank] > 0 else 128 - failed[rank]
 
-    def _show(self, rank: int) -> None:
-        errors = self._errors[rank]
+
+def _start(
+    command: Sequence[str], rank: int, count: int, listener: socket.socket, errors: IO[bytes]
+) -> _Process:
+    variables = {
+        **{"RANK": rank, "LOCAL_RANK": rank, "WORLD_SIZE": count, "LOCAL_WORLD_SIZE": count},
+        **{"MASTER_ADDR": _HOST, "MASTER_PORT": listener.getsockname()[1], LISTENER: listener.fileno()},
+    }
+    os.set_inheritable(listener.fileno(), rank == 0)
+    try:
+        process = subprocess.Popen(
+            command,
+            env=os.environ | {name: str(value) for name, value in variables.items()},
+            stderr=errors if rank else None,
+            close_fds=False,  # the GPUs are leased as long as one process has the locks open
+            start_new_session=True,  # Ctrl-C comes once, from here
+            preexec_fn=_end_with_parent,
+        )
+    except OSError as error:
+        raise CoConError(f"'{command[0]}' cannot be run: {error.strerror}") from error
+    log.debug("process %d of %d is %d: %s", rank, count, process.pid, shlex.join(command))
+    return process
+
+
+def _wait(processes: Sequence[_Process]) -> dict[int, int]:
+    """By rank the status of those that fail, in the order of their ends; the others then have a minute."""
+    ended: dict[int, int] = {}
+    deadline = float("inf")
+    while len(ended) < len(processes) and time.monotonic() <= deadline:
+        time.sleep(_LOOK)
+        for rank, process in enumerate(processes):
+            if (status := process.poll()) is not None:
+                ended[rank] = status
+        if any(ended.values()):
+            deadline = min(deadline, time.monotonic() + PATIENCE)
+    _kill(processes)
+    return {rank: status for rank, status in ended.items() if status}
+
+
+def _kill(processes: Sequence[_Process]) -> None:
+    for process in processes:
+        process.kill()
+        process.wait()
+
+
+def _tell(rank: int, count: int, status: int, errors: IO[bytes]) -> None:
+    """Say why a process has failed, unless it is the first one and has said so itself."""
+    if status < 0:
+        log.error("cocon launch: process %d of %d was ended by %s", rank, count, signal.Signals(-status).name)
+        if status == -signal.SIGKILL:
+            log.error("  hint: the kernel does this when memory runs out; look at `dmesg`")
+    elif rank:
+        log.error("cocon launch: process %d of %d ended with status %d:", rank, count, status)
+    if rank:
         errors.seek(max(0, errors.seek(0, os.SEEK_END) - _SHOWN))
         shutil.copyfileobj(errors, sys.stderr.buffer)
         sys.stderr.flush()
@@ -165,13 +142,3 @@ def _end_with_parent() -> None:
     """In a new process: receive a stop signal when the parent dies, for whatever reason."""
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGTERM)
-
-
-@contextlib.contextmanager
-def _handled(handler: Any) -> Iterator[None]:
-    previous = {number: signal.signal(number, handler) for number in _SIGNALS}
-    try:
-        yield
-    finally:
-        for number, old in previous.items():
-            signal.signal(number, old)

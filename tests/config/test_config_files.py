@@ -104,68 +104,43 @@ def test_a_list_replaces_a_list() -> None:
 
 
 @pytest.mark.parametrize(
-    ("files", "changed", "expected"),
+    ("name", "text", "expected"),
     [
+        ("config.yaml", BASE.replace("shards: 3", "shard: 3"), "    line 3: unknown key 'da"),
+        ("config.yaml", "include: 3\n" + BASE[28:], "config.yaml, line 1: there is no file 3 to include"),
+        ("config.yaml", "include: [3]\n" + BASE[28:], "config.yaml, line 1: there is no file 3 to include"),
         (
             "config.yaml",
-            {"config.yaml": BASE.replace("shards: 3", "shard: 3")},
-            "    line 3: unknown key 'da",
-        ),
-        (
-            "config.yaml",
-            {"config/more.yaml": MORE.replace("takes", "take")},
-            "config/more.yaml, line 7: unkno",
-        ),
-        (
-            "config.yaml",
-            {"config/more.yaml": MORE.replace("large: {}", "x: {}")},
-            "more.yaml, line 5: datasets.",
-        ),
-        (
-            "config.yaml mine.yaml",
-            {"mine.yaml": MINE.replace("table:", "tabel:")},
-            "mine.yaml, line 7: unknown",
-        ),
-        (
-            "config.yaml mine.yaml",
-            {"config.yaml": BASE + "sed: 1\n"},
-            "config.yaml, line 6: unknown key 'sed'",
-        ),
-        ("config.yaml", {"config/more.yaml": "seed: [\n"}, "config/more.yaml is not valid YAML"),
-        (
-            "config.yaml",
-            {"config/more.yaml": "seed: 1\nseed: 2\n"},
-            "config/more.yaml, line 2: 'seed' is given tw",
-        ),
-        ("config.yaml mine.yaml", {"mine.yaml": "- seed\n"}, "mine.yaml has no keys"),
-        (
-            "config.yaml",
-            {"config.yaml": "include: 3\n" + BASE[28:]},
-            "config.yaml, line 1: there is no file 3 to include",
-        ),
-        (
-            "config.yaml",
-            {"config.yaml": "include: [3]\n" + BASE[28:]},
-            "config.yaml, line 1: there is no file 3 to include",
-        ),
-        (
-            "config.yaml",
-            {"config.yaml": BASE.replace("more", "none")},
+            BASE.replace("more", "none"),
             "config.yaml, line 1: there is no file config/none.yaml to include",
         ),
+        ("config/more.yaml", MORE.replace("takes", "take"), "config/more.yaml, line 7: unkno"),
+        ("config/more.yaml", MORE.replace("large: {}", "x: {}"), "more.yaml, line 5: datasets."),
+        ("config/more.yaml", "seed: [\n", "config/more.yaml is not valid YAML"),
+        ("config/more.yaml", "seed: 1\nseed: 2\n", "config/more.yaml, line 2: 'seed' is given tw"),
         (
-            "config.yaml",
-            {"config/more.yaml": MORE + "include: [x.yaml]\n"},
+            "config/more.yaml",
+            MORE + "include: [x.yaml]\n",
             "config/more.yaml, line 10: a file that is included cannot include others",
         ),
     ],
 )
-def test_a_mistake_is_named_with_its_file_and_line(
-    files: str, changed: dict[str, str], expected: str
-) -> None:
-    for name, text in changed.items():
-        write(name, text)
-    assert expected in problem(*files.split())
+def test_a_mistake_is_named_with_its_file_and_line(name: str, text: str, expected: str) -> None:
+    write(name, text)
+    assert expected in problem("config.yaml")
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "expected"),
+    [
+        ("mine.yaml", MINE.replace("table:", "tabel:"), "mine.yaml, line 7: unknown"),
+        ("mine.yaml", "- seed\n", "mine.yaml has no keys"),
+        ("config.yaml", BASE + "sed: 1\n", "config.yaml, line 6: unknown key 'sed'"),
+    ],
+)
+def test_so_is_one_in_either_of_two_files(name: str, text: str, expected: str) -> None:
+    write(name, text)
+    assert expected in problem("config.yaml", "mine.yaml")
 
 
 def test_the_line_is_that_of_the_value_which_counts() -> None:

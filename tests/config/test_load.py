@@ -2,7 +2,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, get_args
 
 import pytest
 import yaml
@@ -10,6 +9,7 @@ from pydantic import BaseModel
 
 from cocon.config.config_files import stacked
 from cocon.config.load import dump_settings, load_config, parse_settings
+from cocon.config.problems import _models_in
 from cocon.config.schema import Config, Evaluation, Extraction, FirstStage, FlowExtraction, Recipe, Stage
 from cocon.errors import ConfigError
 from cocon.evaluation.settings import EnsembleSettings
@@ -234,14 +234,8 @@ def tables_by_view(
     for name, field in section.model_fields.items():
         if isinstance(field.default, dict) and set(field.default) == set(VIEWS):
             yield section, name
-        for part in _sections(field.annotation):
+        for part in _models_in(field.annotation):
             yield from tables_by_view(part, seen)
-
-
-def _sections(annotation: Any) -> list[type[BaseModel]]:
-    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
-        return [annotation]
-    return [found for part in get_args(annotation) for found in _sections(part)]
 
 
 def test_every_table_by_view_is_completed() -> None:

@@ -42,8 +42,15 @@ def is_gone(number: str) -> bool:
     """Whether a process has ended; a zombie has."""
     try:
         return "\nState:\tZ" in Path(f"/proc/{number}/status").read_text()
-    except FileNotFoundError:
+    except (FileNotFoundError, ProcessLookupError):
         return True
+
+
+def assert_they_end(numbers: list[str]) -> None:
+    deadline = time.monotonic() + 20
+    while not all(is_gone(number) for number in numbers):
+        assert time.monotonic() < deadline, "still there"
+        time.sleep(0.05)
 
 
 def test_all_well_and_only_the_first_is_heard() -> None:
@@ -97,10 +104,7 @@ def test_nobody_outlives_a_launcher_that_is_killed() -> None:
     numbers = lines_of(process, 2)
     process.kill()
     process.communicate(timeout=30)
-    deadline = time.monotonic() + 30
-    while not all(is_gone(number) for number in numbers):
-        assert time.monotonic() < deadline, "still there"
-        time.sleep(0.05)
+    assert_they_end(numbers)
 
 
 def test_a_command_that_does_not_exist() -> None:

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from cocon.machine.workers import worker_pool
+from tests.machine.test_process_group import assert_they_end
 
 ROOT = Path(__file__).parents[2]
 SLEEPERS = """
@@ -61,18 +62,7 @@ def test_workers_end_with_the_command(
         _, error = process.communicate(timeout=30)
     assert process.returncode == status
     assert told is None or error == told
-    deadline = time.monotonic() + 20
-    while any(_lives(int(pid)) for pid in pids) and time.monotonic() < deadline:
-        time.sleep(0.02)
-    assert not any(_lives(int(pid)) for pid in pids)
-
-
-def _lives(pid: int) -> bool:
-    status = Path(f"/proc/{pid}/stat")
-    try:
-        return status.read_text().rpartition(")")[2].split()[0] != "Z"
-    except (FileNotFoundError, ProcessLookupError):
-        return False
+    assert_they_end(pids)
 
 
 def test_results_come_back() -> None:

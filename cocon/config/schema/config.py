@@ -221,23 +221,20 @@ class Config(Section):
     def _crops_fit(self) -> Config:
         sources = {dataset.pretrain_on for dataset in self.datasets.values()}
         for name, dataset in self.datasets.items():
-            extraction = self.recipes[self._owner(name).recipe].extraction
+            of_shards = self.datasets[self.owner_of_shards(name)].recipe
+            extraction = self.recipes[of_shards].extraction
             recipe = self.recipes[dataset.recipe]
             for view in self.views_of(name):
-                crop = dict(recipe.clip.crop.items())[view]
+                crop = recipe.clip.crop[view]
                 stored = getattr(extraction, view).short_side
                 scaled = name in sources and recipe.pretraining.scales_all_crops_of(view)
                 if crop > stored and not scaled:
                     raise ValueError(
                         f"recipes.{dataset.recipe}.clip.crop.{view}: {crop} px do not fit into the frames of "
                         f"{name}, whose shorter side has {stored} px "
-                        f"(recipes.{self._owner(name).recipe}.extraction.{view}.short_side)"
+                        f"(recipes.{of_shards}.extraction.{view}.short_side)"
                     )
         return self
-
-    def _owner(self, dataset: str) -> Dataset:
-        """The data set whose shards a data set uses."""
-        return self.datasets[self.datasets[dataset].shards_of or dataset]
 
     @model_validator(mode="after")
     def _own_protocols_agree(self) -> Config:
