@@ -19,9 +19,8 @@ import numpy as np
 from av.video.reformatter import VideoReformatter
 
 from cocon.errors import CoConError
-from cocon.video.declared import HEAD_BYTES, Declared
 from cocon.video.times import Times, period_of
-from cocon.video.whole import WholeFrames, error_text
+from cocon.video.whole import HEAD_BYTES, Declared, WholeFrames, error_text
 
 #: px; a header can declare any size, and memory for one frame of it is allocated at once
 MAX_PIXELS = 8192 * 4352
