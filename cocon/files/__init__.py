@@ -16,7 +16,7 @@ import re
 import stat
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, TextIO
 
 from cocon.errors import CoConError, OutputError
 from cocon.files.locks import hold
@@ -67,7 +67,9 @@ def atomic_path(path: Path) -> Iterator[Path]:
     temporary = final.with_name(f".{final.stem}.{os.getpid()}.tmp{final.suffix}")
     try:
         with full_disk_named(path, temporary):
-            mode = _create(temporary)
+            temporary.unlink(missing_ok=True)
+            temporary.touch(exist_ok=False)
+            mode = stat.S_IMODE(temporary.stat().st_mode)  # what umask and folder give it
             yield temporary
             with temporary.open("rb") as written:
                 if stat.S_IMODE(os.fstat(written.fileno()).st_mode) != mode:  # safetensors makes it 0600
@@ -80,14 +82,14 @@ def atomic_path(path: Path) -> Iterator[Path]:
         temporary.unlink(missing_ok=True)
 
 
-def _create(path: Path) -> int:
-    """Create an empty file; returns the mode that umask and folder give it."""
-    path.unlink(missing_ok=True)
-    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o666)
-    try:
-        return stat.S_IMODE(os.fstat(descriptor).st_mode)
-    finally:
-        os.close(descriptor)
+@contextlib.contextmanager
+def atomic_text(path: Path, encoding: str = "utf-8") -> Iterator[TextIO]:
+    """Open a text file that is written as by :func:`atomic_path`; line ends stay as they are given."""
+    with (
+        atomic_path(path) as temporary,
+        temporary.open("w", newline="", encoding=encoding, errors="surrogateescape") as handle,
+    ):
+        yield handle
 
 
 @contextlib.contextmanager
@@ -160,9 +162,10 @@ def check_folder(path: Path) -> None:
         OutputError: saying what is in the way.
     """
     with _as_output_error(path):
-        existing, missing = _nearest(Path(os.path.realpath(path)))
-        for name in missing:
-            _check_length(path, name)
+        existing = Path(os.path.realpath(path))
+        while not os.path.lexists(existing) and existing != existing.parent:
+            _check_length(path, existing.name)
+            existing = existing.parent
         if not existing.is_dir():
             raise OutputError(
                 f"{path} cannot be written: {existing} is not a folder", "choose another folder"
@@ -191,15 +194,6 @@ def _check_length(path: Path, name: str) -> None:
         raise OutputError(
             f"{path} cannot be written: its name is too long", f"use at most {_LONGEST_NAME} bytes"
         )
-
-
-def _nearest(path: Path) -> tuple[Path, list[str]]:
-    """The path, or the nearest folder above it that exists; and what is missing below that."""
-    missing = []
-    while not os.path.lexists(path) and path != path.parent:
-        missing.append(path.name)
-        path = path.parent
-    return path, missing
 
 
 @contextlib.contextmanager
@@ -246,8 +240,8 @@ def file_lock(path: Path, *, blocking: bool = True) -> Iterator[None]:
 
 def write_text(path: Path, text: str) -> None:
     """Write ``text`` atomically."""
-    with atomic_path(path) as temporary:
-        temporary.write_text(text, encoding="utf-8", errors="surrogateescape")
+    with atomic_text(path) as handle:
+        handle.write(text)
 
 
 def write_json(path: Path, value: Any) -> None:
@@ -262,10 +256,7 @@ def read_json(path: Path) -> Any:
 
 def write_csv(path: Path, rows: Iterable[Mapping[str, Any]], columns: list[str]) -> None:
     """Write ``rows`` as CSV with the given columns, atomically; missing values stay empty."""
-    with (
-        atomic_path(path) as temporary,
-        temporary.open("w", newline="", encoding="utf-8", errors="surrogateescape") as handle,
-    ):
+    with atomic_text(path) as handle:
         writer = csv.DictWriter(handle, columns, restval="", extrasaction="ignore")
         writer.writeheader()
         writer.writerows(rows)
@@ -280,12 +271,7 @@ def prepare_for_spreadsheets(path: Path) -> None:
     with path.open(newline="", encoding="utf-8", errors="surrogateescape") as handle:
         rows = [[f"'{cell}" if _FORMULA.match(cell) else cell for cell in row] for row in csv.reader(handle)]
     plain = all(cell.isascii() for row in rows for cell in row)
-    with (
-        atomic_path(path) as temporary,
-        temporary.open(
-            "w", newline="", encoding=f"utf-8{'' if plain else '-sig'}", errors="surrogateescape"
-        ) as handle,
-    ):
+    with atomic_text(path, "utf-8" if plain else "utf-8-sig") as handle:
         csv.writer(handle).writerows(rows)
 
 
@@ -318,15 +304,9 @@ def videos_below(folder: Path, above: frozenset[str] = frozenset()) -> Iterator[
     for entry in sorted(os.scandir(folder), key=lambda entry: entry.name):
         if entry.name.startswith("."):
             continue
-        if _is_folder(entry):
+        # is_dir() alone fails for a link that leads to itself.
+        if os.path.isdir(entry) if entry.is_symlink() else entry.is_dir():
             if not entry.is_symlink() or os.path.realpath(entry) not in above:
                 yield from videos_below(folder / entry.name, above)
         elif entry.name.lower().endswith(VIDEO_SUFFIXES):
             yield folder / entry.name
-
-
-def _is_folder(entry: os.DirEntry[str]) -> bool:
-    try:
-        return entry.is_dir()
-    except OSError:  # a link that leads to itself
-        return False

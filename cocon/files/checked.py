@@ -49,24 +49,20 @@ def reading(path: Path, what: str, error: type[CoConError], *, missing: str, dam
         raise
     except FileNotFoundError as fault:
         raise error(f"there is no {what or 'file'} {path}", missing) from fault
-    except OSError as fault:
-        if fault.errno:
+    except Exception as fault:
+        if isinstance(fault, OSError) and fault.errno:
             hint = "make sure that it is a file, and that you may read it"
             raise error(f"{path} cannot be read: {fault.strerror or fault}", hint) from fault
-        raise error(f"{path} {verdict} ({in_short(fault)})", damaged) from fault
-    except Exception as fault:
         raise error(f"{path} {verdict} ({in_short(fault)})", damaged) from fault
 
 
 def in_short(fault: Exception) -> str:
     """What is wrong, in one line of a reasonable length."""
     if isinstance(fault, ValidationError):
-        shown = fault.errors(include_url=False, include_input=False)[:_SHOWN_FAULTS]
-        places = ("".join(f"{part}." for part in entry["loc"])[:-1] for entry in shown)
-        told = (
-            f"{place}: {entry['msg']}" if place else entry["msg"]
-            for place, entry in zip(places, shown, strict=True)
-        )
+        told = []
+        for entry in fault.errors(include_url=False, include_input=False)[:_SHOWN_FAULTS]:
+            place = ".".join(map(str, entry["loc"]))
+            told.append(f"{place}: {entry['msg']}" if place else entry["msg"])
         return "; ".join(told)[:_LONGEST_REASON]
     if isinstance(fault, MemoryError):
         return "it claims to need more memory than there is"

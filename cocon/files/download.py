@@ -51,6 +51,16 @@ class Pin:
         return f"its sha256 is {found}, not {self.sha256}" if found != self.sha256 else ""
 
 
+def partial_path(path: Path) -> Path:
+    """The name of a file while it is downloaded."""
+    return path.with_name(f"{path.name}.part")
+
+
+def bytes_in(partial: Path) -> int:
+    """How much of a download has come so far."""
+    return partial.stat().st_size if partial.exists() else 0
+
+
 def fetch_rest(url: str, partial: Path, size: int = 0) -> None:
     """Get the bytes of ``url`` that ``partial`` lacks, in one attempt.
 
@@ -66,7 +76,7 @@ def fetch_rest(url: str, partial: Path, size: int = 0) -> None:
         AssetError: it cannot be reached, or the connection broke; what came is kept.
         OSError: the disk is full; what came is kept.
     """
-    have = partial.stat().st_size if partial.exists() else 0
+    have = bytes_in(partial)
     headers = {"User-Agent": f"cocon/{__version__}"} | ({"Range": f"bytes={have}-"} if have else {})
     try:
         with urllib.request.urlopen(urllib.request.Request(url, headers=headers), timeout=TIMEOUT) as answer:
@@ -111,7 +121,7 @@ def download(urls: Sequence[str], path: Path, pin: Pin) -> str:
         AssetError: no address has the file; the message lists the responses.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
-    partial = path.with_name(f"{path.name}.part")
+    partial = partial_path(path)
     faults = []
     for url in urls:
         log.info("getting %s", url)
@@ -132,14 +142,13 @@ def _fetch(url: str, partial: Path, size: int) -> None:
     """Download a whole file, with retries."""
     failed = 0
     while True:
-        before = partial.stat().st_size if partial.exists() else 0
+        before = bytes_in(partial)
         try:
             return fetch_rest(url, partial, size)
         except RefusedError:
             raise
         except AssetError as error:
-            got = partial.stat().st_size if partial.exists() else 0
-            failed = 1 if got > before else failed + 1
+            failed = 1 if bytes_in(partial) > before else failed + 1
             if failed >= ATTEMPTS:
                 raise
             log.warning("%s; trying again", error.message)

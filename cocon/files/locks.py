@@ -85,18 +85,11 @@ def _hold(path: Path, wait: bool) -> Lock | None:
         except BaseException:
             os.close(descriptor)
             raise
-        if _is(path, descriptor):
-            return Lock(path, descriptor)
+        with contextlib.suppress(FileNotFoundError, NotADirectoryError):
+            if os.path.samestat(os.stat(path), os.fstat(descriptor)):
+                return Lock(path, descriptor)
         # The previous holder removed the file when it was done: the lock would be on a deleted file.
         os.close(descriptor)
-
-
-def _is(path: Path, descriptor: int) -> bool:
-    """Whether a name still stands for an open file."""
-    try:
-        return os.path.samestat(os.stat(path), os.fstat(descriptor))
-    except (FileNotFoundError, NotADirectoryError):
-        return False
 
 
 def _open(path: Path) -> int:
@@ -108,9 +101,8 @@ def _open(path: Path) -> int:
         with contextlib.suppress(FileNotFoundError, PermissionError):
             return os.open(path, flags | os.O_CLOEXEC | os.O_NOFOLLOW)
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | os.O_NOFOLLOW, 0o666)
-    if (
-        os.stat(path.parent).st_mode & stat.S_ISVTX
-    ):  # a folder of all users: a umask of 077 would keep them out
+    # In a folder of all users, a umask of 077 would keep them out.
+    if os.stat(path.parent).st_mode & stat.S_ISVTX:
         with contextlib.suppress(PermissionError):
             os.fchmod(descriptor, 0o644)
     return descriptor

@@ -14,10 +14,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cocon.errors import AssetError
-from cocon.files import file_lock, sha256_of
-from cocon.files.assets import cache_folder, check_cache
+from cocon.files import sha256_of
+from cocon.files.assets import cache_folder, cache_lock
 from cocon.files.checked import reading
-from cocon.files.download import fetch_rest
+from cocon.files.download import fetch_rest, partial_path
 
 if TYPE_CHECKING:
     import torch
@@ -113,8 +113,7 @@ def resolve(name: str) -> Path:
     weights = WEIGHTS[name]
     path = weights_folder() / weights.filename
     if not path.exists():
-        check_cache()
-        with file_lock(cache_folder() / "locks" / f"{weights.filename}.lock"):
+        with cache_lock(weights.filename):
             if not path.exists():
                 _download(weights, path)
     _verify(weights, path)
@@ -156,11 +155,15 @@ def check_finite(path: Path, tensors: Mapping[str, torch.Tensor]) -> None:
 def _download(weights: Weights, path: Path) -> None:
     """Download the missing bytes of the file; it gets its final name when its hash is correct."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    partial = path.with_name(f"{path.name}.part")
+    partial = partial_path(path)
     try:
         fetch_rest(weights.url, partial)
     except AssetError as error:
-        raise AssetError(error.message, f"run it again to resume; or {_by_hand(weights)}") from error
+        raise AssetError(
+            error.message,
+            f"run it again to resume; or connect to the network, or get {path.name} from {weights.url} "
+            f"elsewhere (its sha256 begins with {weights.sha256}) and put it into {path.parent}",
+        ) from error
     try:
         _verify(weights, partial)
     except AssetError:
@@ -176,10 +179,3 @@ def _verify(weights: Weights, path: Path) -> None:
             f"{path} is not the pinned file: its sha256 is {found}, expected {weights.sha256}",
             f"remove it and try again; {weights.url} may have changed",
         )
-
-
-def _by_hand(weights: Weights) -> str:
-    return (
-        f"connect to the network, or get {weights.filename} from {weights.url} elsewhere "
-        f"(its sha256 begins with {weights.sha256}) and put it into {weights_folder()}"
-    )

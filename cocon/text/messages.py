@@ -16,7 +16,7 @@ import shlex
 import sys
 from collections.abc import Iterator, Sequence
 from time import perf_counter
-from typing import Any, NoReturn, TextIO
+from typing import Any, NoReturn
 
 from cocon.text.terminal import printable, say
 
@@ -54,13 +54,19 @@ def of_command(options: argparse.Namespace, program: str, arguments: Sequence[st
         program: its name and version.
         arguments: those that were parsed; None: those of the process.
     """
-    with _restored():
+    loggers = [logging.getLogger(package) for package in _PACKAGES]
+    before = [(logger, logger.level, logger.propagate, list(logger.handlers)) for logger in loggers]
+    try:
         set_up(getattr(options, _LEVEL, logging.INFO))
         line = shlex.join(sys.argv[1:] if arguments is None else arguments)
         log.debug("%s, Python %s: %s", program, platform.python_version(), line)
         began = perf_counter()
         yield
         log.debug("done in %.1f s", perf_counter() - began)
+    finally:
+        for logger, own, propagate, handlers in before:
+            logger.setLevel(own)
+            logger.propagate, logger.handlers = propagate, handlers
 
 
 def set_up(level: int) -> None:
@@ -109,8 +115,8 @@ def report(logger: logging.Logger, text: str) -> None:
         _write(text)
 
 
-class _Formatter(logging.Formatter):
-    """Formats messages: warnings are marked, and details get a time and a module."""
+class _Handler(logging.Handler):
+    """Shows messages: warnings are marked, and details get a time and a module."""
 
     def format(self, record: logging.LogRecord) -> str:
         text = super().format(record)
@@ -118,13 +124,7 @@ class _Formatter(logging.Formatter):
             return f"warning: {text}" if record.levelno == logging.WARNING else text
         parent = multiprocessing.parent_process()
         process = f" ({record.processName})" if parent is not None else ""
-        return f"{self.formatTime(record, '%H:%M:%S')} {record.name}{process}: {text}"
-
-
-class _Handler(logging.Handler):
-    def __init__(self) -> None:
-        super().__init__()
-        self.setFormatter(_Formatter())
+        return f"{logging.Formatter().formatTime(record, '%H:%M:%S')} {record.name}{process}: {text}"
 
     def emit(self, record: logging.LogRecord) -> None:
         # An error of the stream is raised, as that of a result: a closed pipe ends the program.
@@ -132,31 +132,12 @@ class _Handler(logging.Handler):
 
 
 def _write(text: str) -> None:
-    stream = sys.stderr
-    if stream is not None:
-        with _above_bars(stream):
-            say(text, file=stream)
-
-
-@contextlib.contextmanager
-def _above_bars(stream: TextIO) -> Iterator[None]:
-    """Hide tqdm's bars temporarily; a worker process has none, but may be a fork of one that has."""
-    if "tqdm" not in sys.modules or multiprocessing.parent_process() is not None:
-        yield
+    """Write above tqdm's bars; a worker process has none, but may be a fork of one that has."""
+    if sys.stderr is None:
         return
-    from tqdm import tqdm
+    with contextlib.ExitStack() as stack:
+        if "tqdm" in sys.modules and multiprocessing.parent_process() is None:
+            from tqdm import tqdm
 
-    with tqdm.external_write_mode(file=stream):
-        yield
-
-
-@contextlib.contextmanager
-def _restored() -> Iterator[None]:
-    loggers = [logging.getLogger(package) for package in _PACKAGES]
-    before = [(logger.level, logger.propagate, list(logger.handlers)) for logger in loggers]
-    try:
-        yield
-    finally:
-        for logger, (own, propagate, handlers) in zip(loggers, before, strict=True):
-            logger.setLevel(own)
-            logger.propagate, logger.handlers = propagate, handlers
+            stack.enter_context(tqdm.external_write_mode(file=sys.stderr))
+        say(text, file=sys.stderr)

@@ -29,8 +29,8 @@ def toy(tmp_path, monkeypatch) -> Path:
         archive.writestr("../../escaped.txt", "never unpacked")
     wheel = Wheel(FILENAME, hashlib.sha256(source.read_bytes()).hexdigest())
     entries = {
-        "net": Asset(wheel, ("toy/net/weights.bin",), "CC0-1.0", "toy/net"),
-        "data": Asset(wheel, ("toy/data/a.txt", "toy/data/deep/b.txt"), "CC0-1.0", "toy/data"),
+        "net": Asset(wheel, ("toy/net/weights.bin",), "CC0-1.0"),
+        "data": Asset(wheel, ("toy/data/a.txt", "toy/data/deep/b.txt"), "CC0-1.0"),
     }
     monkeypatch.setattr(assets, "ASSETS", entries)
     monkeypatch.setenv("COCON_CACHE", str(tmp_path / "cache"))
