@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import lzma
 import os
 import stat
@@ -14,7 +13,7 @@ import zlib
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
-from typing import IO
+from typing import IO, TypeVar
 
 from cocon.errors import DatasetError
 from cocon.files import no_room
@@ -33,6 +32,7 @@ _DAMAGED = (
     *(zlib.error, lzma.LZMAError, struct.error, zipfile.BadZipFile, tarfile.TarError),
 )
 
+T = TypeVar("T")
 Place = Callable[[PurePosixPath], Path | None]
 """From a member's name to where it belongs; None if it is not needed."""
 
@@ -125,7 +125,8 @@ def read_members(archive: Path) -> Iterator[Member]:
     with archive.open("rb") as handle:
         start = handle.read(len(_RAR))
     if start == _RAR:
-        return _read_rar(archive)
+        check_reader(".rar")
+        return _guarded(_read_rar(archive))
     return _read_zip(archive) if zipfile.is_zipfile(archive) else _read_tar(archive)
 
 
@@ -180,28 +181,23 @@ def _read_tar(path: Path) -> Iterator[Member]:
 
 
 def _read_rar(path: Path) -> Iterator[Member]:
-    check_reader(".rar")
     import libarchive
 
-    with _as_value_error(libarchive.ArchiveError), libarchive.file_reader(str(path)) as archive:
+    with libarchive.file_reader(str(path)) as archive:
         for entry in archive:
             if entry.isreg:
-                blocks = _guarded(entry.get_blocks(_BLOCK), libarchive.ArchiveError)
+                blocks = _guarded(entry.get_blocks(_BLOCK))
                 yield Member(PurePosixPath(entry.pathname), entry.size or 0, blocks)
 
 
-def _guarded(blocks: Iterable[bytes], error: type[Exception]) -> Iterator[bytes]:
-    with _as_value_error(error):
-        yield from blocks
-
-
-@contextlib.contextmanager
-def _as_value_error(error: type[Exception]) -> Iterator[None]:
+def _guarded(items: Iterable[T]) -> Iterator[T]:
     """Convert the library's error, whose class needs the library, into a ValueError."""
+    import libarchive
+
     try:
-        yield
-    except error as fault:
-        raise ValueError(getattr(fault, "msg", None) or fault) from fault
+        yield from items
+    except libarchive.ArchiveError as fault:
+        raise ValueError(fault.msg or fault) from fault
 
 
 def _blocks(handle: IO[bytes]) -> Iterator[bytes]:

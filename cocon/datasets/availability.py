@@ -8,28 +8,12 @@ from pathlib import Path
 from typing import Any
 
 from cocon.datasets.findings import against_official, leaks, spellings
-from cocon.datasets.list_checks import check_files, same_files
+from cocon.datasets.list_checks import same_files, with_likely_file, without_file
 from cocon.datasets.manifest import Video
-from cocon.datasets.registry import SOURCES, source
-from cocon.datasets.source import Download
+from cocon.datasets.registry import source
 from cocon.errors import DatasetError
 
 log = logging.getLogger(__name__)
-
-
-def download_of(kind: str) -> Download:
-    """How to download a published data set.
-
-    Raises:
-        DatasetError: it cannot be downloaded.
-    """
-    download = source(kind).download
-    if download is None:
-        raise DatasetError(
-            f"a data set of the kind '{kind}' cannot be downloaded",
-            "public kinds: " + ", ".join(name for name in SOURCES if source(name).download),
-        )
-    return download
 
 
 def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_fraction: float) -> None:
@@ -51,7 +35,13 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
     odd = [finding.sentence for finding in (*against_official(videos, official), *spellings(videos))]
     if odd:
         log.warning(f"data set '{name}': {'; '.join(odd)}")
-    check_files(videos, max(max_failed_fraction, official.may_lack), advice(name, settings))
+    missing = without_file(videos)
+    if len(missing) > max(max_failed_fraction, official.may_lack) * len(videos):
+        examples = "\n".join(f"    {with_likely_file(video.path)}" for video in missing[:3])
+        raise DatasetError(
+            f"{len(missing):,} of {len(videos):,} videos are missing, the first of them:\n{examples}",
+            advice(name, settings),
+        )
     for leak in leaks(same_files(videos)) if settings.own else ():
         raise DatasetError(leak.sentence, "leave out one of each pair")
 

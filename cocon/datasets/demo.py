@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from itertools import product
 from pathlib import Path
 
 from cocon.config.schema import FIRST_VALIDATION_SUBJECT, DemoDataset
@@ -17,22 +17,15 @@ def list_videos(settings: DemoDataset) -> list[Video]:
 
     Validation people have numbers of their own, so that the others are the same with and without them.
     """
+    people = enumerate([TRAIN] * settings.train_subjects + [TEST] * settings.test_subjects, start=1)
+    validated = enumerate([VALIDATION] * settings.validation_subjects, start=FIRST_VALIDATION_SUBJECT)
     videos = []
-    for subject, role in _people(settings):
-        for action in ACTIONS:
-            for take in range(1, settings.takes + 1):
-                name = f"{action}/{action}_s{subject:02d}_t{take}"
-                path = settings.root / "videos" / f"{name}.mp4"
-                videos.append(Video(name, path, action, f"s{subject:02d}", {"1": role}))
+    for (subject, role), action in product([*people, *validated], ACTIONS):
+        for take in range(1, settings.takes + 1):
+            name = f"{action}/{action}_s{subject:02d}_t{take}"
+            path = settings.root / "videos" / f"{name}.mp4"
+            videos.append(Video(name, path, action, f"s{subject:02d}", {"1": role}))
     return videos
-
-
-def _people(settings: DemoDataset) -> Iterator[tuple[int, str]]:
-    """The number and the role of each person."""
-    for subject in range(1, settings.train_subjects + settings.test_subjects + 1):
-        yield subject, TRAIN if subject <= settings.train_subjects else TEST
-    for subject in range(settings.validation_subjects):
-        yield FIRST_VALIDATION_SUBJECT + subject, VALIDATION
 
 
 def truth_path(settings: DemoDataset, video_id: str) -> Path:

@@ -15,7 +15,7 @@ from typing import Any
 
 from cocon.datasets import registry
 from cocon.datasets.list_checks import same_files, with_likely_file
-from cocon.datasets.manifest import TEST, TRAIN, Facts, Video, in_order
+from cocon.datasets.manifest import TEST, TRAIN, Facts, Video, splits_of
 from cocon.datasets.source import Official
 from cocon.datasets.splits import evaluated_splits, pretraining_splits, pretraining_videos
 from cocon.datasets.video_facts import MISSING, REPAIRED, SKIPPED
@@ -81,7 +81,7 @@ def find(
 
 def against_official(videos: Sequence[Video], official: Official) -> Iterator[Finding]:
     """The lists against the figures of the data set's authors."""
-    labels = {video.label for video in videos}
+    labels = sorted({video.label for video in videos})
     if official.classes and len(labels) != official.classes:
         yield Finding(f"the lists have {len(labels)} classes, published are {official.classes}")
     if official.videos and len(videos) != official.videos:
@@ -94,15 +94,10 @@ def against_official(videos: Sequence[Video], official: Official) -> Iterator[Fi
                 f"split {split} has {found[0]:,} train and {found[1]:,} test videos, "
                 f"published are {published[0]:,} and {published[1]:,}"
             )
-        if official.per_class:
-            odd = [
-                label
-                for label in sorted(labels)
-                if (counted[label, TRAIN], counted[label, TEST]) != official.per_class
-            ]
-            if odd:
-                train, test = official.per_class
-                yield Finding(f"split {split} has not {train} train and {test} test videos of {_named(odd)}")
+        odd = [each for each in labels if (counted[each, TRAIN], counted[each, TEST]) != official.per_class]
+        if official.per_class and odd:
+            train, test = official.per_class
+            yield Finding(f"split {split} has not {train} train and {test} test videos of {_named(odd)}")
 
 
 def labels(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
@@ -196,14 +191,12 @@ def leaks(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
     Args:
         twins: videos with the same content.
     """
-    for split in in_order({name for group in twins for video in group for name in video.splits}):
+    for split in splits_of(video for group in twins for video in group):
         found = []
         for group in twins:
-            train, test = (
-                [video.id for video in group if video.splits.get(split) == role] for role in (TRAIN, TEST)
-            )
-            if train and test:
-                found.append(f"{train[0]} (train) is {test[0]} (test)")
+            first = {video.splits.get(split): video.id for video in reversed(group)}
+            if TRAIN in first and TEST in first:
+                found.append(f"{first[TRAIN]} (train) is {first[TEST]} (test)")
         if found:
             yield Finding(f"split {split} leaks: the same content is in train and test, {_named(found)}")
 

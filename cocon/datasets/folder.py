@@ -121,18 +121,8 @@ def _in_folder(settings: FolderDataset) -> tuple[list[str], list[_Row]]:
         )
     log.info(table.understood(settings.videos))
     columns = ["video", "label", "split"] if table.every_video_alone else list(COLUMNS)
-    return columns, [
-        (
-            str(settings.videos / row.video),
-            {
-                "video": row.video,
-                "label": row.label,
-                "split": "" if settings.folds else row.split,
-                "group": row.group,
-            },
-        )
-        for row in table.rows
-    ]
+    emptied = {"split": ""} if settings.folds else {}
+    return columns, [(str(settings.videos / row.video), vars(row) | emptied) for row in table.rows]
 
 
 def _split_number(column: str) -> str:
@@ -208,9 +198,16 @@ def _video(
         raise DatasetError(f"{where}: {row['video']!r} is not a file name", hint)
     for column in ("label", "group"):
         check_text(row.get(column, ""), column, where)
-    roles = {
-        split: _role(row.get(column, ""), where, bool(settings.folds)) for split, column in column_of.items()
-    }
+    roles = {}
+    for split, column in column_of.items():
+        if not (cell := row.get(column)):
+            roles[split] = _DIVIDED if settings.folds else UNUSED
+        elif (role := role_of(cell)) is not None:
+            roles[split] = role
+        else:
+            raise DatasetError(
+                f"{where}: '{cell}' is not a split", "write one of: train, test, validation, none, or nothing"
+            )
     if TEST in roles.values() and settings.folds:
         raise DatasetError(
             f"{where}: the column 'split' says 'test', and the data set has 'folds: {settings.folds}', "
@@ -240,17 +237,6 @@ def _place(folder: Path, name: str) -> Path:
     if not forms or os.path.lexists(path):
         return path
     return next((folder / form for form in sorted(forms) if os.path.lexists(folder / form)), path)
-
-
-def _role(cell: str, where: str, folds: bool) -> str:
-    if folds and not cell:
-        return _DIVIDED
-    role = role_of(cell) if cell else UNUSED
-    if role is None:
-        raise DatasetError(
-            f"{where}: '{cell}' is not a split", "write one of: train, test, validation, none, or nothing"
-        )
-    return role
 
 
 def _in_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections import Counter, defaultdict
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 
@@ -106,7 +106,7 @@ def table_from_folder(folder: Path) -> FolderTable:
             f"{folder} has no videos",
             f"put them into a folder per class: walking/a.mp4; their names end in {' '.join(VIDEO_SUFFIXES)}",
         )
-    videos.sort(key=lambda video: (_in_numeric_order(str(video)), str(video)))
+    videos.sort(key=lambda video: _in_numeric_order(str(video)))
     folders, roles = _without_roles(_telling([video.parts[:-1] for video in videos]))
     folders = _telling(folders)
     labels = [parts[0] if parts else "" for parts in folders]
@@ -143,13 +143,11 @@ def _without_roles(folders: Folders) -> tuple[Folders, list[str]]:
     for level in (0, 1):
         names = [parts[level] if len(parts) > level else "" for parts in folders]
         role_of_name = {name: role_of(name) or UNUSED for name in set(names)}
-        there = set(role_of_name.values())
-        if TRAIN in there and there & {TEST, VALIDATION}:  # "train" alone, beside "bus", is a class
-            if TEST not in there:
-                role_of_name = {
-                    name: TEST if role == VALIDATION else role for name, role in role_of_name.items()
-                }
-            return [parts[:level] + parts[level + 1 :] for parts in folders], [role_of_name[n] for n in names]
+        roles = [role_of_name[name] for name in names]
+        if TEST not in roles:
+            roles = [TEST if role == VALIDATION else role for role in roles]
+        if TRAIN in roles and TEST in roles:  # "train" alone, beside "bus", is a class
+            return [parts[:level] + parts[level + 1 :] for parts in folders], roles
     return folders, []
 
 
@@ -171,7 +169,7 @@ def _divided(
             split = _dealt(groups, labels)
             if _on_both_sides(labels, split) == set(filter(None, labels)):
                 break
-        elif all(len(sides) == 1 for sides in _sides(groups, roles).values()):
+        elif len(set(zip(groups, roles, strict=True))) == len(set(groups)):  # each has one role
             break
     return groups, split
 
@@ -193,7 +191,7 @@ def _dealt(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
     tested: set[str] = set()
     # The class with the fewest groups has the least choice.
     for label in sorted(groups_of, key=lambda label: (trained[label], label)):
-        names = sorted(groups_of[label], key=lambda name: (_in_numeric_order(name), name), reverse=True)
+        names = sorted(groups_of[label], key=_in_numeric_order, reverse=True)
         wanted = max(1, round(len(names) / _TESTED))
         for name in names:
             if len(names) - trained[label] >= wanted:
@@ -206,18 +204,10 @@ def _dealt(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
 
 def _on_both_sides(labels: Sequence[str], split: Sequence[str]) -> set[str]:
     """The classes with videos to learn from and videos to be tested on."""
-    return {
-        label for label, sides in _sides(labels, split).items() if label and {TRAIN, TEST} <= sides.keys()
-    }
+    pairs = set(zip(labels, split, strict=True))
+    return {label for label, role in pairs if label and role == TRAIN and (label, TEST) in pairs}
 
 
-def _sides(names: Sequence[str], roles: Sequence[str]) -> Mapping[str, Counter[str]]:
-    sides: dict[str, Counter[str]] = defaultdict(Counter)
-    for name, role in zip(names, roles, strict=True):
-        sides[name][role] += 1
-    return sides
-
-
-def _in_numeric_order(name: str) -> list[tuple[int, str]]:
+def _in_numeric_order(name: str) -> tuple[list[tuple[int, str]], str]:
     """A key that sorts clip10 after clip9."""
-    return [(int(part), "") if part.isdecimal() else (0, part) for part in _DIGITS.split(name) if part]
+    return [(int(part), "") if part.isdecimal() else (0, part) for part in _DIGITS.split(name) if part], name

@@ -14,16 +14,17 @@ import os
 import shutil
 import time
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from pathlib import Path, PurePath, PurePosixPath
 from typing import Any
 
 from cocon.datasets.archives import Member, Place, check_reader, is_archive, not_there, unpack
-from cocon.datasets.availability import archive_folder, download_of
-from cocon.datasets.registry import source
-from cocon.datasets.source import Archive, Part
+from cocon.datasets.availability import archive_folder
+from cocon.datasets.registry import SOURCES, source
+from cocon.datasets.source import Archive, Download, Part
 from cocon.errors import AssetError, DatasetError
 from cocon.files import atomic_path, file_lock, read_json, write_json
-from cocon.files.download import download
+from cocon.files.download import bytes_in, download, partial_path
 
 log = logging.getLogger(__name__)
 
@@ -47,13 +48,20 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
             of one name differ, or more videos are missing than the data set is known to lack.
     """
     known = source(settings.kind)
-    download_of(settings.kind)  # raises an error for an unpublished kind
+    if known.download is None:
+        raise DatasetError(
+            f"a data set of the kind '{settings.kind}' cannot be downloaded",
+            "public kinds: " + ", ".join(name for name in SOURCES if source(name).download),
+        )
     own = own or settings.from_archives
     store = archive_folder(settings)
     store.mkdir(parents=True, exist_ok=True)
     try:
         with file_lock(store / ".lock", blocking=False):
-            receipts = _take_own(settings, own) if own else _take_published(settings, store, keep)
+            if own:
+                receipts = _take_own(settings, known.download, own)
+            else:
+                receipts = _take_published(settings, known.download, store, keep)
     except BlockingIOError:
         raise DatasetError(
             f"another `cocon data get` is using {store}", "wait until it has finished"
@@ -68,32 +76,31 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
     return {"videos": len(videos) - len(missing), "listed": len(videos), "archives": receipts}
 
 
-def _take_published(settings: Any, store: Path, keep: bool) -> list[dict[str, Any]]:
+def _take_published(settings: Any, published: Download, store: Path, keep: bool) -> list[dict[str, Any]]:
     """Lists first: they decide what is wanted of the archives."""
-    published = download_of(settings.kind)
-    lists = _Taking(_list_place(settings))
+    lists = _Taking(_list_place(settings, published))
     receipts = [_receive(part, store, lists, keep) for part in published.lists]
     parts = published.parts(lambda archive: _obtain((archive,), store)[0])
     videos = _Taking(_video_place(settings), published.is_replacement)
     receipts += [_receive(part, store, videos, keep) for part in parts]
-    for pair in videos.conflicts:
+    for pair in videos.conflicts.values():
         log.warning("two files with the same name differ, the first is taken: %s", pair)
     return receipts
 
 
-def _take_own(settings: Any, paths: Sequence[Path]) -> list[dict[str, Any]]:
+def _take_own(settings: Any, published: Download, paths: Sequence[Path]) -> list[dict[str, Any]]:
     # What a file is follows from its path below what was given, and the name of that.
     files = {file: file.relative_to(path.parent) for path in paths for file in _files(path)}
     taken = dict.fromkeys(sorted(files), 0)
-    for wanted in (_list_place, _video_place):
-        taking = _Taking(wanted(settings), download_of(settings.kind).is_replacement)
+    for wanted in (partial(_list_place, published=published), _video_place):
+        taking = _Taking(wanted(settings), published.is_replacement)
         # First what lies in its place, archives last: whatever is taken can then be compared with.
         for file in sorted(taken, key=lambda file: (is_archive(file.name), taking.is_elsewhere(file))):
             taken[file] += taking.take(file, files[file])
         if taking.conflicts:
             taking.remove_conflicts()
             several = len(taking.conflicts) > 1
-            examples = "\n".join(f"    {pair}" for pair in taking.conflicts[:3])
+            examples = "\n".join(f"    {pair}" for pair in list(taking.conflicts.values())[:3])
             raise DatasetError(
                 f"{len(taking.conflicts):,} name{'s stand' if several else ' stands'} for two files that "
                 f"differ:\n{examples}",
@@ -111,9 +118,8 @@ def _files(path: Path) -> Iterator[Path]:
         raise DatasetError(f"there is no {path}", "pass archives, or folders with archives or videos")
 
 
-def _list_place(settings: Any) -> Place:
-    pattern = download_of(settings.kind).list_name
-    return lambda name: settings.lists / name.name if pattern.fullmatch(name.name) else None
+def _list_place(settings: Any, published: Download) -> Place:
+    return lambda name: settings.lists / name.name if published.list_name.fullmatch(name.name) else None
 
 
 def _video_place(settings: Any) -> Place:
@@ -157,8 +163,7 @@ def _obtain(part: Part, store: Path) -> tuple[Path, dict[str, Any]]:
     faults = []
     for archive in part:
         path = store / archive.name
-        partial = path.with_name(f"{path.name}.part")
-        have = partial.stat().st_size if partial.exists() else 0
+        have = bytes_in(partial_path(path))
         try:
             check_reader(archive.name)
             # The archive, and its files beside it.
@@ -199,22 +204,20 @@ class _Taking:
     Args:
         place: decides by a file's name.
         is_replacement: decides by the path of a file, or by those of an archive and of its member.
+
+    Attributes:
+        conflicts: by their place, pairs of files that differ, where it is unknown which one is intact.
     """
 
     def __init__(self, place: Place, is_replacement: Callable[[PurePath], bool] = lambda path: False) -> None:
         self._place = place
         self._is_replacement = is_replacement
         self._taken: dict[Path, tuple[bool, str, bool]] = {}
-        self._conflicts: dict[Path, str] = {}
-
-    @property
-    def conflicts(self) -> list[str]:
-        """Pairs of files of one name that differ, where it is unknown which one is intact."""
-        return list(self._conflicts.values())
+        self.conflicts: dict[Path, str] = {}
 
     def remove_conflicts(self) -> None:
         """Remove what came from an archive and may be the wrong one, so that it is not kept for its size."""
-        for target in self._conflicts:
+        for target in self.conflicts:
             if self._taken[target][2]:
                 target.unlink(missing_ok=True)
 
@@ -235,7 +238,7 @@ class _Taking:
         target = self._place(PurePosixPath(path.name))
         if target is None:
             return 0
-        member = Member(PurePosixPath(path.name), path.stat().st_size, _Blocks(path))
+        member = Member(PurePosixPath(path.name), path.stat().st_size, _blocks(path))
         if self._choose(member, target, path, known_as) and self.is_elsewhere(path):
             with atomic_path(target) as temporary:
                 shutil.copyfile(path, temporary)
@@ -249,25 +252,20 @@ class _Taking:
         before = self._taken.get(target)
         if before is None or (replaces and not before[0]):
             self._taken[target] = replaces, source, is_part
-            self._conflicts.pop(target, None)
+            self.conflicts.pop(target, None)
             return replaces or not is_part or not_there(member, target)
         if before[0] == replaces and not _same(member, target):
-            self._conflicts.setdefault(
+            self.conflicts.setdefault(
                 target, f"{before[1]} ({target.stat().st_size:,} bytes) and {source} ({member.size:,} bytes)"
             )
         return False
 
 
-class _Blocks:
+def _blocks(path: Path) -> Iterator[bytes]:
     """The content of a file, read on demand."""
-
-    def __init__(self, path: Path) -> None:
-        self._path = path
-
-    def __iter__(self) -> Iterator[bytes]:
-        with self._path.open("rb") as handle:
-            while block := handle.read(_BLOCK):
-                yield block
+    with path.open("rb") as handle:
+        while block := handle.read(_BLOCK):
+            yield block
 
 
 def _same(member: Member, target: Path) -> bool:

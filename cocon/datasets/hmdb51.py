@@ -26,35 +26,22 @@ _OFFICIAL = Official(
     per_class=(70, 30),
     extent=Extent(_COUNT, 630_000, (240, 320), "mpeg4"),
 )
-_LIST_NAME = re.compile(r"\w+_test_split[123]\.txt")
 # The authors' account, then their own server, which has lost its files. The hashes are those that torchvision
 # checks; the sizes are not published.
 _MIRRORS = (
     "https://huggingface.co/datasets/Serrelab/hmdb51/resolve/main",
     "https://serre-lab.clps.brown.edu/wp-content/uploads/2013/10",
 )
-_LISTS: tuple[Part, ...] = (
-    (
-        Archive(
-            "test_train_splits.rar",
-            tuple(f"{mirror}/test_train_splits.rar" for mirror in _MIRRORS),
-            Pin(0, "229c94f845720d01eb3946d39f39292ea962d50a18136484aa47c1eba251d2b7"),
-        ),
-    ),
-)
-_VIDEOS: Part = (
-    Archive(
-        "hmdb51_org.rar",
-        tuple(f"{mirror}/hmdb51_org.rar" for mirror in _MIRRORS),
-        Pin(0, "9e714a0d8b76104d76e932764a7ca636f929fff66279cda3f2e326fa912a328e"),
-    ),
-)
-_LIST = re.compile(r"(?P<label>.+)_test_split(?P<split>[123])\.txt")
 
 
-def list_parts(fetch: object) -> list[Part]:
-    """The videos: one rar that holds a rar per class."""
-    return [_VIDEOS]
+def _part(name: str, sha256: str) -> Part:
+    return (Archive(name, tuple(f"{mirror}/{name}" for mirror in _MIRRORS), Pin(0, sha256)),)
+
+
+_LISTS = _part("test_train_splits.rar", "229c94f845720d01eb3946d39f39292ea962d50a18136484aa47c1eba251d2b7")
+#: one rar that holds a rar per class
+_VIDEOS = _part("hmdb51_org.rar", "9e714a0d8b76104d76e932764a7ca636f929fff66279cda3f2e326fa912a328e")
+_DOWNLOAD = Download(re.compile(r"\w+_test_split[123]\.txt"), (_LISTS,), lambda fetch: [_VIDEOS])
 
 
 def _list_files(settings: Hmdb51Dataset) -> list[Path]:
@@ -63,32 +50,27 @@ def _list_files(settings: Hmdb51Dataset) -> list[Path]:
     Raises:
         DatasetError: when there is none, or a class lacks one of its three.
     """
-    found = sorted(path for path in settings.lists.glob("*_test_split?.txt") if _LIST.fullmatch(path.name))
+    found = set(settings.lists.glob("?*_test_split[123].txt"))
     if not found:
         raise DatasetError(
             f"there are no split lists in {settings.lists}",
             "run `cocon data get` for this data set, or unpack test_train_splits.rar of HMDB51 "
             "so that files like wave_test_split1.txt lie there",
         )
-    names = {path.name for path in found}
-    for path in found:
-        label = path.name.rpartition("_test_split")[0]
-        for split in SPLITS:
-            if f"{label}_test_split{split}.txt" not in names:
+    for path in sorted(found):
+        for other in (path.with_stem(path.stem[:-1] + split) for split in SPLITS):
+            if other not in found:
                 raise DatasetError(
-                    f"the split list {settings.lists / label}_test_split{split}.txt is missing",
-                    "unpack test_train_splits.rar of HMDB51 again",
+                    f"the split list {other} is missing", "unpack test_train_splits.rar of HMDB51 again"
                 )
-    return found
+    return sorted(found)
 
 
 def list_videos(settings: Hmdb51Dataset) -> list[Video]:
     """Every video that an official list names; flag 1 is training, 2 test, 0 neither."""
     videos: dict[str, Video] = {}
     for path in _list_files(settings):
-        match = _LIST.fullmatch(path.name)
-        assert match is not None
-        label, split = match["label"], match["split"]
+        label, _, split = path.stem.rpartition("_test_split")
         for line, name, flag in read_list(path):
             if flag not in ROLE_OF_FLAG:
                 raise DatasetError(
@@ -97,10 +79,8 @@ def list_videos(settings: Hmdb51Dataset) -> list[Video]:
                 )
             video_id = f"{label}/{name.removesuffix('.avi')}"
             if video_id not in videos:
-                group = film_of(name, label)
-                videos[video_id] = Video(
-                    video_id, settings.videos / label / name, label, group, dict.fromkeys(SPLITS, UNUSED)
-                )
+                file, roles = settings.videos / label / name, dict.fromkeys(SPLITS, UNUSED)
+                videos[video_id] = Video(video_id, file, label, film_of(name, label), roles)
             videos[video_id].splits[split] = ROLE_OF_FLAG[flag]
     return list(videos.values())
 
@@ -110,4 +90,4 @@ def film_of(name: str, label: str) -> str:
     return name.rpartition(f"_{label}_")[0] or name
 
 
-SOURCE = Source("HMDB51", list_videos, _ADVICE, _OFFICIAL, Download(_LIST_NAME, _LISTS, list_parts))
+SOURCE = Source("HMDB51", list_videos, _ADVICE, _OFFICIAL, _DOWNLOAD)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import filecmp
 import os
 import re
@@ -62,11 +63,6 @@ def is_replacement(path: PurePath) -> bool:
     return any(part == "replacement" or part.startswith(archive) for part in path.parts)
 
 
-def _list_files(settings: Kinetics400Dataset) -> list[Path]:
-    """The official tables ``train.csv`` and ``val.csv``."""
-    return [settings.lists / f"{name}.csv" for name in ROLE_OF_LIST]
-
-
 def list_videos(settings: Kinetics400Dataset) -> list[Video]:
     """Every clip of the two tables; one whose file is missing gets the path where it would be looked for.
 
@@ -76,7 +72,8 @@ def list_videos(settings: Kinetics400Dataset) -> list[Video]:
     """
     present = _present(settings.videos)
     videos = []
-    for (list_name, role), table in zip(ROLE_OF_LIST.items(), _list_files(settings), strict=True):
+    for list_name, role in ROLE_OF_LIST.items():
+        table = settings.lists / f"{list_name}.csv"
         expected, splits = settings.videos / list_name, {"1": role}
         for line, (label, youtube_id, start, end) in _rows(table):
             try:
@@ -110,10 +107,9 @@ def _folder_that_counts(videos: Path, name: str, folders: list[str]) -> str:
     whole = [folder for folder in folders if is_replacement(Path(folder).relative_to(videos))]
     first, *others = whole or folders
     for other in others:
-        if not filecmp.cmp(f"{first}/{name}", f"{other}/{name}", shallow=False):
-            sizes = " and ".join(
-                f"{path} ({os.path.getsize(path):,} bytes)" for path in (f"{first}/{name}", f"{other}/{name}")
-            )
+        pair = f"{first}/{name}", f"{other}/{name}"
+        if not filecmp.cmp(*pair, shallow=False):
+            sizes = " and ".join(f"{path} ({os.path.getsize(path):,} bytes)" for path in pair)
             raise DatasetError(
                 f"two files with the same name differ: {sizes}",
                 "remove the broken one, or put the intact one into a folder 'replacement'",
@@ -123,12 +119,10 @@ def _folder_that_counts(videos: Path, name: str, folders: list[str]) -> str:
 
 def _seconds(text: str, table: Path, line: int) -> int:
     """A time as the lists have it, or as other programs write it: 10 or 10.0."""
-    try:
+    with contextlib.suppress(ValueError):
         seconds = float(text)
         if seconds.is_integer() and seconds >= 0:
             return int(seconds)
-    except ValueError:
-        pass
     raise DatasetError(
         f"{table}, line {line}: the time '{text}' is not a whole number of seconds",
         "take the official list, or correct the line",

@@ -1,4 +1,4 @@
-"""Checks of a list of videos, made before hours are spent on it."""
+"""The files of a list of videos: which are missing, which may be meant instead, and which are the same."""
 
 from __future__ import annotations
 
@@ -6,90 +6,12 @@ import os
 import unicodedata
 from collections import Counter, defaultdict
 from collections.abc import Sequence
+from functools import cache
 from itertools import pairwise
 from pathlib import Path
 
-from cocon.datasets.manifest import TEST, TRAIN, VALIDATION, Video, videos_of
-from cocon.errors import DatasetError
+from cocon.datasets.manifest import Video
 from cocon.text.words import from_latin_1
-
-
-def check_ids(videos: Sequence[Video]) -> None:
-    """Two videos must not have the same id (``a.mp4`` and ``a.avi`` do)."""
-    if not videos:
-        raise DatasetError("the data set has no videos", "add rows to its table, or files to its folder")
-    for video_id, count in Counter(video.id for video in videos).items():
-        if count > 1:
-            paths = ", ".join(str(video.path) for video in videos if video.id == video_id)
-            raise DatasetError(
-                f"{count} videos have the id '{video_id}': {paths}", "rename or remove all but one of them"
-            )
-
-
-def check_classes(videos: Sequence[Video], split: str, *, folds: bool = False) -> None:
-    """Every class must have a video to learn from and one to be tested on.
-
-    Args:
-        videos: those of the lists.
-        split: name of the split.
-        folds: it is one fold of several: it need not test every class, another one does.
-    """
-    learned = Counter(video.label for video in videos_of(videos, split, TRAIN, labelled=True))
-    tested = Counter(video.label for video in videos_of(videos, split, TEST, labelled=True))
-    if not learned or not tested:
-        role = TEST if learned else TRAIN
-        hint = "give some videos a label and the split value 'train', and others 'test'"
-        if role == TEST and videos_of(videos, split, VALIDATION, labelled=True):
-            hint = "set 'evaluate_on: validation' of this data set, or write 'test' in place of 'validation'"
-        raise DatasetError(f"split '{split}' has no labelled {role} video", hint)
-    for label in sorted(learned.keys() | tested.keys()):
-        if folds and tested[label] and not learned[label]:
-            raise DatasetError(
-                f"fold '{split}' tests all videos of the class '{label}' ({tested[label]}), none is left to "
-                "train on",
-                "a class needs videos of two groups at least: add some, or empty its label to use it for "
-                "pretraining only",
-            )
-        if not folds and not (learned[label] and tested[label]):
-            have, lack = (TRAIN, TEST) if learned[label] else (TEST, TRAIN)
-            count = learned[label] + tested[label]
-            raise DatasetError(
-                f"class '{label}' has {count} {have} video{'s' * (count > 1)} and no {lack} video "
-                f"in split '{split}'",
-                f"add a {lack} video of this class, or empty its label to use it for pretraining only",
-            )
-
-
-def check_same_classes(videos: Sequence[Video], splits: Sequence[str]) -> None:
-    """Every split must test the same classes: otherwise their accuracies cannot be averaged."""
-    tested = {
-        split: {video.label for video in videos_of(videos, split, TEST, labelled=True)} for split in splits
-    }
-    for label in sorted(set().union(*tested.values())):
-        lacking = [split for split in splits if label not in tested[split]]
-        if lacking:
-            raise DatasetError(
-                f"class '{label}' is tested in split '{next(s for s in splits if s not in lacking)}' and not "
-                f"in split '{lacking[0]}'",
-                "give some of its videos the values 'train' and 'test' there, or leave the split out of "
-                "'splits:'",
-            )
-
-
-def check_files(videos: Sequence[Video], allowed_missing: float, advice: str) -> None:
-    """Some videos of a public data set are always missing; most of them must be there.
-
-    Args:
-        videos: the videos of the list.
-        allowed_missing: fraction that may be missing.
-        advice: where to get the videos and where to put them.
-    """
-    missing = without_file(videos)
-    if len(missing) > allowed_missing * len(videos):
-        examples = "\n".join(f"    {with_likely_file(video.path)}" for video in missing[:3])
-        raise DatasetError(
-            f"{len(missing):,} of {len(videos):,} videos are missing, the first of them:\n{examples}", advice
-        )
 
 
 def with_likely_file(path: Path) -> str:
@@ -155,14 +77,12 @@ def _files_of(videos: Sequence[Video]) -> dict[str, int]:
 
     Every folder is read once: over a network that is far faster than a look at every file.
     """
-    folders: dict[str, dict[str, int]] = {}
+    files_in = cache(_files_in)
     found = {}
     for video in videos:
         folder, name = os.path.split(video.location)
-        if folder not in folders:
-            folders[folder] = _files_in(folder or os.curdir)
-        if name in folders[folder]:
-            found[video.id] = folders[folder][name]
+        if (inode := files_in(folder or os.curdir).get(name)) is not None:
+            found[video.id] = inode
     return found
 
 

@@ -7,10 +7,11 @@ import csv
 import gc
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields
+from operator import itemgetter
 from pathlib import Path
 
 from cocon.errors import DatasetError
-from cocon.files import atomic_path
+from cocon.files import atomic_text
 from cocon.shards.format import UNKNOWN, FileState, sha256_in
 from cocon.text.tables import open_table
 from cocon.text.words import look_alike
@@ -86,18 +87,16 @@ class Facts:
 
 
 _HEAD, _FACTS = ("id", "path", "label"), tuple(field.name for field in fields(Facts))
+_READ = ("id", "path", "label", "group", "size", "modified", "checksum", "status")
 #: as :func:`cocon.text.tables.open_table` wants them; a table made by hand needs the first two
 COLUMNS: dict[str, tuple[str, ...]] = dict.fromkeys((*_HEAD, "group", *_FACTS), ())
 
 
 def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Facts] | None = None) -> None:
     """Write the table: id, path, label, split_1, split_2, ..., group, and the facts by id as far as known."""
-    names = in_order({name for video in videos for name in video.splits})
+    names = splits_of(videos)
     known = facts or {}
-    with (
-        atomic_path(path) as temporary,
-        temporary.open("w", newline="", encoding="utf-8", errors="surrogateescape") as handle,
-    ):
+    with atomic_text(path) as handle:
         writer = csv.writer(handle)
         writer.writerow([*_HEAD, *(f"{_PREFIX}{name}" for name in names), "group", *_FACTS])
         for video in videos:
@@ -117,24 +116,20 @@ def read_manifest(path: Path) -> list[Video]:
         raise DatasetError(f"there is no manifest {path}", "run the workflow, or `cocon index`, first")
     with open_table(Path(path), COLUMNS) as table, no_collection():
         table.need("id", "path")
-        header = table.columns
-        columns = {name: number for number, name in enumerate(header)}
-        at_source = [columns.get(name, len(header)) for name in ("size", "modified", "checksum")]
-        at_size, at_status = at_source[0], columns.get("status", len(header))
+        columns = {name: number for number, name in enumerate(table.columns)}
         splits = [(name.removeprefix(_PREFIX), n) for name, n in columns.items() if name.startswith(_PREFIX)]
         # A column that a hand-made table lacks is read from an empty cell after all others.
-        at_id, at_path, at_label, at_group = (
-            columns.get(name, len(header)) for name in ("id", "path", "label", "group")
-        )
+        cells = itemgetter(*(columns.get(name, -1) for name in _READ))
         videos = []
         for line, row in table.rows():
             row.append("")
-            if not row[at_id] or not row[at_path]:
+            video_id, location, label, group, size, modified, checksum, status = cells(row)
+            if not video_id or not location:
                 raise DatasetError(f"{path}, line {line}: the columns id and path must not be empty")
             roles = {name: row[number] for name, number in splits}
-            source = _source(*(row[number] for number in at_source))
-            there = False if row[at_status] == "missing" else bool(row[at_size]) or None
-            videos.append(Video(row[at_id], row[at_path], row[at_label], row[at_group], roles, source, there))
+            source = _source(size, modified, checksum)
+            there = False if status == "missing" else bool(size) or None
+            videos.append(Video(video_id, location, label, group, roles, source, there))
     return videos
 
 
@@ -165,6 +160,11 @@ def in_order(splits: Iterable[str]) -> list[str]:
     return sorted(splits, key=lambda name: (len(name), name))
 
 
+def splits_of(videos: Iterable[Video]) -> list[str]:
+    """The names of all splits that the videos have, in order."""
+    return in_order({name for video in videos for name in video.splits})
+
+
 def videos_of(videos: Sequence[Video], split: str, role: str, *, labelled: bool = False) -> list[Video]:
     """The videos with a role in a split; only those with a label when ``labelled``.
 
@@ -172,8 +172,8 @@ def videos_of(videos: Sequence[Video], split: str, role: str, *, labelled: bool 
         DatasetError: when the data set does not have that split.
     """
     if not any(split in video.splits for video in videos):
-        names = {name for video in videos for name in video.splits}
-        raise DatasetError(f"there is no split '{split}'; there are: {', '.join(in_order(names)) or 'none'}")
+        names = ", ".join(splits_of(videos)) or "none"
+        raise DatasetError(f"there is no split '{split}'; there are: {names}")
     return [v for v in videos if v.splits.get(split) == role and (v.label or not labelled)]
 
 

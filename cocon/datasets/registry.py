@@ -1,16 +1,16 @@
-"""Every kind of data set by name.
+"""Every kind of data set by name, and the checks that its list of videos must pass.
 
-A new one is a module with its ``SOURCE``, a line here, and a class in the schema.
+A new kind is a module with its ``SOURCE``, a line here, and a class in the schema.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from pkgutil import resolve_name
 from typing import Any
 
-from cocon.datasets.list_checks import check_classes, check_ids, check_same_classes
-from cocon.datasets.manifest import VALIDATION, Video, no_collection
+from cocon.datasets.manifest import TEST, TRAIN, VALIDATION, Video, no_collection, videos_of
 from cocon.datasets.source import Source
 from cocon.datasets.splits import evaluated_splits, tested_instead
 from cocon.errors import DatasetError
@@ -44,7 +44,7 @@ def list_videos(settings: Any) -> list[Video]:
     """
     with no_collection():
         videos: Sequence[Video] = source(settings.kind).list_videos(settings)
-    check_ids(videos)
+    _check_ids(videos)
     if settings.shards > max(len(videos), FEW_SHARDS):
         raise DatasetError(
             f"{settings.shards:,} shards for {len(videos):,} video{'s' * (len(videos) > 1)}: most are empty",
@@ -69,6 +69,68 @@ def check_labels(settings: Any, videos: Sequence[Video]) -> None:
     folds = bool(getattr(settings, "folds", None))
     splits = evaluated_splits(settings, videos)
     for split in splits:
-        check_classes(videos, split, folds=folds)
+        _check_classes(videos, split, folds=folds)
     if not folds:
-        check_same_classes(videos, splits)
+        _check_same_classes(videos, splits)
+
+
+def _check_ids(videos: Sequence[Video]) -> None:
+    """Two videos must not have the same id (``a.mp4`` and ``a.avi`` do)."""
+    if not videos:
+        raise DatasetError("the data set has no videos", "add rows to its table, or files to its folder")
+    for video_id, count in Counter(video.id for video in videos).items():
+        if count > 1:
+            paths = ", ".join(str(video.path) for video in videos if video.id == video_id)
+            raise DatasetError(
+                f"{count} videos have the id '{video_id}': {paths}", "rename or remove all but one of them"
+            )
+
+
+def _check_classes(videos: Sequence[Video], split: str, *, folds: bool) -> None:
+    """Every class must have a video to learn from and one to be tested on.
+
+    Args:
+        videos: those of the lists.
+        split: name of the split.
+        folds: it is one fold of several: it need not test every class, another one does.
+    """
+    learned = Counter(video.label for video in videos_of(videos, split, TRAIN, labelled=True))
+    tested = Counter(video.label for video in videos_of(videos, split, TEST, labelled=True))
+    if not learned or not tested:
+        role = TEST if learned else TRAIN
+        hint = "give some videos a label and the split value 'train', and others 'test'"
+        if role == TEST and videos_of(videos, split, VALIDATION, labelled=True):
+            hint = "set 'evaluate_on: validation' of this data set, or write 'test' in place of 'validation'"
+        raise DatasetError(f"split '{split}' has no labelled {role} video", hint)
+    for label in sorted(learned.keys() | tested.keys()):
+        if folds and tested[label] and not learned[label]:
+            raise DatasetError(
+                f"fold '{split}' tests all videos of the class '{label}' ({tested[label]}), none is left to "
+                "train on",
+                "a class needs videos of two groups at least: add some, or empty its label to use it for "
+                "pretraining only",
+            )
+        if not folds and not (learned[label] and tested[label]):
+            have, lack = (TRAIN, TEST) if learned[label] else (TEST, TRAIN)
+            count = learned[label] + tested[label]
+            raise DatasetError(
+                f"class '{label}' has {count} {have} video{'s' * (count > 1)} and no {lack} video "
+                f"in split '{split}'",
+                f"add a {lack} video of this class, or empty its label to use it for pretraining only",
+            )
+
+
+def _check_same_classes(videos: Sequence[Video], splits: Sequence[str]) -> None:
+    """Every split must test the same classes: otherwise their accuracies cannot be averaged."""
+    tested = {
+        split: {video.label for video in videos_of(videos, split, TEST, labelled=True)} for split in splits
+    }
+    for label in sorted(set().union(*tested.values())):
+        lacking = [split for split in splits if label not in tested[split]]
+        if lacking:
+            raise DatasetError(
+                f"class '{label}' is tested in split '{next(s for s in splits if s not in lacking)}' and not "
+                f"in split '{lacking[0]}'",
+                "give some of its videos the values 'train' and 'test' there, or leave the split out of "
+                "'splits:'",
+            )

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from cocon.config.schema import ALL, COMMON, EACH
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, in_order, videos_of
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of, videos_of
 from cocon.errors import DatasetError
 
 #: in place of a split: takes part in any of them
@@ -27,7 +27,7 @@ def evaluated_splits(settings: Any, videos: Sequence[Video]) -> tuple[str, ...]:
         videos: those of its lists.
     """
     chosen: tuple[str, ...] = settings.splits
-    return chosen or tuple(in_order({name for video in videos for name in video.splits}))
+    return chosen or tuple(splits_of(videos))
 
 
 def stand_apart(settings: Any, listed: int) -> bool:
@@ -68,7 +68,7 @@ def tested_instead(videos: Sequence[Video], role: str) -> list[Video]:
     Raises:
         DatasetError: a split has no video with that role.
     """
-    for split in in_order({name for video in videos for name in video.splits}):
+    for split in splits_of(videos):
         if not videos_of(videos, split, role, labelled=True):
             raise DatasetError(
                 f"split '{split}' has no labelled {role} video, and evaluate_on is '{role}'",
@@ -179,11 +179,8 @@ def divide(classes_of: Mapping[str, Sequence[str]], count: int) -> list[set[str]
     dealt: list[Counter[str]] = [Counter() for _ in range(count)]
     for group in sorted(counts, key=lambda group: (-counts[group].total(), min(counts[group]), group)):
         own = counts[group]
-
-        def load(fold: int, own: Counter[str] = own) -> tuple[int, int, int]:
-            return dealt[fold].total(), sum(n * dealt[fold][label] for label, n in own.items()), fold
-
-        chosen = min(range(count), key=load)
+        loads = [(fold.total(), sum(n * fold[label] for label, n in own.items())) for fold in dealt]
+        chosen = loads.index(min(loads))
         folds[chosen].add(group)
         dealt[chosen] += own
     return sorted(folds, key=min)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
+from itertools import product
 from pathlib import Path
 
 from cocon.config.schema import Ucf101Dataset
@@ -27,22 +29,19 @@ _OFFICIAL = Official(
 )
 _LIST_NAME = re.compile(r"classInd\.txt|(train|test)list0[123]\.txt")
 _CRCV = "https://www.crcv.ucf.edu"
+_ZIP = "UCF101TrainTestSplits-RecognitionTask.zip"
 # Sizes and hashes: those that torchvision and TensorFlow Datasets check, and the server's own Content-Length.
-_LISTS: tuple[Part, ...] = (
+_LISTS = Archive(
+    _ZIP,
     (
-        Archive(
-            "UCF101TrainTestSplits-RecognitionTask.zip",
-            (
-                f"{_CRCV}/data/UCF101/UCF101TrainTestSplits-RecognitionTask.zip",
-                f"{_CRCV}/wp-content/uploads/2019/03/UCF101TrainTestSplits-RecognitionTask.zip",
-                "http://crcv.ucf.edu/data/UCF101/UCF101TrainTestSplits-RecognitionTask.zip",
-                "https://huggingface.co/datasets/quchenyuan/UCF101-ZIP/resolve/main/"
-                "UCF101TrainTestSplits-RecognitionTask.zip",
-            ),
-            Pin(113_943, "5c0d1a53b8ed364a2ac830a73f405e51bece7d98ce1254fd19ed4a36b224bd27"),
-        ),
+        f"{_CRCV}/data/UCF101/{_ZIP}",
+        f"{_CRCV}/wp-content/uploads/2019/03/{_ZIP}",
+        f"http://crcv.ucf.edu/data/UCF101/{_ZIP}",
+        f"https://huggingface.co/datasets/quchenyuan/UCF101-ZIP/resolve/main/{_ZIP}",
     ),
+    Pin(113_943, "5c0d1a53b8ed364a2ac830a73f405e51bece7d98ce1254fd19ed4a36b224bd27"),
 )
+#: the authors' rar, or the zip of the THUMOS challenge, which has the same in one folder
 _VIDEOS: Part = (
     Archive(
         "UCF101.rar",
@@ -59,12 +58,8 @@ _VIDEOS: Part = (
         Pin(6_960_400_115, "dabf56f573cd19c79e096563529fec8126a2a34e18e10c72eb621dd687532b0d"),
     ),
 )
+_DOWNLOAD = Download(_LIST_NAME, ((_LISTS,),), lambda fetch: [_VIDEOS])
 _NAME = re.compile(r"(?P<label>[^/]+)/v_\w+_(?P<group>g\d+)_c\d+")
-
-
-def list_parts(fetch: object) -> list[Part]:
-    """The videos: the authors' rar, or the zip of the THUMOS challenge, which has the same in one folder."""
-    return [_VIDEOS]
 
 
 def list_videos(settings: Ucf101Dataset) -> list[Video]:
@@ -73,38 +68,32 @@ def list_videos(settings: Ucf101Dataset) -> list[Video]:
     Raises:
         DatasetError: when a list is missing or has a line of another form.
     """
-    roles: dict[str, dict[str, str]] = {}
-    for split in SPLITS:
-        for role in (TRAIN, TEST):
-            for name in _names(settings.lists / f"{role}list0{split}.txt"):
-                roles.setdefault(name, dict.fromkeys(SPLITS, UNUSED))[split] = role
-    return [_video(settings.videos, name, splits) for name, splits in roles.items()]
+    videos: dict[str, Video] = {}
+    for split, role in product(SPLITS, (TRAIN, TEST)):
+        for name, label, group in _entries(settings.lists / f"{role}list0{split}.txt"):
+            if name not in videos:
+                file, roles = settings.videos / name, dict.fromkeys(SPLITS, UNUSED)
+                videos[name] = Video(name.removesuffix(".avi"), file, label, f"{label}_{group}", roles)
+            videos[name].splits[split] = role
+    return list(videos.values())
 
 
-def _names(path: Path) -> list[str]:
+def _entries(path: Path) -> Iterator[tuple[str, str, str]]:
+    """Name, class and group of the videos of a list."""
     if not path.is_file():
         raise DatasetError(
             f"the split list {path} is missing",
-            "run `cocon data get` for this data set, or unpack UCF101TrainTestSplits-RecognitionTask.zip "
+            f"run `cocon data get` for this data set, or unpack {_ZIP} "
             f"(https://www.crcv.ucf.edu/data/UCF101.php) so that its files lie in {path.parent}",
         )
     # Lines are "Class/name.avi 1" (train) or "Class/name.avi" (test), with CRLF.
-    names = []
     for line, name, _ in read_list(path):
-        if not _NAME.match(name) or not name.endswith(VIDEO_SUFFIXES):
+        if not (match := _NAME.match(name)) or not name.endswith(VIDEO_SUFFIXES):
             raise DatasetError(
                 f"{path}, line {line}: '{name}' is not of the form Class/v_Class_g01_c01.avi",
                 "take the official list",
             )
-        names.append(name)
-    return names
+        yield name, match["label"], match["group"]
 
 
-def _video(folder: Path, name: str, splits: dict[str, str]) -> Video:
-    match = _NAME.match(name)
-    assert match is not None
-    label = match["label"]
-    return Video(name.removesuffix(".avi"), folder / name, label, f"{label}_{match['group']}", splits)
-
-
-SOURCE = Source("UCF101", list_videos, _ADVICE, _OFFICIAL, Download(_LIST_NAME, _LISTS, list_parts))
+SOURCE = Source("UCF101", list_videos, _ADVICE, _OFFICIAL, _DOWNLOAD)

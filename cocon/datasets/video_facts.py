@@ -67,12 +67,8 @@ def facts_of_all(videos: Sequence[Video], memory: Path, processes: int = 1) -> I
     with file_lock(memory.with_name(f"{memory.name}.lock")):
         known = _recall(memory)
         keys = {video.id: _key(video.path) for video in videos}
-        waiting = []
-        for video in videos:
-            if keys[video.id] in known:
-                yield video.id, known[keys[video.id]]
-            else:
-                waiting.append(video)
+        yield from ((name, known[key]) for name, key in keys.items() if key in known)
+        waiting = [video for video in videos if keys[video.id] not in known]
         with memory.open("a", encoding="utf-8", errors="surrogateescape") as handle:
             for video, facts in _read(waiting, processes):
                 if key := keys[video.id]:

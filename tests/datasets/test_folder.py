@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.availability import advice
-from cocon.datasets.list_checks import check_files, without_file
+from cocon.datasets.availability import check_videos
+from cocon.datasets.list_checks import without_file
 from cocon.datasets.registry import check_labels, list_videos
 from cocon.datasets.video_facts import glance
 from cocon.errors import DatasetError
@@ -110,7 +110,7 @@ def test_a_file_that_is_written_otherwise_is_named(
     settings = dataset(tmp_path, f"video,label,split\n{written},x,train\nb.mp4,x,test\n")
     (tmp_path / "b.mp4").touch()
     with pytest.raises(DatasetError, match="1 of 2 videos are missing") as error:
-        check_files(list_videos(settings), 0.05, advice("mine", settings))
+        check_videos("mine", settings, list_videos(settings), 0.05)
     assert error.value.message.endswith(f"{tmp_path}/{sentence.format(folder=tmp_path)}")
     assert "table" in error.value.hint
 
@@ -187,9 +187,10 @@ def test_a_link_that_leads_to_itself_is_missing_and_its_neighbours_are_not(tmp_p
     (tmp_path / "walk" / "b.mp4").symlink_to("a.mp4")
     (tmp_path / "walk" / "c.mp4").write_bytes(b"video")
     rows = "".join(f"walk/{name}.mp4,walk,train\n" for name in "abc")
-    videos = list_videos(dataset(tmp_path, f"video,label,split\n{rows}"))
+    settings = dataset(tmp_path, f"video,label,split\n{rows}")
+    videos = list_videos(settings)
     assert [video.id for video in without_file(videos)] == ["walk/a", "walk/b"]
     with pytest.raises(DatasetError, match="2 of 3 videos are missing"):
-        check_files(videos, 0.05, "")
+        check_videos("mine", settings, videos, 0.05)
     assert [glance(video.path).status for video in videos] == ["missing", "missing", ""]
     assert glance(tmp_path / ("x" * 300)).status == "missing"

@@ -8,7 +8,6 @@ import pytest
 from cocon.config.schema import Hmdb51Dataset, Kinetics400Dataset, Ucf101Dataset
 from cocon.datasets import hmdb51
 from cocon.datasets.availability import advice, check_videos
-from cocon.datasets.list_checks import check_files
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
 
@@ -226,17 +225,18 @@ def test_a_list_that_was_cut_is_named(tiny_ucf: Path, caplog: pytest.LogCaptureF
 
 def test_missing_videos_are_counted_and_named(tiny_ucf: Path, tmp_path: Path) -> None:
     folder = tmp_path / "videos"
-    videos = list_videos(ucf(tiny_ucf, folder))
+    settings = ucf(tiny_ucf, folder)
+    videos = list_videos(settings)
     with pytest.raises(DatasetError, match="6 of 6 videos are missing") as error:
-        check_files(videos, 0.05, advice("ucf101", ucf(tiny_ucf, folder)))
+        check_videos("ucf101", settings, videos, 0.05)
     assert str(folder / "Run" / "v_Run_g01_c01.avi") in str(error.value)
     assert str(folder) in error.value.hint
     for video in videos[:5]:
         video.path.parent.mkdir(parents=True, exist_ok=True)
         video.path.touch()
-    check_files(videos, 0.2, "")
+    check_videos("ucf101", settings, videos, 0.2)
     with pytest.raises(DatasetError, match="1 of 6"):
-        check_files(videos, 0.1, "")
+        check_videos("ucf101", settings, videos, 0.1)
 
 
 @pytest.mark.parametrize("section", [Ucf101Dataset, Hmdb51Dataset, Kinetics400Dataset])
