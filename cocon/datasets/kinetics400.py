@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import filecmp
 import os
 import re
@@ -119,10 +118,12 @@ def _folder_that_counts(videos: Path, name: str, folders: list[str]) -> str:
 
 def _seconds(text: str, table: Path, line: int) -> int:
     """A time as the lists have it, or as other programs write it: 10 or 10.0."""
-    with contextlib.suppress(ValueError):
+    try:
         seconds = float(text)
         if seconds.is_integer() and seconds >= 0:
             return int(seconds)
+    except ValueError:
+        pass
     raise DatasetError(
         f"{table}, line {line}: the time '{text}' is not a whole number of seconds",
         "take the official list, or correct the line",

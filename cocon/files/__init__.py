@@ -304,9 +304,15 @@ def videos_below(folder: Path, above: frozenset[str] = frozenset()) -> Iterator[
     for entry in sorted(os.scandir(folder), key=lambda entry: entry.name):
         if entry.name.startswith("."):
             continue
-        # is_dir() alone fails for a link that leads to itself.
-        if os.path.isdir(entry) if entry.is_symlink() else entry.is_dir():
+        if _is_folder(entry):
             if not entry.is_symlink() or os.path.realpath(entry) not in above:
                 yield from videos_below(folder / entry.name, above)
         elif entry.name.lower().endswith(VIDEO_SUFFIXES):
             yield folder / entry.name
+
+
+def _is_folder(entry: os.DirEntry[str]) -> bool:
+    try:
+        return entry.is_dir()
+    except OSError:  # a link that leads to itself
+        return False
