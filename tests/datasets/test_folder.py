@@ -4,12 +4,12 @@ from pathlib import Path
 
 import pytest
 
-from cocon.config.schema import FolderDataset
 from cocon.datasets.availability import check_videos
 from cocon.datasets.list_checks import without_file
 from cocon.datasets.registry import check_labels, list_videos
 from cocon.datasets.video_facts import glance
 from cocon.errors import DatasetError
+from tests.datasets.cases import dataset, put, refusal
 
 GOOD = """\
 video,label,split
@@ -18,11 +18,6 @@ walk/b.mp4,walk,test
 run/c.mp4,run,train
 run/d.avi,run,test
 """
-
-
-def dataset(folder: Path, table: str) -> FolderDataset:
-    (folder / "table.csv").write_text(table, encoding="utf-8")
-    return FolderDataset(kind="folder", recipe="r", shards=1, videos=folder, table=folder / "table.csv")
 
 
 def test_rows_become_videos(tmp_path: Path) -> None:
@@ -78,10 +73,8 @@ def test_a_table_from_a_spreadsheet(tmp_path: Path) -> None:
 def test_one_sentence_says_what_is_wrong_and_one_what_to_do(
     tmp_path: Path, table: str, sentence: str
 ) -> None:
-    with pytest.raises(DatasetError) as error:
+    with refusal(sentence):
         list_videos(dataset(tmp_path, table))
-    assert sentence in error.value.message
-    assert error.value.hint
 
 
 def test_folder_and_table_must_be_there(tmp_path: Path) -> None:
@@ -105,8 +98,7 @@ def test_folder_and_table_must_be_there(tmp_path: Path) -> None:
 def test_a_file_that_is_written_otherwise_is_named(
     tmp_path: Path, written: str, there: str, sentence: str
 ) -> None:
-    (tmp_path / there).parent.mkdir()
-    (tmp_path / there).touch()
+    put(tmp_path / there)
     settings = dataset(tmp_path, f"video,label,split\n{written},x,train\nb.mp4,x,test\n")
     (tmp_path / "b.mp4").touch()
     with pytest.raises(DatasetError, match="1 of 2 videos are missing") as error:
@@ -130,14 +122,12 @@ def test_an_evaluation_needs_labels_and_pretraining_does_not(
 ) -> None:
     settings = dataset(tmp_path, table)
     videos = list_videos(settings)
-    with pytest.raises(DatasetError) as error:
+    with refusal(sentence):
         check_labels(settings, videos)
-    assert sentence in error.value.message
-    assert error.value.hint
 
 
 def test_a_split_that_is_not_there_is_named(tmp_path: Path) -> None:
-    settings = dataset(tmp_path, GOOD).model_copy(update={"splits": ("1", "2")})
+    settings = dataset(tmp_path, GOOD, splits=("1", "2"))
     with pytest.raises(DatasetError, match="no split '2'"):
         check_labels(settings, list_videos(settings))
 
@@ -171,21 +161,18 @@ def test_cells_after_the_last_column_may_be_empty(tmp_path: Path) -> None:
 )
 def test_a_file_is_found_in_any_form_of_its_letters(tmp_path: Path, written: str, there: str) -> None:
     """As macOS, Linux and Windows write them; the id is that of the table, whether there are files or not."""
-    settings = dataset(tmp_path, "")
-    settings.table.write_text(f"video,label,split\n{written},x,train\n", errors="surrogateescape")
+    settings = dataset(tmp_path, f"video,label,split\n{written},x,train\n")
     (before,) = list_videos(settings)
-    (tmp_path / there).parent.mkdir(exist_ok=True)
-    (tmp_path / there).touch()
+    put(tmp_path / there)
     (video,) = list_videos(settings)
     assert (before.path, video.path) == (tmp_path / written, tmp_path / there)
     assert video.id == before.id == written.removesuffix(".mp4")
 
 
 def test_a_link_that_leads_to_itself_is_missing_and_its_neighbours_are_not(tmp_path: Path) -> None:
-    (tmp_path / "walk").mkdir()
+    put(tmp_path / "walk" / "c.mp4", b"video")
     (tmp_path / "walk" / "a.mp4").symlink_to("b.mp4")
     (tmp_path / "walk" / "b.mp4").symlink_to("a.mp4")
-    (tmp_path / "walk" / "c.mp4").write_bytes(b"video")
     rows = "".join(f"walk/{name}.mp4,walk,train\n" for name in "abc")
     settings = dataset(tmp_path, f"video,label,split\n{rows}")
     videos = list_videos(settings)
@@ -193,4 +180,10 @@ def test_a_link_that_leads_to_itself_is_missing_and_its_neighbours_are_not(tmp_p
     with pytest.raises(DatasetError, match="2 of 3 videos are missing"):
         check_videos("mine", settings, videos, 0.05)
     assert [glance(video.path).status for video in videos] == ["missing", "missing", ""]
-    assert glance(tmp_path / ("x" * 300)).status == "missing"
+
+
+def test_many_more_shards_than_videos(tmp_path: Path) -> None:
+    assert len(list_videos(dataset(tmp_path, GOOD, shards=100))) == 4
+    with pytest.raises(DatasetError, match="1,000 shards for 4 videos") as error:
+        list_videos(dataset(tmp_path, GOOD, shards=1000))
+    assert error.value.hint == "set shards to 1"

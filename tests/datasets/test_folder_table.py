@@ -1,18 +1,17 @@
 from __future__ import annotations
 
-from collections import defaultdict
 from pathlib import Path
 
 import pytest
 
 from cocon.datasets.folder_table import FolderTable, table_from_folder
 from cocon.errors import DatasetError
+from tests.datasets.cases import put
 
 
 def table_of(folder: Path, *names: str) -> FolderTable:
     for name in names:
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).touch()
+        put(folder / name)
     return table_from_folder(folder)
 
 
@@ -77,11 +76,8 @@ def test_groups_are_never_divided(tmp_path: Path, name: str) -> None:
         for n in (1, 2)
     ]
     table = table_of(tmp_path, *names)
-    sides = defaultdict(set)
-    for row in table.rows:
-        sides[row.group].add(row.split)
-    assert {group for group, roles in sides.items() if roles == {"test"}} == {"g11", "g12"}
-    assert all(len(roles) == 1 for roles in sides.values())
+    expected = {(f"g{group}", "test" if group > 10 else "train") for group in range(5, 13)}
+    assert {(row.group, row.split) for row in table.rows} == expected
     assert not table.every_video_alone
 
 
@@ -91,10 +87,8 @@ def test_every_class_is_on_both_sides_or_has_no_label(tmp_path: Path) -> None:
     table = table_of(
         tmp_path, *(f"{pair}/{n}.mp4" for pair in pairs for n in "xy"), "one/9/x.mp4", "one/9/y.mp4"
     )
-    roles = defaultdict(set)
-    for row in table.rows:
-        roles[row.label].add(row.split)
-    assert roles == {"a": {"train", "test"}, "b": {"train", "test"}, "c": {"train", "test"}, "": {"train"}}
+    both = {(label, role) for label in "abc" for role in ("train", "test")}
+    assert {(row.label, row.split) for row in table.rows} == both | {("", "train")}
     assert table.without_test == ("one",)
     assert {row.group for row in table.rows if row.label} == set(pairs)
 
@@ -107,16 +101,12 @@ def test_without_classes_the_videos_are_learned_from(tmp_path: Path, names: tupl
 
 
 def test_links_are_followed_and_circles_end(tmp_path: Path) -> None:
-    (tmp_path / "disk").mkdir()
-    (tmp_path / "disk" / "a.mp4").touch()
-    (tmp_path / "videos" / "run").mkdir(parents=True)
+    put(tmp_path / "disk" / "a.mp4")
+    put(tmp_path / "videos" / "run" / "b.mp4")
     (tmp_path / "videos" / "walk").symlink_to(tmp_path / "disk")
     (tmp_path / "videos" / "run" / "up").symlink_to(tmp_path / "videos")
     (tmp_path / "videos" / "run" / "itself").symlink_to("itself")
-    assert [row.video for row in table_of(tmp_path / "videos", "run/b.mp4").rows] == [
-        "run/b.mp4",
-        "walk/a.mp4",
-    ]
+    assert [row.video for row in table_of(tmp_path / "videos").rows] == ["run/b.mp4", "walk/a.mp4"]
 
 
 def test_a_folder_without_videos_is_an_error(tmp_path: Path) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import json
 from pathlib import Path
 from typing import Any
@@ -14,15 +13,15 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.registry import list_videos
 from cocon.shards import shard_of
 from cocon.workflow.lists import as_text, members_of, states_of
+from tests.datasets.cases import put, rows_in
 
 NAMES = [f"v{number}" for number in range(12)]
 
 
 @pytest.fixture
 def settings(tmp_path: Path) -> dict[str, Any]:
-    (tmp_path / "v").mkdir()
     for name in NAMES[1:]:  # one is missing
-        (tmp_path / "v" / f"{name}.mp4").write_bytes(b"video")
+        put(tmp_path / "v" / f"{name}.mp4", b"video")
     rows = "".join(f"{name}.mp4,x,train\n" for name in NAMES)
     (tmp_path / "t.csv").write_text(f"video,label,split\n{rows}")
     section = {"kind": "folder", "recipe": "r", "shards": 2}
@@ -31,8 +30,7 @@ def settings(tmp_path: Path) -> dict[str, Any]:
 
 def listed(settings: dict[str, Any], output: Path, *options: str) -> list[dict[str, str]]:
     assert main(["index", "--settings", json.dumps(settings), "--output", str(output), *options]) == 0
-    with output.open() as table:
-        return list(csv.DictReader(table))
+    return rows_in(output)
 
 
 def members(settings: dict[str, Any], shard: int) -> str:
@@ -52,8 +50,25 @@ def test_a_shard_has_its_part_and_knows_what_is_missing(
         found += listed(settings, tmp_path / "shard.csv", *options)
     assert sorted(row["id"] for row in found) == sorted(NAMES)
     assert {row["id"] for row in found if row["status"] == "missing"} == {"v0"}
-    whole = listed(settings, tmp_path / "all.csv")
-    assert {bool(row["modified"]) for row in whole if row["id"] != "v0"} == {tracked}
+
+
+@pytest.mark.parametrize("tracked", [True, False])
+def test_files_that_are_tracked_are_described(
+    settings: dict[str, Any], tmp_path: Path, tracked: bool
+) -> None:
+    rows = listed(settings | {"track_videos": tracked}, tmp_path / "all.csv")
+    there = [("5", str(path.stat().st_mtime_ns), "") for path in sorted((tmp_path / "v").iterdir())]
+    expected = [("", "", "missing"), *there] if tracked else [("", "", "")] * len(NAMES)
+    assert [(row["size"], row["modified"], row["status"]) for row in rows] == expected
+
+
+def test_the_manifest_needs_no_labels(
+    settings: dict[str, Any], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "t.csv").write_text("video,label,split\nv0.mp4,,train\nv1.mp4,,train\n")
+    rows = listed(settings, tmp_path / "m.csv")
+    assert [(row["id"], row["status"]) for row in rows] == [("v0", "missing"), ("v1", "")]
+    assert "m.csv: 2 videos, 0 classes" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("change", ["another file", "another row"])

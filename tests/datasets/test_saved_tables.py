@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import csv
 from pathlib import Path
 
 import pytest
 
 from cocon.cli import main
+from tests.datasets.cases import put, rows_in
 
 CLEAN = """\
 video,label,split
@@ -25,23 +25,18 @@ def check(folder: Path, table: bytes | None, name: str = "table.csv") -> tuple[i
     """The exit status of ``cocon data check``, and the rows of the manifest that it writes."""
     for line in ROWS.splitlines():
         video = folder / "videos" / line.partition(",")[0]
-        video.parent.mkdir(parents=True, exist_ok=True)
         if not video.exists():
-            video.write_bytes(line.encode())
+            put(video, line)
     section = f"kind: folder, recipe: r, shards: 1, videos: '{folder}/videos'"
     if table is not None:
-        (folder / name).write_bytes(table)
-        section += f", table: '{folder / name}'"
+        section += f", table: '{put(folder / name, table)}'"
     (folder / "config.yaml").write_text(
         f"datasets: {{mine: {{{section}}}}}\nrecipes: {{r: {{}}}}\nresults: '{folder}'\n"
     )
     output = folder / "checked.csv"
     config = ["--config", str(folder / "config.yaml"), "--output", str(output)]
     status = main(["data", "check", "mine", "--no-decode", *config])
-    if not output.exists():
-        return status, []
-    with output.open() as handle:
-        return status, list(csv.DictReader(handle))
+    return status, rows_in(output) if output.exists() else []
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from cocon.config.load import parse_settings
-from cocon.config.schema import FolderDataset, Ucf101Dataset
+from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import Video, in_order, read_manifest, write_manifest
 from cocon.datasets.registry import check_labels, list_videos
 from cocon.datasets.splits import (
@@ -19,6 +19,7 @@ from cocon.datasets.splits import (
     with_labels_to_choose_by,
 )
 from cocon.errors import ConfigError, DatasetError
+from tests.datasets.cases import dataset, refusal, section
 
 TABLE = """\
 video,label,split_2,group,split_1
@@ -31,14 +32,12 @@ more/f.mp4,,train,,train
 """
 
 
-def section(folder: Path, table: str = TABLE, **keys: object) -> FolderDataset:
-    (folder / "table.csv").write_text(table)
-    base = {"kind": "folder", "recipe": "r", "shards": 1, "videos": folder, "table": folder / "table.csv"}
-    return FolderDataset.model_validate(base | keys)
+def pretrained(videos: list[Video], split: str) -> list[str]:
+    return [video.id for video in pretraining_videos(videos, split)]
 
 
 def test_columns_are_splits_wherever_they_stand(tmp_path: Path) -> None:
-    settings = section(tmp_path)
+    settings = dataset(tmp_path, TABLE)
     videos = {video.id: video for video in list_videos(settings)}
     assert videos["walk/a"].splits == {"1": "train", "2": "test"}
     assert videos["run/e"].splits == {"1": "", "2": ""}, "it takes part in none"
@@ -47,7 +46,7 @@ def test_columns_are_splits_wherever_they_stand(tmp_path: Path) -> None:
 
 
 def test_a_single_split_is_what_it_always_was(tmp_path: Path) -> None:
-    one = section(tmp_path, "video,label,split\na.mp4,x,train\nb.mp4,x,none\n")
+    one = dataset(tmp_path, "video,label,split\na.mp4,x,train\nb.mp4,x,none\n")
     assert [video.splits for video in list_videos(one)] == [{"1": "train"}, {"1": ""}]
     assert evaluated_splits(one, list_videos(one)) == pretraining_splits(one, list_videos(one)) == ("1",)
 
@@ -66,10 +65,8 @@ def test_a_single_split_is_what_it_always_was(tmp_path: Path) -> None:
 )
 def test_columns_that_contradict_each_other(tmp_path: Path, header: str, sentence: str) -> None:
     table = f"{header}\na.mp4,x{',train' * (header.count(',') - 1)}\n"
-    with pytest.raises(DatasetError) as error:
-        list_videos(section(tmp_path, table))
-    assert sentence in error.value.message
-    assert error.value.hint
+    with refusal(sentence):
+        list_videos(dataset(tmp_path, table))
 
 
 @pytest.mark.parametrize(
@@ -81,7 +78,7 @@ def test_columns_that_contradict_each_other(tmp_path: Path, header: str, sentenc
 )
 def test_cells_of_any_split_are_looked_at(tmp_path: Path, row: str, sentence: str) -> None:
     with pytest.raises(DatasetError, match=sentence):
-        list_videos(section(tmp_path, f"{TABLE}{row}\n"))
+        list_videos(dataset(tmp_path, f"{TABLE}{row}\n"))
 
 
 @pytest.mark.parametrize(
@@ -91,29 +88,22 @@ def test_cells_of_any_split_are_looked_at(tmp_path: Path, row: str, sentence: st
         (TABLE.replace(",train,g2", ",none,g2"), "split '2' has no labelled train video"),
         (TABLE.replace("walk,train", "walk,none"), "class 'walk' has 1 test video and no train video in"),
         (TABLE.replace("d.mp4,run,test", "d.mp4,run,none"), "no test video in split '2'"),
+        (
+            TABLE + "sit/g.mp4,sit,none,g1,train\nsit/h.mp4,sit,none,g2,test\n",
+            "class 'sit' is tested in split '1' and not in split '2'",
+        ),
     ],
-)  # fmt: skip
-def test_every_split_needs_both(tmp_path: Path, table: str, sentence: str) -> None:
-    settings = section(tmp_path, table)
+)
+def test_every_split_trains_and_tests_every_class(tmp_path: Path, table: str, sentence: str) -> None:
+    settings = dataset(tmp_path, table)
     videos = list_videos(settings)
-    with pytest.raises(DatasetError) as error:
+    with refusal(sentence):
         check_labels(settings, videos)
-    assert sentence in error.value.message
-    only_first = section(tmp_path, table, splits=("1",))
-    check_labels(only_first, videos)
-
-
-def test_every_split_tests_the_same_classes(tmp_path: Path) -> None:
-    table = TABLE + "sit/g.mp4,sit,none,g1,train\nsit/h.mp4,sit,none,g2,test\n"
-    settings = section(tmp_path, table)
-    with pytest.raises(DatasetError, match="class 'sit' is tested in split '1' and not in split '2'"):
-        check_labels(settings, list_videos(settings))
-    first = section(tmp_path, table, splits=("1",))
-    check_labels(first, list_videos(first))
+    check_labels(dataset(tmp_path, table, splits=("1",)), videos)
 
 
 def test_a_group_is_written_in_one_way(tmp_path: Path) -> None:
-    settings = section(tmp_path, TABLE.replace("c.mp4,run,train,g2", "c.mp4,run,train,G2"))
+    settings = dataset(tmp_path, TABLE.replace("c.mp4,run,train,g2", "c.mp4,run,train,G2"))
     with pytest.raises(DatasetError, match="has the groups 'G2' and 'g2'") as error:
         list_videos(settings)
     assert error.value.hint == "write one group in one way everywhere"
@@ -137,34 +127,28 @@ def test_folds_are_a_number_or_leave_one_group_out(tmp_path: Path, folds: str, s
 
 
 def test_what_encoders_are_pretrained_on(tmp_path: Path) -> None:
-    videos = list_videos(section(tmp_path))
-
-    def ids(split: str) -> list[str]:
-        return [video.id for video in pretraining_videos(videos, split)]
-
-    assert ids("1") == ["more/f", "run/d", "walk/a"]
-    assert ids("2") == ["more/f", "run/c", "walk/b"]
-    assert ids("common") == ["more/f"]
-    assert ids("all") == [video.id for video in videos]
+    videos = list_videos(dataset(tmp_path, TABLE))
+    assert pretrained(videos, "1") == ["more/f", "run/d", "walk/a"]
+    assert pretrained(videos, "2") == ["more/f", "run/c", "walk/b"]
+    assert pretrained(videos, "common") == ["more/f"]
+    assert pretrained(videos, "all") == [video.id for video in videos]
     expected = {"each": ("1", "2"), "common": ("common",), "all": ("all",), "2": ("2",)}
     for name, splits in expected.items():
-        assert pretraining_splits(section(tmp_path, pretrain_split=name), videos) == splits
-    public = Ucf101Dataset(kind="ucf101", recipe="r", shards=1, videos=tmp_path, lists=tmp_path)
-    several = public.model_copy(update={"splits": ("1", "2")})
+        assert pretraining_splits(dataset(tmp_path, TABLE, pretrain_split=name), videos) == splits
+    several = section("ucf101", videos=tmp_path, lists=tmp_path, splits=("1", "2"))
     assert pretraining_splits(several, []) == ("1",), "as in the paper"
 
 
 def test_nothing_in_common_says_what_to_do(tmp_path: Path) -> None:
-    videos = [video for video in list_videos(section(tmp_path)) if video.id != "more/f"]
-    with pytest.raises(DatasetError, match="no video is a training video in every split") as error:
+    videos = [video for video in list_videos(dataset(tmp_path, TABLE)) if video.id != "more/f"]
+    with refusal("no video is a training video in every split", hint="each"):
         pretraining_videos(videos, "common")
-    assert "each" in error.value.hint
     with pytest.raises(DatasetError, match="no split '3'; there are: 1, 2"):
         pretraining_videos(videos, "3")
 
 
 def test_test_videos_that_the_encoders_have_seen(tmp_path: Path) -> None:
-    videos = list_videos(section(tmp_path))
+    videos = list_videos(dataset(tmp_path, TABLE))
     by_split = {name: pretraining_videos(videos, name) for name in ("1", "2", "common", "all")}
     splits = ("1", "2")
     assert seen_in_pretraining(videos, splits, [by_split["1"], by_split["2"]]) == {}
@@ -175,13 +159,11 @@ def test_test_videos_that_the_encoders_have_seen(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("split", ["1", "common", "all"])
 def test_a_table_of_one_split_gives_the_same_pretraining(tmp_path: Path, split: str) -> None:
-    videos = list_videos(section(tmp_path))
+    videos = list_videos(dataset(tmp_path, TABLE))
     write_manifest(tmp_path / "part.csv", limited_to(videos, split))
     part = read_manifest(tmp_path / "part.csv")
     assert {tuple(video.splits) for video in part} == {(split,)}
-    assert [v.id for v in pretraining_videos(part, split)] == [
-        v.id for v in pretraining_videos(videos, split)
-    ]
+    assert pretrained(part, split) == pretrained(videos, split)
     with pytest.raises(DatasetError, match="no split '7'"):
         limited_to(videos, "7")
 
@@ -198,20 +180,19 @@ def test_validation_videos_are_tested_in_place_of_the_test_videos(tmp_path: Path
     table = (
         "video,label,split_1,split_2\na.mp4,x,train,validation\nb.mp4,x,validation,train\nc.mp4,x,test,test\n"
     )
-    usual = section(tmp_path, table)
-    chosen = section(tmp_path, table, evaluate_on="validation")
+    usual = dataset(tmp_path, table)
+    chosen = dataset(tmp_path, table, evaluate_on="validation")
     assert [video.splits for video in list_videos(chosen)] == [
         {"1": "train", "2": "test"},
         {"1": "test", "2": "train"},
         {"1": "", "2": ""},
     ]
-    trained = [[video.id for video in pretraining_videos(list_videos(s), "1")] for s in (usual, chosen)]
+    trained = [pretrained(list_videos(s), "1") for s in (usual, chosen)]
     assert trained == [["a"], ["a"]], "what is trained on stays the same"
-    with pytest.raises(DatasetError, match="split '2' has no labelled validation video") as error:
+    with refusal("split '2' has no labelled validation video", hint="leave evaluate_on out"):
         list_videos(
-            section(tmp_path, table.replace("train,validation", "train,train"), evaluate_on="validation")
+            dataset(tmp_path, table.replace("train,validation", "train,train"), evaluate_on="validation")
         )
-    assert "leave evaluate_on out" in error.value.hint
 
 
 @pytest.mark.parametrize(
@@ -226,7 +207,7 @@ def test_validation_videos_are_tested_in_place_of_the_test_videos(tmp_path: Path
 def test_tables_of_pretraining_hide_labels_of_what_the_encoders_are_tested_on(
     tmp_path: Path, pretrain_split: str, labelled: set[str]
 ) -> None:
-    settings = section(tmp_path, pretrain_split=pretrain_split)
+    settings = dataset(tmp_path, TABLE, pretrain_split=pretrain_split)
     videos = list_videos(settings)
     known = with_labels_to_choose_by(settings, videos)
     assert {video.id for video in known if video.label} == labelled

@@ -17,17 +17,14 @@ from cocon.files.checked import (
     number,
     parse_object,
     read_npz,
+    read_object,
     reading,
 )
 
 
-def fails(path: Path, fault: BaseException) -> DatasetError:
-    with (
-        pytest.raises(DatasetError) as error,
-        reading(path, "file of scores", DatasetError, missing="make it", damaged="delete it"),
-    ):
+def raised(fault: BaseException) -> None:
+    with reading(Path("a.npz"), "file of scores", DatasetError, missing="make it", damaged="delete it"):
         raise fault
-    return error.value
 
 
 @pytest.mark.parametrize(
@@ -46,21 +43,19 @@ def fails(path: Path, fault: BaseException) -> DatasetError:
     ],
 )
 def test_whatever_a_library_raises_is_a_sentence(fault: Exception, message: str, hint: str) -> None:
-    error = fails(Path("a.npz"), fault)
-    assert message in error.message
-    assert hint in error.hint
-    assert "\n" not in error.message
-    assert error.__cause__ is fault
+    with pytest.raises(DatasetError) as error:
+        raised(fault)
+    assert message in error.value.message
+    assert hint in error.value.hint
+    assert "\n" not in error.value.message
+    assert error.value.__cause__ is fault
 
 
 def test_errors_of_the_project_and_interrupts_pass() -> None:
-    with (
-        pytest.raises(CheckpointError, match="mine"),
-        reading(Path("a"), "b", DatasetError, missing="", damaged=""),
-    ):
-        raise CheckpointError("mine")
-    with pytest.raises(KeyboardInterrupt), reading(Path("a"), "b", DatasetError, missing="", damaged=""):
-        raise KeyboardInterrupt
+    with pytest.raises(CheckpointError, match="mine"):
+        raised(CheckpointError("mine"))
+    with pytest.raises(KeyboardInterrupt):
+        raised(KeyboardInterrupt())
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", "3", '{"a": NaN}', '{"a": 1e999}', '{"a": -Infinity}'])
@@ -93,20 +88,16 @@ def test_types() -> None:
         as_type(dict[str, int], {"a": "x"})
 
 
-def npz(path: Path, **arrays: np.ndarray) -> Path:
-    np.savez(path, **arrays)
-    return path
-
-
 def test_arrays_and_their_checksum(tmp_path: Path) -> None:
     arrays = {"a": np.arange(6.0).reshape(2, 3), "ids": np.array(["x", "ü"]), "none": np.zeros((0, 3))}
-    path = npz(tmp_path / "a.npz", **arrays, sha256=np.array(checksum_of_arrays(arrays)))
+    path = tmp_path / "a.npz"
+    np.savez(path, **arrays, sha256=np.array(checksum_of_arrays(arrays)))
     read = read_npz(path)
     assert read.keys() == {*arrays, CHECKSUM}
     np.testing.assert_array_equal(read["a"], arrays["a"])
     assert checksum_of_arrays({**arrays, "a": arrays["a"].T}) != checksum_of_arrays(arrays)
     assert checksum_of_arrays({**arrays, "a": arrays["a"].astype("f4")}) != checksum_of_arrays(arrays)
-    npz(path, **{**arrays, "a": arrays["a"] + 1}, sha256=read[CHECKSUM])
+    np.savez(path, **{**arrays, "a": arrays["a"] + 1}, sha256=read[CHECKSUM])
     with pytest.raises(ValueError, match="checksum is wrong"):
         read_npz(path)
 
@@ -116,7 +107,8 @@ def test_objects_are_not_unpickled(tmp_path: Path) -> None:
         def __reduce__(self) -> tuple[object, tuple[str]]:
             return os.mkdir, (str(tmp_path / "ran"),)
 
-    path = npz(tmp_path / "a.npz", a=np.array([Evil()], dtype=object))
+    path = tmp_path / "a.npz"
+    np.savez(path, a=np.array([Evil()], dtype=object))
     with pytest.raises(ValueError, match="allow_pickle"):
         read_npz(path)
     assert not (tmp_path / "ran").exists()
@@ -132,6 +124,4 @@ def test_the_first_video_that_is_not_finite_is_named() -> None:
 
 def test_a_document_of_a_file(tmp_path: Path) -> None:
     (tmp_path / "a.json").write_text(json.dumps({"a": 1}))
-    from cocon.files.checked import read_object
-
     assert read_object(tmp_path / "a.json") == {"a": 1}

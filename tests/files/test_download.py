@@ -37,19 +37,13 @@ def test_an_unsteady_connection_brings_the_whole_file(server: FileServer, tmp_pa
     assert [path.name for path in (tmp_path / "new").iterdir()] == ["a.rar"]
 
 
-def test_a_killed_download_goes_on(server: FileServer, tmp_path: Path) -> None:
+@pytest.mark.parametrize("resumes", [True, False])
+def test_a_killed_download_goes_on_or_starts_anew(server: FileServer, tmp_path: Path, resumes: bool) -> None:
     url = server.add("/a.rar", CONTENT)
-    (tmp_path / "a.rar.part").write_bytes(CONTENT[:100])
+    server.ranges = resumes
+    (tmp_path / "a.rar.part").write_bytes(CONTENT[:100] if resumes else b"x" * 100)
     download([url], tmp_path / "a.rar", PIN)
     assert server.asked == [("/a.rar", "bytes=100-")]
-    assert (tmp_path / "a.rar").read_bytes() == CONTENT
-
-
-def test_a_server_that_cannot_resume_starts_anew(server: FileServer, tmp_path: Path) -> None:
-    url = server.add("/a.rar", CONTENT)
-    server.ranges = False
-    (tmp_path / "a.rar.part").write_bytes(b"x" * 100)
-    download([url], tmp_path / "a.rar", PIN)
     assert (tmp_path / "a.rar").read_bytes() == CONTENT
 
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import hashlib
-import threading
+import os
 from collections.abc import Iterator
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 import pytest
@@ -13,64 +13,22 @@ import torch
 
 from cocon.errors import AssetError
 from cocon.files import weights
-from cocon.files.weights import (
-    WEIGHTS,
-    Weights,
-    check_finite,
-    load_weights,
-    resolve,
-    weights_folder,
-)
+from cocon.files.weights import WEIGHTS, Weights, check_finite, load_weights, resolve, weights_folder
+from tests.http_server import FileServer, serving
 
+PATH = "/models/toy.pth"
 CONTENT = np.random.default_rng(0).bytes(300_000)
 
 
-class Server(ThreadingHTTPServer):
-    """Serves ``content``; breaks off after ``limit`` bytes of a response; remembers what it was asked for."""
-
-    content = CONTENT
-    limit = 10**9
-    ranges = True
-
-    def __init__(self) -> None:
-        super().__init__(("127.0.0.1", 0), Handler)
-        self.asked: list[str | None] = []
-
-
-class Handler(BaseHTTPRequestHandler):
-    server: Server
-
-    def do_GET(self) -> None:
-        wanted = self.headers["Range"]
-        self.server.asked.append(wanted)
-        start = int(wanted.removeprefix("bytes=").rstrip("-")) if wanted and self.server.ranges else 0
-        if start and start >= len(self.server.content):
-            self.send_error(416)
-            return
-        body = self.server.content[start:]
-        self.send_response(206 if start else 200)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body[: self.server.limit])
-
-    def log_message(self, *args: object) -> None:
-        pass
-
-
 @pytest.fixture
-def server(tmp_path, monkeypatch) -> Iterator[Server]:
+def server(tmp_path, monkeypatch) -> Iterator[FileServer]:
     """A server on this machine, and the only weights registered: ``toy``."""
     monkeypatch.setenv("COCON_CACHE", str(tmp_path))
     monkeypatch.setenv("no_proxy", "127.0.0.1")
-    with Server() as running:
-        digits = hashlib.sha256(CONTENT).hexdigest()[:8]
-        url = f"http://127.0.0.1:{running.server_port}/models/toy-{digits}.pth"
-        monkeypatch.setattr(weights, "WEIGHTS", {"toy": Weights(url, digits)})
-        thread = threading.Thread(target=running.serve_forever, args=(0.01,))
-        thread.start()
+    with serving() as running:
+        toy = Weights(running.add(PATH, CONTENT), hashlib.sha256(CONTENT).hexdigest()[:8])
+        monkeypatch.setattr(weights, "WEIGHTS", {"toy": toy})
         yield running
-        running.shutdown()
-        thread.join()
 
 
 def test_pinned_digits_are_those_in_the_name():
@@ -85,7 +43,7 @@ def test_downloaded_once(server):
     path = resolve("toy")
     assert path.read_bytes() == CONTENT
     assert resolve("toy") == path
-    assert server.asked == [None]
+    assert server.asked == [(PATH, None)]
     assert [file.name for file in weights_folder().iterdir()] == [path.name]
 
 
@@ -97,23 +55,22 @@ def test_broken_download_goes_on_where_it_stopped(server, ranges):
         resolve("toy")
     server.limit = 10**9
     assert resolve("toy").read_bytes() == CONTENT
-    assert server.asked == [None, "bytes=100000-"]
+    assert server.asked == [(PATH, None), (PATH, "bytes=100000-")]
 
 
 def test_complete_download_without_its_name_is_taken(server):
     weights_folder().mkdir()
-    name = weights.WEIGHTS["toy"].filename
-    (weights_folder() / f"{name}.part").write_bytes(CONTENT)
+    (weights_folder() / "toy.pth.part").write_bytes(CONTENT)
     assert resolve("toy").read_bytes() == CONTENT
 
 
 def test_changed_file_is_refused_and_forgotten(server):
-    server.content = CONTENT[:-1] + b"?"
+    server.files[PATH] = CONTENT[:-1] + b"?"
     with pytest.raises(AssetError, match="not the pinned file") as error:
         resolve("toy")
-    assert hashlib.sha256(server.content).hexdigest() in error.value.message
+    assert hashlib.sha256(server.files[PATH]).hexdigest() in error.value.message
     assert list(weights_folder().iterdir()) == []
-    server.content = CONTENT
+    server.files[PATH] = CONTENT
     assert resolve("toy").read_bytes() == CONTENT
 
 
@@ -137,40 +94,39 @@ def test_without_a_network_the_error_names_file_source_place_and_hash(server):
     assert resolve("toy").read_bytes() == CONTENT
 
 
-def test_missing_page_is_an_error(server, monkeypatch):
-    monkeypatch.setattr(Handler, "do_GET", lambda handler: handler.send_error(404))
+def test_missing_page_is_an_error(server):
+    server.status = 404
     with pytest.raises(AssetError, match="404"):
         resolve("toy")
     assert list(weights_folder().iterdir()) == []
 
 
 def test_concurrent_users_download_once(server):
-    threads = [threading.Thread(target=resolve, args=("toy",)) for _ in range(4)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
-    assert server.asked == [None]
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(resolve, ["toy"] * 4))
+    assert server.asked == [(PATH, None)]
 
 
 def test_loads_tensors_and_executes_nothing(tmp_path, monkeypatch):
+    class Trap:
+        def __reduce__(self) -> tuple:
+            return os.mkdir, (str(tmp_path / "ran"),)
+
     saved = torch.nn.Linear(3, 2)
     torch.save(saved.state_dict(), tmp_path / "good.pth")
     torch.save({"weight": Trap()}, tmp_path / "bad.pth")
     monkeypatch.setenv("COCON_CACHE", str(tmp_path / "cache"))
-    files = {name: (tmp_path / f"{name}.pth") for name in ("good", "bad")}
-    monkeypatch.setattr(
-        weights,
-        "WEIGHTS",
-        {n: Weights(f.as_uri(), hashlib.sha256(f.read_bytes()).hexdigest()) for n, f in files.items()},
-    )
+    for file in tmp_path.glob("*.pth"):
+        monkeypatch.setitem(
+            WEIGHTS, file.stem, Weights(file.as_uri(), hashlib.sha256(file.read_bytes()).hexdigest())
+        )
     network = torch.nn.Linear(3, 2)
     load_weights(network, "good")
     torch.testing.assert_close(network.weight, saved.weight)
     with pytest.raises(AssetError, match=r"bad\.pth is not a file of weights for this network") as error:
         load_weights(network, "bad")
     assert "delete it" in error.value.hint
-    assert not Trap.sprung
+    assert not (tmp_path / "ran").exists()
     with pytest.raises(AssetError, match="size mismatch"):
         load_weights(torch.nn.Linear(4, 2), "good")
 
@@ -178,16 +134,3 @@ def test_loads_tensors_and_executes_nothing(tmp_path, monkeypatch):
 def test_weights_that_are_not_finite_are_refused(tmp_path):
     with pytest.raises(AssetError, match=r"a\.pth has weights that are not finite numbers: bias"):
         check_finite(tmp_path / "a.pth", {"weight": torch.ones(2), "bias": torch.tensor([1, torch.inf])})
-
-
-class Trap:
-    """Notices when it is unpickled."""
-
-    sprung = False
-
-    def __reduce__(self) -> tuple:
-        return (_spring, ())
-
-
-def _spring() -> None:
-    Trap.sprung = True

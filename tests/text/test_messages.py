@@ -183,9 +183,8 @@ def test_worker_processes_show_as_much(level: int, kind: str, capfd: pytest.Capt
     with messages.of_command(argparse.Namespace(message_level=level), "a test", []):
         if kind == "pool":
             with worker_pool(1) as pool:
-                log = logging.getLogger(
-                    "cocon.x"
-                )  # the workers get no function of this module: it imports torch
+                # The workers get no function of this module: it imports torch.
+                log = logging.getLogger("cocon.x")
                 pool.submit(log.info, "info 0").result()
                 pool.submit(log.debug, "detail 0").result()
         else:

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import io
 import itertools
 import os
 import re
@@ -31,6 +32,7 @@ from view_extractors.rgb.decode import Rgb
 
 #: mean difference per pixel that coding may make
 CODING = 6
+COPIED = next(case for case in CASES if case.name == "copied from a keyframe of open groups on")
 
 
 def read(path):
@@ -203,32 +205,18 @@ def test_read_error_keeps_what_was_read(tmp_path, monkeypatch):
     """A disk that fails amid a file: the frames before that come out, those in the decoder included."""
     path = write(tmp_path / "v.ts")
     whole = list(decode(path))
-    opened = type(path).open
-
-    def failing(self, *args):
-        handle = opened(self, *args)
-        if self != path:
-            return handle
-
-        class Failing:
-            name, seek, tell = handle.name, handle.seek, handle.tell
-            close = handle.close
-
-            def __enter__(self):
-                return self
-
-            def __exit__(self, *error):
-                handle.close()
-
-            def read(self, size):
-                if handle.tell() > path.stat().st_size // 2 and armed:
-                    raise OSError(5, "Input/output error")
-                return handle.read(size)
-
-        return Failing()
-
     armed = []
-    monkeypatch.setattr(type(path), "open", failing)
+
+    class Failing(io.FileIO):
+        def read(self, size):
+            if armed and self.tell() > path.stat().st_size // 2:
+                raise OSError(5, "Input/output error")
+            return super().read(size)
+
+    opened = type(path).open
+    monkeypatch.setattr(
+        type(path), "open", lambda p, *args: Failing(str(p)) if p == path else opened(p, *args)
+    )
     with open_video(path) as video:
         armed.append(True)
         frames = list(video)
@@ -257,8 +245,7 @@ def test_times(times, average):
 
 def test_frames_of_a_copy_are_those_of_the_source(tmp_path):
     """All that are shown, bit by bit: a hidden frame without its references costs none of them."""
-    case = next(case for case in CASES if case.name == "copied from a keyframe of open groups on")
-    frames, video = read(case.make(tmp_path))
+    frames, video = read(COPIED.make(tmp_path))
     source = list(decode(tmp_path / "source.mp4"))
     np.testing.assert_array_equal(frames, source[28:])
     assert video.expected_frames == video.frames == 32
@@ -278,8 +265,7 @@ def test_a_hidden_frame_that_others_need_is_missed(tmp_path):
 
 def test_a_shown_frame_that_needs_a_hidden_one_without_references(tmp_path):
     """The decoder gives it to nobody."""
-    copied = next(case for case in CASES if case.name == "copied from a keyframe of open groups on")
-    copied.make(tmp_path)
+    COPIED.make(tmp_path)
     frames, video = read(copy_from(tmp_path / "source.mp4", tmp_path / "copy.mp4", 2, 0.92))
     np.testing.assert_array_equal(frames, list(decode(tmp_path / "source.mp4"))[24:])
     assert video.reason == ""
