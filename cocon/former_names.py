@@ -65,6 +65,7 @@ MODULES = {
     "cocon.training.best": "cocon.training.saving",
     "cocon.training.settings": "cocon.training.pretrain_job",
     "cocon.transfer": "cocon.machine.host_to_device",
+    "cocon.video.declared": "cocon.video.whole",
     "cocon.views": "cocon.registry.views",
     "cocon.weights": "cocon.files.weights",
     "cocon.words": "cocon.text.words",

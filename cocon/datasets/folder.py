@@ -174,11 +174,14 @@ def _spell_alike(rows: Sequence[_Row], column: str, source: Path) -> None:
     """
     seen: dict[str, str] = {}
     forms: dict[str, set[str]] = {}
+    # A video that is a group by itself gives it its name, and two files may have names that are alike.
+    files = (row.get("video", "") for _, row in rows if column == "group")
+    of_files = {unicodedata.normalize("NFC", file.rpartition(".")[0]) for file in files}
     for word in sorted({row.get(column, "") for _, row in rows}):
         composed = unicodedata.normalize("NFC", word)
         forms.setdefault(composed, set()).add(word)
         other = seen.setdefault("".join(composed.lower().split()), composed)
-        if other != composed:
+        if other != composed and not {other, composed} <= of_files:
             raise DatasetError(
                 f"{source} has the {column}s '{other}' and '{composed}'",
                 f"write one {'class' if column == 'label' else column} in one way everywhere",

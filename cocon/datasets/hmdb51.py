@@ -50,7 +50,7 @@ def _list_files(settings: Hmdb51Dataset) -> list[Path]:
     Raises:
         DatasetError: when there is none, or a class lacks one of its three.
     """
-    found = set(settings.lists.glob("?*_test_split[123].txt"))
+    found = set(settings.lists.glob("[!.]*_test_split[123].txt"))
     if not found:
         raise DatasetError(
             f"there are no split lists in {settings.lists}",

@@ -5,8 +5,9 @@ from pathlib import Path
 import pytest
 
 from cocon.datasets.folder_table import FolderTable, table_from_folder
+from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
-from tests.datasets.cases import put
+from tests.datasets.cases import put, section
 
 
 def table_of(folder: Path, *names: str) -> FolderTable:
@@ -114,3 +115,9 @@ def test_a_folder_without_videos_is_an_error(tmp_path: Path) -> None:
         table_from_folder(tmp_path)
     with pytest.raises(DatasetError, match="there is no folder"):
         table_from_folder(tmp_path / "no")
+
+
+def test_files_may_have_names_that_are_alike(tmp_path: Path) -> None:
+    table_of(tmp_path, "run/clip 1.mp4", "run/clip1.mp4", "walk/a.mp4", "walk/b.mp4")
+    groups = [video.group for video in list_videos(section("folder", videos=tmp_path))]
+    assert groups == ["run/clip 1", "run/clip1", "walk/a", "walk/b"]

@@ -210,3 +210,10 @@ def test_advice_names_the_target_and_the_folder(kind: str) -> None:
     settings = section(kind, videos="HERE", lists="l")
     assert "get_mine" in advice("mine", settings)
     assert "HERE" in advice("mine", settings)
+
+
+def test_what_macos_puts_beside_a_list_is_no_list(tmp_path: Path) -> None:
+    for split in "123":
+        put(tmp_path / "lists" / f"wave_test_split{split}.txt", "a_wave_f_cm_np1_ba_med_0.avi 1\n")
+        put(tmp_path / "lists" / f"._wave_test_split{split}.txt", b"\0\5\x16\7")
+    assert [video.label for video in list_videos(public("hmdb51", tmp_path))] == ["wave"]
