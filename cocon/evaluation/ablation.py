@@ -11,18 +11,18 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
-from statistics import mean, stdev
+from statistics import mean
 from typing import Any
 
 from cocon.datasets.manifest import in_order
 from cocon.errors import DatasetError
 from cocon.evaluation.class_similarity import read_likeness
 from cocon.evaluation.frame_size import FrameSize
-from cocon.evaluation.metrics import Result
+from cocon.evaluation.metrics import Result, deviation
 from cocon.evaluation.paired import Hits, PairedDifference, accuracy_interval, compare, hits_of
 from cocon.evaluation.relations import read_relations
 from cocon.evaluation.scores import hits_in, read_scores
-from cocon.evaluation.summary import position, rank, read_document, read_results, result_of
+from cocon.evaluation.summary import grouped, rank, read_document, read_results, result_of
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
 
@@ -118,7 +118,7 @@ def gather(
     paths = list(metrics)
     results = read_results(paths)
     figures: dict[_Key, list[_Value]] = defaultdict(list)
-    for result in sorted(results, key=position):
+    for result in results:
         task = result.task
         figures[task.protocol, task.pretraining, task.view].append(
             _Value(task.seed, task.split, result.top1, result.chance, result.n)
@@ -133,18 +133,14 @@ def gather(
     cells = [_cell(*key, values) for key, values in figures.items()]
     for cell in cells:
         _check_repetitions(cell, cells[0])
-    cells = _compared(cells, _all_hits(results, paths), groups or {})
-    cells += _of_neighbours(neighbours)
+    hits = _all_hits(results, paths)
+    cells = [_compared(cell, hits, groups or {}) for cell in cells] + _of_neighbours(neighbours)
     rows = [result.row() for result in results]
     return AblationResult(cells, rows, found, list(frame_sizes), dict(seen or {}))
 
 
 def _cell(measure: str, pretraining: str, view: str, values: Sequence[_Value]) -> AblationCell:
-    by_seed: dict[int, list[_Value]] = defaultdict(list)
-    by_split: dict[str, list[_Value]] = defaultdict(list)
-    for value in values:
-        by_seed[value.seed].append(value)
-        by_split[value.split].append(value)
+    by_seed, by_split = grouped(values, lambda v: v.seed), grouped(values, lambda v: v.split)
     figures = [mean(v.figure for v in by_seed[seed]) for seed in sorted(by_seed)]
     splits = tuple(in_order(by_split))
     of_splits = [mean(v.figure for v in by_split[split]) for split in splits]
@@ -158,11 +154,11 @@ def _cell(measure: str, pretraining: str, view: str, values: Sequence[_Value]) -
         pretraining,
         view,
         mean(figures),
-        stdev(figures) if len(figures) > 1 else None,
+        deviation(figures),
         mean(value.chance for value in values),
         tuple(sorted(by_seed)),
         splits,
-        stdev(of_splits) if len(of_splits) > 1 else None,
+        deviation(of_splits),
         sum(value.n for value in by_seed[min(by_seed)]),
     )
 
@@ -188,32 +184,22 @@ def _all_hits(results: Sequence[Result], paths: Sequence[Path]) -> dict[_Key, Hi
     for result in results:
         task = result.task
         scores = read_scores(files[task])
-        tested = [str(video) for video in scores["ids"]], hits_in(scores)
+        tested = scores["ids"].tolist(), hits_in(scores)
         found[task.protocol, task.pretraining, task.view][task.seed, task.split] = tested
     return {key: hits_of(repetitions) for key, repetitions in found.items()}
 
 
-def _compared(
-    cells: Sequence[AblationCell], hits: Mapping[_Key, Hits], groups: Mapping[str, str]
-) -> list[AblationCell]:
-    """The cells with their intervals and comparisons."""
-    done = []
-    for cell in cells:
-        mine = hits.get((cell.measure, cell.pretraining, cell.view))
-        if mine is not None:
-            others = {
-                reference: hits[cell.measure, reference, cell.view]
-                for reference in REFERENCES
-                if reference != cell.pretraining and (cell.measure, reference, cell.view) in hits
-            }
-            seed = cell.seeds[0]
-            cell = replace(
-                cell,
-                interval=accuracy_interval(mine, groups, seed),
-                comparisons=tuple(compare(name, mine, other, groups, seed) for name, other in others.items()),
-            )
-        done.append(cell)
-    return done
+def _compared(cell: AblationCell, hits: Mapping[_Key, Hits], groups: Mapping[str, str]) -> AblationCell:
+    """The cell with its interval and comparisons, if there are hits of it."""
+    mine, seed = hits.get((cell.measure, cell.pretraining, cell.view)), cell.seeds[0]
+    if mine is None:
+        return cell
+    comparisons = tuple(
+        compare(reference, mine, hits[cell.measure, reference, cell.view], groups, seed)
+        for reference in REFERENCES
+        if reference != cell.pretraining and (cell.measure, reference, cell.view) in hits
+    )
+    return replace(cell, interval=accuracy_interval(mine, groups, seed), comparisons=comparisons)
 
 
 def _of_neighbours(paths: Iterable[Path]) -> list[AblationCell]:
@@ -227,10 +213,8 @@ def _of_neighbours(paths: Iterable[Path]) -> list[AblationCell]:
                 (COSINE, likeness.same, likeness.other),
             ):
                 if figure is not None and chance is not None:
-                    where = document["seed"], document["split"]
-                    figures[measure, document["pretraining"], view].append(
-                        _Value(*where, figure, chance, likeness.n)
-                    )
+                    value = _Value(document["seed"], document["split"], figure, chance, likeness.n)
+                    figures[measure, document["pretraining"], view].append(value)
     order = sorted(
         figures, key=lambda key: (key[0] == COSINE, rank("pretraining", key[1]), rank("view", key[2]))
     )
@@ -251,14 +235,11 @@ def _flat(cell: AblationCell) -> dict[str, Any]:
     """A cell as a row of a table; ``random_difference`` is that to random, and so on."""
     row = asdict(cell)
     row["seeds"], row["splits"] = " ".join(map(str, cell.seeds)), " ".join(cell.splits)
-    del row["comparisons"]
-    low, high = row.pop("interval") or ("", "")
-    found = {
-        f"{one.reference}_{key}": int(one.clear) if key == "clear" else getattr(one, key)
-        for one in cell.comparisons
-        for key in _FLAT
-    }
-    return row | {"ci95_low": low, "ci95_high": high} | found
+    row["ci95_low"], row["ci95_high"] = cell.interval or ("", "")
+    for one in cell.comparisons:
+        figures = asdict(one) | {"clear": int(one.clear)}
+        row |= {f"{one.reference}_{key}": figures[key] for key in _FLAT}
+    return row
 
 
 def read_ablation(path: Path) -> AblationResult:

@@ -7,11 +7,10 @@ from statistics import mean
 
 from cocon.evaluation.ablation import AGREEMENT, COSINE, NEAR, REFERENCES, AblationCell, AblationResult
 from cocon.evaluation.paired import PairedDifference
-from cocon.evaluation.summary import aligned, listed_splits, rank, seen_sentence
-from cocon.registry.protocols import PROTOCOLS
+from cocon.evaluation.summary import aligned, grouped, heading, listed_splits, rank, seen_sentence, span
 from cocon.training.class_similarity import NEAREST
 
-_OTHER = (AGREEMENT, NEAR, COSINE)
+_PAD = " " * 6  # to the width of a figure with its deviation
 
 
 def format_ablation(ablation: AblationResult) -> str:
@@ -20,15 +19,13 @@ def format_ablation(ablation: AblationResult) -> str:
     A row per pretraining, a column per view. In a table of accuracies the last column is the number of
     classes on whose nearest classes all views agree.
     """
-    agreement = {cell.pretraining: cell for cell in ablation.cells if cell.measure == AGREEMENT}
+    measures = grouped(ablation.cells, lambda cell: cell.measure)
+    agreement = {cell.pretraining: cell for cell in measures.pop(AGREEMENT, [])}
+    alike = [_likeness(measure, measures.pop(measure)) for measure in (NEAR, COSINE) if measure in measures]
     tables = []
-    for measure in dict.fromkeys(cell.measure for cell in ablation.cells if cell.measure not in _OTHER):
-        cells = [cell for cell in ablation.cells if cell.measure == measure]
-        tables.append(_accuracies(measure, cells, agreement, ablation))
-        tables += _differences(measure, cells)
-    for measure in (NEAR, COSINE):
-        if cells := [cell for cell in ablation.cells if cell.measure == measure]:
-            tables.append(_likeness(measure, cells))
+    for measure, cells in measures.items():
+        tables += [_accuracies(measure, cells, agreement, ablation), *_differences(measure, cells)]
+    tables += alike
     if ablation.seen:
         tables.append(seen_sentence(ablation.seen))
     return "\n\n".join(tables)
@@ -40,9 +37,8 @@ def _accuracies(
     views = _views(cells)
     table = [["pretraining", *views, "n", *(["classes agreeing"] if agreement else [])]]
     for pretraining, by_view in _rows(cells):
-        counts = sorted({cell.n for cell in by_view.values()})
-        tested = "-".join(dict.fromkeys(f"{count}" for count in (counts[0], counts[-1])))
-        row = [pretraining, *(_text(by_view.get(view), 100) for view in views), tested]
+        tested = span([cell.n for cell in by_view.values()])
+        row = [pretraining, *(_text(by_view.get(view)) for view in views), tested]
         table.append(row + ([_text(agreement.get(pretraining), 1)] if agreement else []))
     empty = [""] * (1 + bool(agreement))
     sizes = ablation.frame_sizes
@@ -53,11 +49,11 @@ def _accuracies(
     chance = _number(100 * cells[0].chance)
     expected = [_number(next(iter(agreement.values())).chance)] if agreement else []
     table.append(["chance", *[chance] * len(views), "", *expected])
-    return f"{_title(measure)}, % ({_means(cells[0])})\n" + aligned(table)
+    return f"{heading(measure)}, % ({_means(cells[0])})\n" + aligned(table)
 
 
 def _differences(measure: str, cells: list[AblationCell]) -> Iterator[str]:
-    """Tables of the differences to each reference."""
+    """Tables of the differences to each reference, and what the bootstrap draws: groups, or single videos."""
     views = _views(cells)
     for reference in REFERENCES:
         table = [["pretraining", *views]]
@@ -70,8 +66,10 @@ def _differences(measure: str, cells: list[AblationCell]) -> Iterator[str]:
         for pretraining in dict.fromkeys(name for name, _ in found):
             table.append([pretraining, *(_difference(found.get((pretraining, view))) for view in views)])
         if found:
-            title = f"{_title(measure)}: difference to {reference} on the same test videos"
-            drawn = f"{_drawn(list(found.values()))} are drawn; *: the interval excludes 0, and p < 0.05"
+            title = f"{heading(measure)}: difference to {reference} on the same test videos"
+            count = span([one.groups for one in found.values()])
+            units = "videos" if all(one.groups == one.n for one in found.values()) else "groups of videos"
+            drawn = f"{count} {units} are drawn; *: the interval excludes 0, and p < 0.05"
             yield f"{title}, points [95 % interval]\n{drawn}\n{aligned(table)}"
 
 
@@ -82,25 +80,12 @@ def _difference(one: PairedDifference | None) -> str:
     return f"{100 * one.difference:+.1f} {interval}{'*' if one.clear else ' '}"
 
 
-def _drawn(found: Sequence[PairedDifference]) -> str:
-    """What the bootstrap draws, and how many: groups, or single videos where there are no groups."""
-    counts = sorted({one.groups for one in found})
-    number = "-".join(dict.fromkeys(f"{count}" for count in (counts[0], counts[-1])))
-    return f"{number} {'videos' if all(one.groups == one.n for one in found) else 'groups of videos'}"
-
-
 def _likeness(measure: str, cells: list[AblationCell]) -> str:
     views = _views(cells)
-    scale, digits = (100, 1) if measure == NEAR else (1, 2)
+    text = _text if measure == NEAR else _cosine
     table = [["pretraining", *views]]
     for pretraining, by_view in _rows(cells):
-        row = [pretraining]
-        for view in views:
-            cell = by_view.get(view)
-            text = _text(cell, scale, digits)
-            chance = f" ({cell.chance:.2f})" if cell and measure == COSINE else ""
-            row.append(f"{text.rstrip()}{chance}" if chance else text)
-        table.append(row)
+        table.append([pretraining, *(text(by_view.get(view)) for view in views)])
     means = _means(cells[0])
     if measure == COSINE:
         title = f"Mean cosine of test videos of one class (in brackets: of different classes; {means})"
@@ -108,10 +93,6 @@ def _likeness(measure: str, cells: list[AblationCell]) -> str:
         table.append(["chance", *[_number(100 * cells[0].chance)] * len(views)])
         title = f"Test videos of the same class among the {NEAREST} nearest, % ({means})"
     return f"{title}\n{aligned(table)}"
-
-
-def _title(measure: str) -> str:
-    return PROTOCOLS[measure].heading if measure in PROTOCOLS else measure
 
 
 def _means(cell: AblationCell) -> str:
@@ -134,18 +115,17 @@ def _rows(cells: Sequence[AblationCell]) -> Iterator[tuple[str, dict[str, Ablati
         yield pretraining, {cell.view: cell for cell in cells if cell.pretraining == pretraining}
 
 
-def _text(cell: AblationCell | None, scale: float, digits: int = 1) -> str:
+def _text(cell: AblationCell | None, scale: float = 100, digits: int = 1) -> str:
     if cell is None:
-        return _aside("-")
+        return "-" + _PAD
     spread = cell.sd if len(cell.seeds) > 1 else cell.sd_splits
     deviation = "" if spread is None else f" ±{scale * spread:.{digits}f}"
     return f"{scale * cell.mean:.{digits}f}{deviation:<6}"
 
 
+def _cosine(cell: AblationCell | None) -> str:
+    return f"{_text(cell, scale=1, digits=2).rstrip()} ({cell.chance:.2f})" if cell else _text(None)
+
+
 def _number(value: float) -> str:
-    return _aside(f"{value:.1f}")
-
-
-def _aside(text: str) -> str:
-    """Pad to the width of a figure with its deviation."""
-    return text + " " * 6
+    return f"{value:.1f}{_PAD}"

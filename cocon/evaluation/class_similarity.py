@@ -15,9 +15,10 @@ from typing import Any
 import numpy as np
 
 from cocon.errors import DatasetError
-from cocon.evaluation.compared import Compared, check_head
 from cocon.evaluation.features import Features
+from cocon.evaluation.metrics import check_head
 from cocon.evaluation.splits import Split
+from cocon.files import write_json
 from cocon.files.checked import as_type, read_object, reading
 from cocon.training.class_similarity import NEAREST, Pairs, mean_products, nearest_share, unit_rows
 
@@ -69,10 +70,10 @@ def likeness(features: Features, split: Split, groups: Mapping[str, str], neares
     return Likeness(same, other, share, chance, n)
 
 
-def write_likeness(path: Path, found: Mapping[str, Likeness], compared: Compared) -> None:
-    """Write what was found in each view as JSON."""
+def write_likeness(path: Path, found: Mapping[str, Likeness], head: Mapping[str, Any]) -> None:
+    """Write what was found in each view as JSON, after ``head``: data set, pretraining, split and seed."""
     views = {view: vars(of_view) for view, of_view in found.items()}
-    compared.write(path, {"nearest": NEAREST, "views": views})
+    write_json(path, {**head, "nearest": NEAREST, "views": views})
 
 
 def read_likeness(path: Path) -> tuple[dict[str, Any], dict[str, Likeness]]:

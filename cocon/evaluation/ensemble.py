@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import math
 import warnings
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from itertools import combinations
 from typing import TypeVar
@@ -69,13 +69,25 @@ def fuse_features(
     chosen = view_weights(features, weights)
     pretraining = _common("pretraining", {view: f.pretraining for view, f in features.items()})
     task = replace(task, pretraining=pretraining, view=VIEW)
+    return _fusion(protocol, task, split, features, chosen, settings)(list(features))
+
+
+def _fusion(
+    protocol: str,
+    task: Task,
+    split: Split,
+    features: Mapping[str, Features],
+    weights: Mapping[str, float],
+    settings: Section,
+) -> Callable[[list[str]], Scores]:
+    """A function from some of the views to the scores of their ensemble; no view is fitted twice."""
     entry = PROTOCOLS[protocol]
     if entry.joined:
-        scores: Scores = entry.load_joined()(task, split, features, chosen, settings)
-        return scores
+        join = entry.load_joined()
+        return lambda views: join(task, split, {view: features[view] for view in views}, weights, settings)
     evaluate = entry.load()
-    of_views = {v: evaluate(replace(task, view=v), split, table, settings) for v, table in features.items()}
-    return fuse_probabilities(of_views, chosen)
+    scores = {v: evaluate(replace(task, view=v), split, table, settings) for v, table in features.items()}
+    return lambda views: fuse_probabilities({view: scores[view] for view in views}, weights)
 
 
 def fuse_probabilities(scores: Mapping[str, ClassScores], weights: Mapping[str, float]) -> ClassScores:
@@ -93,7 +105,7 @@ def fuse_probabilities(scores: Mapping[str, ClassScores], weights: Mapping[str, 
     for of_view in scores.values():
         of_view.check()
     task = _common("task", {v: replace(s.task, view=VIEW) for v, s in scores.items()})
-    classes = _common("classes", {v: s.classes for v, s in scores.items()})
+    _common("classes", {v: s.classes for v, s in scores.items()})
     _common("test list", {v: s.listed for v, s in scores.items()})
     first, *others = scores.values()
     common = set(first.ids).intersection(*(other.ids for other in others))
@@ -104,17 +116,10 @@ def fuse_probabilities(scores: Mapping[str, ClassScores], weights: Mapping[str, 
             "leave out the view with the most missing videos (see `cocon shards show --status`)",
         )
     rows = {view: _rows(s, ids) for view, s in scores.items()}
-    _common("labels", {view: tuple(s.labels[rows[view]]) for view, s in scores.items()})
+    labels = _common("labels", {view: tuple(s.labels[rows[view]]) for view, s in scores.items()})
     weighted_VNC = np.stack([chosen[view] * s.probabilities[rows[view]] for view, s in scores.items()])
-    return ClassScores(
-        task=task,
-        ids=ids,
-        classes=classes,
-        labels=first.labels[rows[next(iter(scores))]],
-        probabilities=(weighted_VNC.sum(0) / sum(chosen.values())).astype(np.float32),
-        listed=first.listed,
-        chance=first.chance,
-    )
+    mean_NC = (weighted_VNC.sum(0) / sum(chosen.values())).astype(np.float32)
+    return replace(first, task=task, ids=ids, labels=np.array(labels), probabilities=mean_NC)
 
 
 def _rows(scores: ClassScores, ids: list[str]) -> list[int]:
@@ -160,8 +165,9 @@ def best_views(
     sets = [list(chosen) for size in range(len(views), 0, -1) for chosen in combinations(views, size)]
     hits: list[list[bool]] = [[] for _ in sets]
     for fold in _folds(split, groups, features):
-        for place, chosen in enumerate(_hits(protocol, task, fold, features, weights, settings, sets)):
-            hits[place] += chosen
+        fuse = _fusion(protocol, task, fold, features, weights, settings)
+        for of_set, chosen in zip(hits, sets, strict=True):
+            of_set += fuse(chosen).hits().tolist()
     if not hits[0]:
         log.warning("the training videos are of too few groups to choose views: all are in the ensemble")
         return views
@@ -196,28 +202,3 @@ def _folds(split: Split, groups: Mapping[str, str], features: Mapping[str, Featu
         fold = Split(split.name, split.classes, *roles)
         if fold.test and len(set(fold.train.values())) > 1:
             yield fold
-
-
-def _hits(
-    protocol: str,
-    task: Task,
-    split: Split,
-    features: Mapping[str, Features],
-    weights: Mapping[str, float],
-    settings: Section,
-    sets: list[list[str]],
-) -> Iterator[list[bool]]:
-    """Of each set of views, which test videos its ensemble is right about."""
-    entry = PROTOCOLS[protocol]
-    if entry.joined:
-        fuse = entry.load_joined()
-        for views in sets:
-            chosen = {view: features[view] for view in views}
-            yield fuse(task, split, chosen, weights, settings).hits().tolist()
-        return
-    evaluate = entry.load()
-    scores = {
-        view: evaluate(replace(task, view=view), split, table, settings) for view, table in features.items()
-    }
-    for views in sets:
-        yield fuse_probabilities({view: scores[view] for view in views}, weights).hits().tolist()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -105,26 +105,6 @@ def read_features(path: Path) -> Features:
                 pretraining=file.attrs["pretraining"],
                 settings=json.loads(file.attrs["settings"]),
             )
-
-
-def check_known(path: Path, features: Features, videos: Container[str]) -> None:
-    """Refuse features of videos missing from the manifest: they belong to another data set.
-
-    Args:
-        path: Where the features come from.
-        features: What the file holds.
-        videos: Ids of the manifest.
-
-    Raises:
-        DatasetError: There is such a video.
-    """
-    strange = [video for video in features.ids if video not in videos]
-    if strange:
-        raise DatasetError(
-            f"{path} has features of {len(strange)} videos that are not in the manifest, "
-            f"for example '{strange[0]}'",
-            "pass the manifest that they were computed with, or run `cocon features` again",
-        )
 
 
 def _user_block(digest: str) -> bytes:

@@ -6,7 +6,6 @@ settings only, see docs/evaluation.md.
 
 from __future__ import annotations
 
-import contextlib
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal
@@ -104,13 +103,9 @@ class ClassifierTrainer(Loop[LabelledClip]):
         groups: list[dict[str, Any]] = [{"params": self.parameters}]
         if settings.backbone_rate < 1:
             backbone = {id(parameter) for parameter in self.classifier.backbone()}
-            groups = [
-                {"params": [p for p in self.parameters if id(p) not in backbone]},
-                {
-                    "params": [p for p in self.parameters if id(p) in backbone],
-                    "factor": settings.backbone_rate,
-                },
-            ]
+            head = [p for p in self.parameters if id(p) not in backbone]
+            below = [p for p in self.parameters if id(p) in backbone]
+            groups = [{"params": head}, {"params": below, "factor": settings.backbone_rate}]
         groups = [group for group in groups if group["params"]]
         rate, decay, fused = settings.learning_rate, settings.weight_decay, self.switches.fused or None
         if settings.optimiser == "sgd":
@@ -194,11 +189,6 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         TrainingDivergedError: The loss is not finite.
         CoConError: Another process is at work on the same run.
     """
-    with contextlib.ExitStack() as stack:
-        return _finetune(job, device, stack)
-
-
-def _finetune(job: FinetuneJob, device: torch.device, stack: contextlib.ExitStack) -> Result:
     settings = job.section
     for suffix in (".json", ".npz", ".log.jsonl", ".safetensors"):
         check_output(job.output.with_suffix(suffix))
@@ -209,7 +199,9 @@ def _finetune(job: FinetuneJob, device: torch.device, stack: contextlib.ExitStac
     membership.check(shards, videos)
     split = labelled_split(videos, job.split)
     train, test = split.available(set(usable_videos(shards, [*split.train, *split.test])))
-    _check_sizes(shards, test, clip)
+    infos = shards.videos
+    for video in test:  # frames smaller than the crop are refused before training starts
+        centre_crop(infos[video].height, infos[video].width, crop_size(clip, shards.view))
 
     task = Task(dataset_name(job.manifest), info.pretraining, job.view, job.row, job.split, job.seed)
     labels = {video: split.train[video] for video in train}
@@ -228,38 +220,31 @@ def _finetune(job: FinetuneJob, device: torch.device, stack: contextlib.ExitStac
         settings.keep_checkpoints,
         defaults_of() | flat(training_settings(type(settings)()), "finetune."),
     )
-    stack.enter_context(state.locked())
-    reporter = Reporter(f"{job.row} {info.pretraining} {job.view} split {job.split}")
-    log = job.output.with_suffix(".log.jsonl")
-    run = Run(reporter.name, state.key, log, state.rows, state.description)
-    trainer = ClassifierTrainer(
-        RunContext(World(device), job.seed, state, reporter, Loggers(run, settings.loggers)),
-        classifier,
-        LabelledClips(shards, labels, clip, seed=job.seed, cache_bytes=settings.cache_megabytes * 2**20),
-        settings,
-        section=job.protocol,
-    )
-    rows = trainer.fit()
-    probabilities_NC = class_probabilities(
-        classifier,
-        shards,
-        test,
-        clip,
-        device=device,
-        batch_size=settings.batch_size,
-        workers=settings.workers,
-        crops=settings.test_crops,
-    )
-    write_log(log, rows)
-    save_classifier(
-        job.output.with_suffix(".safetensors"),
-        classifier,
-        ClassifierInfo(task, split.classes, settings.head, info.network, clip),
-    )
-    scores = ClassScores.of(task, split, test, probabilities_NC)
-    write_log(log, rows)
-    result = write_result(scores, job.output, job.settings.bootstrap)
-    state.remove()
+    with state.locked():
+        reporter = Reporter(f"{job.row} {info.pretraining} {job.view} split {job.split}")
+        log = job.output.with_suffix(".log.jsonl")
+        run = Run(reporter.name, state.key, log, state.rows, state.description)
+        context = RunContext(World(device), job.seed, state, reporter, Loggers(run, settings.loggers))
+        cache_bytes = settings.cache_megabytes * 2**20
+        clips = LabelledClips(shards, labels, clip, seed=job.seed, cache_bytes=cache_bytes)
+        trainer = ClassifierTrainer(context, classifier, clips, settings, section=job.protocol)
+        rows = trainer.fit()
+        probabilities_NC = class_probabilities(
+            classifier,
+            shards,
+            test,
+            clip,
+            device=device,
+            batch_size=settings.batch_size,
+            workers=settings.workers,
+            crops=settings.test_crops,
+        )
+        write_log(log, rows)
+        trained = ClassifierInfo(task, split.classes, settings.head, info.network, clip)
+        save_classifier(job.output.with_suffix(".safetensors"), classifier, trained)
+        scores = ClassScores.of(task, split, test, probabilities_NC)
+        result = write_result(scores, job.output, job.settings.bootstrap)
+        state.remove()
     return result
 
 
@@ -297,13 +282,6 @@ def class_probabilities(
     what = f"the probabilities of the view {shards.view}"
     check_finite(what, video_ids, means["probabilities"], "look at these videos, or at the training's loss")
     return means["probabilities"]
-
-
-def _check_sizes(shards: ShardSet, video_ids: list[str], clip: Clip) -> None:
-    """Refuse frames smaller than the crop before training starts."""
-    infos = shards.videos
-    for video in video_ids:
-        centre_crop(infos[video].height, infos[video].width, crop_size(clip, shards.view))
 
 
 def _description(

@@ -18,8 +18,6 @@ from cocon.evaluation.splits import Split
 from cocon.files import write_json
 from cocon.files.checked import as_type, read_object, reading
 
-NAME = "frame size"
-
 
 @dataclass(frozen=True)
 class FrameSize:

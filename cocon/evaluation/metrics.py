@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
-from statistics import NormalDist
+from statistics import NormalDist, stdev
 from typing import Any
 
 import numpy as np
@@ -14,6 +14,7 @@ import numpy as np
 from cocon.errors import DatasetError
 from cocon.files.checked import as_type, number
 
+LEVEL = 0.95  # probability mass between the two ends of an interval
 _RANK = re.compile(r"r[0-9]{1,9}")
 _SHOWN = 300  # characters of what cannot be read
 _FEW = 5  # hits or misses, the usual minimum for the normal approximation of a proportion
@@ -91,6 +92,22 @@ class Result:
             ) from error
 
 
+def check_head(document: Mapping[str, Any]) -> None:
+    """The header of a result about all views of a split; for use within :func:`cocon.files.checked.reading`.
+
+    Raises:
+        ValueError: it is something else.
+        KeyError: an entry is missing.
+    """
+    for key, kind in (("pretraining", str), ("split", str), ("seed", int)):
+        as_type(kind, document[key])
+
+
+def deviation(figures: Sequence[float]) -> float | None:
+    """The standard deviation of a sample; None of a single figure."""
+    return stdev(figures) if len(figures) > 1 else None
+
+
 def is_rank(key: object) -> bool:
     """Whether a key of a row is an R@k."""
     return isinstance(key, str) and _RANK.fullmatch(key) is not None
@@ -101,7 +118,7 @@ def _in_short(value: object) -> str:
     return text if len(text) <= _SHOWN else f"{text[:_SHOWN]} ..."
 
 
-def interval(hits_N: np.ndarray, resamples: int, seed: int, level: float = 0.95) -> tuple[float, float]:
+def interval(hits_N: np.ndarray, resamples: int, seed: int) -> tuple[float, float]:
     """Interval of an accuracy over test videos: by bootstrap, at the ends by Wilson's formula.
 
     With few hits or misses, resampling rarely gives another number than the observed one; with none the
@@ -111,21 +128,20 @@ def interval(hits_N: np.ndarray, resamples: int, seed: int, level: float = 0.95)
         hits_N: Whether each test video was classified correctly, bool.
         resamples: Number of bootstrap resamples.
         seed: Seed of the resampling.
-        level: Probability mass between the two ends.
     """
     hits = int(hits_N.sum())
     if min(hits, len(hits_N) - hits) < _FEW:
-        return wilson_interval(hits, len(hits_N), level)
-    return bootstrap_interval(hits_N, resamples, seed, level)
+        return wilson_interval(hits, len(hits_N))
+    return bootstrap_interval(hits_N, resamples, seed)
 
 
-def wilson_interval(hits: int, n: int, level: float = 0.95) -> tuple[float, float]:
+def wilson_interval(hits: int, n: int) -> tuple[float, float]:
     """Score interval of a proportion (Wilson 1927, Journal of the American Statistical Association 22).
 
     The proportions p whose distance to hits / n is at most z standard deviations sqrt(p (1 - p) / n), z the
     two-sided quantile of the normal law. It is never a point, and includes 0 or 1 if that was observed.
     """
-    z2 = NormalDist().inv_cdf((1 + level) / 2) ** 2
+    z2 = NormalDist().inv_cdf((1 + LEVEL) / 2) ** 2
     middle = (hits + z2 / 2) / (n + z2)
     half = math.sqrt(z2 * (hits * (n - hits) / n + z2 / 4)) / (n + z2)
     low = 0.0 if hits == 0 else middle - half
@@ -133,9 +149,7 @@ def wilson_interval(hits: int, n: int, level: float = 0.95) -> tuple[float, floa
     return low, high
 
 
-def bootstrap_interval(
-    hits_N: np.ndarray, resamples: int, seed: int, level: float = 0.95
-) -> tuple[float, float]:
+def bootstrap_interval(hits_N: np.ndarray, resamples: int, seed: int) -> tuple[float, float]:
     """Percentile bootstrap interval of an accuracy (Efron 1979), over test videos.
 
     Drawing N videos with replacement, k of N being correct, gives Binomial(N, k / N) correct ones:
@@ -145,9 +159,8 @@ def bootstrap_interval(
         hits_N: Whether each test video was classified correctly, bool.
         resamples: Number of bootstrap resamples.
         seed: Seed of the resampling.
-        level: Probability mass between the two ends.
     """
     n = len(hits_N)
     accuracies_R = np.random.default_rng(seed).binomial(n, hits_N.mean(), resamples) / n
-    low, high = np.quantile(accuracies_R, [(1 - level) / 2, (1 + level) / 2])
+    low, high = np.quantile(accuracies_R, [(1 - LEVEL) / 2, (1 + LEVEL) / 2])
     return float(low), float(high)

@@ -10,15 +10,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from statistics import stdev
 
 import numpy as np
 
 from cocon.errors import DatasetError
-from cocon.evaluation.metrics import wilson_interval
+from cocon.evaluation.metrics import LEVEL, deviation, wilson_interval
 
 RESAMPLES = 10_000
-_LEVEL = 0.95
 
 #: whether each test video was classified correctly with each seed, bool (seeds,): by split and video
 Hits = Mapping[str, Mapping[str, np.ndarray]]
@@ -50,7 +48,7 @@ class PairedDifference:
     @property
     def clear(self) -> bool:
         """Whether the interval excludes zero and p is below 0.05."""
-        return (self.low > 0 or self.high < 0) and self.p < 1 - _LEVEL
+        return (self.low > 0 or self.high < 0) and self.p < 1 - LEVEL
 
 
 def compare(
@@ -79,30 +77,21 @@ def compare(
     Raises:
         DatasetError: no video of a split has scores of both.
     """
-    common = {split: [video for video in found if video in others[split]] for split, found in hits.items()}
     differences = {
-        split: {video: hits[split][video].astype(float) - others[split][video] for video in videos}
-        for split, videos in common.items()
+        split: {v: found[v].astype(float) - others[split][v] for v in found if v in others[split]}
+        for split, found in hits.items()
     }
     parts_GS, shares_G = _by_group(differences, groups)
     by_seed = parts_GS.sum(0)
     parts_G = parts_GS.mean(1)
     low, high = _bootstrap(parts_G, shares_G, seed, resamples)
-    return PairedDifference(
-        reference,
-        float(by_seed.mean()),
-        stdev(by_seed.tolist()) if len(by_seed) > 1 else None,
-        low,
-        high,
-        _exchange(parts_G, seed, resamples),
-        sum(map(len, common.values())),
-        len(shares_G),
-    )
+    p = _exchange(parts_G, seed, resamples)
+    difference, sd = float(by_seed.mean()), deviation(by_seed.tolist())
+    n = sum(map(len, differences.values()))
+    return PairedDifference(reference, difference, sd, low, high, p, n, groups=len(shares_G))
 
 
-def accuracy_interval(
-    hits: Hits, groups: Mapping[str, str], seed: int, resamples: int = RESAMPLES
-) -> tuple[float, float]:
+def accuracy_interval(hits: Hits, groups: Mapping[str, str], seed: int) -> tuple[float, float]:
     """95 % interval of the mean accuracy over seeds and splits, by bootstrap over groups of test videos.
 
     If all groups have the same accuracy, the bootstrap interval is a point: Wilson's interval is used
@@ -112,8 +101,8 @@ def accuracy_interval(
     parts_G = parts_GS.mean(1)
     accuracy = float(parts_G.sum())
     if np.allclose(parts_G / shares_G, accuracy):
-        return wilson_interval(round(accuracy * len(parts_G)), len(parts_G), _LEVEL)
-    return _bootstrap(parts_G, shares_G, seed, resamples)
+        return wilson_interval(round(accuracy * len(parts_G)), len(parts_G))
+    return _bootstrap(parts_G, shares_G, seed, RESAMPLES)
 
 
 def _by_group(values: Hits, groups: Mapping[str, str]) -> tuple[np.ndarray, np.ndarray]:
@@ -147,7 +136,7 @@ def _bootstrap(parts_G: np.ndarray, shares_G: np.ndarray, seed: int, resamples: 
     drawn_RK = np.random.default_rng(seed).multinomial(count, counts_K / count, resamples)
     sums_R2 = drawn_RK @ kinds_K2
     means_R = (sums_R2[:, 0] / sums_R2[:, 1]).round(12)  # so that exact cancellation gives zero
-    low, high = np.quantile(means_R, [(1 - _LEVEL) / 2, (1 + _LEVEL) / 2])
+    low, high = np.quantile(means_R, [(1 - LEVEL) / 2, (1 + LEVEL) / 2])
     return float(low), float(high)
 
 

@@ -9,15 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass
-from statistics import mean, stdev
+from statistics import mean
 from typing import Any
 
 from pydantic import Field
 
 from cocon.config.schema import EncoderName, Layers, PositiveInt, Section
 from cocon.datasets.registry import source
-from cocon.evaluation.ensemble import VIEW
-from cocon.evaluation.metrics import Result
+from cocon.evaluation.metrics import Result, deviation
 from cocon.evaluation.published import SOURCES, TESTED_ON, Published, published
 from cocon.evaluation.summary import aligned
 
@@ -25,7 +24,6 @@ from cocon.evaluation.summary import aligned
 _OURS = {"random initialisation": "random", "DPC": "stage1", "CPC": "cpc", "CoCon": "cocon"}
 #: by layers, the networks of published figures: encoder resnet2d3d, width 64, 256 features
 NETWORKS = {(2, 2, 2, 2): "R18", (3, 4, 6, 3): "R34"}
-_OTHER_METHOD = "another method"
 
 
 class Setting(Section):
@@ -72,19 +70,19 @@ def cells_beside(results: Iterable[Result], setting: Setting) -> list[PaperCell]
     for figure in published(setting.kind, "finetune"):
         mine = [result for result in results if _is_ours(figure, result, setting)]
         if mine:
-            found.append(_cell(figure, mine))
+            accuracies = [result.top1 for result in mine]
+            splits = tuple(dict.fromkeys(result.task.split for result in mine))
+            coverage = min(result.coverage for result in mine)
+            found.append(PaperCell(figure, mean(accuracies), deviation(accuracies), splits, coverage))
     return found
 
 
 def wanted(setting: Setting) -> list[tuple[str, str]]:
     """Pretraining and view of the cells of the paper's table that belong to a setting; no ablations."""
-    figures = [
-        figure for figure in published(setting.kind, "finetune") if not figure.note.startswith("ablation")
-    ]
     return [
-        (_OURS[figure.model], VIEW if figure.judged == "ensemble" else figure.judged)
-        for figure in figures
-        if figure.model in _OURS and _agrees(figure, setting)
+        (_OURS[figure.model], figure.judged)
+        for figure in published(setting.kind, "finetune")
+        if figure.model in _OURS and _agrees(figure, setting) and not figure.note.startswith("ablation")
     ]
 
 
@@ -122,7 +120,7 @@ def format_cells(cells: Sequence[PaperCell]) -> str:
 
 def _ours_text(cell: PaperCell) -> str:
     if cell.ours is None:
-        return "-" if cell.published.model in _OURS else _OTHER_METHOD
+        return "-" if cell.published.model in _OURS else "another method"
     spread = "" if cell.sd is None else f" ± {100 * cell.sd:.1f}"
     return f"{100 * cell.ours:.1f}{spread} (split {', '.join(cell.splits)})"
 
@@ -133,7 +131,7 @@ def _is_ours(figure: Published, result: Result, setting: Setting) -> bool:
         task.protocol == "finetune"
         and _agrees(figure, setting)
         and task.pretraining == _OURS.get(figure.model)
-        and task.view == (VIEW if figure.judged == "ensemble" else figure.judged)
+        and task.view == figure.judged
         and ("split 1" not in figure.note or task.split == "1")
     )
 
@@ -143,15 +141,4 @@ def _agrees(figure: Published, setting: Setting) -> bool:
         figure.network == setting.network
         and figure.pretrained_on in ("", source(setting.pretrained_on).title)
         and figure.views in (1, setting.views)
-    )
-
-
-def _cell(figure: Published, results: list[Result]) -> PaperCell:
-    accuracies = [result.top1 for result in results]
-    return PaperCell(
-        figure,
-        ours=mean(accuracies),
-        sd=stdev(accuracies) if len(accuracies) > 1 else None,
-        splits=tuple(dict.fromkeys(result.task.split for result in results)),
-        coverage=min(result.coverage for result in results),
     )

@@ -57,11 +57,11 @@ def predict(
     """
     chosen = view_weights(classifiers, weights)
     loaded = {view: load_classifier(path, view=view) for view, path in classifiers.items()}
-    first, *others = ((view, info.classes) for view, (_, info) in loaded.items())
-    for view, classes in others:
-        if classes != first[1]:
+    (first, classes), *others = ((view, info.classes) for view, (_, info) in loaded.items())
+    for view, theirs in others:
+        if theirs != classes:
             raise CheckpointError(
-                f"the classifiers of {first[0]} and {view} have different classes",
+                f"the classifiers of {first} and {view} have different classes",
                 "give classifiers of the same data set",
             )
     sets = {view: ShardSet.of_folder(shards / view, shard_count) for view in classifiers}
@@ -74,7 +74,7 @@ def predict(
             f"none of the {len(listed)} videos is usable in all of: {', '.join(classifiers)}",
             "look at the status rows of the shards: `cocon shards info`",
         )
-    total_NC = np.zeros((len(ids), len(first[1])))
+    total_NC = np.zeros((len(ids), len(classes)))
     for view, (classifier, info) in loaded.items():
         total_NC += chosen[view] * class_probabilities(
             classifier.to(device),
@@ -85,8 +85,9 @@ def predict(
             batch_size=batch_size,
             workers=workers,
         )
-    left_out = [video for video in listed if video not in set(ids)]
-    return Predictions(ids, first[1], total_NC / sum(chosen.values()), left_out)
+    kept = set(ids)
+    left_out = [video for video in listed if video not in kept]
+    return Predictions(ids, classes, total_NC / sum(chosen.values()), left_out)
 
 
 def write_predictions(path: Path, predictions: Predictions) -> None:

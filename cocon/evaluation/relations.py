@@ -17,9 +17,10 @@ import numpy as np
 
 from cocon.config.schema import Relations
 from cocon.errors import DatasetError
-from cocon.evaluation.compared import Compared, check_head
 from cocon.evaluation.features import Features
+from cocon.evaluation.metrics import check_head
 from cocon.evaluation.splits import Split
+from cocon.files import write_json
 from cocon.files.checked import number, read_object, reading
 from cocon.training.class_similarity import unit_rows
 
@@ -95,22 +96,18 @@ def relate(split: Split, features: Mapping[str, Features], settings: Relations) 
     )
 
 
-def write_relations(path: Path, found: ClassRelations, compared: Compared) -> None:
-    """Write the results as JSON, with the names of classes instead of numbers."""
-    compared.write(
-        path,
-        {
-            "classes": list(found.classes),
-            "nearest": {
-                view: [[found.classes[number] for number in row] for row in nearest_CK]
-                for view, nearest_CK in found.nearest.items()
-            },
-            "cosines": {view: np.round(cosines, 4).tolist() for view, cosines in found.cosines.items()},
-            "shared": found.shared.tolist(),
-            "agreeing": found.agreeing,
-            "chance": found.chance,
-        },
-    )
+def write_relations(path: Path, found: ClassRelations, head: Mapping[str, Any]) -> None:
+    """Write ``head`` and the results as JSON, with the names of classes instead of numbers."""
+    names_C = np.array(found.classes)
+    document = {
+        "classes": list(found.classes),
+        "nearest": {view: names_C[nearest_CK].tolist() for view, nearest_CK in found.nearest.items()},
+        "cosines": {view: np.round(cosines, 4).tolist() for view, cosines in found.cosines.items()},
+        "shared": found.shared.tolist(),
+        "agreeing": found.agreeing,
+        "chance": found.chance,
+    }
+    write_json(path, {**head, **document})
 
 
 def read_relations(path: Path) -> dict[str, Any]:

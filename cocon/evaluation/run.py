@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
 from cocon.config.schema import Relations, Section
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation.class_similarity import Likeness, likeness, write_likeness
-from cocon.evaluation.compared import Compared
 from cocon.evaluation.ensemble import VIEW, best_views, fuse_features, fuse_probabilities, view_weights
-from cocon.evaluation.features import Features, check_known, read_features
+from cocon.evaluation.features import Features, read_features
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.relations import ClassRelations, relate, write_relations
 from cocon.evaluation.scores import ClassScores, write_result
@@ -90,7 +90,7 @@ def evaluate_ensemble(
         ConfigError: The weights or arguments do not fit.
         DatasetError: The inputs are missing or do not belong together.
     """
-    weights = view_weights(inputs, dict(settings.ensemble.items()))
+    weights = view_weights(inputs, settings.ensemble)
     if not PROTOCOLS[protocol].fuses_features(settings.ensemble_views):
         loaded = {view: ClassScores.load(path) for view, path in inputs.items()}
         _check_views({view: scores.task.view for view, scores in loaded.items()})
@@ -123,9 +123,9 @@ def evaluate_relations(
     Raises:
         DatasetError: The features are missing, do not belong together or have too few classes.
     """
-    tables, chosen, compared = _views_of_split(manifest, features, split, seed)
+    tables, chosen, head = _views_of_split(manifest, features, split, seed)
     found = relate(chosen, tables, settings)
-    write_relations(output, found, compared)
+    write_relations(output, found, head)
     return found
 
 
@@ -137,10 +137,10 @@ def evaluate_likeness(
     Raises:
         DatasetError: The features are missing or do not belong together.
     """
-    tables, chosen, compared = _views_of_split(manifest, features, split, seed)
+    tables, chosen, head = _views_of_split(manifest, features, split, seed)
     groups = groups_in(manifest)
     found = {view: likeness(table, chosen, groups) for view, table in tables.items()}
-    write_likeness(output, found, compared)
+    write_likeness(output, found, head)
     return found
 
 
@@ -151,7 +151,7 @@ def groups_in(manifest: Path) -> dict[str, str]:
 
 def _views_of_split(
     manifest: Path, features: Mapping[str, Path], split: str, seed: int
-) -> tuple[dict[str, Features], Split, Compared]:
+) -> tuple[dict[str, Features], Split, dict[str, Any]]:
     """Features by view, the videos of the split, and the header of a result."""
     tables = {view: read_features(path) for view, path in features.items()}
     _check_views({view: table.view for view, table in tables.items()})
@@ -162,7 +162,8 @@ def _views_of_split(
             "give features of the same encoders",
         )
     chosen = _split(manifest, split, {features[view]: table for view, table in tables.items()})
-    return tables, chosen, Compared(dataset_name(manifest), names.pop(), split, seed)
+    head = {"dataset": dataset_name(manifest), "pretraining": names.pop(), "split": split, "seed": seed}
+    return tables, chosen, head
 
 
 def _split(manifest: Path, name: str, tables: Mapping[Path, Features]) -> Split:
@@ -170,7 +171,12 @@ def _split(manifest: Path, name: str, tables: Mapping[Path, Features]) -> Split:
     videos = read_manifest(manifest)
     ids = {video.id for video in videos}
     for path, table in tables.items():
-        check_known(path, table, ids)
+        if strange := [video for video in table.ids if video not in ids]:
+            raise DatasetError(
+                f"{path} has features of {len(strange)} videos that are not in the manifest, "
+                f"for example '{strange[0]}'",
+                "pass the manifest that they were computed with, or run `cocon features` again",
+            )
     return labelled_split(videos, name)
 
 

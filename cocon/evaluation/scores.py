@@ -6,7 +6,6 @@ import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Protocol
 
 import numpy as np
 
@@ -14,54 +13,11 @@ from cocon.errors import DatasetError
 from cocon.evaluation.metrics import Result, Task, interval
 from cocon.evaluation.splits import Split
 from cocon.files import atomic_path, write_json
-from cocon.files.checked import (
-    CHECKSUM,
-    as_type,
-    check_finite,
-    checksum_of_arrays,
-    parse_object,
-    read_npz,
-    reading,
-)
+from cocon.files.checked import CHECKSUM, as_type, check_finite, checksum_of_arrays, read_npz, reading
 
 _DIVERGED = "the training diverged, or the encoder is damaged: look at its loss, and lower the learning rate"
 
 _COMMON = {"ids", "classes", "labels", "listed", "chance", "task"}
-
-
-class Scores(Protocol):
-    """The interface of all scores: used by `write_result`."""
-
-    @property
-    def task(self) -> Task:
-        """The evaluated task."""
-        ...
-
-    @property
-    def listed(self) -> int:
-        """Number of videos in the test list, including those that could not be evaluated."""
-        ...
-
-    @property
-    def chance(self) -> float:
-        """Accuracy of a guess."""
-        ...
-
-    def hits(self) -> np.ndarray:
-        """Whether each evaluated test video was classified correctly, bool (n,)."""
-        ...
-
-    def recall(self) -> dict[int, float]:
-        """R@k by k, for protocols that have it."""
-        ...
-
-    def check(self) -> None:
-        """Refuse numbers that are not finite, with the name of a video."""
-        ...
-
-    def save(self, path: Path) -> None:
-        """Write everything to an ``.npz`` file, atomically."""
-        ...
 
 
 @dataclass(frozen=True)
@@ -104,17 +60,7 @@ class ClassScores:
 
     def save(self, path: Path) -> None:
         """Write ids, classes, labels, probabilities and the evaluated task to ``path``."""
-        self.check()
-        save_arrays(
-            path,
-            self.task,
-            self.listed,
-            self.chance,
-            ids=np.array(self.ids),
-            classes=np.array(self.classes),
-            labels=self.labels.astype(np.int64),
-            probabilities=self.probabilities.astype(np.float32),
-        )
+        _save(path, self, probabilities=self.probabilities.astype(np.float32))
 
     @classmethod
     def load(cls, path: Path) -> ClassScores:
@@ -125,9 +71,9 @@ class ClassScores:
         """
         arrays = read_scores(path, "probabilities")
         return cls(
-            task=as_type(Task, parse_object(str(arrays["task"]))),
-            ids=[str(video) for video in arrays["ids"]],
-            classes=tuple(str(name) for name in arrays["classes"]),
+            task=as_type(Task, json.loads(str(arrays["task"]))),
+            ids=arrays["ids"].tolist(),
+            classes=tuple(arrays["classes"].tolist()),
             labels=arrays["labels"],
             probabilities=arrays["probabilities"],
             listed=int(arrays["listed"]),
@@ -178,20 +124,18 @@ class NeighbourScores:
 
     def save(self, path: Path) -> None:
         """Write the neighbours, both lists of ids and labels and the evaluated task to ``path``."""
-        self.check()
-        save_arrays(
+        _save(
             path,
-            self.task,
-            self.listed,
-            self.chance,
-            ids=np.array(self.ids),
+            self,
             gallery_ids=np.array(self.gallery_ids),
-            classes=np.array(self.classes),
-            labels=self.labels.astype(np.int64),
             gallery_labels=self.gallery_labels.astype(np.int64),
             neighbours=self.neighbours.astype(np.int64),
             similarity=self.similarity.astype(np.float32),
         )
+
+
+#: what a protocol returns
+Scores = ClassScores | NeighbourScores
 
 
 def write_result(
@@ -225,20 +169,19 @@ def write_result(
     return result
 
 
-def save_arrays(path: Path, task: Task, listed: int, chance: float, **arrays: np.ndarray) -> None:
-    """Write arrays with what was evaluated, and the checksum of all that, atomically.
-
-    Args:
-        path: The ``.npz`` file.
-        task: What was evaluated.
-        listed: Number of videos in the test list.
-        chance: Accuracy of a guess.
-        **arrays: The scores; ``ids`` is one of them.
-    """
-    arrays["listed"] = np.array(listed)
-    arrays["coverage"] = np.array(len(arrays["ids"]) / listed)
-    arrays["chance"] = np.array(chance)
-    arrays["task"] = np.array(json.dumps(asdict(task)))
+def _save(path: Path, scores: Scores, **own: np.ndarray) -> None:
+    """Write what all scores have, the ``own`` arrays of their kind and a checksum of it all, atomically."""
+    scores.check()
+    arrays = {
+        "ids": np.array(scores.ids),
+        "classes": np.array(scores.classes),
+        "labels": scores.labels.astype(np.int64),
+        **own,
+        "listed": np.array(scores.listed),
+        "coverage": np.array(len(scores.ids) / scores.listed),
+        "chance": np.array(scores.chance),
+        "task": np.array(json.dumps(asdict(scores.task))),
+    }
     arrays[CHECKSUM] = np.array(checksum_of_arrays(arrays))
     with atomic_path(path) as temporary:
         np.savez_compressed(temporary, allow_pickle=False, **arrays)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import TYPE_CHECKING, Annotated
 
 from pydantic import Field, create_model
@@ -35,16 +34,9 @@ class ProtocolSettings(Section):
 if TYPE_CHECKING:
     _OnFeatures = ProtocolSettings
     _OnFrames = ProtocolSettings
-    _Joined = ProtocolSettings
 else:
-
-    def _with(names: Iterable[str], title: str) -> type[ProtocolSettings]:
-        sections = sections_of(names)
-        return create_model(title, __base__=ProtocolSettings, __module__=__name__, **sections)
-
-    _OnFeatures = _with(that_read(FEATURES), "OnFeatures")
-    _OnFrames = _with(that_read(FRAMES), "OnFrames")
-    _Joined = _with(that_read(FEATURES), "Joined")
+    _OnFeatures = create_model("OnFeatures", __base__=ProtocolSettings, **sections_of(that_read(FEATURES)))
+    _OnFrames = create_model("OnFrames", __base__=ProtocolSettings, **sections_of(that_read(FRAMES)))
 
 
 class EvaluateSettings(_OnFeatures):
@@ -60,7 +52,7 @@ class FinetuneSettings(_OnFrames):
     bootstrap: PositiveInt = _BOOTSTRAP
 
 
-class EnsembleSettings(_Joined):
+class EnsembleSettings(_OnFeatures):
     """Settings of ``cocon ensemble``; the sections are for protocols that join features."""
 
     ensemble: Annotated[dict[ViewName, float], completed_by(_DEFAULT.ensemble)] = Field(

@@ -4,22 +4,25 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from statistics import mean, stdev
-from typing import Any
+from typing import Any, TypeVar
 
 from cocon.datasets.manifest import in_order
 from cocon.errors import DatasetError
 from cocon.evaluation.ensemble import VIEW
-from cocon.evaluation.metrics import Result, Task
+from cocon.evaluation.metrics import Result, deviation
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
 from cocon.registry.pretrainings import PRETRAININGS
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import VIEWS
 from cocon.text.terminal import aligned as in_columns
+
+T = TypeVar("T")
+KeyT = TypeVar("KeyT")
 
 _OURS = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
 _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]
@@ -74,19 +77,16 @@ def means_over_splits(results: Sequence[Result]) -> list[dict[str, Any]]:
     ``sd`` is that of a sample (divided by one less than the number of splits), and null for one split.
     ``coverage`` is the smallest one.
     """
-    groups: dict[Task, list[Result]] = {}
-    for result in results:
-        groups.setdefault(replace(result.task, split=""), []).append(result)
     return [
         {
             **{key: getattr(task, key) for key in ("dataset", "pretraining", "view", "protocol", "seed")},
             "splits": [result.task.split for result in members],
             "top1": mean(result.top1 for result in members),
-            "sd": stdev(result.top1 for result in members) if len(members) > 1 else None,
+            "sd": deviation([result.top1 for result in members]),
             "coverage": min(result.coverage for result in members),
             "n": sum(result.n for result in members),
         }
-        for task, members in groups.items()
+        for task, members in grouped(results, lambda result: replace(result.task, split="")).items()
     ]
 
 
@@ -116,8 +116,7 @@ def read_seen(path: Path) -> dict[str, tuple[int, int]]:
         DatasetError: The file is missing or no summary.
     """
     with reading(path, "summary", DatasetError, missing="run the evaluation first", damaged=_OURS):
-        found = as_type(dict[str, tuple[int, int]], read_object(path).get("seen") or {})
-    return found
+        return as_type(dict[str, tuple[int, int]], read_object(path).get("seen") or {})
 
 
 def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[str]:
@@ -134,10 +133,8 @@ def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[st
             if log.is_file():
                 *_, last = log.read_text(encoding="utf-8").splitlines() or ["{}"]
                 notes += [f"{name}: {finding}" for finding in json.loads(last).get("findings", [])]
-    fused: dict[tuple[str, str], list[Result]] = {}
-    for result in results:
-        if result.weights:
-            fused.setdefault((result.task.protocol, result.task.pretraining), []).append(result)
+    ensembles = [result for result in results if result.weights]
+    fused = grouped(ensembles, lambda result: (result.task.protocol, result.task.pretraining))
     views = {result.task.view for result in results} - {VIEW}
     for (protocol, pretraining), members in fused.items():
         count = Counter(view for result in members for view in result.weights)
@@ -184,28 +181,40 @@ def format_tables(results: Sequence[Result]) -> str:
     A cell of one result has half the width of its 95 % interval behind it; a cell of several is their mean,
     with their standard deviation. ``cover`` is the coverage of the row, from the smallest to the largest.
     """
-    groups: dict[tuple[str, str], list[Result]] = {}
-    for result in sorted(results, key=position):
-        groups.setdefault((result.task.dataset, result.task.protocol), []).append(result)
+    groups = grouped(sorted(results, key=position), lambda r: (r.task.dataset, r.task.protocol))
     return "\n\n".join(_format_group(*key, members) for key, members in groups.items())
 
 
 def _format_group(dataset: str, protocol: str, results: list[Result]) -> str:
     views = sorted({result.task.view for result in results}, key=lambda view: rank("view", view))
     table = [["pretraining", *views, "cover"]]
-    for pretraining in dict.fromkeys(result.task.pretraining for result in results):
-        mine = [result for result in results if result.task.pretraining == pretraining]
+    for pretraining, mine in grouped(results, lambda result: result.task.pretraining).items():
         cells = [_cell([result for result in mine if result.task.view == view]) for view in views]
-        covers = sorted({f"{100 * result.coverage:.0f}" for result in mine}, key=int)
-        table.append([pretraining, *cells, f"{'-'.join(dict.fromkeys((covers[0], covers[-1])))} %"])
+        table.append([pretraining, *cells, f"{span([round(100 * result.coverage) for result in mine])} %"])
     chance = _cell_text(f"{100 * mean(result.chance for result in results):.1f}")
     table.append(["chance", *[chance] * len(views), ""])
     splits = in_order({result.task.split for result in results})
     named = f"split {splits[0]}" if len(splits) == 1 else f"mean ± sd of splits {listed_splits(splits)}"
     counts = [max(result.n for result in results if result.task.split == split) for split in splits]
-    videos = "-".join(f"{count}" for count in dict.fromkeys((min(counts), max(counts))))
-    title = PROTOCOLS[protocol].heading if protocol in PROTOCOLS else protocol
-    return f"{dataset}: {title}, % ({named}, {videos} test videos)\n" + aligned(table)
+    return f"{dataset}: {heading(protocol)}, % ({named}, {span(counts)} test videos)\n" + aligned(table)
+
+
+def grouped(items: Iterable[T], key: Callable[[T], KeyT]) -> dict[KeyT, list[T]]:
+    """The items by their key, both in the order in which they come."""
+    groups: dict[KeyT, list[T]] = {}
+    for item in items:
+        groups.setdefault(key(item), []).append(item)
+    return groups
+
+
+def span(counts: Sequence[int]) -> str:
+    """From the smallest to the largest, "70-79"; one number if all are the same."""
+    return "-".join(map(str, sorted({min(counts), max(counts)})))
+
+
+def heading(protocol: str) -> str:
+    """What a table of a protocol shows; a row with a name of its own has that."""
+    return PROTOCOLS[protocol].heading if protocol in PROTOCOLS else protocol
 
 
 def listed_splits(splits: Sequence[str]) -> str:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, pairwise
 from typing import Literal, TypeVar
@@ -104,17 +103,16 @@ def mean_over_windows(
     """
     row = {video: index for index, video in enumerate(video_ids)}
     sums: dict[str, np.ndarray] = {}
-    counts: Counter[str] = Counter()
+    windows = np.zeros(len(row), int)
     results = apply_to_windows(
         apply, shards, video_ids, clip, device=device, batch_size=batch_size, workers=workers, crops=crops
     )
     for videos, outputs in results:
         rows = [row[video] for video in videos]
-        counts.update(videos)
+        np.add.at(windows, rows, 1)
         for name, y_BD in outputs.items():
             total = sums.setdefault(name, np.zeros((len(row), y_BD.shape[1])))
             np.add.at(total, rows, y_BD)
-    windows = np.array([counts[video] for video in video_ids])
     means = {name: (total / windows[:, None]).astype(np.float32) for name, total in sums.items()}
     return means, windows
 

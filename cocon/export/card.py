@@ -118,15 +118,9 @@ def _method(name: str) -> str:
 
 def _row(view: str, exported: ExportedView, config: EncoderConfig) -> str:
     network, extraction = exported.network, exported.extraction
-    crop = config.model_dump()["clip"]["crop"][view]
-    cells = [
-        view,
-        f"{network.title}, {network.width}",
-        str(network.features),
-        f"{crop} px of {extraction['short_side']}",
-        str(extraction.get("backend", "decoder")),
-    ]
-    return f"| {' | '.join(cells)} |"
+    size = f"{config.model_dump()['clip']['crop'][view]} px of {extraction['short_side']}"
+    backend = extraction.get("backend", "decoder")
+    return f"| {view} | {network.title}, {network.width} | {network.features} | {size} | {backend} |"
 
 
 def _encoders(config: EncoderConfig) -> str:

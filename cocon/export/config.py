@@ -71,6 +71,7 @@ def read_config(folder: Path) -> EncoderConfig:
             f"{folder} is not an exported encoder: it has no {NAME}", "run `cocon export` first"
         )
     again = "export the encoder again"
+    later = "use the version of cocon that exported it, or a later one"
     with reading(path, "readable configuration", CheckpointError, missing=again, damaged=again):
         document = read_object(path)
     if document.get("format") != FORMAT:
@@ -78,15 +79,13 @@ def read_config(folder: Path) -> EncoderConfig:
     if document.get("version") != VERSION:
         found = str(document.get("version"))[:40]
         raise CheckpointError(
-            f"{path} has version {found} of the format; this program reads {VERSION}",
-            "use the version of cocon that exported it, or a later one",
+            f"{path} has version {found} of the format; this program reads {VERSION}", later
         )
     try:
         config = EncoderConfig.model_validate(document)
     except ValidationError as error:
         raise CheckpointError(
-            f"{path} has settings that this version does not support: {in_short(error)}",
-            "use the version of cocon that exported it, or a later one",
+            f"{path} has settings that this version does not support: {in_short(error)}", later
         ) from error
     for view, exported in config.views.items():
         if view not in VIEWS or exported.normalisation != Normalisation.of(view):

@@ -13,6 +13,7 @@ from cocon.config.schema import Clip, Network
 from cocon.errors import CheckpointError
 from cocon.export.config import NAME as CONFIG
 from cocon.export.config import EncoderConfig, Pooling
+from cocon.files import sha256_of
 from cocon.files.checked import parse_object, reading
 from cocon.models.network import ViewNetwork, aggregate_blocks, build_network, encode_blocks
 from cocon.training.network_file import built_with, check_weights, read_tensors
@@ -40,26 +41,27 @@ class Embedder(nn.Module):
         return z_BNDSS.amax((1, 3, 4)) if self.pooling == "encoder_max" else z_BNDSS.mean((1, 3, 4))
 
 
-def load_embedder(path: Path, view: str, config: EncoderConfig) -> Embedder:
+def load_embedder(folder: Path, view: str, config: EncoderConfig) -> Embedder:
     """The network of a view, if weights and ``config.json`` belong together.
 
     Raises:
-        CheckpointError: they do not, or the file is damaged.
+        CheckpointError: they do not, or the file is missing, changed or damaged.
     """
     again = "export the encoder again"
     exported = config.views[view]
+    path, network = folder / exported.file, exported.network
+    if not path.is_file():
+        raise CheckpointError(f"{path} is missing", again)
+    if sha256_of(path) != exported.sha256:
+        raise CheckpointError(f"{path} is not the file that was exported (its sha256 differs)", again)
     text, tensors = read_tensors(path, again)
     check_weights(str(path), tensors)
     with reading(path, "readable encoder", CheckpointError, missing=again, damaged=again):
-        meant = about(view, exported.network, config.clip, config.embedding, exported.extraction)
-        different = _different(parse_object(text), meant)
-    if different:
-        raise CheckpointError(
-            f"{path} does not match the network of {view} in {CONFIG}: different "
-            f"{', '.join(sorted(different))}",
-            again,
-        )
-    network = exported.network
+        meant = about(view, network, config.clip, config.embedding, exported.extraction)
+        keys = ", ".join(sorted(_different(parse_object(text), meant)))
+    if keys:
+        mismatch = f"{path} does not match the network of {view} in {CONFIG}"
+        raise CheckpointError(f"{mismatch}: different {keys}", again)
     with torch.random.fork_rng(devices=[]):  # weights are drawn, and then replaced
         return built_with(
             path, tensors, network.of(view), lambda: Embedder(build_network(view, network), config.embedding)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import os
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import islice
 from pathlib import Path
 
 import numpy as np
@@ -13,13 +12,12 @@ import torch
 
 from cocon.config.schema import Clip
 from cocon.data.sampling import eval_windows
-from cocon.errors import CheckpointError, ConfigError
+from cocon.errors import ConfigError
 from cocon.evaluation.windows import apply_to_windows, usable_videos
 from cocon.export.config import EncoderConfig, read_config
 from cocon.export.embedder import Embedder, load_embedder
 from cocon.export.embeddings import Embeddings, VideoStatus, joined
 from cocon.export.extraction import Machine, extracted
-from cocon.files import sha256_of
 from cocon.files.checked import check_finite
 from cocon.shards import ShardSet, VideoInfo
 from cocon.text.messages import report
@@ -82,19 +80,21 @@ class Encoder:
         Raises:
             CoConError: there is no video, one is named twice, a view is unknown, or the extraction fails.
         """
-        chosen = self._chosen(views)
+        if unknown := [view for view in views or () if view not in self.networks]:
+            raise ConfigError(f"the encoder has no view '{unknown[0]}'", f"it has {', '.join(self.views)}")
+        chosen = [view for view in self.views if views is None or view in views]
         paths = videos_by_id(videos)
         if videos_at_once < 1 or batch_size < 1:
             raise ConfigError("the numbers of videos and of windows at a time must be at least 1")
         machine = Machine(self.device.type, threads, interpreters or {}, quiet)
         parameters = {view: self.config.views[view].extraction for view in chosen}
-        rest, parts, done = iter(paths.items()), [], 0
-        while part := dict(islice(rest, videos_at_once)):
+        pairs, parts = list(paths.items()), []
+        for done in range(0, len(pairs), videos_at_once):
+            part = dict(pairs[done : done + videos_at_once])
             if not quiet and len(part) < len(paths):
                 report(log, f"videos {done + 1} to {done + len(part)} of {len(paths)}")
             with extracted(part, parameters, machine) as shards:
                 parts.append(self.encode(shards, list(part), per_window=per_window, batch_size=batch_size))
-            done += len(part)
         return joined(parts)
 
     def encode(
@@ -150,12 +150,6 @@ class Encoder:
                 rows[video].append(y_D)
         return [np.stack(of_video) for of_video in rows.values()]
 
-    def _chosen(self, views: Sequence[str] | None) -> list[str]:
-        unknown = [view for view in views or () if view not in self.networks]
-        if unknown:
-            raise ConfigError(f"the encoder has no view '{unknown[0]}'", f"it has {', '.join(self.views)}")
-        return [view for view in self.views if views is None or view in views]
-
 
 def load_encoder(folder: str | os.PathLike[str], device: str = "auto") -> Encoder:
     """Load a folder of ``cocon export`` and verify its files.
@@ -170,17 +164,7 @@ def load_encoder(folder: str | os.PathLike[str], device: str = "auto") -> Encode
     """
     folder = Path(folder)
     config = read_config(folder)
-    networks = {}
-    for view, exported in config.views.items():
-        path = folder / exported.file
-        if not path.is_file():
-            raise CheckpointError(f"{path} is missing", "export the encoder again")
-        if sha256_of(path) != exported.sha256:
-            raise CheckpointError(
-                f"{path} is not the file that was exported (its sha256 differs)",
-                "export the encoder again",
-            )
-        networks[view] = load_embedder(path, view, config)
+    networks = {view: load_embedder(folder, view, config) for view in config.views}
     return Encoder(config, networks, resolve_device(device))
 
 

@@ -5,12 +5,11 @@ from __future__ import annotations
 import contextlib
 import os
 import shutil
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from cocon.config.schema import Clip
 from cocon.data.crops import crop_size
 from cocon.errors import CheckpointError, ConfigError, ShardError
 from cocon.evaluation.ensemble import VIEW as ENSEMBLE
@@ -75,19 +74,23 @@ def export(job: ExportJob) -> EncoderConfig:
         CoConError: a checkpoint is no encoder, two have the same view or do not belong together, how a view
             was extracted is unknown or contradictory, or the output folder is not an export.
     """
-    _check_output(job.output)
+    output = job.output
+    if output.exists() and not (output / NAME).is_file() and (not output.is_dir() or any(output.iterdir())):
+        raise ConfigError(f"{output} exists and is not an exported encoder", "give another --output")
     loaded = _load(job.checkpoints)
-    infos = {view: info for view, (_, _, info) in loaded.items()}
-    pretraining = next(iter(infos.values())).pretraining
-    results = _results(job.summary, pretraining, list(infos))
+    _, _, first = next(iter(loaded.values()))
+    pretraining = first.pretraining
+    results = _results(job.summary, pretraining, list(loaded))
     extraction = {view: _extraction(path, info, job) for view, (path, _, info) in loaded.items()}
-    clip = _common_clip(infos)
-    with _folder(job.output) as folder:
+    crop = {view: crop_size(info.clip, view) for view, (_, _, info) in loaded.items()}
+    clip = first.clip.model_copy(update={"crop": crop})
+    with _folder(output) as folder:
         views = {}
         for view, (_, network, info) in loaded.items():
             path = folder / f"{view}.safetensors"
             document = about(view, info.network, clip, job.pooling, extraction[view])
-            _save(path, Embedder(network, job.pooling), document)
+            weights = Embedder(network, job.pooling).state_dict()
+            path.write_bytes(to_bytes({name: x.contiguous() for name, x in weights.items()}, document))
             views[view] = ExportedView(
                 file=path.name,
                 sha256=sha256_of(path),
@@ -106,7 +109,7 @@ def export(job: ExportJob) -> EncoderConfig:
             exported_with={name: version for name, version in provenance().items() if version},
         )
         write_json(folder / NAME, config.model_dump(mode="json", by_alias=True))
-        write_text(folder / CARD, model_card(config, results, job.output.name, job.licence))
+        write_text(folder / CARD, model_card(config, results, output.name, job.licence))
     return config
 
 
@@ -128,19 +131,11 @@ def _load(paths: Sequence[Path]) -> dict[str, tuple[Path, ViewNetwork, EncoderIn
                 f"{first_path} was pretrained as '{first.pretraining}', {path} as '{info.pretraining}'",
                 "export each pretraining into its own folder",
             )
-        if different := differences(_without_crop(first.clip), _without_crop(info.clip)):
+        clips = [each.clip.model_dump(mode="json", exclude={"crop"}) for each in (first, info)]
+        if different := differences(*clips):
             listed = ", ".join(f"{key} {change}" for key, change in different.items())
             raise CheckpointError(f"{first_path} and {path} were trained on different clips: {listed}")
     return {view: loaded[view] for view in VIEWS if view in loaded}
-
-
-def _without_crop(clip: Clip) -> dict[str, Any]:
-    return clip.model_dump(mode="json", exclude={"crop"})
-
-
-def _common_clip(infos: Mapping[str, EncoderInfo]) -> Clip:
-    crop = {view: crop_size(info.clip, view) for view, info in infos.items()}
-    return next(iter(infos.values())).clip.model_copy(update={"crop": crop})
 
 
 def _extraction(path: Path, info: EncoderInfo, job: ExportJob) -> dict[str, Any]:
@@ -152,13 +147,13 @@ def _extraction(path: Path, info: EncoderInfo, job: ExportJob) -> dict[str, Any]
         if shards.view != info.view:
             raise ShardError(f"the shards in {folder / info.view} hold the view '{shards.view}'")
         found = common_parameters(shards.shards)
-        different = differences(known if known is not None else found, found)
+        known = found if known is None else known
+        different = differences(known, found)
         if listed := ", ".join(f"{k} {change}" for k, change in different.items() if k not in VERSIONS):
             raise CheckpointError(
                 f"{path} was not trained on shards like those in {folder / info.view}: {listed}",
                 "leave --shards out: the file records how its views were extracted",
             )
-        known = known if known is not None else found
     if known is None:
         raise CheckpointError(
             f"{path} does not record how the view '{info.view}' was extracted",
@@ -178,27 +173,12 @@ def _results(summary: Path | None, pretraining: str, views: Sequence[str]) -> li
     if summary is None:
         return []
     results = read_summary(summary)
-    kept = [
-        result
-        for result in results
-        if result.task.pretraining in (pretraining, "random") and result.task.view in (*views, ENSEMBLE)
-    ]
     evaluated = {result.task.view for result in results} - {ENSEMBLE}
-    if evaluated != set(views):  # its ensemble is not that of the exported views
-        kept = [result for result in kept if result.task.view != ENSEMBLE]
+    shown = [*views, ENSEMBLE] if evaluated == set(views) else views  # not an ensemble of other views
+    kept = [r for r in results if r.task.pretraining in (pretraining, "random") and r.task.view in shown]
     if not any(result.task.pretraining == pretraining for result in kept):
         raise ConfigError(f"{summary} has no accuracy of '{pretraining}' for {', '.join(views)}")
     return kept
-
-
-def _save(path: Path, network: Embedder, document: Mapping[str, Any]) -> None:
-    tensors = {name: x.contiguous() for name, x in network.state_dict().items()}
-    path.write_bytes(to_bytes(tensors, document))
-
-
-def _check_output(output: Path) -> None:
-    if output.exists() and not (output / NAME).is_file() and (not output.is_dir() or any(output.iterdir())):
-        raise ConfigError(f"{output} exists and is not an exported encoder", "give another --output")
 
 
 @contextlib.contextmanager

@@ -21,7 +21,6 @@ from cocon.evaluation.ablation import (
 )
 from cocon.evaluation.ablation_table import format_ablation
 from cocon.evaluation.class_similarity import Likeness, write_likeness
-from cocon.evaluation.compared import Compared
 from cocon.evaluation.features import Features, write_features
 from cocon.evaluation.frame_size import FrameSize, write_frame_size
 from cocon.evaluation.metrics import Result, Task
@@ -301,7 +300,7 @@ def test_how_alike_the_videos_of_a_class_are(scored: Path, capsys) -> None:
             path = scored / f"neighbours{seed}{split}.json"
             silent = Likeness(None, 0.1, None, None, 0)
             found = {"rgb": Likeness(0.5 + seed / 10, 0.2, 0.6, 0.1, 40), "flow": silent}
-            write_likeness(path, found, Compared("demo", "cocon", split, seed))
+            write_likeness(path, found, {"pretraining": "cocon", "split": split, "seed": seed})
             paths.append(str(path))
     ablation = run_ablation(scored, "--neighbours", *paths)
     cells = {cell.measure: cell for cell in ablation.cells if cell.measure != "linear"}

@@ -11,7 +11,7 @@ import pytest
 
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
-from cocon.evaluation.features import Features, check_known, read_features, write_features
+from cocon.evaluation.features import Features, read_features, write_features
 from tests.damage import flips, mutants, refused
 
 
@@ -107,11 +107,3 @@ def test_features_that_are_not_finite_are_not_written(features: Features, tmp_pa
         write_features(path, features)
     assert path.read_bytes() == before
     assert [file.name for file in tmp_path.iterdir()] == ["f.h5"]
-
-
-def test_features_of_another_table_are_refused(
-    make_videos: Callable[..., list[Video]], features: Features, tmp_path: Path
-) -> None:
-    check_known(tmp_path / "f.h5", features, {video.id for video in make_videos(2, 1)})
-    with pytest.raises(DatasetError, match=r"f\.h5 has features of 1 videos that are not in the manifest"):
-        check_known(tmp_path / "f.h5", features, set(features.ids[1:]))
