@@ -1,34 +1,44 @@
 from __future__ import annotations
 
-from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
 import pytest
+import torch
 
+from cocon.cli import main
 from cocon.config.schema import Clip, Network
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.features import Features
-from cocon.evaluation.metrics import Task
-from cocon.shards import ShardWriter, VideoRecord
+from cocon.evaluation.metrics import Result, Task
+from cocon.files import write_json
+from cocon.shards import ShardSet, ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
+from cocon.training.checkpoint import save_encoder
+from cocon.training.initialise import initial_network
 
 CLASSES = ("jump", "run", "walk")
+CPU = torch.device("cpu")
+TASK = Task("demo", "cocon", "rgb", "linear", "1", 0)
+TINY_CLIP = Clip(blocks=2, frames_per_block=2, stride=1, predicted_blocks=1, crop={"mask": 16})
+TINY_NETWORK = Network(layers=(1, 1, 1, 1), width=4, features=8, dropout=0.1)
 
 
-def _videos(train: int, test: int, classes: tuple[str, ...] = CLASSES) -> list[Video]:
+def make_videos(train: int, test: int) -> list[Video]:
+    """``train`` and ``test`` videos per class, in split 1, and one video without a label."""
     videos = [
         Video(f"{label}/{role}{i}", Path(f"{label}/{role}{i}.mp4"), label, f"g{i}", {"1": role})
-        for label in classes
+        for label in CLASSES
         for role, count in (("train", train), ("test", test))
         for i in range(count)
     ]
     return [*videos, Video("extra/0", Path("extra/0.mp4"), "", "", {"1": "train"})]
 
 
-def _features(
+def make_features(
     videos: list[Video], means_CD: np.ndarray, noise: float, seed: int = 0, view: str = "rgb"
 ) -> Features:
+    """Features scattered around one mean per class; unlabelled videos have none."""
     rng = np.random.default_rng(seed)
     labelled = [video for video in videos if video.label]
     names = sorted({video.label for video in labelled})
@@ -39,30 +49,6 @@ def _features(
 
     ids = [video.id for video in labelled]
     return Features(ids, noisy(), noisy(), noisy(), np.ones(len(ids), np.int32), view, "cocon", {"clip": {}})
-
-
-@pytest.fixture
-def make_videos() -> Callable[..., list[Video]]:
-    """``train`` and ``test`` videos per class, in split 1, and one video without a label."""
-    return _videos
-
-
-@pytest.fixture
-def make_features() -> Callable[..., Features]:
-    """Features scattered around one mean per class; unlabelled videos have none."""
-    return _features
-
-
-@pytest.fixture
-def make_task() -> Callable[..., Task]:
-    def task(protocol: str = "linear", view: str = "rgb") -> Task:
-        return Task("demo", "cocon", view, protocol, "1", 0)
-
-    return task
-
-
-TINY_CLIP = Clip(blocks=2, frames_per_block=2, stride=1, predicted_blocks=1, crop={"mask": 16})
-TINY_NETWORK = Network(layers=(1, 1, 1, 1), width=4, features=8, dropout=0.1)
 
 
 def _stripes(label: str, frame: int, size: int = 24) -> np.ndarray:
@@ -82,12 +68,29 @@ def striped(tmp_path: Path) -> Path:
     return write_striped(tmp_path / "demo")
 
 
+@pytest.fixture
+def shards(striped: Path) -> ShardSet:
+    return ShardSet.of_folder(striped / "shards" / "mask")
+
+
+def on_masks(root: Path, command: str, output: str, *more: str) -> int:
+    """Run a command on the shards and the encoder of ``striped``; an option in ``more`` replaces its own."""
+    data = ["--manifest", f"{root}/manifest.csv", "--shards", f"{root}/shards", "--view", "mask"]
+    files = ["--checkpoint", f"{root}/mask.safetensors", "--output", f"{root}/{output}"]
+    return main([command, *data, *files, "--device", "cpu", "--threads", "1", *more])
+
+
+def write_rows(folder: Path, results: list[Result]) -> list[Path]:
+    """A file of metrics per result: ``0.json``, ``1.json`` and so on."""
+    paths = [folder / f"{number}.json" for number in range(len(results))]
+    for path, result in zip(paths, results, strict=True):
+        write_json(path, result.row())
+    return paths
+
+
 def write_striped(root: Path) -> Path:
     """Write what the fixture ``striped`` has."""
-    from cocon.training.checkpoint import save_encoder
-    from cocon.training.initialise import initial_network
-
-    videos = _videos(6, 2)
+    videos = make_videos(6, 2)
     write_manifest(root / "manifest.csv", videos)
     sizes = {"height": 24, "width": 24, "source_height": 24, "source_width": 24, "fps": 8.0}
     shard = root / "shards" / "mask" / "00000.h5"

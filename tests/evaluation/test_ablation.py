@@ -1,6 +1,6 @@
 from __future__ import annotations
 
-from collections.abc import Callable
+from itertools import product
 from pathlib import Path
 from statistics import stdev
 
@@ -21,11 +21,12 @@ from cocon.evaluation.ablation import (
 )
 from cocon.evaluation.ablation_table import format_ablation
 from cocon.evaluation.class_similarity import Likeness, write_likeness
-from cocon.evaluation.features import Features, write_features
+from cocon.evaluation.features import write_features
 from cocon.evaluation.frame_size import FrameSize, write_frame_size
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.files import read_csv, read_json, write_json
+from tests.evaluation.conftest import make_features, make_videos, write_rows
 
 SEEDS = (0, 1)
 ACCURACY = {("random", 0): 0.25, ("random", 1): 0.35, ("cocon", 0): 0.5, ("cocon", 1): 0.7}
@@ -34,14 +35,12 @@ AGREEING = {("random", 0): 1, ("random", 1): 1, ("cocon", 0): 4, ("cocon", 1): 6
 
 @pytest.fixture
 def metrics(tmp_path: Path) -> list[Path]:
-    paths = []
-    for (pretraining, seed), top1 in ACCURACY.items():
-        for protocol in ("linear", "retrieval"):
-            task = Task("demo", pretraining, "rgb", protocol, "1", seed)
-            path = tmp_path / f"{pretraining}{seed}{protocol}.json"
-            write_json(path, Result(task, top1, (0.0, 1.0), 1.0, 80, 0.1).row())
-            paths.append(path)
-    return paths
+    results = [
+        Result(Task("demo", pretraining, "rgb", protocol, "1", seed), top1, (0.0, 1.0), 1.0, 80, 0.1)
+        for (pretraining, seed), top1 in ACCURACY.items()
+        for protocol in ("linear", "retrieval")
+    ]
+    return write_rows(tmp_path, results)
 
 
 @pytest.fixture
@@ -86,7 +85,7 @@ def test_the_table_and_the_files(metrics: list[Path], relations: list[Path], tmp
 
 
 def test_one_seed_has_no_deviation(metrics: list[Path]) -> None:
-    ablation = gather([path for path in metrics if "0" in path.name], [])
+    ablation = gather([path for path in metrics if read_json(path)["seed"] == 0], [])
     assert cell(ablation, "linear", "cocon") == (0.5, None)
     assert "±" not in format_ablation(ablation)
     assert "Linear probe, top-1, % (one seed)" in format_ablation(ablation)
@@ -101,12 +100,9 @@ def test_different_seeds_cannot_be_compared(metrics: list[Path], relations: list
         read_ablation(metrics[0])
 
 
-def test_relations_on_the_command_line(
-    make_videos: Callable[..., list[Video]], make_features: Callable[..., Features], tmp_path: Path, capsys
-) -> None:
+def test_relations_on_the_command_line(tmp_path: Path, capsys) -> None:
     videos = make_videos(1, 4)
     folder = tmp_path / "demo"
-    folder.mkdir()
     write_manifest(folder / "manifest.csv", videos)
     # jump and run are alike, walk is nearer to run; in the other view everything is turned.
     means = np.array([[1.0, 0.0], [0.8, 0.6], [0.0, 1.0]])
@@ -181,10 +177,8 @@ def write_scores(folder: Path, pretraining: str, seed: int, split: str, right: i
 @pytest.fixture
 def scored(tmp_path: Path) -> Path:
     """Four pretrainings, two seeds, two splits; in split 2 two more of each class are wrong."""
-    for pretraining, right in RIGHT.items():
-        for seed in SEEDS:
-            for split in ("1", "2"):
-                write_scores(tmp_path, pretraining, seed, split, right - 2 * int(split == "2") - seed)
+    for (pretraining, right), seed, split in product(RIGHT.items(), SEEDS, "12"):
+        write_scores(tmp_path, pretraining, seed, split, right - 2 * int(split == "2") - seed)
     manifest = [Video(name, tmp_path / name, name.split("/")[0], f"person{n % 5}", {"1": "test", "2": "test"})
                 for n, name in enumerate(VIDEOS)]  # fmt: skip
     write_manifest(tmp_path / "manifest.csv", manifest)
@@ -294,15 +288,12 @@ def test_what_the_encoders_have_seen_is_said(scored: Path, capsys) -> None:
 
 
 def test_how_alike_the_videos_of_a_class_are(scored: Path, capsys) -> None:
-    paths = []
-    for seed in SEEDS:
-        for split in ("1", "2"):
-            path = scored / f"neighbours{seed}{split}.json"
-            silent = Likeness(None, 0.1, None, None, 0)
-            found = {"rgb": Likeness(0.5 + seed / 10, 0.2, 0.6, 0.1, 40), "flow": silent}
-            write_likeness(path, found, {"pretraining": "cocon", "split": split, "seed": seed})
-            paths.append(str(path))
-    ablation = run_ablation(scored, "--neighbours", *paths)
+    silent = Likeness(None, 0.1, None, None, 0)
+    for seed, split in product(SEEDS, "12"):
+        found = {"rgb": Likeness(0.5 + seed / 10, 0.2, 0.6, 0.1, 40), "flow": silent}
+        head = {"pretraining": "cocon", "split": split, "seed": seed}
+        write_likeness(scored / f"neighbours{seed}{split}.json", found, head)
+    ablation = run_ablation(scored, "--neighbours", f"{scored}/neighbours{{0,1}}{{1,2}}.json")
     cells = {cell.measure: cell for cell in ablation.cells if cell.measure != "linear"}
     assert cells.keys() == {NEAR, COSINE}
     assert (cells[COSINE].mean, cells[COSINE].chance) == pytest.approx((0.55, 0.2))

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
 import pytest
 
 from cocon.cli import main
-from cocon.datasets.manifest import Video, write_manifest
+from cocon.datasets.manifest import write_manifest
 from cocon.errors import DatasetError
 from cocon.evaluation.class_similarity import Likeness, likeness, read_likeness
 from cocon.evaluation.features import Features, write_features
 from cocon.evaluation.splits import Split
 from cocon.training.class_similarity import NEAREST, Pairs, mean_products, nearest_share
+from tests.evaluation.conftest import make_features, make_videos
 
 IDS = ["a0", "a1", "a2", "b0", "b1", "b2"]
 SPLIT = Split("1", ("a", "b"), {"t": 0}, {video: "ab".index(video[0]) for video in IDS})
@@ -68,12 +68,7 @@ def test_against_loops_over_pairs(count: int) -> None:
             shares.append(np.mean(labels[nearest] == labels[i]))
             chances.append(np.mean(labels[others] == labels[i]))
     assert mean_products(x, y, pairs) == pytest.approx((np.mean(found[True]), np.mean(found[False])))
-    share, chance, n = nearest_share(x, pairs)
-    assert (share, chance, n) == (
-        pytest.approx(np.mean(shares)),
-        pytest.approx(np.mean(chances)),
-        len(shares),
-    )
+    assert nearest_share(x, pairs) == pytest.approx((np.mean(shares), np.mean(chances), len(shares)))
 
 
 def test_where_all_are_alike_nothing_is_near() -> None:
@@ -91,17 +86,13 @@ def test_a_fold_of_one_group_and_one_of_single_videos() -> None:
         likeness(features([AXES["a"]], ["t"]), SPLIT, {})
 
 
-def test_on_the_command_line(
-    make_videos: Callable[..., list[Video]], make_features: Callable[..., Features], tmp_path: Path, capsys
-) -> None:
+def test_on_the_command_line(tmp_path: Path, capsys) -> None:
     videos = make_videos(1, 7)
-    folder = tmp_path / "demo"
-    folder.mkdir()
-    write_manifest(folder / "manifest.csv", videos)
+    write_manifest(tmp_path / "manifest.csv", videos)
     write_features(tmp_path / "rgb.h5", make_features(videos, np.eye(3), 0.001))
     output = tmp_path / "neighbours.json"
     given = ["--features", f"rgb={tmp_path}/rgb.h5", "--split", "1", "--seed", "3", "--output", str(output)]
-    assert main(["neighbours", "--manifest", str(folder / "manifest.csv"), *given]) == 0
+    assert main(["neighbours", "--manifest", str(tmp_path / "manifest.csv"), *given]) == 0
     # Each test video is of a group of its own within its class: 6 others of it, 12 of other classes.
     said = "rgb: of the nearest videos, 100.0 % (33.3 by chance) are of the same class\n"
     assert capsys.readouterr().out == said

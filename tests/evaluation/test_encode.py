@@ -18,20 +18,11 @@ from cocon.files import read_json
 from cocon.shards import ShardSet
 from cocon.training import network_file
 from cocon.training.checkpoint import load_encoder, save_encoder
+from tests.evaluation.conftest import CPU, on_masks
 
 
-def _features(root: Path, *more: str, view: str = "mask", checkpoint: str = "mask.safetensors") -> int:
-    return main(
-        [
-            *("features", "--manifest", str(root / "manifest.csv"), "--shards", str(root / "shards")),
-            *("--view", view, "--checkpoint", str(root / checkpoint), "--output", str(root / "features.h5")),
-            *("--device", "cpu", "--threads", "1", *more),
-        ]
-    )
-
-
-def test_command_writes_the_features_of_a_slow_loop(striped: Path) -> None:
-    assert _features(striped, "--batch-size", "7") == 0
+def test_command_writes_the_features_of_a_slow_loop(striped: Path, shards: ShardSet) -> None:
+    assert on_masks(striped, "features", "features.h5", "--batch-size", "7") == 0
     features = read_features(striped / "features.h5")
     assert (features.view, features.pretraining) == ("mask", "random")
     assert features.settings["clip"]["blocks"] == 2
@@ -40,7 +31,6 @@ def test_command_writes_the_features_of_a_slow_loop(striped: Path) -> None:
 
     network, info = load_encoder(striped / "mask.safetensors")
     network.eval()
-    shards = ShardSet.of_folder(striped / "shards" / "mask")
     for video in ("jump/train0", "walk/test1"):
         windows = torch.from_numpy(read_windows(shards, video, info.clip, "mask"))
         z_BNDSS = network.encode(to_network_input(windows, "mask", info.clip)).detach().numpy()
@@ -54,7 +44,7 @@ def test_command_writes_the_features_of_a_slow_loop(striped: Path) -> None:
 
 
 def test_features_serve_the_linear_probe_with_coverage(striped: Path) -> None:
-    assert _features(striped) == 0
+    assert on_masks(striped, "features", "features.h5") == 0
     output = striped / "linear.json"
     arguments = ["--manifest", str(striped / "manifest.csv"), "--features", str(striped / "features.h5")]
     where = ["--split", "1", "--output", str(output)]
@@ -97,29 +87,26 @@ def test_features_of_a_gpu_are_those_of_the_cpu(striped: Path, half: bool) -> No
 
 def test_clip_of_the_settings_replaces_that_of_the_checkpoint(striped: Path) -> None:
     clip = '{"clip": {"blocks": 3, "frames_per_block": 1, "predicted_blocks": 1, "crop": {"mask": 20}}}'
-    assert _features(striped, "--settings", clip) == 0
+    assert on_masks(striped, "features", "features.h5", "--settings", clip) == 0
     features = read_features(striped / "features.h5")
     assert features.settings["clip"]["blocks"] == 3
     assert features.settings["clip"]["crop"]["mask"] == 20
 
 
 def test_mistakes_get_a_sentence(striped: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert _features(striped, view="flow") == 2
+    assert on_masks(striped, "features", "features.h5", "--view", "flow") == 2
     assert "is an encoder of the view 'mask', not of 'flow'" in capsys.readouterr().err
-    assert _features(striped, checkpoint="none.safetensors") == 2
+    assert on_masks(striped, "features", "features.h5", "--checkpoint", f"{striped}/none.safetensors") == 2
     assert "there is no checkpoint" in capsys.readouterr().err
-    assert _features(striped, "--settings", '{"clips": {}}') == 2
+    assert on_masks(striped, "features", "features.h5", "--settings", '{"clips": {}}') == 2
     assert "did you mean 'clip'?" in capsys.readouterr().err
     assert not (striped / "features.h5").exists()
 
 
-def test_nothing_to_encode(striped: Path) -> None:
+def test_nothing_to_encode(striped: Path, shards: ShardSet) -> None:
     network, info = load_encoder(striped / "mask.safetensors")
-    shards = ShardSet.of_folder(striped / "shards" / "mask")
     with pytest.raises(DatasetError, match="none of the 1 labelled videos"):
-        encode_videos(
-            network, shards, ["run/test1"], info.clip, pretraining="random", device=torch.device("cpu")
-        )
+        encode_videos(network, shards, ["run/test1"], info.clip, pretraining="random", device=CPU)
 
 
 def test_labelled_videos_of_any_split_are_encoded() -> None:
@@ -136,19 +123,16 @@ def test_labelled_videos_of_any_split_are_encoded() -> None:
 
 
 def test_features_that_are_not_finite_are_refused_before_anything_is_written(
-    striped: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+    striped: Path, shards: ShardSet, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     network, info = load_encoder(striped / "mask.safetensors")
-    shards = ShardSet.of_folder(striped / "shards" / "mask")
     with torch.no_grad():
         next(network.aggregator.parameters())[0] = torch.inf
     with pytest.raises(DatasetError, match=r"random features \(context\) of the view mask .* 'jump/train0'"):
-        encode_videos(
-            network, shards, ["jump/train0"], info.clip, pretraining="random", device=torch.device("cpu")
-        )
+        encode_videos(network, shards, ["jump/train0"], info.clip, pretraining="random", device=CPU)
     monkeypatch.setattr(network_file, "check_weights", lambda whose, tensors: None)
     save_encoder(striped / "mask.safetensors", network, "mask", info.clip, "random")
     monkeypatch.undo()
-    assert _features(striped) == 2
+    assert on_masks(striped, "features", "features.h5") == 2
     assert "mask.safetensors has weights that are not finite" in capsys.readouterr().err
     assert not (striped / "features.h5").exists()

@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
@@ -9,33 +8,20 @@ import pytest
 
 from cocon.cli import main
 from cocon.config.schema import Retrieval
-from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation import retrieval
 from cocon.evaluation.ensemble import fuse_features, fuse_probabilities
 from cocon.evaluation.features import Features
-from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.splits import labelled_split
-
-MakeVideos = Callable[..., list[Video]]
-MakeFeatures = Callable[..., Features]
-MakeTask = Callable[..., Task]
+from tests.evaluation.conftest import TASK, make_features, make_videos
 
 
-def _scores(view: str, rows: dict[str, tuple[int, list[float]]], listed: int = 4) -> ClassScores:
+def _scores(view: str, rows: dict[str, tuple[int, list[float]]]) -> ClassScores:
     """Scores from {id: (label, probabilities)}."""
     labels, probabilities = zip(*rows.values(), strict=True)
-    task = Task("demo", "cocon", view, "linear", "1", 0)
-    return ClassScores(
-        task,
-        list(rows),
-        ("a", "b", "c"),
-        np.array(labels),
-        np.array(probabilities, np.float32),
-        listed,
-        1 / 3,
-    )
+    arrays = np.array(labels), np.array(probabilities, np.float32)
+    return ClassScores(replace(TASK, view=view), list(rows), ("a", "b", "c"), *arrays, 4, 1 / 3)
 
 
 #: sure and right about the first two videos, unsure and wrong about the others; and the other way round
@@ -51,6 +37,7 @@ FLOW = {
     "v2": (2, [0.05, 0.05, 0.90]),
     "v3": (0, [0.90, 0.05, 0.05]),
 }
+EQUAL = {"rgb": 1.0, "flow": 1.0}
 
 
 def test_views_that_complement_each_other_beat_both() -> None:
@@ -71,9 +58,7 @@ def test_weights_are_honoured() -> None:
 
 def test_videos_that_a_view_lacks_or_orders_otherwise(tmp_path: Path) -> None:
     shuffled = {video: FLOW[video] for video in ("v3", "v0", "v2")}
-    fused = fuse_probabilities(
-        {"rgb": _scores("rgb", RGB), "flow": _scores("flow", shuffled)}, {"rgb": 1.0, "flow": 1.0}
-    )
+    fused = fuse_probabilities({"rgb": _scores("rgb", RGB), "flow": _scores("flow", shuffled)}, EQUAL)
     assert fused.ids == ["v0", "v2", "v3"]
     np.testing.assert_array_equal(fused.labels, [0, 2, 0])
     assert fused.hits().all()
@@ -83,19 +68,15 @@ def test_videos_that_a_view_lacks_or_orders_otherwise(tmp_path: Path) -> None:
 
 def test_scores_that_do_not_belong_together_are_refused() -> None:
     rgb, flow = _scores("rgb", RGB), _scores("flow", FLOW)
-    weights = {"rgb": 1.0, "flow": 1.0}
-    other = replace(flow, task=replace(flow.task, pretraining="random"))
-    with pytest.raises(DatasetError, match="the task of the views rgb and flow differ"):
-        fuse_probabilities({"rgb": rgb, "flow": other}, weights)
-    with pytest.raises(DatasetError, match="the classes of"):
-        fuse_probabilities({"rgb": rgb, "flow": replace(flow, classes=("a", "c", "b"))}, weights)
-    with pytest.raises(DatasetError, match="the labels of"):
-        fuse_probabilities({"rgb": rgb, "flow": replace(flow, labels=flow.labels[::-1])}, weights)
-    with pytest.raises(DatasetError, match="the test list of"):
-        fuse_probabilities({"rgb": rgb, "flow": replace(flow, listed=5)}, weights)
-    strangers = _scores("flow", {"w0": (0, [1.0, 0.0, 0.0])})
-    with pytest.raises(DatasetError, match="no test video has scores in all of: rgb, flow"):
-        fuse_probabilities({"rgb": rgb, "flow": strangers}, weights)
+    for other, message in (
+        (replace(flow, task=replace(TASK, pretraining="cpc")), "the task of the views rgb and flow differ"),
+        (replace(flow, classes=("a", "c", "b")), "the classes of"),
+        (replace(flow, labels=flow.labels[::-1]), "the labels of"),
+        (replace(flow, listed=5), "the test list of"),
+        (_scores("flow", {"w0": (0, [1.0, 0.0, 0.0])}), "no test video has scores in all of: rgb, flow"),
+    ):
+        with pytest.raises(DatasetError, match=message):
+            fuse_probabilities({"rgb": rgb, "flow": other}, EQUAL)
 
 
 @pytest.mark.parametrize(
@@ -114,27 +95,19 @@ def test_weights_that_make_no_sense(weights: dict[str, float], message: str) -> 
         fuse_probabilities({"rgb": _scores("rgb", RGB), "flow": _scores("flow", FLOW)}, weights)
 
 
-@pytest.fixture
-def complementary(make_videos: MakeVideos, make_features: MakeFeatures) -> dict[str, Features]:
-    """rgb cannot tell jump from run, flow cannot tell run from walk."""
-    videos = make_videos(8, 20)
-    rgb_CD = np.array([[1.0, 0, 0], [1, 0, 0], [0, 1, 0]])
-    flow_CD = np.array([[1.0, 0, 0], [0, 1, 0], [0, 1, 0]])
-    return {
-        "rgb": make_features(videos, rgb_CD, 0.15, seed=1, view="rgb"),
-        "flow": make_features(videos, flow_CD, 0.15, seed=2, view="flow"),
-    }
+VIDEOS = make_videos(8, 20)
+SPLIT = labelled_split(VIDEOS, "1")
+#: rgb cannot tell jump from run, flow cannot tell run from walk
+VIEWS = {
+    "rgb": make_features(VIDEOS, np.array([[1.0, 0, 0], [1, 0, 0], [0, 1, 0]]), 0.15, seed=1, view="rgb"),
+    "flow": make_features(VIDEOS, np.array([[1.0, 0, 0], [0, 1, 0], [0, 1, 0]]), 0.15, seed=2, view="flow"),
+}
 
 
-def test_retrieval_adds_cosines(
-    make_videos: MakeVideos, make_task: MakeTask, complementary: dict[str, Features]
-) -> None:
-    split = labelled_split(make_videos(8, 20), "1")
-    task = make_task("retrieval")
-    fused = fuse_features("retrieval", task, split, complementary, {"rgb": 2.0, "flow": 2.0}, Retrieval())
+def test_retrieval_adds_cosines() -> None:
+    fused = fuse_features("retrieval", TASK, SPLIT, VIEWS, {"rgb": 2.0, "flow": 2.0}, Retrieval())
     alone = [
-        retrieval.evaluate(task, split, features, Retrieval()).hits().mean()
-        for features in complementary.values()
+        retrieval.evaluate(TASK, SPLIT, features, Retrieval()).hits().mean() for features in VIEWS.values()
     ]
     assert max(alone) < 0.8
     assert fused.hits().all()
@@ -145,34 +118,20 @@ def test_retrieval_adds_cosines(
         return float(x @ y / np.linalg.norm(x) / np.linalg.norm(y))
 
     best = fused.gallery_ids[fused.neighbours[5, 0]]
-    expected = np.mean([cosine(features, fused.ids[5], best) for features in complementary.values()])
+    expected = np.mean([cosine(features, fused.ids[5], best) for features in VIEWS.values()])
     assert fused.similarity[5, 0] == pytest.approx(expected, rel=1e-5)
 
 
-def test_retrieval_with_one_weight_is_that_view(
-    make_videos: MakeVideos, make_task: MakeTask, complementary: dict[str, Features]
-) -> None:
-    split = labelled_split(make_videos(8, 20), "1")
-    fused = fuse_features(
-        "retrieval", make_task("retrieval"), split, complementary, {"rgb": 0.0, "flow": 1.0}, Retrieval()
-    )
-    alone = retrieval.evaluate(make_task("retrieval"), split, complementary["flow"], Retrieval())
+def test_retrieval_with_one_weight_is_that_view() -> None:
+    fused = fuse_features("retrieval", TASK, SPLIT, VIEWS, {"rgb": 0.0, "flow": 1.0}, Retrieval())
+    alone = retrieval.evaluate(TASK, SPLIT, VIEWS["flow"], Retrieval())
     np.testing.assert_array_equal(fused.neighbours, alone.neighbours)
 
 
-def test_retrieval_refuses_features_of_two_pretrainings(
-    make_videos: MakeVideos, make_task: MakeTask, complementary: dict[str, Features]
-) -> None:
-    views = {**complementary, "flow": replace(complementary["flow"], pretraining="random")}
+def test_retrieval_refuses_features_of_two_pretrainings() -> None:
+    views = {**VIEWS, "flow": replace(VIEWS["flow"], pretraining="random")}
     with pytest.raises(DatasetError, match="the pretraining of the views"):
-        fuse_features(
-            "retrieval",
-            make_task("retrieval"),
-            labelled_split(make_videos(8, 20), "1"),
-            views,
-            {"rgb": 1.0, "flow": 1.0},
-            Retrieval(),
-        )
+        fuse_features("retrieval", TASK, SPLIT, views, EQUAL, Retrieval())
 
 
 def test_views_whose_scores_are_not_finite_are_named() -> None:

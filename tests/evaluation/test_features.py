@@ -9,26 +9,28 @@ import h5py
 import numpy as np
 import pytest
 
-from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 from cocon.evaluation.features import Features, read_features, write_features
 from tests.damage import flips, mutants, refused
+from tests.evaluation.conftest import make_features, make_videos
 
 
 @pytest.fixture
-def features(make_videos: Callable[..., list[Video]], make_features: Callable[..., Features]) -> Features:
+def features() -> Features:
     return make_features(make_videos(2, 1), np.eye(3, 4), 0.1)
+
+
+@pytest.fixture
+def path(features: Features, tmp_path: Path) -> Path:
+    write_features(tmp_path / "f.h5", features)
+    return tmp_path / "f.h5"
 
 
 @pytest.mark.parametrize("name", ["läuft/v_1", "bad\udcff"])
 def test_round_trip_with_a_name_outside_ascii(features: Features, tmp_path: Path, name: str) -> None:
     features = replace(features, ids=[name, *features.ids[1:]])
     write_features(tmp_path / "f.h5", features)
-    read = read_features(tmp_path / "f.h5")
-    assert read.ids == features.ids
-    assert (read.view, read.pretraining, read.settings) == ("rgb", "cocon", {"clip": {}})
-    for name in ("encoder", "encoder_max", "context", "windows"):
-        np.testing.assert_array_equal(getattr(read, name), getattr(features, name))
+    assert same_as(features)(read_features(tmp_path / "f.h5"))
     with h5py.File(tmp_path / "f.h5") as file:
         assert file["ids"].dtype.kind == "S"
         assert file["encoder"].dtype == np.float32
@@ -60,14 +62,13 @@ def test_missing_or_foreign_file(tmp_path: Path) -> None:
     assert error.value.hint.startswith("give a file of features; if this is one,"), "it may be a good shard"
 
 
-def test_reading_needs_no_lock(features: Features, tmp_path: Path) -> None:
+def test_reading_needs_no_lock(features: Features, path: Path) -> None:
     """On file systems without locks, HDF5 would fail to get one."""
-    write_features(tmp_path / "f.h5", features)
-    with (tmp_path / "f.h5").open("rb+") as held:
+    with path.open("rb+") as held:
         fcntl.flock(held, fcntl.LOCK_EX)
         with pytest.raises(OSError, match="lock"):
-            h5py.File(tmp_path / "f.h5", "r", locking=True)
-        assert read_features(tmp_path / "f.h5").ids == features.ids
+            h5py.File(path, "r", locking=True)
+        assert read_features(path).ids == features.ids
 
 
 def same_as(features: Features) -> Callable[[Features], bool]:
@@ -79,9 +80,7 @@ def same_as(features: Features) -> Callable[[Features], bool]:
     )
 
 
-def test_a_flipped_bit_is_noticed_wherever_it_is(features: Features, tmp_path: Path) -> None:
-    path = tmp_path / "f.h5"
-    write_features(path, features)
+def test_a_flipped_bit_is_noticed_wherever_it_is(features: Features, path: Path) -> None:
     content = path.read_bytes()
     errors = [
         refused(path, damaged, lambda: read_features(path), same_as(features))
@@ -92,18 +91,15 @@ def test_a_flipped_bit_is_noticed_wherever_it_is(features: Features, tmp_path: P
     assert any("its checksum is wrong" in str(error) for error in errors)
 
 
-def test_a_file_of_an_earlier_version_has_no_checksum(features: Features, tmp_path: Path) -> None:
-    write_features(tmp_path / "f.h5", features)
-    (tmp_path / "old.h5").write_bytes((tmp_path / "f.h5").read_bytes()[512:])
-    assert same_as(features)(read_features(tmp_path / "old.h5"))
+def test_a_file_of_an_earlier_version_has_no_checksum(features: Features, path: Path) -> None:
+    path.write_bytes(path.read_bytes()[512:])
+    assert same_as(features)(read_features(path))
 
 
-def test_features_that_are_not_finite_are_not_written(features: Features, tmp_path: Path) -> None:
-    path = tmp_path / "f.h5"
-    write_features(path, features)
+def test_features_that_are_not_finite_are_not_written(features: Features, path: Path) -> None:
     before = path.read_bytes()
     features.context[2, 1] = np.inf
     with pytest.raises(DatasetError, match=rf"features \(context\) of the view rgb .*'{features.ids[2]}'"):
         write_features(path, features)
     assert path.read_bytes() == before
-    assert [file.name for file in tmp_path.iterdir()] == ["f.h5"]
+    assert [file.name for file in path.parent.iterdir()] == ["f.h5"]

@@ -3,13 +3,13 @@ from __future__ import annotations
 import os
 import signal
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import numpy as np
 import pytest
 import torch
 
-from cocon.cli import main
 from cocon.config.schema import Finetune, LinearSgd
 from cocon.data.clips import read_windows
 from cocon.data.network_input import to_network_input
@@ -17,6 +17,7 @@ from cocon.errors import CoConError, ConfigError, ShardError
 from cocon.evaluation import finetune as module
 from cocon.evaluation.classifier_file import load_classifier
 from cocon.evaluation.finetune import ClassifierTrainer, FinetuneJob, finetune
+from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.files import read_json
@@ -27,8 +28,7 @@ from cocon.training.divergence import StepValues, TrainingDivergedError
 from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.log import read_log
 from cocon.training.state import RunState
-
-CPU = torch.device("cpu")
+from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks
 
 
 def _job(
@@ -59,11 +59,7 @@ def test_learns_what_can_be_seen_and_tells_how(striped: Path) -> None:
     result = finetune(job, CPU)
     assert (result.top1, result.n, result.coverage) == (1.0, 5, pytest.approx(5 / 6))
     assert read_json(job.output) == result.row()
-    assert (result.task.dataset, result.task.pretraining, result.task.protocol) == (
-        "demo",
-        "random",
-        "finetune",
-    )
+    assert result.task == Task("demo", "random", "mask", "finetune", "1", 3)
     np.testing.assert_allclose(_probabilities(job).sum(1), 1, rtol=1e-5)
     rows = read_log(striped / "out" / "finetune_split1.log.jsonl")
     assert [row["epoch"] for row in rows] == list(range(1, 13))
@@ -83,9 +79,8 @@ def test_steps_in_place_of_epochs(striped: Path) -> None:
         finetune(job, CPU)
     np.testing.assert_array_equal(_probabilities(by_epochs), _probabilities(by_steps))
     logs = [read_log(job.output.with_suffix(".log.jsonl")) for job in (by_epochs, by_steps)]
-    assert [[row[key] for row in logs[0]] for key in ("step", "loss", "learning_rate")] == [
-        [row[key] for row in logs[1]] for key in ("step", "loss", "learning_rate")
-    ]
+    for key in ("step", "loss", "learning_rate"):
+        assert [row[key] for row in logs[0]] == [row[key] for row in logs[1]]
 
 
 def test_the_classifier_that_is_kept_is_the_one_that_was_tested(striped: Path) -> None:
@@ -101,7 +96,8 @@ def test_the_classifier_that_is_kept_is_the_one_that_was_tested(striped: Path) -
     )
 
 
-def _watch_trainers(monkeypatch: pytest.MonkeyPatch) -> list[ClassifierTrainer]:
+@pytest.fixture
+def trainers(monkeypatch: pytest.MonkeyPatch) -> list[ClassifierTrainer]:
     """The trainers that are made from now on."""
     trainers = []
     fit = ClassifierTrainer.fit
@@ -109,8 +105,7 @@ def _watch_trainers(monkeypatch: pytest.MonkeyPatch) -> list[ClassifierTrainer]:
     return trainers
 
 
-def test_the_backbone_learns_ten_times_more_slowly(striped: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    trainers = _watch_trainers(monkeypatch)
+def test_the_backbone_learns_ten_times_more_slowly(striped: Path, trainers: list[ClassifierTrainer]) -> None:
     before, _ = load_encoder(striped / "mask.safetensors")
     finetune(_job(striped, epochs=1, protocol="finetune_coclr", milestones=[]), CPU)
     trainer = trainers[0]
@@ -133,8 +128,7 @@ def test_the_backbone_learns_ten_times_more_slowly(striped: Path, monkeypatch: p
     assert max(moved) < 0.0035
 
 
-def test_linear_sgd_leaves_the_encoder_as_it_is(striped: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    trainers = _watch_trainers(monkeypatch)
+def test_linear_sgd_leaves_the_encoder_as_it_is(striped: Path, trainers: list[ClassifierTrainer]) -> None:
     schedule = LinearSgd().model_dump(include={"learning_rate", "dropout"})
     result = finetune(_job(striped, epochs=12, protocol="linear_sgd", **schedule), CPU)
     assert (result.task.protocol, result.coverage) == ("linear_sgd", pytest.approx(5 / 6))
@@ -148,9 +142,7 @@ def test_linear_sgd_leaves_the_encoder_as_it_is(striped: Path, monkeypatch: pyte
         assert torch.equal(tensor, before.encoder.state_dict()[name]), name
 
 
-def test_test_crops_change_the_test_and_not_the_training(
-    striped: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_test_crops_change_the_test_and_not_the_training(striped: Path) -> None:
     ten, one = (_job(striped, epochs=1, folder=f"crops{n}", test_crops=n) for n in (10, 1))
     finetune(ten, CPU)
     finetune(one, CPU)
@@ -159,29 +151,20 @@ def test_test_crops_change_the_test_and_not_the_training(
     assert np.abs(_probabilities(ten) - _probabilities(one)).max() > 1e-6
 
 
-def test_protocols_are_those_of_the_papers() -> None:
-    settings = FinetuneSettings()
-
-    def of(protocol: str) -> tuple[object, ...]:
-        s = settings.of(protocol)
-        return s.epochs, s.dropout, s.weight_decay, s.learning_rate, s.backbone_rate, s.test_crops
-
-    assert of("finetune") == (100, 0.7, 1e-5, 1e-3, 1, 1)
-    assert of("finetune_dpc") == (300, 0.5, 1e-3, 1e-3, 1, 1)
-    assert of("finetune_memdpc") == (500, 0.9, 1e-3, 1e-3, 1, 10)
-    assert of("finetune_coclr") == (500, 0.9, 1e-3, 1e-3, 0.1, 10)
-    assert of("linear_sgd") == (100, 0, 1e-3, 0.1, 0, 1)
-    steps = {
-        name: [round(m * settings.of(name).epochs) for m in settings.of(name).milestones]
-        for name in ("finetune", "finetune_dpc", "finetune_memdpc", "finetune_coclr", "linear_sgd")
-    }
-    assert steps == {
-        "finetune": [50, 70, 90],
-        "finetune_dpc": [60, 80, 100],
-        "finetune_memdpc": [300, 400],
-        "finetune_coclr": [400, 450],
-        "linear_sgd": [60, 80],
-    }
+@pytest.mark.parametrize(
+    ("protocol", "figures", "milestones"),
+    [
+        ("finetune", (100, 0.7, 1e-5, 1e-3, 1, 1), [50, 70, 90]),
+        ("finetune_dpc", (300, 0.5, 1e-3, 1e-3, 1, 1), [60, 80, 100]),
+        ("finetune_memdpc", (500, 0.9, 1e-3, 1e-3, 1, 10), [300, 400]),
+        ("finetune_coclr", (500, 0.9, 1e-3, 1e-3, 0.1, 10), [400, 450]),
+        ("linear_sgd", (100, 0, 1e-3, 0.1, 0, 1), [60, 80]),
+    ],
+)
+def test_protocols_are_those_of_the_papers(protocol: str, figures: tuple, milestones: list[int]) -> None:
+    s = FinetuneSettings().of(protocol)
+    assert (s.epochs, s.dropout, s.weight_decay, s.learning_rate, s.backbone_rate, s.test_crops) == figures
+    assert [round(part * s.epochs) for part in s.milestones] == milestones
     assert Finetune().jitter == 0.3
 
 
@@ -248,13 +231,11 @@ def test_two_at_once_are_refused(striped: Path, monkeypatch: pytest.MonkeyPatch)
         finetune(job, CPU)
 
 
-def test_state_belongs_to_settings_data_and_encoder(striped: Path) -> None:
-    _, info = load_encoder(striped / "mask.safetensors")
-    shards = ShardSet.of_folder(striped / "shards" / "mask")
+def test_state_belongs_to_settings_data_and_encoder(striped: Path, shards: ShardSet) -> None:
     labels = {"run/train0": 1, "walk/train0": 2}
 
     def key(job: FinetuneJob, labels: dict[str, int] = labels) -> str:
-        description = module._description(job, info.clip, shards, labels, ("jump", "run", "walk"))
+        description = module._description(job, TINY_CLIP, shards, labels, ("jump", "run", "walk"))
         return RunState(job.state, description).key
 
     same = key(_job(striped))
@@ -272,8 +253,7 @@ def test_state_belongs_to_settings_data_and_encoder(striped: Path) -> None:
 def test_small_frames_are_refused_before_training(striped: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ClassifierTrainer, "fit", lambda _: pytest.fail("trains"))
     job = _job(striped)
-    _, info = load_encoder(job.checkpoint)
-    clip = info.clip.model_copy(update={"crop": {"mask": 32}})
+    clip = TINY_CLIP.model_copy(update={"crop": {"mask": 32}})
     job = replace(job, settings=job.settings.model_copy(update={"clip": clip}))
     with pytest.raises(ConfigError, match="smaller than the crop of 32 px"):
         finetune(job, CPU)
@@ -289,9 +269,7 @@ def test_shards_of_another_list_are_not_trained_on(
     manifest.write_text(manifest.read_text() + "walk/new,walk/new.mp4,walk,train,g9\n")
     with pytest.raises(ShardError, match=r"1 in no shard \(first: 'walk/new'\)"):
         finetune(_job(striped), CPU)
-    files = ["--checkpoint", f"{striped}/mask.safetensors", "--output", f"{striped}/x.h5"]
-    paths = ["--manifest", str(manifest), "--shards", f"{striped}/shards", "--view", "mask"]
-    assert main(["features", *paths, *files, "--device", "cpu"]) == 2
+    assert on_masks(striped, "features", "x.h5") == 2
     assert "1 in no shard (first: 'walk/new')" in capsys.readouterr().err
     assert not (striped / "x.h5").exists()
 
@@ -300,17 +278,15 @@ def test_shards_that_are_left_over_are_not_read(striped: Path, capsys: pytest.Ca
     """Two copies of one shard: what is planned is read by every command, what is not is named."""
     folder = striped / "shards" / "mask"
     (folder / "00001.h5").write_bytes((folder / "00000.h5").read_bytes())
-    files = ["--checkpoint", f"{striped}/mask.safetensors", "--output", f"{striped}/x.h5"]
-    paths = ["--manifest", f"{striped}/manifest.csv", "--shards", f"{striped}/shards", "--view", "mask"]
-    command = ["features", *paths, *files, "--device", "cpu"]
-    assert main(command) == 2
+    features = partial(on_masks, striped, "features", "x.h5")
+    assert features() == 2
     assert "is listed in" in capsys.readouterr().err
-    assert main([*command, "--shard-count", "1"]) == 0
+    assert features("--shard-count", "1") == 0
     assert capsys.readouterr().err.count("and ignored: 00001.h5") == 1
-    assert main([*command, "--shard-count", "3"]) == 2
+    assert features("--shard-count", "3") == 2
     assert "00002.h5" in capsys.readouterr().err
     with pytest.raises(SystemExit):
-        main([*command, "--shard-count", "0"])
+        features("--shard-count", "0")
     with pytest.raises(ShardError, match="is listed in"):
         finetune(_job(striped), CPU)
     finetune(replace(_job(striped, epochs=1), shard_count=1), CPU)
@@ -322,22 +298,17 @@ def test_loss_that_is_no_number_stops_the_run(striped: Path) -> None:
 
 
 def test_command_runs_and_explains(striped: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    def command(*more: str) -> int:
-        paths = ["--manifest", f"{striped}/manifest.csv", "--shards", f"{striped}/shards"]
-        files = ["--checkpoint", f"{striped}/mask.safetensors", "--output", f"{striped}/x.json"]
-        options = ["--state", f"{striped}/state", "--device", "cpu", "--threads", "1"]
-        return main(["finetune", *paths, *files, *options, *more])
-
+    command = partial(on_masks, striped, "finetune", "x.json", "--state", f"{striped}/state")
     settings = '{"finetune": {"epochs": 1, "batch_size": 9}, "bootstrap": 10}'
-    assert command("--view", "mask", "--split", "1", "--settings", settings) == 0
+    assert command("--split", "1", "--settings", settings) == 0
     assert read_json(striped / "x.json")["protocol"] == "finetune"
     own = ["--protocol", "finetune_memdpc", "--name", "mine"]
     settings = '{"finetune_memdpc": {"epochs": 1, "batch_size": 9}, "bootstrap": 10}'
-    assert command("--view", "mask", "--split", "1", "--settings", settings, *own) == 0
+    assert command("--split", "1", "--settings", settings, *own) == 0
     assert read_json(striped / "x.json")["protocol"] == "mine"
-    assert command("--view", "mask", "--split", "2") == 2
+    assert command("--split", "2") == 2
     assert "there is no split '2'" in capsys.readouterr().err
     assert command("--view", "rgb", "--split", "1") == 2
     assert "not of 'rgb'" in capsys.readouterr().err
-    assert command("--view", "mask", "--split", "1", "--settings", '{"finetune": {"batch_size": 1}}') == 2
+    assert command("--split", "1", "--settings", '{"finetune": {"batch_size": 1}}') == 2
     assert "finetune.batch_size" in capsys.readouterr().err

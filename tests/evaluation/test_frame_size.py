@@ -17,23 +17,17 @@ TEST = {f"{label}t{n}": "abc".index(label) for label in "abc" for n in range(2)}
 SPLIT = Split("2", ("a", "b", "c"), TRAIN, TEST)
 
 
-def test_sizes_that_tell_the_classes_apart() -> None:
-    size = {"a": (320, 240), "b": (240, 320), "c": (1280, 960)}
-    found = classes_by_size(SPLIT, {video: size[video[0]] for video in (*TRAIN, *TEST)})
-    assert found == FrameSize("2", 3, 1.0, 6)
-
-
-def test_sizes_that_say_half() -> None:
-    """a is upright, b and c lie; c's test videos are taken for one of them."""
-    size = {"a": (240, 320), "b": (320, 240), "c": (320, 240)}
-    assert classes_by_size(SPLIT, {video: size[video[0]] for video in (*TRAIN, *TEST)}).top1 == pytest.approx(
-        4 / 6
-    )
-
-
-def test_one_size_for_all_is_chance() -> None:
-    found = classes_by_size(SPLIT, dict.fromkeys((*TRAIN, *TEST), (160, 160)))
-    assert (found.sizes, found.top1) == (1, pytest.approx(1 / 3))
+@pytest.mark.parametrize(
+    ("of_classes", "different", "top1"),
+    [
+        pytest.param([(320, 240), (240, 320), (1280, 960)], 3, 1.0, id="each class has its own"),
+        pytest.param([(240, 320), (320, 240), (320, 240)], 2, 4 / 6, id="two classes are taken for one"),
+        pytest.param([(160, 160)] * 3, 1, 1 / 3, id="one for all is chance"),
+    ],
+)
+def test_what_sizes_tell(of_classes: list[tuple[int, int]], different: int, top1: float) -> None:
+    sizes = {video: of_classes[label] for video, label in (TRAIN | TEST).items()}
+    assert classes_by_size(SPLIT, sizes) == FrameSize("2", different, top1, 6)
 
 
 def test_videos_without_frames_are_left_out(striped: Path, capsys: pytest.CaptureFixture[str]) -> None:

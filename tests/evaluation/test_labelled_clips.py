@@ -1,6 +1,6 @@
 from __future__ import annotations
 
-from pathlib import Path
+from functools import partial
 
 import numpy as np
 import pytest
@@ -18,20 +18,16 @@ CLIP = Clip(blocks=2, frames_per_block=2, stride=1, predicted_blocks=1, crop={"m
 LABELS = {"run/train0": 1, "walk/train3": 2}
 
 
-def _clips(striped: Path, seed: int = 0, cache_bytes: int = 2**20) -> LabelledClips:
-    shards = ShardSet.of_folder(striped / "shards" / "mask")
-    return LabelledClips(shards, LABELS, CLIP, seed=seed, cache_bytes=cache_bytes)
-
-
-def test_item_follows_from_seed_and_key_alone(striped: Path) -> None:
-    first, again, uncached = _clips(striped), _clips(striped), _clips(striped, cache_bytes=0)
+def test_item_follows_from_seed_and_key_alone(shards: ShardSet) -> None:
+    clips = partial(LabelledClips, shards, LABELS, CLIP, seed=0, cache_bytes=2**20)
+    first, again, uncached = clips(), clips(), clips(cache_bytes=0)
     again[5, 1]
     video, frames, label = first[2, 0]
     assert (video, label, frames.dtype, frames.shape) == ("run/train0", 1, torch.uint8, (4, 1, 16, 16))
     for other in (again[2, 0], uncached[2, 0]):
         torch.testing.assert_close(other.frames, frames, rtol=0, atol=0)
     assert not torch.equal(first[3, 0].frames, frames)
-    assert not torch.equal(_clips(striped, seed=1)[2, 0].frames, frames)
+    assert not torch.equal(clips(seed=1)[2, 0].frames, frames)
 
 
 def test_crop_keeps_within_area_and_is_the_same_for_all_frames() -> None:
@@ -66,12 +62,21 @@ def _still(batch: int, channels: int) -> torch.Tensor:
     return picture.expand(-1, 4, -1, -1, -1).to(torch.uint8)
 
 
-def test_without_jitter_a_clip_is_itself_or_mirrored() -> None:
-    x = _still(40, 3)
-    plain = to_network_input(x, "rgb", CLIP)
-    y = augment_clips(x, "rgb", CLIP, 0.0, torch.Generator().manual_seed(1))
-    flipped = [torch.allclose(b, a.flip(-1)) for a, b in zip(plain, y, strict=True)]
-    same = [torch.allclose(b, a) for a, b in zip(plain, y, strict=True)]
+@pytest.mark.parametrize(
+    ("view", "jitter", "signs", "atol"),
+    [
+        pytest.param("rgb", 0.0, [1, 1, 1], 1e-8, id="rgb without jitter"),
+        pytest.param("mask", 1.0, [1], 1e-8, id="other views have no colours"),
+        pytest.param("flow", 1.0, [-1, 1], 1e-5, id="mirrored flow turns u round and nothing else"),
+    ],
+)
+def test_a_clip_is_itself_or_mirrored(view: str, jitter: float, signs: list[int], atol: float) -> None:
+    x = _still(40, len(signs))
+    plain = to_network_input(x, view, CLIP)
+    y = augment_clips(x, view, CLIP, jitter, torch.Generator().manual_seed(1))
+    mirrored = plain.flip(-1) * torch.tensor(signs).view(-1, 1, 1, 1)
+    flipped = [torch.allclose(b, a, atol=atol) for a, b in zip(mirrored, y, strict=True)]
+    same = [torch.allclose(b, a, atol=atol) for a, b in zip(plain, y, strict=True)]
     assert all(a != b for a, b in zip(flipped, same, strict=True))
     assert 10 < sum(flipped) < 30
 
@@ -83,25 +88,6 @@ def test_jitter_changes_some_clips_and_all_their_frames_alike() -> None:
     changed = [not torch.allclose(a, b) for a, b in zip(before, after, strict=True)]
     assert 8 < sum(changed) < 30
     torch.testing.assert_close(after[:, 0, :, 0], after[:, 1, :, 1])
-
-
-def test_other_views_have_no_colours() -> None:
-    x = _still(10, 1)
-    y = augment_clips(x, "mask", CLIP, 1.0, torch.Generator().manual_seed(1))
-    plain = to_network_input(x, "mask", CLIP)
-    for a, b in zip(plain, y, strict=True):
-        assert torch.allclose(a, b) or torch.allclose(a.flip(-1), b)
-
-
-def test_mirrored_flow_turns_u_round_and_nothing_else() -> None:
-    x = _still(40, 2)
-    plain = to_network_input(x, "flow", CLIP)
-    y = augment_clips(x, "flow", CLIP, 1.0, torch.Generator().manual_seed(1))
-    mirrored = plain.flip(-1) * torch.tensor([-1.0, 1.0]).view(2, 1, 1, 1)
-    flipped = [torch.allclose(b, a, atol=1e-5) for a, b in zip(mirrored, y, strict=True)]
-    same = [torch.allclose(b, a, atol=1e-5) for a, b in zip(plain, y, strict=True)]
-    assert all(a != b for a, b in zip(flipped, same, strict=True))
-    assert 10 < sum(flipped) < 30
 
 
 def test_mirrored_pose_exchanges_left_and_right() -> None:

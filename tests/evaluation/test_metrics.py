@@ -83,12 +83,6 @@ def test_row_has_the_documented_keys_and_survives_json() -> None:
     assert Result.from_row(row) == RESULT
 
 
-@pytest.mark.parametrize("broken", [{}, {**RESULT.row(), "ci95": 0.5}, {**RESULT.row(), "n": "many"}])
-def test_something_else_than_a_row_is_named(broken: dict[str, object]) -> None:
-    with pytest.raises(DatasetError, match="not a row of metrics"):
-        Result.from_row(broken)
-
-
 @pytest.mark.parametrize(
     "change",
     [
@@ -98,6 +92,7 @@ def test_something_else_than_a_row_is_named(broken: dict[str, object]) -> None:
         {"top1": 10**400},
         {"top1": True},
         {"ci95": 3},
+        {"ci95": 0.5},
         {"ci95": [0.1]},
         {"ci95": [0.1, "x"]},
         {"coverage": -0.1},
@@ -116,7 +111,7 @@ def test_a_row_with_something_else_in_it_is_refused(change: dict[str, object]) -
     assert len(error.value.message) < 1000
 
 
-@pytest.mark.parametrize("row", [[], None, 3, "text"])
+@pytest.mark.parametrize("row", [{}, [], None, 3, "text"])
 def test_something_else_in_place_of_a_row(row: object) -> None:
     with pytest.raises(DatasetError, match="not a row of metrics"):
         Result.from_row(row)  # type: ignore[arg-type]

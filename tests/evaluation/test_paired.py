@@ -61,11 +61,9 @@ def test_the_interval_is_that_of_resampled_videos() -> None:
 def test_the_same_seed_gives_the_same_figures() -> None:
     rng = np.random.default_rng(2)
     mine, others = (hits(row) for row in rng.random((2, 50)) < 0.5)
-    assert compared(mine, others) == compared(mine, others)
-    other = compare("random", mine, others, ALONE, seed=1)
-    assert (other.low, other.high, other.p) != pytest.approx(
-        (compared(mine, others).low, compared(mine, others).high, compared(mine, others).p), abs=1e-12
-    )
+    found, other = compared(mine, others), compare("random", mine, others, ALONE, seed=1)
+    assert found == compared(mine, others)
+    assert (other.low, other.high, other.p) != pytest.approx((found.low, found.high, found.p), abs=1e-12)
 
 
 def test_copies_of_a_video_say_no_more_than_the_video() -> None:
@@ -126,16 +124,10 @@ def test_only_videos_that_both_have_evaluated_are_compared() -> None:
 
 
 def test_hits_of_all_seeds_are_put_together_by_video() -> None:
-    found = hits_of(
-        {
-            (0, "1"): (["a", "b"], np.array([True, False])),
-            (7, "1"): (["b", "a", "c"], np.array([True, False, True])),
-        }
-    )
-    assert {video: row.tolist() for video, row in found["1"].items()} == {
-        "a": [True, False],
-        "b": [False, True],
-    }
+    first = ["a", "b"], np.array([True, False])
+    second = ["b", "a", "c"], np.array([True, False, True])
+    found = hits_of({(0, "1"): first, (7, "1"): second})["1"]
+    assert {video: row.tolist() for video, row in found.items()} == {"a": [True, False], "b": [False, True]}
 
 
 def test_the_interval_of_an_accuracy() -> None:

@@ -9,19 +9,18 @@ from cocon.cli import main
 from cocon.config.schema import Config
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.paper import Setting, cells_beside, format_cells, wanted, whole_table
-from cocon.files import read_csv, read_json, write_json
+from cocon.files import read_csv, read_json
 from cocon.workflow.evaluated import setting_of
+from tests.evaluation.conftest import write_rows
 
 R18, R34 = (2, 2, 2, 2), (3, 4, 6, 3)
 UCF = Setting(kind="ucf101", pretrained_on="ucf101", layers=R18, pixels=128, views=4)
 TOP1 = {"1": 0.70, "2": 0.72, "3": 0.74}
 
 
-def _result(
-    pretraining: str, view: str, split: str, *, protocol: str = "finetune", top1: float = 0
-) -> Result:
+def _result(pretraining: str, view: str, split: str, *, protocol: str = "finetune") -> Result:
     task = Task("mine", pretraining, view, protocol, split, 0)
-    return Result(task, top1 or TOP1[split], (0.6, 0.8), 0.99, 3783, 1 / 101)
+    return Result(task, TOP1[split], (0.6, 0.8), 0.99, 3783, 1 / 101)
 
 
 RESULTS = [
@@ -120,10 +119,8 @@ def test_the_whole_table_has_every_published_figure_once() -> None:
 
 
 def test_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    for number, result in enumerate(RESULTS):
-        write_json(tmp_path / f"{number}.json", result.row())
     out, csv = str(tmp_path / "summary.json"), str(tmp_path / "summary.csv")
-    files = [str(tmp_path / f"{number}.json") for number in range(len(RESULTS))]
+    files = [str(path) for path in write_rows(tmp_path, RESULTS)]
     setting = UCF.model_dump_json()
     assert main(["summary", "--metrics", *files, "--setting", setting, "--output", out, "--csv", csv]) == 0
     written = capsys.readouterr().out

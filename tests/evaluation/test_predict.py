@@ -14,8 +14,7 @@ from cocon.files import read_csv
 from cocon.models.classifier import Classifier
 from cocon.shards import ShardSet
 from cocon.training.checkpoint import load_encoder
-
-CLASSES = ("jump", "run", "walk")
+from tests.evaluation.conftest import CLASSES, CPU
 
 
 @pytest.fixture
@@ -35,23 +34,15 @@ def _predict(striped: Path, *more: str, view: str = "mask", file: str = "finetun
 
 
 def test_every_video_of_the_shards_gets_the_label_of_its_windows(
-    striped: Path, classifier: Path, capsys: pytest.CaptureFixture[str]
+    striped: Path, shards: ShardSet, classifier: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert _predict(striped) == 0
     assert "2 videos cannot be classified: run/test1, extra/0" in capsys.readouterr().err
     rows = list(read_csv(striped / "labels.csv"))
     assert len(rows) == 23
     loaded, info = load_classifier(classifier)
-    shards = ShardSet.of_folder(striped / "shards" / "mask")
-    expected = class_probabilities(
-        loaded,
-        shards,
-        [row["video"] for row in rows],
-        info.clip,
-        device=torch.device("cpu"),
-        batch_size=5,
-        workers=0,
-    )
+    ids = [row["video"] for row in rows]
+    expected = class_probabilities(loaded, shards, ids, info.clip, device=CPU, batch_size=5, workers=0)
     for row, p_C in zip(rows, expected, strict=True):
         assert row["label"] == CLASSES[p_C.argmax()]
         assert [float(row[f"p_{name}"]) for name in CLASSES] == pytest.approx(list(p_C), abs=1e-4)
@@ -77,12 +68,9 @@ def test_weights_that_make_no_sense_are_refused(
     assert not (striped / "labels.csv").exists()
 
 
-def test_probabilities_that_are_not_finite_name_the_video(striped: Path, classifier: Path) -> None:
+def test_probabilities_that_are_not_finite_name_the_video(shards: ShardSet, classifier: Path) -> None:
     loaded, info = load_classifier(classifier)
     with torch.no_grad():
         loaded.linear.bias[0] = torch.nan
-    shards = ShardSet.of_folder(striped / "shards" / "mask")
     with pytest.raises(DatasetError, match=r"probabilities of the view mask .* 'run/test0' for one"):
-        class_probabilities(
-            loaded, shards, ["run/test0"], info.clip, device=torch.device("cpu"), batch_size=5, workers=0
-        )
+        class_probabilities(loaded, shards, ["run/test0"], info.clip, device=CPU, batch_size=5, workers=0)

@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
@@ -9,16 +8,14 @@ from sklearn.metrics.pairwise import cosine_similarity
 from sklearn.preprocessing import StandardScaler
 
 from cocon.config.schema import Retrieval
-from cocon.datasets.manifest import Video
 from cocon.evaluation import retrieval
 from cocon.evaluation.features import Features
-from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import write_result
 from cocon.evaluation.splits import labelled_split
+from tests.evaluation.conftest import TASK, make_features, make_videos
 
-MakeVideos = Callable[..., list[Video]]
-MakeFeatures = Callable[..., Features]
-MakeTask = Callable[..., Task]
+VIDEOS = make_videos(6, 4)
+SPLIT = labelled_split(VIDEOS, "1")
 
 
 def _slow_ranking(features: Features, query: str, gallery: list[str]) -> list[str]:
@@ -30,14 +27,12 @@ def _slow_ranking(features: Features, query: str, gallery: list[str]) -> list[st
     return [gallery[i] for i in sorted(range(len(gallery)), key=lambda i: -values[i])]
 
 
-def test_agrees_with_a_slow_loop(
-    make_videos: MakeVideos, make_features: MakeFeatures, make_task: MakeTask, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_agrees_with_a_slow_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(retrieval, "_QUERIES_AT_ONCE", 7)
     videos = make_videos(15, 8)
     features = make_features(videos, np.eye(3, 5), 0.8)
     split = labelled_split(videos, "1")
-    scores = retrieval.evaluate(make_task("retrieval"), split, features, Retrieval(ranks=(1, 3, 20)))
+    scores = retrieval.evaluate(TASK, split, features, Retrieval(ranks=(1, 3, 20)))
     assert scores.gallery_ids == list(split.train)
     assert scores.neighbours.shape == scores.similarity.shape == (24, 20)
     found = {1: 0, 3: 0, 20: 0}
@@ -50,28 +45,22 @@ def test_agrees_with_a_slow_loop(
     assert scores.recall() == {3: found[3] / 24, 20: found[20] / 24}
 
 
-def test_recall_grows_with_k(
-    make_videos: MakeVideos, make_features: MakeFeatures, make_task: MakeTask
-) -> None:
+def test_recall_grows_with_k() -> None:
     videos = make_videos(10, 30)
     features = make_features(videos, np.eye(3, 5), 2.0)
     settings = Retrieval(ranks=(1, 2, 3, 5, 8, 30))
-    scores = retrieval.evaluate(make_task("retrieval"), labelled_split(videos, "1"), features, settings)
+    scores = retrieval.evaluate(TASK, labelled_split(videos, "1"), features, settings)
     values = [scores.hits().mean(), *scores.recall().values()]
     assert values == sorted(values)
     assert values[0] < values[2] < 1
     assert values[-1] == 1
 
 
-def test_length_of_a_feature_does_not_matter(
-    make_videos: MakeVideos, make_features: MakeFeatures, make_task: MakeTask
-) -> None:
-    videos = make_videos(6, 4)
-    split = labelled_split(videos, "1")
-    features = make_features(videos, np.eye(3, 5), 0.8)
-    before = retrieval.evaluate(make_task("retrieval"), split, features, Retrieval())
+def test_length_of_a_feature_does_not_matter() -> None:
+    features = make_features(VIDEOS, np.eye(3, 5), 0.8)
+    before = retrieval.evaluate(TASK, SPLIT, features, Retrieval())
     features.encoder[:] *= np.random.default_rng(0).uniform(0.1, 10, (len(features.ids), 1))
-    after = retrieval.evaluate(make_task("retrieval"), split, features, Retrieval())
+    after = retrieval.evaluate(TASK, SPLIT, features, Retrieval())
     np.testing.assert_array_equal(before.neighbours, after.neighbours)
 
 
@@ -82,13 +71,11 @@ def test_ties_go_to_the_earlier_video_and_zeros_are_harmless() -> None:
     np.testing.assert_array_equal(retrieval.unit_rows(np.zeros((1, 3))), np.zeros((1, 3)))
 
 
-def test_scores_on_disk_with_a_gallery_smaller_than_k(
-    make_videos: MakeVideos, make_features: MakeFeatures, make_task: MakeTask, tmp_path: Path
-) -> None:
+def test_scores_on_disk_with_a_gallery_smaller_than_k(tmp_path: Path) -> None:
     videos = make_videos(2, 4)
     present = [video for video in videos if video.id != "walk/test3"]
     features = make_features(present, 5 * np.eye(3, 8), 0.1)
-    scores = retrieval.evaluate(make_task("retrieval"), labelled_split(videos, "1"), features, Retrieval())
+    scores = retrieval.evaluate(TASK, labelled_split(videos, "1"), features, Retrieval())
     result = write_result(scores, tmp_path / "retrieval_split1.json", bootstrap=10)
     assert (result.top1, result.coverage) == (1.0, 11 / 12)
     assert result.recall == dict.fromkeys((5, 10, 20, 50), 1.0)
@@ -100,33 +87,27 @@ def test_scores_on_disk_with_a_gallery_smaller_than_k(
 
 
 @pytest.mark.parametrize("scale", [0.0, 1.0])
-def test_a_collapsed_encoder_gives_chance(
-    make_videos: MakeVideos, make_features: MakeFeatures, make_task: MakeTask, scale: float
-) -> None:
-    videos = make_videos(6, 4)
-    features = make_features(videos, np.full((3, 5), scale), 0.0)
-    scores = retrieval.evaluate(make_task("retrieval"), labelled_split(videos, "1"), features, Retrieval())
+def test_a_collapsed_encoder_gives_chance(scale: float) -> None:
+    scores = retrieval.evaluate(TASK, SPLIT, make_features(VIDEOS, np.full((3, 5), scale), 0.0), Retrieval())
     scores.check()
     assert scores.hits().mean() == pytest.approx(1 / 3)
     np.testing.assert_allclose(scores.similarity, min(scale, 1.0), rtol=1e-6)
 
 
-def test_standardised_on_the_training_videos_alone(make_videos, make_features, make_task) -> None:
+def test_standardised_on_the_training_videos_alone() -> None:
     videos = make_videos(5, 4)
     features, split = make_features(videos, 3 + np.eye(3, 5), 0.8), labelled_split(videos, "1")
-    scores = retrieval.evaluate(make_task("retrieval"), split, features, Retrieval(standardise=True))
+    scores = retrieval.evaluate(TASK, split, features, Retrieval(standardise=True))
     x_ND = np.hstack([features.encoder, features.encoder_max])
     train, test = ([features.rows[video] for video in ids] for ids in (split.train, split.test))
     x_ND = StandardScaler().fit(x_ND[train]).transform(x_ND)
     assert scores.similarity == pytest.approx(-np.sort(-cosine_similarity(x_ND[test], x_ND[train])), abs=1e-5)
 
 
-def test_a_standardised_view_without_any_difference_has_no_say(make_videos, make_features, make_task) -> None:
+def test_a_standardised_view_without_any_difference_has_no_say() -> None:
     videos = make_videos(5, 4)
-    task, split, settings = make_task("retrieval"), labelled_split(videos, "1"), Retrieval(standardise=True)
-    rgb, empty = (
-        make_features(videos, np.eye(3, 5), 0.8),
-        make_features(videos, np.full((3, 5), 0.1), 1e-8, 1),
-    )
-    both = retrieval.evaluate_views(task, split, {"rgb": rgb, "pose": empty}, {"rgb": 1, "pose": 1}, settings)
-    assert (both.neighbours == retrieval.evaluate(task, split, rgb, settings).neighbours).all()
+    split, settings = labelled_split(videos, "1"), Retrieval(standardise=True)
+    rgb = make_features(videos, np.eye(3, 5), 0.8)
+    empty = make_features(videos, np.full((3, 5), 0.1), 1e-8, 1)
+    both = retrieval.evaluate_views(TASK, split, {"rgb": rgb, "pose": empty}, {"rgb": 1, "pose": 1}, settings)
+    assert (both.neighbours == retrieval.evaluate(TASK, split, rgb, settings).neighbours).all()

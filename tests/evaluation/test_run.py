@@ -2,7 +2,6 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
@@ -10,15 +9,14 @@ import numpy as np
 import pytest
 
 from cocon.cli import main
-from cocon.datasets.manifest import Video, write_manifest
-from cocon.evaluation.features import Features, write_features
+from cocon.datasets.manifest import write_manifest
+from cocon.evaluation.features import read_features, write_features
 from cocon.files import read_json
+from tests.evaluation.conftest import make_features, make_videos
 
 
 @pytest.fixture
-def folder(
-    make_videos: Callable[..., list[Video]], make_features: Callable[..., Features], tmp_path: Path
-) -> Path:
+def folder(tmp_path: Path) -> Path:
     """A folder ``demo`` with a manifest and features of two views; flow lacks one test video."""
     root = tmp_path / "demo"
     videos = make_videos(6, 4)
@@ -62,12 +60,7 @@ def test_retrieval_and_its_ensemble(folder: Path) -> None:
 
 
 @pytest.mark.parametrize("protocol", ["linear", "retrieval"])
-def test_a_view_that_knows_nothing_does_not_drag_the_others(
-    protocol: str,
-    folder: Path,
-    make_videos: Callable[..., list[Video]],
-    make_features: Callable[..., Features],
-) -> None:
+def test_a_view_that_knows_nothing_does_not_drag_the_others(protocol: str, folder: Path) -> None:
     noise = make_features(make_videos(6, 4), np.zeros((3, 8)), 9.0, 7, "mask")
     write_features(folder / "mask.h5", noise)
     inputs = [f"{view}={folder / view}.h5" for view in ("rgb", "flow", "mask")]
@@ -88,25 +81,21 @@ def test_rows_can_have_names_of_their_own(folder: Path) -> None:
     assert [row["protocol"] for row in rows] == ["near", "strict", "near"]
 
 
-def _error(capsys: pytest.CaptureFixture[str]) -> str:
-    return capsys.readouterr().err
-
-
 def test_mistakes_get_a_sentence(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert _judge(folder, "linear", "rgb", "--settings", '{"linear": {"iterations": 3}}') == 2
-    assert "unknown key 'linear.iterations'; did you mean 'max_iterations'?" in _error(capsys)
+    assert "unknown key 'linear.iterations'; did you mean 'max_iterations'?" in capsys.readouterr().err
     assert _judge(folder, "linear", "pose") == 2
-    assert "there is no file of features" in _error(capsys)
+    assert "there is no file of features" in capsys.readouterr().err
     assert _fuse(folder, "retrieval", ".h5") == 2
-    assert "give --manifest and --split" in _error(capsys)
+    assert "give --manifest and --split" in capsys.readouterr().err
     assert _fuse(folder, "linear", "/linear.npz") == 2
-    assert "there is no file of scores" in _error(capsys)
+    assert "there is no file of scores" in capsys.readouterr().err
     assert _fuse(folder, "linear", ".h5") == 2
-    assert "is not a file of scores" in _error(capsys)
+    assert "is not a file of scores" in capsys.readouterr().err
     assert _judge(folder, "linear", "rgb") == 0
     swapped = f"flow={folder}/rgb/linear.npz"
     assert main(["ensemble", "--protocol", "linear", "--inputs", swapped, "--output", "x.json"]) == 2
-    assert "the file given for the view flow holds the view rgb" in _error(capsys)
+    assert "the file given for the view flow holds the view rgb" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
@@ -116,17 +105,15 @@ def test_inputs_that_cannot_be_read(
     inputs: list[str], message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["ensemble", "--protocol", "linear", "--inputs", *inputs, "--output", "x.json"]) == 2
-    assert message in _error(capsys)
+    assert message in capsys.readouterr().err
 
 
 def test_scores_of_another_task_are_refused(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    from cocon.evaluation.features import read_features
-
     flow = replace(read_features(folder / "flow.h5"), pretraining="random")
     write_features(folder / "flow.h5", flow)
     assert _judge(folder, "linear", "rgb") == _judge(folder, "linear", "flow") == 0
     assert _fuse(folder, "linear", "/linear.npz") == 2
-    assert "the task of the views rgb and flow differ" in _error(capsys)
+    assert "the task of the views rgb and flow differ" in capsys.readouterr().err
 
 
 def test_protocols_on_features_do_not_load_torch() -> None:
@@ -142,6 +129,6 @@ def test_features_of_another_table_are_refused(folder: Path, capsys: pytest.Capt
     (folder / "manifest.csv").write_text("\n".join([lines[0], *lines[2:]]) + "\n")
     for protocol in ("linear", "retrieval"):
         assert _judge(folder, protocol, "rgb") == 2
-        assert "rgb.h5 has features of 1 videos that are not in the manifest" in _error(capsys)
+        assert "rgb.h5 has features of 1 videos that are not in the manifest" in capsys.readouterr().err
     assert _fuse(folder, "retrieval", ".h5", "--manifest", str(folder / "manifest.csv"), "--split", "1") == 2
-    assert "that are not in the manifest" in _error(capsys)
+    assert "that are not in the manifest" in capsys.readouterr().err

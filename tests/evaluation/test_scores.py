@@ -7,11 +7,10 @@ import numpy as np
 import pytest
 
 from cocon.errors import DatasetError
-from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, NeighbourScores, read_scores, write_result
 from tests.damage import flips, mutants, refused
+from tests.evaluation.conftest import TASK
 
-TASK = Task("demo", "cocon", "rgb", "linear", "1")
 IDS = ["a", "b", "c"]
 
 
@@ -28,11 +27,6 @@ def neighbours() -> NeighbourScores:
     return NeighbourScores(TASK, IDS, ["g", "h"], ("x", "y"), labels, gallery, near, similarity, (1,), 4, 0.5)
 
 
-def arrays_of(path: Path) -> dict[str, np.ndarray]:
-    with np.load(path) as file:
-        return {name: file[name] for name in file.files}
-
-
 def test_round_trip(scores: ClassScores, tmp_path: Path) -> None:
     scores.save(tmp_path / "a.npz")
     found = ClassScores.load(tmp_path / "a.npz")
@@ -44,7 +38,7 @@ def test_round_trip(scores: ClassScores, tmp_path: Path) -> None:
 
 def test_a_file_of_an_earlier_version_has_no_checksum(scores: ClassScores, tmp_path: Path) -> None:
     scores.save(tmp_path / "a.npz")
-    arrays = arrays_of(tmp_path / "a.npz")
+    arrays = read_scores(tmp_path / "a.npz")
     del arrays["sha256"]
     np.savez(tmp_path / "old.npz", **arrays)
     assert ClassScores.load(tmp_path / "old.npz").ids == IDS

@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-import json
 from dataclasses import replace
 from pathlib import Path
 
@@ -19,6 +18,7 @@ from cocon.evaluation.summary import (
     write_summary,
 )
 from cocon.files import read_csv, read_json, write_json
+from tests.evaluation.conftest import write_rows
 
 
 def _result(pretraining: str, view: str, protocol: str, top1: float, split: str = "1") -> Result:
@@ -37,10 +37,12 @@ RESULTS = [
 
 @pytest.fixture
 def files(tmp_path: Path) -> list[Path]:
-    paths = [tmp_path / f"{number}.json" for number in range(len(RESULTS))]
-    for path, result in zip(paths, RESULTS, strict=True):
-        write_json(path, result.row())
-    return paths
+    return write_rows(tmp_path, RESULTS)
+
+
+def summarise(files: list[Path], output: Path, *more: str) -> int:
+    written = ["--output", str(output), "--csv", str(output.with_suffix(".csv"))]
+    return main(["summary", "--metrics", *map(str, files), *written, *more])
 
 
 def test_summary_has_the_rows_of_all_files_in_order(files: list[Path], tmp_path: Path) -> None:
@@ -84,25 +86,14 @@ def test_table_is_aligned_and_in_per_cent() -> None:
     assert retrieval.splitlines()[0].startswith("demo: Retrieval, R@1, %")
 
 
-def test_table_averages_over_splits() -> None:
-    text = format_tables(
-        [_result("cocon", "rgb", "linear", 0.5), _result("cocon", "rgb", "linear", 0.6, split="2")]
-    )
-    assert "mean ± sd of splits 1, 2" in text
-    assert "55.0 ±7.1" in text  # sqrt(2) * 5
-
-
 def test_means_over_splits_have_the_deviation_of_a_sample() -> None:
-    means = means_over_splits(
-        [_result("cocon", "rgb", "linear", value, split=split) for split, value in (("1", 0.5), ("2", 0.6))]
-        + [_result("random", "rgb", "linear", 0.2)]
-    )
-    assert [(row["pretraining"], row["splits"]) for row in means] == [
-        ("cocon", ["1", "2"]),
-        ("random", ["1"]),
-    ]
-    assert (means[0]["top1"], means[0]["sd"]) == (pytest.approx(0.55), pytest.approx(0.05 * 2**0.5))
-    assert (means[1]["top1"], means[1]["sd"]) == (0.2, None)
+    two = [_result("cocon", "rgb", "linear", 0.5), _result("cocon", "rgb", "linear", 0.6, split="2")]
+    both, one = means_over_splits([*two, _result("random", "rgb", "linear", 0.2)])
+    assert (both["pretraining"], both["splits"]) == ("cocon", ["1", "2"])
+    assert (both["top1"], both["sd"]) == pytest.approx((0.55, 0.05 * 2**0.5))
+    assert (one["pretraining"], one["splits"], one["top1"], one["sd"]) == ("random", ["1"], 0.2, None)
+    assert "mean ± sd of splits 1, 2" in format_tables(two)
+    assert "55.0 ±7.1" in format_tables(two)  # sqrt(2) * 5
 
 
 def test_coverage_of_a_row_is_a_range() -> None:
@@ -117,26 +108,16 @@ def test_same_row_twice_is_refused(files: list[Path], tmp_path: Path) -> None:
         read_results([*files, tmp_path / "again.json"])
 
 
-@pytest.mark.parametrize("text", ["{", "[]", '{"rows": 3}', '{"top1": 1}'])
-def test_other_files_are_refused(tmp_path: Path, text: str) -> None:
-    path = tmp_path / "other.json"
-    path.write_text(text)
-    with pytest.raises(DatasetError):
-        read_results([path])
-    with pytest.raises(DatasetError):
-        read_summary(path)
-
-
 def test_command_writes_prints_and_shows(
     files: list[Path], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    out, table = tmp_path / "out" / "summary.json", tmp_path / "out" / "summary.csv"
-    assert main(["summary", "--metrics", *map(str, files), "--output", str(out), "--csv", str(table)]) == 0
+    out = tmp_path / "out" / "summary.json"
+    assert summarise(files, out) == 0
     written = capsys.readouterr().out
     assert "87.5 ±10.0" in written
     assert main(["summary", "--show", str(out)]) == 0
     assert capsys.readouterr().out == written
-    assert json.loads(out.read_text())["rows"]
+    assert read_json(out)["rows"]
 
 
 def test_command_explains_what_is_missing(
@@ -159,12 +140,18 @@ def test_command_explains_what_is_missing(
         b'{"a": ' + b"[" * 100_000,
         b'{"rows": [{"top1": NaN}]}',
         b'{"rows": [1]}',
+        b'{"rows": 3}',
+        b'{"top1": 1}',
     ],
 )
 def test_damaged_files_get_a_sentence(
     files: list[Path], tmp_path: Path, content: bytes, capsys: pytest.CaptureFixture[str]
 ) -> None:
     files[1].write_bytes(content)
+    with pytest.raises(DatasetError):
+        read_results(files)
+    with pytest.raises(DatasetError):
+        read_summary(files[1])
     output = ["--output", str(tmp_path / "s.json"), "--csv", str(tmp_path / "s.csv")]
     for arguments in (["--metrics", *map(str, files), *output], ["--show", str(files[1])]):
         assert main(["summary", *arguments]) == 2
@@ -176,10 +163,7 @@ def test_damaged_files_get_a_sentence(
 
 def test_splits_are_counted_as_people_do(tmp_path: Path) -> None:
     results = [_result("cocon", "rgb", "linear", 0.5, str(split)) for split in range(1, 11)]
-    paths = [tmp_path / f"{number}.json" for number in range(10)]
-    for path, result in zip(paths, results[::-1], strict=True):
-        write_json(path, result.row())
-    found = read_results(paths)
+    found = read_results(write_rows(tmp_path, results[::-1]))
     assert [result.task.split for result in found] == [str(split) for split in range(1, 11)]
     assert "mean ± sd of splits 1 to 10, 78 test videos" in format_tables(found)
     fewer = [replace(result, n=70 + number) for number, result in enumerate(found)]
@@ -191,16 +175,7 @@ def test_what_pretraining_has_seen_is_said(
     files: list[Path], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     out = tmp_path / "summary.json"
-    command = [
-        "summary",
-        "--metrics",
-        *map(str, files),
-        "--output",
-        str(out),
-        "--csv",
-        str(tmp_path / "s.csv"),
-    ]
-    assert main([*command, "--seen", '{"2": [30, 60], "3": [1, 1000]}']) == 0
+    assert summarise(files, out, "--seen", '{"2": [30, 60], "3": [1, 1000]}') == 0
     said = (
         "Pretraining has seen test videos, without their labels: 30 of 60 of split 2, 1 of 1,000 of split 3."
     )
@@ -211,7 +186,7 @@ def test_what_pretraining_has_seen_is_said(
     assert seen_sentence({"2": (6, 6), "1": (3, 9)}).endswith(": all of split 2, 3 of 9 of split 1.")
     ten = {str(split): (6, 6) for split in (10, *range(1, 10))}
     assert seen_sentence(ten).endswith(": all of splits 1 to 10.")
-    assert main([*command, "--seen", "{}"]) == 0
+    assert summarise(files, out, "--seen", "{}") == 0
     assert "Pretraining has seen" not in capsys.readouterr().out
     assert "seen" not in read_json(out)
 

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import shutil
+from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
@@ -9,14 +10,16 @@ import torch
 
 import cocon
 from cocon.cli import main
+from cocon.config.schema import Network
 from cocon.errors import CheckpointError, ConfigError
-from cocon.evaluation.features import ARRAYS, read_features
+from cocon.evaluation.features import ARRAYS, Features, read_features
+from cocon.export.config import read_config
 from cocon.export.encoder import Encoder, load_encoder
 from cocon.export.write import ExportJob, export
 from cocon.files import read_json, write_json
+from cocon.registry.encoders import ENCODERS
 from cocon.shards import ShardSet
-
-FPS = 8
+from tests.export.conftest import FPS
 
 
 def videos(data: Path, *names: str) -> dict[str, Path]:
@@ -25,6 +28,29 @@ def videos(data: Path, *names: str) -> dict[str, Path]:
 
 def normalised(x_ND: np.ndarray) -> np.ndarray:
     return x_ND / np.linalg.norm(x_ND, axis=1, keepdims=True)
+
+
+def features(data: Path, checkpoint: Path, folder: Path) -> Features:
+    """What ``cocon features`` computes with a checkpoint that is named after its view."""
+    arguments = ["--manifest", data / "manifest.csv", "--shards", data / "shards", "--view", checkpoint.stem]
+    arguments += ["--checkpoint", checkpoint, "--output", folder / "features.h5", "--device", "cpu"]
+    assert main(["features", *map(str, arguments)]) == 0
+    return read_features(folder / "features.h5")
+
+
+def configure(folder: Path, key: str, value: object) -> None:
+    """Set a dotted key in the ``config.json`` of an export."""
+    section = document = read_json(folder / "config.json")
+    *path, last = key.split(".")
+    for name in path:
+        section = section[name]
+    section[last] = value
+    write_json(folder / "config.json", document)
+
+
+@pytest.fixture
+def copy(exported: Path, tmp_path: Path) -> Path:
+    return Path(shutil.copytree(exported, tmp_path / "copy"))
 
 
 @pytest.mark.parametrize("pooling", ARRAYS)
@@ -41,10 +67,7 @@ def test_embeddings_of_videos_are_the_features_that_the_evaluation_computes(
     assert "cannot be opened as a video" in embeddings.skipped["broken"]
     assert embeddings.videos["walk/a"] == ("ok", "")
     for view, path in zip(("rgb", "flow"), paths, strict=True):
-        arguments = ["--manifest", data / "manifest.csv", "--shards", data / "shards", "--view", view]
-        arguments += ["--checkpoint", path, "--output", tmp_path / f"{view}.h5", "--device", "cpu"]
-        assert main(["features", *map(str, arguments)]) == 0
-        expected = read_features(tmp_path / f"{view}.h5").select(pooling, embeddings.ids)
+        expected = features(data, path, tmp_path).select(pooling, embeddings.ids)
         np.testing.assert_allclose(embeddings.views[view], normalised(expected), rtol=1e-5, atol=1e-6)
     assert embeddings.multi_view.shape == (3, 16)
     assert np.array_equal(embeddings.multi_view[:, :8], embeddings.views["rgb"])
@@ -97,8 +120,7 @@ def test_only_videos_that_are_named_once(data: Path, encoder: Encoder) -> None:
     assert caught.value.hint == "it has rgb, flow"
 
 
-def test_a_changed_file_is_refused(exported: Path, tmp_path: Path) -> None:
-    copy = Path(shutil.copytree(exported, tmp_path / "copy"))
+def test_a_changed_file_is_refused(copy: Path) -> None:
     weights = bytearray((copy / "flow.safetensors").read_bytes())
     weights[-1] ^= 1
     (copy / "flow.safetensors").write_bytes(weights)
@@ -110,55 +132,77 @@ def test_a_changed_file_is_refused(exported: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("change", "message"),
+    ("key", "value", "message"),
     [
-        ({"version": 2}, "has version 2 of the format"),
-        ({"format": "x"}, "is not the configuration of an exported encoder"),
-        ({"clips": 1}, "has settings that this version does not support"),
-        ({"views.rgb.normalisation.mean": [0, 0, 0]}, "has a view 'rgb' that is unknown or different"),
-        ({"views.rgb.network.width": 8}, "does not match the network of rgb"),
-        ({"views.rgb.file": "../rgb.safetensors"}, "the file of 'rgb' is not in this folder"),
-        ({"embedding": "context"}, r"in config\.json: different embedding"),
-        ({"clip.stride": 2}, r"in config\.json: different clip\.stride"),
+        ("version", 2, "has version 2 of the format"),
+        ("format", "x", "is not the configuration of an exported encoder"),
+        ("clips", 1, "has settings that this version does not support"),
+        ("views.rgb.normalisation.mean", [0, 0, 0], "has a view 'rgb' that is unknown or different"),
+        ("views.rgb.network.width", 8, "does not match the network of rgb"),
+        ("views.rgb.file", "../rgb.safetensors", "the file of 'rgb' is not in this folder"),
+        ("embedding", "context", r"in config\.json: different embedding"),
+        ("clip.stride", 2, r"in config\.json: different clip\.stride"),
+        ("views.rgb.extraction.short_side", 30, r"rgb in config\.json: different extraction\.short_side"),
     ],
 )
-def test_a_configuration_that_is_not_understood(exported: Path, tmp_path: Path, change, message) -> None:
-    copy = Path(shutil.copytree(exported, tmp_path / "copy"))
-    document = read_json(copy / "config.json")
-    for key, value in change.items():
-        *path, last = key.split(".")
-        section = document
-        for name in path:
-            section = section[name]
-        section[last] = value
-    write_json(copy / "config.json", document)
+def test_a_configuration_that_is_not_understood(copy: Path, key, value, message) -> None:
+    configure(copy, key, value)
     with pytest.raises(CheckpointError, match=message):
         load_encoder(copy)
     with pytest.raises(CheckpointError, match="is not an exported encoder"):
-        load_encoder(tmp_path)
+        load_encoder(copy.parent)
 
 
-@pytest.mark.parametrize(
-    ("parameters", "message"),
-    [
-        ({"weights": "x.tflite"}, r"extracts rgb differently.*\n    weights: x.tflite -> \(none\)"),
-        (
-            {"short_side": 30},
-            r"does not match the network of rgb in config\.json: different extraction\.short_side",
-        ),
-    ],
-)
-def test_views_that_cannot_be_extracted_as_in_training(
-    data: Path, exported: Path, tmp_path: Path, parameters, message
-) -> None:
-    copy = Path(shutil.copytree(exported, tmp_path / "copy"))
-    document = read_json(copy / "config.json")
-    document["views"]["rgb"]["extraction"] |= parameters
-    write_json(copy / "config.json", document)
-    with pytest.raises(CheckpointError, match=message):
+def test_views_that_cannot_be_extracted_as_in_training(data: Path, copy: Path) -> None:
+    configure(copy, "views.rgb.extraction.weights", "x.tflite")
+    with pytest.raises(
+        CheckpointError, match=r"extracts rgb differently.*\n    weights: x.tflite -> \(none\)"
+    ):
         load_encoder(copy, "cpu").embed(videos(data, "short"), views=["rgb"], threads=1)
 
 
 def test_an_interpreter_that_is_not_there(data: Path, encoder: Encoder) -> None:
     with pytest.raises(cocon.errors.ShardError, match="none/python cannot be started"):
         encoder.embed(videos(data, "short"), views=["flow"], interpreters={"farneback": Path("none/python")})
+
+
+@pytest.mark.parametrize("name", [name for name in ENCODERS if name != "resnet2d3d"])
+def test_other_encoders_from_checkpoint_to_embeddings(
+    data: Path, checkpoint: Callable[..., Path], tmp_path: Path, name: str
+) -> None:
+    network = Network(encoder=name, width=4, features=8)
+    path = checkpoint(tmp_path / "rgb.safetensors", "rgb", network=network)
+    flow = checkpoint(tmp_path / "flow.safetensors", "flow")
+    export(ExportJob([path, flow], tmp_path / "encoder"))
+    stored = read_json(tmp_path / "encoder" / "config.json")["views"]["rgb"]["network"]
+    assert stored == {"encoder": name, "width": 4, "features": 8, "dropout": 0.1, "views": {}}
+    assert read_config(tmp_path / "encoder").views["rgb"].network == network
+    card = (tmp_path / "encoder" / "README.md").read_text()
+    assert f"| rgb | {ENCODERS[name].title}, 4 | 8 |" in card
+    assert "| flow | 2D3D-ResNet 1-1-1-1, 4 | 8 |" in card
+    assert f"Encoders: {ENCODERS[name].title} ({ENCODERS[name].source}); 2D3D-ResNet (Han et al." in card
+
+    encoder = load_encoder(tmp_path / "encoder", "cpu")
+    embeddings = encoder.embed(videos(data, "walk/a"), views=["rgb"], threads=1)
+    expected = normalised(features(data, path, tmp_path).select("encoder", ["walk/a"]))
+    np.testing.assert_allclose(embeddings.views["rgb"], expected, rtol=1e-5, atol=1e-6)
+
+
+def test_another_encoder_in_the_configuration(checkpoint: Callable[..., Path], tmp_path: Path) -> None:
+    path = checkpoint(
+        tmp_path / "rgb.safetensors", "rgb", network=Network(encoder="s3d", width=4, features=8)
+    )
+    export(ExportJob([path], tmp_path / "encoder"))
+
+    def fail(message: str, **network: object) -> None:
+        configure(tmp_path / "encoder", "views.rgb.network", {"features": 8, **network})
+        with pytest.raises(CheckpointError, match=message):
+            load_encoder(tmp_path / "encoder", "cpu")
+
+    fail(
+        "does not match the network of rgb in config.json: different network.encoder",
+        encoder="r2plus1d_18",
+        width=4,
+    )
+    fail("does not support: views.rgb.network.encoder: Input should be .resnet2d3d", encoder="i4d")
+    fail("the encoder s3d does not read 'layers'", encoder="s3d", layers=[1, 1, 1, 1])

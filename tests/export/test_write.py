@@ -11,18 +11,19 @@ from safetensors import safe_open
 from safetensors.torch import save_file
 
 from cocon.cli import main
-from cocon.config.schema import Clip
-from cocon.errors import CheckpointError, ConfigError
+from cocon.errors import CheckpointError, ConfigError, ShardError
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.summary import write_summary
 from cocon.export.config import read_config
 from cocon.export.encoder import load_encoder
 from cocon.export.write import ExportJob, export
 from cocon.files import read_json
-from cocon.shards import ShardWriter
+from cocon.shards import ShardSet, ShardWriter
+from cocon.shards.parameters import common_parameters
 from cocon.training.checkpoint import read_info
+from tests.export.conftest import CLIP
 
-CLIP = Clip(blocks=2, frames_per_block=2, stride=1, predicted_blocks=1, crop={"rgb": 24, "flow": 20})
+KNN, LOSS = "k-NN on labelled training videos", "the loss on training videos held out"
 
 
 def test_the_folder_says_all_that_an_embedding_depends_on(exported: Path) -> None:
@@ -117,10 +118,8 @@ def test_encoders_that_do_not_belong_together(checkpoints: Path, checkpoint, tmp
             export(ExportJob([rgb, other], tmp_path / "x"))
         assert not (tmp_path / "x").exists()
 
-    fail(
-        checkpoint(tmp_path / "again.safetensors", "rgb"),
-        r"rgb.*and.*again.* both encoders of the view 'rgb'",
-    )
+    again = checkpoint(tmp_path / "again.safetensors", "rgb")
+    fail(again, r"rgb.*and.*again.* both encoders of the view 'rgb'")
     alone = checkpoint(tmp_path / "alone.safetensors", "flow", pretraining="stage1")
     fail(alone, r"as 'cocon', .*alone\.safetensors as 'stage1'")
     longer = CLIP.model_copy(update={"blocks": 3})
@@ -132,9 +131,7 @@ def test_encoders_that_do_not_belong_together(checkpoints: Path, checkpoint, tmp
     fail(tmp_path / "none.safetensors", "there is no checkpoint")
 
 
-def test_the_extraction_must_be_known_and_agree(
-    data: Path, checkpoints: Path, checkpoint, tmp_path: Path
-) -> None:
+def test_the_extraction_must_be_known_and_agree(data: Path, checkpoint, tmp_path: Path) -> None:
     untold = checkpoint(tmp_path / "untold.safetensors", "rgb", extraction=None)
     with pytest.raises(CheckpointError, match="does not record how the view 'rgb' was extracted") as caught:
         export(ExportJob([untold], tmp_path / "x"))
@@ -148,10 +145,8 @@ def test_the_extraction_must_be_known_and_agree(
     with pytest.raises(CheckpointError, match=r"not trained on shards like those .*: jpeg_quality 95 -> 80"):
         export(ExportJob([other], tmp_path / "x", shards=data / "shards"))
     older = checkpoint(tmp_path / "older.safetensors", "rgb", extraction={**told, "opencv": "1"})
-    assert (
-        export(ExportJob([older], tmp_path / "x", shards=data / "shards")).views["rgb"].extraction["opencv"]
-        == "1"
-    )
+    config = export(ExportJob([older], tmp_path / "x", shards=data / "shards"))
+    assert config.views["rgb"].extraction["opencv"] == "1"
     del told["short_side"]
     vague = checkpoint(tmp_path / "vague.safetensors", "rgb", extraction=told)
     with pytest.raises(CheckpointError, match="are incomplete: short_side is missing"):
@@ -191,10 +186,6 @@ def test_pretraining_tells_how_its_views_were_extracted(data: Path, tmp_path: Pa
 
 
 def test_shards_of_one_view_with_different_settings_are_not_trained_on(tmp_path: Path) -> None:
-    from cocon.errors import ShardError
-    from cocon.shards import ShardSet
-    from cocon.shards.parameters import common_parameters
-
     versions = ["4.11", "4.13", "4.13"]
     for number, (side, opencv) in enumerate(zip((28, 28, 30), versions, strict=True)):
         path = tmp_path / f"{number}.h5"
@@ -209,33 +200,21 @@ def test_shards_of_one_view_with_different_settings_are_not_trained_on(tmp_path:
 
 
 @pytest.mark.parametrize(
-    ("told", "line", "labels"),
+    ("told", "line"),
     [
-        ({"epochs": 86, "epoch": 86}, "epoch 86 of 86, seed 0", False),
-        (
-            {"epochs": 86, "epoch": 63, "chosen_by": "k-NN on labelled training videos"},
-            "epoch 63 of 86, chosen by k-NN on labelled training videos, seed 0",
-            True,
-        ),
-        (
-            {"epochs": 9, "epoch": 3, "chosen_by": "the loss on training videos held out"},
-            "epoch 3 of 9, chosen by the loss on training videos held out, seed 0",
-            False,
-        ),
-        (
-            {"epochs": 9, "epoch": 9, "start_chosen_by": "k-NN on labelled training videos"},
-            "epoch 9 of 9, from encoders chosen by k-NN on labelled training videos, seed 0",
-            True,
-        ),
+        ({"epochs": 86, "epoch": 86}, "epoch 86 of 86"),
+        ({"epochs": 86, "epoch": 63, "chosen_by": KNN}, f"epoch 63 of 86, chosen by {KNN}"),
+        ({"epochs": 9, "epoch": 3, "chosen_by": LOSS}, f"epoch 3 of 9, chosen by {LOSS}"),
+        ({"epochs": 9, "epoch": 9, "start_chosen_by": KNN}, f"epoch 9 of 9, from encoders chosen by {KNN}"),
     ],
 )
 def test_the_card_says_what_chose_the_epoch(
-    checkpoint: Callable[..., Path], tmp_path: Path, told: dict[str, Any], line: str, labels: bool
+    checkpoint: Callable[..., Path], tmp_path: Path, told: dict[str, Any], line: str
 ) -> None:
     path = checkpoint(tmp_path / "rgb.safetensors", "rgb", **told)
     config = export(ExportJob([path], tmp_path / "x"))
     assert told.items() <= config.views["rgb"].training.items()
     card = (tmp_path / "x" / "README.md").read_text()
-    assert f"; {line}\n" in card
-    assert ("labels of training videos chose the epoch" in card) == labels
+    assert f"; {line}, seed 0\n" in card
+    assert ("labels of training videos chose the epoch" in card) == (KNN in line)
     assert "learned without labels" in card
