@@ -16,7 +16,7 @@ from cocon.evaluation.ensemble import VIEW as ENSEMBLE
 from cocon.evaluation.metrics import Result
 from cocon.evaluation.summary import read_summary
 from cocon.export.card import model_card
-from cocon.export.config import CARD, NAME, EncoderConfig, ExportedView, Normalisation, Pooling
+from cocon.export.config import CARD, FORMAT, NAME, EncoderConfig, ExportedView, Normalisation, Pooling
 from cocon.export.embedder import Embedder, about
 from cocon.export.extraction import settings_of
 from cocon.files import full_disk_named, sha256_of, sync_folder, write_json, write_text
@@ -75,7 +75,9 @@ def export(job: ExportJob) -> EncoderConfig:
             was extracted is unknown or contradictory, or the output folder is not an export.
     """
     output = job.output
-    if output.exists() and not (output / NAME).is_file() and (not output.is_dir() or any(output.iterdir())):
+    # Other programs have a config.json as well, and the whole folder is replaced.
+    ours = (output / NAME).is_file() and f'"format": "{FORMAT}"'.encode() in (output / NAME).read_bytes()
+    if output.exists() and not ours and (not output.is_dir() or any(output.iterdir())):
         raise ConfigError(f"{output} exists and is not an exported encoder", "give another --output")
     loaded = _load(job.checkpoints)
     _, _, first = next(iter(loaded.values()))

@@ -162,9 +162,10 @@ def test_an_export_replaces_an_export_and_nothing_else(checkpoints: Path, tmp_pa
     assert not (tmp_path / "x" / "stale").exists()
     assert [path.name for path in tmp_path.iterdir()] == ["x"], "nothing temporary is left"
     (tmp_path / "y").mkdir()
-    (tmp_path / "y" / "thesis.txt").touch()
-    with pytest.raises(ConfigError, match="is not an exported encoder"):
-        export(ExportJob(job.checkpoints, tmp_path / "y"))
+    for name in ("thesis.txt", "config.json"):
+        (tmp_path / "y" / name).write_text('{"format": "mine"}')
+        with pytest.raises(ConfigError, match="is not an exported encoder"):
+            export(ExportJob(job.checkpoints, tmp_path / "y"))
     assert (tmp_path / "y" / "thesis.txt").exists()
 
 
