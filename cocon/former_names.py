@@ -46,6 +46,7 @@ MODULES = {
     "cocon.download": "cocon.files.download",
     "cocon.encoders": "cocon.registry.encoders",
     "cocon.evaluation.classifier_trainer": "cocon.evaluation.finetune",
+    "cocon.evaluation.compared": "cocon.evaluation.metrics",
     "cocon.evaluation.neighbours": "cocon.evaluation.class_similarity",
     "cocon.evaluation.score_file": "cocon.evaluation.scores",
     "cocon.loading": "cocon.files.checked",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import math
 import warnings
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from itertools import combinations
@@ -161,7 +162,7 @@ def best_views(
         weights: of the views in the ensemble.
         settings: the protocol's section.
     """
-    views = list(features)
+    views = [view for view in features if weights[view] > 0]
     sets = [list(chosen) for size in range(len(views), 0, -1) for chosen in combinations(views, size)]
     hits: list[list[bool]] = [[] for _ in sets]
     for fold in _folds(split, groups, features):
@@ -190,10 +191,10 @@ def _folds(split: Split, groups: Mapping[str, str], features: Mapping[str, Featu
     videos = scattered(known, "views")[:_VIDEOS]
     labels = [split.train[video] for video in videos]
     group_of = [groups.get(video) or video for video in videos]
-    folds = min(_FOLDS, len(set(group_of)))
+    folds = min(_FOLDS, len(set(group_of)), max(Counter(labels).values(), default=0))
     if folds < 2 or len(set(labels)) < 2:
         return
-    folder = StratifiedGroupKFold(min(folds, max(np.bincount(labels))))
+    folder = StratifiedGroupKFold(folds)
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", UserWarning)  # of classes in fewer groups than folds
         parts = list(folder.split(videos, labels, group_of))

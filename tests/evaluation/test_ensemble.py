@@ -7,10 +7,10 @@ import numpy as np
 import pytest
 
 from cocon.cli import main
-from cocon.config.schema import Retrieval
+from cocon.config.schema import Linear, Retrieval
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation import retrieval
-from cocon.evaluation.ensemble import fuse_features, fuse_probabilities
+from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities
 from cocon.evaluation.features import Features
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.splits import labelled_split
@@ -151,3 +151,12 @@ def test_the_command_refuses_weights_before_it_writes(
     assert main(arguments) == 2
     assert "ensemble" in capsys.readouterr().err
     assert [path.name for path in tmp_path.iterdir()] == ["rgb.npz"]
+
+
+def test_a_view_without_weight_is_not_among_the_best() -> None:
+    assert best_views("linear", TASK, SPLIT, {}, VIEWS, {"rgb": 1, "flow": 0}, Linear()) == ["rgb"]
+
+
+def test_with_one_training_video_per_class_all_views_are_taken() -> None:
+    split = labelled_split(make_videos(1, 2), "1")
+    assert best_views("linear", TASK, split, {}, VIEWS, EQUAL, Linear()) == ["rgb", "flow"]
