@@ -78,6 +78,11 @@ def _arms(posture: Posture, upper: Triple, fore: Triple, **more: Any) -> Posture
     )  # fmt: skip
 
 
+def _timed(time: float, postures: dict[float, Posture]) -> Keys:
+    """Keys of a repetition of ``time`` seconds, from the postures at parts of it."""
+    return [(part * time, posture) for part, posture in postures.items()]
+
+
 def _jumping_jack(style: Style, rng: np.random.Generator) -> Keys:
     time = style.duration(0.95, 0.12, rng)
     near, far, bend = style.width, style.width + 0.24 + 0.1 * style.depth, 0.15 + 0.25 * abs(style.manner)
@@ -92,7 +97,7 @@ def _jumping_jack(style: Style, rng: np.random.Generator) -> Keys:
     flying = _arms(
         Posture(root=(0, 0.06, 0), **feet((near + far) / 2, 0.06, -0.5)), (0.05, -0.05, 1), (0.05, 0.1, 1)
     )
-    return [(0, closed), (0.25 * time, flying), (0.5 * time, apart), (0.75 * time, flying), (time, closed)]
+    return _timed(time, {0: closed, 0.25: flying, 0.5: apart, 0.75: flying, 1: closed})
 
 
 def _wave(style: Style, rng: np.random.Generator) -> Keys:
@@ -100,7 +105,7 @@ def _wave(style: Style, rng: np.random.Generator) -> Keys:
     base = replace(style.stand, root=(0, 0, 0.02 * style.manner), chest=(0.05 * style.manner, 0, 0))
     out = replace(base, right_upper=(0.25, high, 0.9), right_fore=(0.2, 1, 0.15 + swing))
     inwards = replace(base, right_upper=(0.3, high + 0.05, 0.85), right_fore=(0.25, 1, 0.1 - swing))
-    return [(0, out), (0.5 * time, inwards), (time, out)]
+    return _timed(time, {0: out, 0.5: inwards, 1: out})
 
 
 def _squat(style: Style, rng: np.random.Generator) -> Keys:
@@ -114,14 +119,7 @@ def _squat(style: Style, rng: np.random.Generator) -> Keys:
         down = _arms(down, (1, -0.15, 0.2), (1, 0, -0.1))
     else:
         down = _arms(down, (0.5, -0.8, 0.3), (0.4, 0.6, -0.6))
-    return [
-        (0, up),
-        (0.1 * time, up),
-        (0.45 * time, down),
-        (0.57 * time, down),
-        (0.92 * time, up),
-        (time, up),
-    ]
+    return _timed(time, {0: up, 0.1: up, 0.45: down, 0.57: down, 0.92: up, 1: up})
 
 
 def _bow(style: Style, rng: np.random.Generator) -> Keys:
@@ -132,14 +130,14 @@ def _bow(style: Style, rng: np.random.Generator) -> Keys:
     )  # fmt: skip
     down = _arms(down, (0.9, -0.9, 0.15), (0.9, -0.9, -0.05))
     up = style.stand
-    return [(0, up), (0.1 * time, up), (0.45 * time, down), (0.55 * time, down), (0.9 * time, up), (time, up)]
+    return _timed(time, {0: up, 0.1: up, 0.45: down, 0.55: down, 0.9: up, 1: up})
 
 
 def _clap(style: Style, rng: np.random.Generator) -> Keys:
     time, high = style.duration(0.58, 0.08, rng), 0.15 + 0.3 * style.depth
     spread = _arms(style.stand, (0.55, -0.6 + high, 0.75), (0.9, 0.15 + high, 0.45 * style.vigour))
     closed = _arms(style.stand, (0.7, -0.7 + high, 0.3), (0.75, 0.15 + high, -0.6))
-    return [(0, spread), (0.48 * time, closed), (0.56 * time, closed), (time, spread)]
+    return _timed(time, {0: spread, 0.48: closed, 0.56: closed, 1: spread})
 
 
 def _box(style: Style, rng: np.random.Generator) -> Keys:
@@ -159,10 +157,8 @@ def _box(style: Style, rng: np.random.Generator) -> Keys:
         right_upper=(1, -0.03, -0.3), right_fore=(1, 0.02, -0.3),
     )  # fmt: skip
     if rng.random() < 0.7:
-        order = [(0, guard), (0.12, guard), (0.3, jab), (0.46, guard), (0.7, cross), (1, guard)]
-    else:
-        order = [(0, guard), (0.25, jab), (0.5, guard), (0.75, jab), (1, guard)]
-    return [(part * time, posture) for part, posture in order]
+        return _timed(time, {0: guard, 0.12: guard, 0.3: jab, 0.46: guard, 0.7: cross, 1: guard})
+    return _timed(time, {0: guard, 0.25: jab, 0.5: guard, 0.75: jab, 1: guard})
 
 
 def _kick(style: Style, rng: np.random.Generator) -> Keys:
@@ -182,16 +178,8 @@ def _kick(style: Style, rng: np.random.Generator) -> Keys:
         right_foot=(0.84, high, 0.02), heels=(0, 0),
         left_upper=(0.1, -0.8, -0.5), right_upper=(-0.3, -0.8, 0.5),
     )  # fmt: skip
-    order = [
-        (0, guard),
-        (0.1, guard),
-        (0.33, chamber),
-        (0.48, strike),
-        (0.64, chamber),
-        (0.9, guard),
-        (1, guard),
-    ]
-    return [(part * time, posture) for part, posture in order]
+    order = {0: guard, 0.1: guard, 0.33: chamber, 0.48: strike, 0.64: chamber, 0.9: guard, 1: guard}
+    return _timed(time, order)
 
 
 def _jump(style: Style, rng: np.random.Generator) -> Keys:
@@ -200,29 +188,17 @@ def _jump(style: Style, rng: np.random.Generator) -> Keys:
     height = 0.2 + 0.16 * style.depth
     flight = 2 * np.sqrt(2 * height / _GRAVITY)
     ground = style.duration(1.15, 0.2, rng)
-    crouch = _arms(
-        replace(
-            style.stand, root=(-0.05, -0.3, 0), turn=(0, 0, -0.35), chest=(0, 0, -0.25), neck=(0, 0, 0.2)
-        ),
-        (-0.6, -0.8, 0.2), (-0.5, -0.9, 0.2),
-    )  # fmt: skip
-    stretched = _arms(
-        replace(style.stand, root=(0, 0.05, 0), heels=(-0.9, -0.9)),
-        (0.8, 0.6 * style.vigour, 0.2),
-        (0.6, 1, 0.1),
+    crouch = replace(
+        style.stand, root=(-0.05, -0.3, 0), turn=(0, 0, -0.35), chest=(0, 0, -0.25), neck=(0, 0, 0.2)
     )
-    tucked = _arms(
-        replace(stretched, root=(0, -0.08, 0), heels=(-0.5, -0.5)),
-        (0.6, 0.8 * style.vigour, 0.3),
-        (0.4, 1, 0.1),
-    )
-    touch = _arms(
-        replace(style.stand, root=(0, -0.06, 0), heels=(-0.5, -0.5)), (0.7, 0.1, 0.4), (0.9, 0.2, 0.2)
-    )
-    landed = _arms(
-        replace(style.stand, root=(-0.03, -0.24, 0), turn=(0, 0, -0.25), chest=(0, 0, -0.15)),
-        (0.5, -0.8, 0.4), (0.8, -0.3, 0.2),
-    )  # fmt: skip
+    crouch = _arms(crouch, (-0.6, -0.8, 0.2), (-0.5, -0.9, 0.2))
+    stretched = replace(style.stand, root=(0, 0.05, 0), heels=(-0.9, -0.9))
+    stretched = _arms(stretched, (0.8, 0.6 * style.vigour, 0.2), (0.6, 1, 0.1))
+    tiptoe = replace(style.stand, heels=(-0.5, -0.5))
+    tucked = _arms(tiptoe, (0.6, 0.8 * style.vigour, 0.3), (0.4, 1, 0.1), root=(0, -0.08, 0))
+    touch = _arms(tiptoe, (0.7, 0.1, 0.4), (0.9, 0.2, 0.2), root=(0, -0.06, 0))
+    landed = replace(style.stand, root=(-0.03, -0.24, 0), turn=(0, 0, -0.25), chest=(0, 0, -0.15))
+    landed = _arms(landed, (0.5, -0.8, 0.4), (0.8, -0.3, 0.2))
     leave, land = 0.52 * ground, 0.52 * ground + flight
     keys = [(0, style.stand), (0.08 * ground, style.stand), (0.36 * ground, crouch), (leave, stretched)]
     for part in (0.25, 0.5, 0.75):

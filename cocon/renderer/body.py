@@ -88,14 +88,8 @@ class Body:
         """(B, 3, 3): what turns the mesh's rest pose into one with arms and legs hanging straight down."""
         rest = np.tile(np.eye(3), (len(self.template.bones), 1, 1))
         for side in SIDES:
-            for upper, lower, followers in (
-                (
-                    "Arm",
-                    "ForeArm",
-                    (f"{side}Hand", f"{side}FingerBase", f"{side[0]}Thumb", f"{side}HandFinger1"),
-                ),
-                ("UpLeg", "Leg", ()),
-            ):
+            hand = (f"{side}Hand", f"{side}FingerBase", f"{side[0]}Thumb", f"{side}HandFinger1")
+            for upper, lower, followers in (("Arm", "ForeArm", hand), ("UpLeg", "Leg", ())):
                 first = align(self._direction(side + upper), _DOWN)
                 second = align(first @ self._direction(side + lower), _DOWN) @ first
                 rest[self.template.bone(side + upper)] = first

@@ -16,7 +16,7 @@ from cocon.renderer.body import Body
 from cocon.renderer.camera import Camera, Filming
 from cocon.renderer.liveliness import enliven, smooth_noise
 from cocon.renderer.outfit import Figure, Looks, dress
-from cocon.renderer.painter import Painter
+from cocon.renderer.painter import Painter, Surface
 from cocon.renderer.posture import REFERENCE_LEG, Motion, Route, animate, mirrored
 from cocon.renderer.scene import Scene
 from cocon.renderer.truth import Truth, behind_others, coco_joints, flow_to_next
@@ -107,17 +107,12 @@ def shoot(
         (T, H, W, 3) uint8 frames and their truth.
     """
     size = cameras[0].size
-    figures = [actor.figure for actor in actors]
-    painter = Painter(figures, scene, size)
-    surfaces_PT = [[painter.surface(a.figure, maps) for maps in a.motion.skinning] for a in actors]
-    surfaces_TP = list(zip(*surfaces_PT, strict=True))
-    world_TPJ3 = np.stack(
-        [
-            coco_joints(actor.body.template, actor.figure, actor.motion.joints, surfaces)
-            for actor, surfaces in zip(actors, surfaces_PT, strict=True)
-        ],
-        1,
-    )
+    painter = Painter(scene, size)
+    surfaces_PT, world_PTJ3 = [], []
+    for actor in actors:
+        surfaces_PT.append([Surface.of(actor.figure, maps) for maps in actor.motion.skinning])
+        world_PTJ3.append(coco_joints(actor.body.template, actor.motion.joints, surfaces_PT[-1]))
+    surfaces_TP, world_TPJ3 = list(zip(*surfaces_PT, strict=True)), np.stack(world_PTJ3, 1)
     frames, points, masks, hidden, union, flows = [], [], [], [], [], {}
     for t, camera in enumerate(cameras):
         frame = painter.draw(camera, surfaces_TP[t], seconds[t])
@@ -127,9 +122,8 @@ def shoot(
         union.append(np.sum([drawn.coverage for drawn in frame.persons], axis=0) >= 0.5)
         hidden.append(behind_others(points[t], frame))
         if t % flow_every == 0 and t + 1 < len(cameras):
-            following = [painter.points(cameras[t + 1], surface) for surface in surfaces_TP[t + 1]]
             steps = scene.boxes.velocities / FRAMES_PER_SECOND
-            flows[t] = flow_to_next(frame, following, figures, (camera, cameras[t + 1]), steps)
+            flows[t] = flow_to_next(frame, surfaces_TP[t + 1], camera, cameras[t + 1], steps)
     joints_TPJ2 = np.array(points)[..., :2].astype(np.float32)
     inside_TPJ = (np.abs(joints_TPJ2 - (size - 1) / 2) < size / 2).all(-1)
     alone = len(actors) == 1
@@ -217,7 +211,5 @@ def write_video(path: Path, frames: np.ndarray, frames_per_second: int = FRAMES_
         stream.thread_count = 1
         stream.options = {"crf": "20", "preset": "veryfast", "x264-params": "cpu-independent=1"}
         for picture in frames:
-            for packet in stream.encode(av.VideoFrame.from_ndarray(picture, format="rgb24")):
-                container.mux(packet)
-        for packet in stream.encode():
-            container.mux(packet)
+            container.mux(stream.encode(av.VideoFrame.from_ndarray(picture, format="rgb24")))
+        container.mux(stream.encode())

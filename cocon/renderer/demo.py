@@ -6,7 +6,6 @@ Importing this module is cheap; the renderer and its compiler are loaded by the 
 from __future__ import annotations
 
 import shutil
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -43,8 +42,8 @@ def render(settings: DemoDataset, processes: int = 1) -> None:
     work = settings.root.parent / f".{settings.root.name}-{key}"
     with file_lock(work.with_suffix(".lock")):
         waiting = [video for video in videos if not _is_done(settings, work, video)]
-        progress = progress_of(_rendered(settings, work, waiting, processes), len(waiting), len(videos))
-        for video_id in progress:
+        tasks = [(video.id, _clip_key(settings, video), work, settings.truth_flow_every) for video in waiting]
+        for video_id in progress_of(in_processes(_make, tasks, processes), len(tasks), len(videos)):
             (work / f"{video_id}.done").touch()
         for video in videos:
             for made, final in _files(settings, work, video):
@@ -78,23 +77,11 @@ def _is_done(settings: DemoDataset, work: Path, video: Video) -> bool:
     return marked and all(made.exists() or final.exists() for made, final in _files(settings, work, video))
 
 
-def _rendered(settings: DemoDataset, work: Path, videos: list[Video], processes: int) -> Iterator[str]:
-    """Render into the work folder; yields the id of every clip that is finished."""
-    tasks = [(video.id, _clip_key(settings, video), work, settings.truth_flow_every) for video in videos]
-    return in_processes(_make, tasks, processes)
-
-
 def _clip_key(settings: DemoDataset, video: Video) -> dict[str, Any]:
     take = int(video.id.rpartition("_t")[2])
     subject = int(video.group.removeprefix("s"))
-    return {
-        "seed": settings.seed,
-        "action": video.label,
-        "subject": subject,
-        "take": take,
-        "frames": settings.frames,
-        "size": settings.size,
-    }
+    of_all = settings.model_dump(include={"seed", "frames", "size"})
+    return of_all | {"action": video.label, "subject": subject, "take": take}
 
 
 def _make(task: tuple[str, dict[str, Any], Path, int]) -> str:

@@ -13,6 +13,8 @@ from cocon.renderer.camera import Camera
 from cocon.renderer.outfit import ROUGHNESS, Figure
 from cocon.renderer.scene import GROUND_PERIOD, Cuboids, Scene
 
+Layers = tuple[np.ndarray, np.ndarray, np.ndarray]  # picture, depth and surface, as in Frame
+
 _HAIR_THICKNESS = 0.012
 _BOX_CORNERS = np.array([[x, y, z] for x in (-1, 1) for y in (-1, 1) for z in (-1, 1)], float)
 _BOX_FACES = np.array(
@@ -30,6 +32,26 @@ def _corners(boxes: Cuboids) -> np.ndarray:
     cos, sin = np.cos(boxes.turns)[:, None], np.sin(boxes.turns)[:, None]
     result: np.ndarray = boxes.centres[:, None] + np.stack([x * cos + z * sin, y, z * cos - x * sin], -1)
     return result
+
+
+@dataclass(frozen=True)
+class Surface:
+    """The surface of a figure at one instant: (V, 3) vertices in the world, m, and unit normals."""
+
+    figure: Figure
+    vertices: np.ndarray
+    normals: np.ndarray
+
+    @classmethod
+    def of(cls, figure: Figure, maps: np.ndarray) -> Surface:
+        """A person for the affine maps (B, 3, 4) of the bones; hair is thickened."""
+        vertices = raster.skin(figure.vertices, figure.weight_bones, figure.weights, maps)
+        normals = raster.vertex_normals(vertices, figure.faces)
+        return cls(figure, vertices + _HAIR_THICKNESS * figure.scalp[:, None] * normals, normals)
+
+    def points(self, camera: Camera) -> np.ndarray:
+        """(V, 3) vertices in samples."""
+        return camera.scaled(camera.size * raster.SAMPLES).project(self.vertices)
 
 
 @dataclass(frozen=True)
@@ -66,78 +88,48 @@ class Frame:
     persons: tuple[Drawn, ...]
 
 
-@dataclass(frozen=True)
-class Surface:
-    """The person's surface at one instant: (V, 3) vertices in the world, m, and unit normals."""
-
-    vertices: np.ndarray
-    normals: np.ndarray
-
-
 class Painter:
     """Draws the frames of one clip.
 
     Args:
-        figures: the dressed persons.
         scene: where it happens.
         size: of the picture, px.
     """
 
-    def __init__(self, figures: Sequence[Figure], scene: Scene, size: int) -> None:
-        self.figures = figures
+    def __init__(self, scene: Scene, size: int) -> None:
         self.scene = scene
         self.size = size
         self._still = scene.boxes.velocities.any(1) == 0
         self._first_corners = _corners(scene.boxes)
-        self._empty: tuple[Camera, tuple[np.ndarray, ...]] | None = None
-
-    def surface(self, figure: Figure, maps: np.ndarray) -> Surface:
-        """A person for the affine maps (B, 3, 4) of the bones; hair is thickened."""
-        vertices = raster.skin(figure.vertices, figure.weight_bones, figure.weights, maps)
-        normals = raster.vertex_normals(vertices, figure.faces)
-        return Surface(vertices + _HAIR_THICKNESS * figure.scalp[:, None] * normals, normals)
-
-    def points(self, camera: Camera, person: Surface) -> np.ndarray:
-        """(V, 3) vertices in samples."""
-        return camera.scaled(self.size * raster.SAMPLES).project(person.vertices)
+        self._empty: tuple[Camera, Layers] | None = None
 
     def draw(self, camera: Camera, persons: Sequence[Surface], seconds: float) -> Frame:
-        """Draw the persons, in the order of the figures, at a time of the clip."""
+        """Draw the persons at a time of the clip."""
         picture, depth, surface = (layer.copy() for layer in self._without_what_moves(camera))
-        self._draw_boxes(picture, depth, surface, camera, np.flatnonzero(~self._still), seconds)
+        self._draw_boxes((picture, depth, surface), camera, np.flatnonzero(~self._still), seconds)
         shadow = self._shadow(camera, persons, seconds)
         background.cast_shadow(picture, surface, shadow, self.scene.light.shadow)
-        drawn = [
-            self._raster(figure, camera, person, depth)
-            for figure, person in zip(self.figures, persons, strict=True)
-        ]
+        drawn = [self._raster(camera, person, depth) for person in persons]
         if len(drawn) > 1:
             front = np.argmax([one.nearest for one in drawn], axis=0)
             for number, one in enumerate(drawn):
                 one.index[front != number] = -1
-        for figure, person, one in zip(self.figures, persons, drawn, strict=True):
-            self._shade(picture, figure, one, person, camera)
+        for person, one in zip(persons, drawn, strict=True):
+            self._shade(picture, one, person, camera)
         developed = background.develop(picture, self.scene.light.tint)
         return Frame(developed, depth, surface, tuple(drawn))
 
-    def _raster(self, figure: Figure, camera: Camera, person: Surface, depth: np.ndarray) -> Drawn:
+    def _raster(self, camera: Camera, person: Surface, depth: np.ndarray) -> Drawn:
         """Find the samples of a person that the background does not hide; nothing is painted yet."""
-        points = self.points(camera, person)
+        points = person.points(camera)
         samples = self.size * raster.SAMPLES
         nearest, index = np.zeros((samples, samples)), np.full((samples, samples), -1, np.int32)
-        raster.rasterise(points, figure.faces, 1, nearest, index)
+        raster.rasterise(points, person.figure.faces, 1, nearest, index)
         raster.hide_behind(depth, nearest, index)
         return Drawn(np.zeros((self.size, self.size), np.float32), nearest, index, points)
 
-    def _shade(
-        self,
-        picture: np.ndarray,
-        figure: Figure,
-        drawn: Drawn,
-        person: Surface,
-        camera: Camera,
-    ) -> None:
-        light = self.scene.light
+    def _shade(self, picture: np.ndarray, drawn: Drawn, person: Surface, camera: Camera) -> None:
+        figure, light = person.figure, self.scene.light
         raster.shade(
             picture, drawn.coverage, drawn.index, drawn.points, figure.faces, person.vertices,
             person.normals, figure.template, figure.iris, figure.materials,
@@ -145,7 +137,7 @@ class Painter:
             camera.eye, light.direction, light.ambient, light.diffuse,
         )  # fmt: skip
 
-    def _without_what_moves(self, camera: Camera) -> tuple[np.ndarray, ...]:
+    def _without_what_moves(self, camera: Camera) -> Layers:
         """Picture, depth and surface of all that stands still; drawn once if the camera is static."""
         if self._empty is None or self._empty[0] is not camera:
             size, scene, light = self.size, self.scene, self.scene.light
@@ -162,7 +154,7 @@ class Painter:
                     *view, scene.ground, GROUND_PERIOD, scene.walls, scene.centre, scene.half, scene.height,
                     scene.turn, scene.ceiling, *lamp,
                 )  # fmt: skip
-            self._draw_boxes(picture, depth, surface, camera, np.flatnonzero(self._still), 0.0)
+            self._draw_boxes((picture, depth, surface), camera, np.flatnonzero(self._still), 0.0)
             self._empty = camera, (picture, depth, surface)
         return self._empty[1]
 
@@ -170,15 +162,7 @@ class Painter:
         """(N, 8, 3) corners of the boxes."""
         return self._first_corners + (self.scene.boxes.velocities * seconds)[:, None]
 
-    def _draw_boxes(
-        self,
-        picture: np.ndarray,
-        depth: np.ndarray,
-        surface: np.ndarray,
-        camera: Camera,
-        chosen: np.ndarray,
-        seconds: float,
-    ) -> None:
+    def _draw_boxes(self, layers: Layers, camera: Camera, chosen: np.ndarray, seconds: float) -> None:
         if not len(chosen):
             return
         boxes, light = self.scene.boxes, self.scene.light
@@ -189,7 +173,7 @@ class Painter:
         high = np.where(partly, self.size, np.ceil(corners[..., :2].max(1))).clip(-1, self.size - 1)
         bounds = np.stack([low[:, 0], high[:, 0], low[:, 1], high[:, 1]], 1).astype(np.int64)
         background.draw_boxes(
-            picture, depth, surface, camera.rotation, camera.eye, camera.focal, chosen, bounds,
+            *layers, camera.rotation, camera.eye, camera.focal, chosen, bounds,
             boxes.at(seconds), boxes.halves, boxes.turns, boxes.colours,
             light.direction, light.ambient, light.diffuse,
         )  # fmt: skip
@@ -203,7 +187,7 @@ class Painter:
         faces = (np.arange(len(corners) // 8)[:, None, None] * 8 + _BOX_FACES).reshape(-1, 3)
         lamp = self.scene.light.direction
         # Every second triangle of a person is enough for a blurred shadow.
-        of_persons = [(p.vertices, f.faces, 2) for f, p in zip(self.figures, persons, strict=True)]
+        of_persons = [(person.vertices, person.figure.faces, 2) for person in persons]
         for points, triangles, step in (*of_persons, (corners, faces, 1)):
             fallen = points - lamp * (points[:, 1:2] / lamp[1])
             if len(fallen):

@@ -155,15 +155,8 @@ def actor_in(key: ClipKey, role: Role, azimuth: float, seconds: np.ndarray) -> A
     forward = np.cos(np.radians(role.facing)) * to_camera + np.sin(np.radians(role.facing)) * to_right
     up = np.array([0.0, 1, 0])
     turn = np.stack([forward, up, np.cross(forward, up)], 1)
-    return Actor(
-        body,
-        figure,
-        _placed(act(key, body, seconds, _STRAIGHT), turn, role.across * to_right + role.towards * to_camera),
-    )
-
-
-def _placed(motion: Motion, turn: np.ndarray, place: np.ndarray) -> Motion:
-    """Turn a motion by a (3, 3) rotation about the origin, and move it to a place, (3,)."""
+    place = role.across * to_right + role.towards * to_camera
+    motion = act(key, body, seconds, _STRAIGHT)
     skinning = turn @ motion.skinning
     skinning[..., 3] += place
-    return Motion(transform(turn, motion.joints) + place, skinning)
+    return Actor(body, figure, Motion(transform(turn, motion.joints) + place, skinning))

@@ -156,8 +156,8 @@ def animate(body: Body, channels: Channels, way: Route) -> Motion:
     root = way.place(channels["root"] * scale) + np.array([0, standing, 0])
     root = _within_reach(body, root, pelvis, ankles)
     turns = _spine(pelvis, channels)
-    for side in SIDES:
-        turns |= _leg(body.legs[side], side, root, pelvis, ankles[side], *feet[side])
+    for side, leg in body.legs.items():
+        turns |= _leg(leg, side, ankles[side] - (root + pelvis @ leg.hip), *feet[side])
         turns |= _arm(side, turns["Spine1"], channels)
     return Motion(*body.place(root, turns))
 
@@ -199,19 +199,12 @@ def _spine(pelvis: np.ndarray, channels: Channels) -> dict[str, np.ndarray]:
 
 
 def _leg(
-    leg: Leg,
-    side: str,
-    root: np.ndarray,
-    pelvis: np.ndarray,
-    ankle: np.ndarray,
-    direction: np.ndarray,
-    tilt: np.ndarray,
+    leg: Leg, side: str, hip_to_ankle: np.ndarray, direction: np.ndarray, tilt: np.ndarray
 ) -> dict[str, np.ndarray]:
     """Two-link inverse kinematics; the knee points where the foot points, and up when the leg is raised."""
-    apart = ankle - (root + pelvis @ leg.hip)
-    distance = np.linalg.norm(apart, axis=1)
+    distance = np.linalg.norm(hip_to_ankle, axis=1)
     reach = np.clip(distance, 0.3 * leg.length, leg.length * 0.9999)
-    along = apart / distance[:, None]
+    along = hip_to_ankle / distance[:, None]
     cosine = (leg.thigh**2 + reach**2 - leg.shank**2) / (2 * leg.thigh * reach)
     angle = np.arccos(np.clip(cosine, -1, 1))[:, None]
     ahead = transform(yaw(direction), np.array([1.0, 0.4, 0]))

@@ -46,25 +46,17 @@ def noise(rng: np.random.Generator, height: int, width: int, cells: tuple[int, .
 
 
 def _mottled(
-    rng: np.random.Generator,
-    colour: np.ndarray,
-    shape: tuple[int, int],
-    amount: float,
-    cells: tuple[int, ...],
+    rng: np.random.Generator, palette: np.ndarray, size: int, amount: float, cells: tuple[int, ...]
 ) -> np.ndarray:
-    """A surface of one colour with lighter and darker places."""
-    return colour.astype(np.float32) * (1 + amount * noise(rng, *shape, cells))[..., None]
-
-
-def _grid(size: int) -> tuple[np.ndarray, np.ndarray]:
-    rows, columns = np.mgrid[0:size, 0:size]
-    return rows, columns
+    """A square of one colour of the palette with lighter and darker places."""
+    colour = pick(rng, palette)
+    return colour.astype(np.float32) * (1 + amount * noise(rng, size, size, cells))[..., None]
 
 
 def _boards(rng: np.random.Generator, size: int, across: int, length: int) -> np.ndarray:
     """Boards side by side, ``across`` of them, each ``size / length`` px long, with grain and joints."""
     colour = pick(rng, WOODS)
-    rows, columns = _grid(size)
+    rows, columns = np.mgrid[0:size, 0:size]
     width = size // across
     lane = columns // width
     shifted = (rows + rng.integers(0, size, across)[lane % across]) % size
@@ -77,14 +69,12 @@ def _boards(rng: np.random.Generator, size: int, across: int, length: int) -> np
     return surface
 
 
-def _tiles(rng: np.random.Generator, size: int, palette: np.ndarray, across: int) -> np.ndarray:
-    colour = pick(rng, palette)
-    surface = _mottled(rng, colour, (size, size), 0.03, (8, 32, 128))
-    rows, columns = _grid(size)
+def _tiles(rng: np.random.Generator, size: int, across: int) -> np.ndarray:
+    surface = _mottled(rng, STONES, size, 0.03, (8, 32, 128))
+    rows, columns = np.mgrid[0:size, 0:size]
     width = size // across
-    surface *= rng.uniform(0.93, 1.05, (across, across)).astype(np.float32)[rows // width, columns // width][
-        ..., None
-    ]
+    shades = rng.uniform(0.93, 1.05, (across, across)).astype(np.float32)
+    surface *= shades[rows // width, columns // width, None]
     if rng.random() < 0.3:
         surface[((rows // width + columns // width) % 2).astype(bool)] *= 0.8
     surface[(rows % width < 3) | (columns % width < 3)] *= 0.78
@@ -99,9 +89,9 @@ def floor(rng: np.random.Generator, outdoors: bool, size: int = 512) -> np.ndarr
     elif kind == "parquet":
         surface = _boards(rng, size, 32, 8)
     elif kind == "tiles":
-        surface = _tiles(rng, size, STONES, int(rng.choice([8, 16])))
+        surface = _tiles(rng, size, int(rng.choice([8, 16])))
     elif kind == "paving":
-        surface = _tiles(rng, size, STONES, 8)
+        surface = _tiles(rng, size, 8)
     else:
         palette, amount, cells = {
             "carpet": (CARPETS, 0.06, (4, 64, 128, 256)),
@@ -110,7 +100,7 @@ def floor(rng: np.random.Generator, outdoors: bool, size: int = 512) -> np.ndarr
             "asphalt": (ASPHALTS, 0.09, (2, 128, 256)),
             "sand": (SANDS, 0.06, (4, 16, 64, 256)),
         }[kind]
-        surface = _mottled(rng, pick(rng, palette), (size, size), amount, cells)
+        surface = _mottled(rng, palette, size, amount, cells)
     result: np.ndarray = np.clip(surface, 0.02, 0.98).astype(np.float32)
     return result
 
@@ -173,12 +163,8 @@ def _decorate(rng: np.random.Generator, face: np.ndarray, density: int) -> None:
     rows, columns = face.shape[:2]
 
     def box(left: float, bottom: float, width: float, height: float, colour: np.ndarray) -> None:
-        top = rows - int((bottom + height) * density)
-        area = (
-            slice(max(top, 0), rows - int(bottom * density)),
-            slice(int(left * density), int((left + width) * density)),
-        )
-        face[area] = colour
+        top, low = max(rows - int((bottom + height) * density), 0), rows - int(bottom * density)
+        face[top:low, int(left * density) : int((left + width) * density)] = colour
 
     free = columns / density
     for _ in range(rng.integers(0, 4)):
@@ -209,10 +195,8 @@ def panorama(rng: np.random.Generator, sky: np.ndarray, width: int = 1024, heigh
     picture = (haze * (1 - elevation) + sky * elevation * 0.95) + 0.035 * clouds * elevation**0.5
     y = np.arange(height)[:, None]
     if rng.random() < 0.65:
-        for depth in (0.55, 0.2):
-            profile = (
-                noise(rng, 64, width, (2, 8, 24))[0] if depth > 0.3 else noise(rng, 64, width, (4, 16, 32))[0]
-            )
+        for depth, cells in ((0.55, (2, 8, 24)), (0.2, (4, 16, 32))):
+            profile = noise(rng, 64, width, cells)[0]
             top = height - (10 - 8 * depth + 3.2 * profile * (1 - depth)).clip(1, 40) - 6 * depth
             leaves = pick(rng, FOLIAGE) * (1 + 0.12 * noise(rng, height, width, (16, 64))[..., None])
             picture = np.where((y > top)[..., None], leaves * (1 - depth) + haze * depth, picture)

@@ -14,7 +14,6 @@ from cocon.registry.views import COCO_KEYPOINTS
 from cocon.renderer import background, raster
 from cocon.renderer.camera import Camera
 from cocon.renderer.makehuman import HumanTemplate
-from cocon.renderer.outfit import Figure
 from cocon.renderer.painter import Frame, Surface
 
 FLOW_UNIT = 1 / 64
@@ -97,14 +96,11 @@ class Truth:
             )
 
 
-def coco_joints(
-    template: HumanTemplate, figure: Figure, joints: np.ndarray, surfaces: Sequence[Surface]
-) -> np.ndarray:
+def coco_joints(template: HumanTemplate, joints: np.ndarray, surfaces: Sequence[Surface]) -> np.ndarray:
     """(T, 17, 3) world positions in COCO order.
 
     Args:
         template: names the bones.
-        figure: has the vertices of the face.
         joints: (T, B, 3) of the rig.
         surfaces: of the person, T of them.
     """
@@ -114,7 +110,7 @@ def coco_joints(
         if part in _RIG_JOINTS:
             points.append(joints[:, template.bone(side.title() + _RIG_JOINTS[part])])
         else:
-            mark = figure.landmarks[keypoint]
+            mark = surfaces[0].figure.landmarks[keypoint]
             points.append(np.array([surface.vertices[mark].mean(0) for surface in surfaces]))
     return np.stack(points, 1)
 
@@ -143,27 +139,21 @@ def behind_others(points_PJ3: np.ndarray, frame: Frame) -> np.ndarray:
 
 
 def flow_to_next(
-    frame: Frame,
-    points_next: Sequence[np.ndarray],
-    figures: Sequence[Figure],
-    cameras: tuple[Camera, Camera],
-    steps: np.ndarray,
+    frame: Frame, persons: Sequence[Surface], now: Camera, after: Camera, steps: np.ndarray
 ) -> np.ndarray:
     """(H, W, 2) motion of what every pixel shows, px.
 
     Args:
         frame: the frame.
-        points_next: of every person, (V, 3) vertices in the next frame, in samples.
-        figures: the persons.
-        cameras: of this frame and the next.
+        persons: as they are in the next frame.
+        now, after: the cameras of this frame and the next.
         steps: (N, 3) how far the boxes move in between, m.
     """
-    now, after = cameras
     flow = np.empty((*frame.depth.shape, 2))
     background.background_flow(
         flow, frame.depth, frame.surface, now.rotation, now.eye, now.focal,
         after.rotation, after.eye, after.focal, steps,
     )  # fmt: skip
-    for drawn, points, figure in zip(frame.persons, points_next, figures, strict=True):
-        raster.surface_flow(flow, drawn.index, figure.faces, drawn.points, points)
+    for drawn, person in zip(frame.persons, persons, strict=True):
+        raster.surface_flow(flow, drawn.index, person.figure.faces, drawn.points, person.points(after))
     return flow.astype(np.float32)
