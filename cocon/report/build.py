@@ -25,10 +25,11 @@ from cocon.report import (
     truth,
     wording,
 )
-from cocon.report.inputs import Inputs, PageSection
-from cocon.report.style import marker_path, style_sheet
+from cocon.report.inputs import Inputs
+from cocon.report.style import asset, marker_path, style_sheet
 from cocon.text.terminal import duration
 
+#: in their order on the page; one that a data set does not have returns None
 _SECTIONS = (
     headline.section,
     setup.section,
@@ -43,11 +44,6 @@ _SECTIONS = (
     resources.section,
     status.section,
 )
-
-
-def build_sections(inputs: Inputs) -> list[PageSection]:
-    """All sections that this data set has, in their order on the page."""
-    return [found for section in _SECTIONS if (found := section(inputs)) is not None]
 
 
 def render(inputs: Inputs) -> str:
@@ -71,12 +67,11 @@ def render(inputs: Inputs) -> str:
         isolated=wording.isolated,
         marker=marker_path,
     )
-    assets = Path(__file__).with_name("assets")
-    script = (assets / "report.js").read_text(encoding="utf-8")
+    script = asset("report.js")
     digest = base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()
     return environment.get_template("report.html.jinja").render(
         inputs=inputs,
-        sections=build_sections(inputs),
+        sections=[found for section in _SECTIONS if (found := section(inputs)) is not None],
         script=Markup(script),
         script_hash=digest,
         style=Markup(style_sheet()),

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal
 
 import numpy as np
-from markupsafe import Markup
+from markupsafe import Markup, escape
 
 from cocon.report.style import marker_path
 
@@ -26,6 +26,20 @@ HUGE = 1e100
 """Numbers from this size on are left out of a chart, like those that are not finite."""
 
 LEVELS = 10
+
+
+def element(tag: str, classes: str, *content: str, **attributes: float | str) -> Markup:
+    """An element of SVG, with all text escaped. Floats get one decimal; ``_`` in a name stands for ``-``."""
+    start = f'{tag} class="{escape(classes)}"' if classes else tag
+    for name, value in attributes.items():
+        text = f"{value:.1f}" if isinstance(value, float) else escape(value)
+        start += f' {name.replace("_", "-")}="{text}"'
+    return Markup(f"<{start}>{Markup().join(content)}</{tag}>" if content else f"<{start}/>")
+
+
+def svg(classes: str, box: str, name: str, parts: Iterable[Markup], **attributes: str) -> Markup:
+    """A drawing with ``box`` as its view box and ``name`` as its alternative text."""
+    return element("svg", classes, *parts, viewBox=box, role="img", aria_label=name, **attributes)
 
 
 @dataclass(frozen=True)
@@ -144,12 +158,9 @@ def line_chart(series: Sequence[Series], *, scale: Scale = "number", x_label: st
         ],
     }  # fmt: skip
     names = ", ".join(line.name for line in series if not line.dashed)
-    return Markup(
-        '<svg class="chart" viewBox="0 0 {} {}" role="img" aria-label="{}" data-chart="{}">{}'
-        '<line class="cursor" y1="{}" y2="{}" visibility="hidden"/></svg>'
-    ).format(
-        WIDTH, HEIGHT, names, json.dumps(hover), plot(series, axes), _TOP, HEIGHT - _BOTTOM
-    )  # fmt: skip
+    cursor = element("line", "cursor", y1=_TOP, y2=HEIGHT - _BOTTOM, visibility="hidden")
+    parts = [plot(series, axes), cursor]
+    return svg("chart", f"0 0 {WIDTH} {HEIGHT}", names, parts, data_chart=json.dumps(hover))
 
 
 def plot(series: Sequence[Series], axes: Axes, chance: float | None = None) -> Markup:
@@ -160,18 +171,14 @@ def plot(series: Sequence[Series], axes: Axes, chance: float | None = None) -> M
         axes: show all points of the lines.
         chance: position of a dotted line; None: no line.
     """
-    parts = [_grid(axes), _x_axis(axes)]
+    parts = _grid(axes)
     if chance is not None:
-        parts.append(
-            Markup('<line class="chance" x1="{}" x2="{:.1f}" y1="{y:.1f}" y2="{y:.1f}"/>').format(
-                _LEFT, axes.right, y=axes.y_at(chance)
-            )
-        )
+        y = axes.y_at(chance)
+        parts.append(element("line", "chance", x1=_LEFT, x2=axes.right, y1=y, y2=y))
     parts += [_band_around(line, axes) for line in series if line.around]
-    parts += [_line(line, axes.x_at, axes.y_at) for line in series]
+    parts += [_line(line, axes) for line in series]
     parts += [_marks(line, axes) for line in series if line.marker]
-    named = [line for line in series if line.name and not line.dashed]
-    parts += _end_labels(named, axes.y_at, axes.right)
+    parts += _end_labels([line for line in series if line.name and not line.dashed], axes)
     return Markup("").join(parts)
 
 
@@ -194,47 +201,34 @@ def _hover_name(line: Series) -> str:
 def axis(low: float, high: float, start: float, stop: float, scale: Scale) -> Callable[[float], float]:
     """From values between ``low`` and ``high`` to places between ``start`` and ``stop``."""
     of = math.log10 if scale == "log" else float
-
-    def at(value: float) -> float:
-        return start + (of(value) - of(low)) / (of(high) - of(low)) * (stop - start)
-
-    return at
+    return lambda value: start + (of(value) - of(low)) / (of(high) - of(low)) * (stop - start)
 
 
-def _grid(axes: Axes) -> Markup:
-    return Markup("").join(
-        Markup('<line class="grid" x1="{}" x2="{:.1f}" y1="{y:.1f}" y2="{y:.1f}"/>').format(
-            _LEFT, axes.right, y=y
+def _grid(axes: Axes) -> list[Markup]:
+    parts = []
+    for value in axes.y:
+        y = axes.y_at(value)
+        parts.append(element("line", "grid", x1=_LEFT, x2=axes.right, y1=y, y2=y))
+        parts.append(
+            element("text", "tick", show(value, axes.scale), x=_LEFT - 6, y=y + 4, text_anchor="end")
         )
-        + Markup('<text class="tick" x="{}" y="{:.1f}" text-anchor="end">{}</text>').format(
-            _LEFT - 6, y + 4, show(value, axes.scale)
-        )
-        for value in axes.y
-        for y in [axes.y_at(value)]
-    )
-
-
-def _x_axis(axes: Axes) -> Markup:
     low, high = axes.x
+    below = HEIGHT - _BOTTOM + 16
     inside = [value for value in ticks(low, high, 5) if low <= value <= high and value == int(value)]
-    marks = Markup("").join(
-        Markup('<text class="tick" x="{:.1f}" y="{}" text-anchor="middle">{:g}</text>').format(
-            axes.x_at(value), HEIGHT - _BOTTOM + 16, value
-        )
-        for value in inside
-    )
-    last = f"{max(inside, default=0):g}"
-    return marks + Markup('<text class="tick" x="{:.1f}" y="{}" text-anchor="start">{}</text>').format(
-        axes.right + max(12.0, 4 + 4 * len(last)), HEIGHT - _BOTTOM + 16, axes.x_label
-    )
+    for value in inside:
+        parts.append(element("text", "tick", f"{value:g}", x=axes.x_at(value), y=below, text_anchor="middle"))
+    after = axes.right + max(12.0, 4 + 4 * len(f"{max(inside, default=0):g}"))
+    return [*parts, element("text", "tick", axes.x_label, x=after, y=below, text_anchor="start")]
+
+
+def _points(xs: Sequence[float], ys: Sequence[float], axes: Axes) -> str:
+    return " ".join(f"{axes.x_at(x):.1f},{axes.y_at(y):.1f}" for x, y in zip(xs, ys, strict=True))
 
 
 def _band_around(line: Series, axes: Axes) -> Markup:
-    along = list(zip(map(axes.x_at, line.x), line.edges, strict=True))
-    upper = [(x, high) for x, (_, high) in along]
-    lower = [(x, low) for x, (low, _) in along]
-    points = " ".join(f"{x:.1f},{axes.y_at(y):.1f}" for x, y in [*upper, *reversed(lower)])
-    return Markup('<polygon class="band {}" points="{}"/>').format(line.styles[0], points)
+    lower, upper = zip(*line.edges, strict=True)
+    points = _points([*line.x, *reversed(line.x)], [*upper, *reversed(lower)], axes)
+    return element("polygon", f"band {line.styles[0]}", points=points)
 
 
 def _marks(line: Series, axes: Axes) -> Markup:
@@ -243,35 +237,29 @@ def _marks(line: Series, axes: Axes) -> Markup:
     for x, y in zip(map(axes.x_at, reversed(line.x)), map(axes.y_at, reversed(line.y)), strict=True):
         if not places or places[-1][0] - x >= _MARKS_APART:
             places.append((x, y))
-    return Markup("").join(
-        Markup('<path class="mark {}" d="{}" transform="translate({:.1f} {:.1f})"/>').format(
-            line.styles[0], marker_path(line.marker), x, y
-        )
-        for x, y in places
-    )
+    return Markup("").join(marker(line.marker, x, y, f"mark {line.styles[0]}") for x, y in places)
 
 
-def _line(line: Series, x_at: Callable[[float], float], y_at: Callable[[float], float]) -> Markup:
-    points = " ".join(f"{x_at(x):.1f},{y_at(y):.1f}" for x, y in zip(line.x, line.y, strict=True))
+def marker(shape: str, x: float, y: float, classes: str = "") -> Markup:
+    """A mark of some shape around a place."""
+    return element("path", classes, d=marker_path(shape), transform=f"translate({x:.1f} {y:.1f})")
+
+
+def _line(line: Series, axes: Axes) -> Markup:
+    first, *others = line.styles
     if len(line.x) == 1:
-        return Markup('<circle class="point {}" cx="{:.1f}" cy="{:.1f}" r="3"/>').format(
-            line.styles[0], x_at(line.x[0]), y_at(line.y[0])
-        )
-    kinds = ["validation" if line.dashed else "line", *["over"] * (len(line.styles) - 1)]
-    return Markup("").join(
-        Markup('<polyline class="{} {}" points="{}"/>').format(kind, style, points)
-        for kind, style in zip(kinds, line.styles, strict=False)
-    )
+        return element("circle", f"point {first}", cx=axes.x_at(line.x[0]), cy=axes.y_at(line.y[0]), r=3)
+    points = _points(line.x, line.y, axes)
+    below = element("polyline", f"{'validation' if line.dashed else 'line'} {first}", points=points)
+    return below + Markup("").join(element("polyline", f"over {style}", points=points) for style in others)
 
 
-def _end_labels(series: Sequence[Series], y_at: Callable[[float], float], right: float) -> list[Markup]:
-    wanted = sorted((y_at(line.y[-1]), index) for index, line in enumerate(series))
-    placed = spread([y for y, _ in wanted], _LABEL_HEIGHT, _TOP, HEIGHT - _BOTTOM)
+def _end_labels(series: Sequence[Series], axes: Axes) -> list[Markup]:
+    series = sorted(series, key=lambda line: axes.y_at(line.y[-1]))
+    placed = spread([axes.y_at(line.y[-1]) for line in series], _LABEL_HEIGHT, _TOP, HEIGHT - _BOTTOM)
     return [
-        Markup('<text class="name {}" x="{:.1f}" y="{:.1f}">{}</text>').format(
-            series[index].styles[-1], right + 7, y + 4, series[index].name
-        )
-        for y, (_, index) in zip(placed, wanted, strict=True)
+        element("text", f"name {line.styles[-1]}", line.name, x=axes.right + 7, y=y + 4)
+        for line, y in zip(series, placed, strict=True)
     ]
 
 
@@ -300,19 +288,12 @@ def shades(share_NM: np.ndarray, cell: float, margin: float = 0.0, levels: int =
             for row, column in zip(*np.nonzero(level_NM == level), strict=True)
         )
         if cells:
-            parts.append(
-                Markup('<path class="heat" style="--level:{}" d="{}"/>').format(level / levels, cells)
-            )
+            parts.append(element("path", "heat", style=f"--level:{level / levels}", d=cells))
     return Markup("").join(parts)
 
 
 def shaded(share_NM: np.ndarray, name: str, cell: float = 12.0) -> Markup:
     """A drawing of values in [0, 1], with its name as alternative text."""
-    rows, columns = share_NM.shape
-    return Markup(
-        '<svg class="heatmap" viewBox="-1 -1 {w:.0f} {h:.0f}" role="img" aria-label="{n}">{s}'
-        '<rect class="frame" width="{x}" height="{y}"/></svg>'
-    ).format(
-        w=columns * cell + 2, h=rows * cell + 2, n=name, s=shades(share_NM, cell, levels=20),
-        x=columns * cell, y=rows * cell,
-    )  # fmt: skip
+    height, width = (count * cell for count in share_NM.shape)
+    parts = [shades(share_NM, cell, levels=20), element("rect", "frame", width=width, height=height)]
+    return svg("heatmap", f"-1 -1 {width + 2:.0f} {height + 2:.0f}", name, parts)

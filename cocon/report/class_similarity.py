@@ -21,9 +21,10 @@ from cocon.evaluation.summary import rank
 from cocon.files import write_text
 from cocon.files.checked import number, reading
 from cocon.registry.pretrainings import PRESETS, STAGE1, start_of
-from cocon.report.charts import HEIGHT, WIDTH, Axes, Series, plot
+from cocon.report.charts import HEIGHT, WIDTH, Axes, Series, element, plot
 from cocon.report.inputs import order_pretrainings, read_lines
-from cocon.report.style import colour_of, light_colours, mark_of
+from cocon.report.pictures import spaced
+from cocon.report.style import asset, colour_of, light_colours, mark_of
 from cocon.text.terminal import printable
 
 _MEASURE, _CHANCE = "neighbours/", "chance"
@@ -188,7 +189,7 @@ def figure(curves: Sequence[Curve], logs: Sequence[NeighbourLog]) -> Markup:
         top = head + row_height * (place // columns)
         panel = plot([_series(curve) for curve in curves if curve.view == view], axes, chance)
         parts.append(_text("view", left, top + 14, view))
-        parts.append(Markup('<g transform="translate({:g} {:g})">{}</g>').format(left, top + _NAME, panel))
+        parts.append(element("g", "", panel, transform=f"translate({left:g} {top + _NAME:g})"))
     bottom = head + row_height * rows
     parts += _lines(notes, bottom + 4)
     height = bottom + _LINE * len(notes)
@@ -230,14 +231,12 @@ def _about(curves: Sequence[Curve], chance: float | None) -> str:
 
 
 def _series(curve: Curve) -> Series:
-    count = len(curve.steps)
-    kept = sorted({round(place * (count - 1) / (_SHOWN - 1)) for place in range(_SHOWN)})
     return Series(
         "" if curve.pretraining == STAGE1 else printable(curve.pretraining),
-        [curve.steps[place] for place in kept],
-        [curve.means[place] for place in kept],
+        spaced(curve.steps, _SHOWN),
+        spaced(curve.means, _SHOWN),
         (_class_of(curve.pretraining),),
-        around=[curve.sds[place] for place in kept] if curve.sds else (),
+        around=spaced(curve.sds, _SHOWN),
         marker=mark_of(curve.pretraining)[1],
     )
 
@@ -251,7 +250,7 @@ def _style(curves: Sequence[Curve]) -> str:
     """The style sheet, with the light colours of the report written out: viewers do not support variables."""
     colours = light_colours()
     used = dict.fromkeys(colour_of(curve.pretraining) for curve in curves)
-    sheet = Path(__file__).with_name("assets").joinpath("figure.css").read_text(encoding="utf-8")
+    sheet = asset("figure.css")
     sheet += "".join(f".of-{name} {{ color: var(--{name}); }}\n" for name in used)
     return re.sub(r"var\(--([\w-]+)\)", lambda found: colours[found[1]], sheet)
 
@@ -261,4 +260,4 @@ def _lines(lines: Sequence[str], top: float) -> list[Markup]:
 
 
 def _text(kind: str, x: float, y: float, text: str) -> Markup:
-    return Markup('<text class="{}" x="{:g}" y="{:g}">{}</text>').format(kind, x, y, printable(text))
+    return element("text", kind, printable(text), x=f"{x:g}", y=f"{y:g}")

@@ -8,8 +8,8 @@ import numpy as np
 from markupsafe import Markup
 
 from cocon.registry.pretrainings import RANDOM
-from cocon.report.charts import shades
-from cocon.report.inputs import ENSEMBLE, UNREADABLE, Inputs, PageSection, reason
+from cocon.report.charts import element, shades
+from cocon.report.inputs import ENSEMBLE, UNREADABLE, Inputs, PageSection
 
 _LABELLED = 32
 """Up to this many classes, the matrix names its rows and columns and writes counts into its cells."""
@@ -47,27 +47,19 @@ class Matrix:
 class ConfusionSection(PageSection):
     """One matrix per view; the ensemble comes first."""
 
-    pretraining: str = ""
     matrices: list[Matrix] = field(default_factory=list)
 
 
 def section(inputs: Inputs) -> ConfusionSection:
     """Read the linear probes' scores of every view, and of the untrained encoder."""
-    page = ConfusionSection(
-        "confusion", "Confusion and per-class accuracy", "Confusion", pretraining=inputs.pretraining
-    )
+    page = ConfusionSection("confusion", "Confusion and per-class accuracy", "Confusion")
     for view in (ENSEMBLE, *inputs.views):
-        try:
+        with page.on_failure(f"The linear probe of {inputs.pretraining}, {view}, has no scores to show"):
             split, scores = inputs.scores(inputs.pretraining, view, "linear")
             counts_CC, names = count(scores)
-        except UNREADABLE as error:
-            page.missing.append(
-                f"The linear probe of {inputs.pretraining}, {view}, has no scores to show ({reason(error)})."
-            )
-            continue
-        accuracy = float(np.trace(counts_CC) / max(1, counts_CC.sum()))
-        rows = _class_rows(counts_CC, names, _untrained(inputs, view, names))
-        page.matrices.append(Matrix(view, split, accuracy, draw(counts_CC, names), rows))
+            accuracy = float(np.trace(counts_CC) / max(1, counts_CC.sum()))
+            rows = _class_rows(counts_CC, names, _untrained(inputs, view, names))
+            page.matrices.append(Matrix(view, split, accuracy, draw(counts_CC, names), rows))
     return page
 
 
@@ -118,41 +110,17 @@ def draw(counts_CC: np.ndarray, names: list[str]) -> Markup:
     share_CC = counts_CC / np.maximum(counts_CC.sum(axis=1, keepdims=True), 1)
     parts = [shades(share_CC, cell, margin)]
     if labelled:
-        parts += _labels(counts_CC, share_CC, names, margin, cell)
-    size = margin + cell * classes
-    frame = Markup('<rect class="frame" x="{m}" y="{m}" width="{s}" height="{s}"/>').format(
-        m=margin, s=cell * classes
-    )
+        at_C = margin + (np.arange(classes) + 0.5) * cell
+        for at, name in zip(at_C + 4, names, strict=True):
+            upright = f"translate({at:.1f} {margin - 7:.1f}) rotate(-90)"
+            parts.append(element("text", "axis", name, x=margin - 7, y=at, text_anchor="end"))
+            parts.append(element("text", "axis", name, transform=upright))
+        for row, column in np.argwhere(counts_CC):
+            kind = "count strong" if share_CC[row, column] > 0.5 else "count weak"
+            text = str(counts_CC[row, column])
+            parts.append(element("text", kind, text, x=at_C[column], y=at_C[row] + 4, text_anchor="middle"))
     return Markup(
         '<svg class="matrix" viewBox="0 0 {s:.0f} {s:.0f}" style="max-width:{s:.0f}px" role="img"'
-        ' aria-label="Confusion matrix, rows are true classes, columns predicted classes">{}{}</svg>'
-    ).format(Markup("").join(parts), frame, s=size + 2)
-
-
-def _labels(
-    counts_CC: np.ndarray, share_CC: np.ndarray, names: list[str], margin: float, cell: float
-) -> list[Markup]:
-    parts = []
-    for index, name in enumerate(names):
-        at = margin + (index + 0.5) * cell
-        parts.append(
-            Markup('<text class="axis" x="{:.1f}" y="{:.1f}" text-anchor="end">{}</text>').format(
-                margin - 7, at + 4, name
-            )
-        )
-        parts.append(
-            Markup('<text class="axis" transform="translate({:.1f} {:.1f}) rotate(-90)">{}</text>').format(
-                at + 4, margin - 7, name
-            )
-        )
-    for row, column in zip(*np.nonzero(counts_CC), strict=True):
-        kind = "strong" if share_CC[row, column] > 0.5 else "weak"
-        parts.append(
-            Markup('<text class="count {}" x="{:.1f}" y="{:.1f}" text-anchor="middle">{}</text>').format(
-                kind,
-                margin + (column + 0.5) * cell,
-                margin + (row + 0.5) * cell + 4,
-                int(counts_CC[row, column]),
-            )
-        )
-    return parts
+        ' aria-label="Confusion matrix, rows are true classes, columns predicted classes">{}'
+        '<rect class="frame" x="{m}" y="{m}" width="{side}" height="{side}"/></svg>'
+    ).format(Markup("").join(parts), m=margin, side=cell * classes, s=margin + cell * classes + 2)

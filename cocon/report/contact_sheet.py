@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
+import cv2
 import numpy as np
 
 from cocon.errors import ShardError
 from cocon.files import atomic_path
 from cocon.registry.views import COCO_KEYPOINTS, PHOTOGRAPH, VIEWS
-from cocon.report.flow_colour import colour_of_flow, pixels_of_stored
-from cocon.report.pictures import PERSONS, draw_skeleton, grey_to_rgb, numbers_of_persons
+from cocon.report.flow_colour import colour_of_stored
+from cocon.report.pictures import PERSONS, draw_skeleton, grey_to_rgb, numbers_of_persons, spaced
 from cocon.shards import Shard
 from cocon.shards.codecs import render_heatmaps
 
@@ -39,11 +40,9 @@ def write_sheet(
     Raises:
         ShardError: when no shard has frames of the video.
     """
-    import cv2
-
     shards = _shards_of(paths, video_id)
     length = min(shard.videos[video_id].frames for shard in shards.values())
-    frames = sorted({round(i * (length - 1) / max(columns - 1, 1)) for i in range(columns)})
+    frames = spaced(range(length), columns)
     info = next(iter(shards.values())).videos[video_id]
     width = max(1, round(height * info.width / info.height))
     size = (width, height)
@@ -51,10 +50,11 @@ def write_sheet(
         below = [_scaled(frame, size) for frame in shards[PHOTOGRAPH].read(video_id, frames)]
     else:
         below = [np.full((height, width, 3), 60, np.uint8)] * len(frames)
-    rows = [_header(frames, width)]
+    rows = [_bar([f"frame {frame}" for frame in frames], width + _GAP)]
     for view in (view for view in VIEWS if view in shards):
         pictures = below if view == PHOTOGRAPH else _painted(shards[view], video_id, frames, below, size)
-        rows.append(_labelled(view, pictures))
+        row = np.hstack([np.pad(one, ((0, 0), (0, _GAP), (0, 0)), constant_values=255) for one in pictures])
+        rows += [_bar([view], row.shape[1]), row]
     sheet = np.concatenate(rows)
     written, data = cv2.imencode(".png", sheet[..., ::-1])
     assert written
@@ -84,12 +84,8 @@ def _painted(
 ) -> list[np.ndarray]:
     stored_THWC, content = shard.read(video_id, frames), VIEWS[shard.view].content
     if content == "vectors":
-        bound = float(shard.parameters["bound"])
-        flow_THW2 = pixels_of_stored(stored_THWC, bound)
-        speed = float(np.quantile(np.hypot(flow_THW2[..., 0], flow_THW2[..., 1]), 0.995))
-        # The smallest nonzero motion in eight bits as the minimum keeps a still video white.
-        scale = max(speed, 4 * bound / 127)
-        return [_scaled(colour_of_flow(flow_HW2, scale), size) for flow_HW2 in flow_THW2]
+        painted_THW3, _ = colour_of_stored(stored_THWC, float(shard.parameters["bound"]))
+        return [_scaled(picture, size) for picture in painted_THW3]
     if content == "silhouette":
         return [
             _mixed(rgb, _PERSON, _scaled(mask, size)[..., None])
@@ -116,8 +112,6 @@ def _painted(
 
 def _colours_of_joints() -> np.ndarray:
     """(17, 3), hues that are evenly spaced, so that neighbouring joints differ."""
-    import cv2
-
     hsv = np.full((1, len(COCO_KEYPOINTS), 3), 255, np.uint8)
     hsv[0, :, 0] = np.linspace(0, 180, len(COCO_KEYPOINTS), endpoint=False)
     result: np.ndarray = cv2.cvtColor(hsv, cv2.COLOR_HSV2RGB)[0]
@@ -140,8 +134,6 @@ def _heated(
     rgb: np.ndarray, heat_HWC: np.ndarray, colours_C3: np.ndarray, size: tuple[int, int]
 ) -> np.ndarray:
     """The strongest heatmap of every pixel, each in its colour."""
-    import cv2
-
     colour_HW3 = colours_C3[heat_HWC.argmax(axis=2)]
     colour = cv2.resize(colour_HW3, size, interpolation=cv2.INTER_NEAREST)
     return _mixed(rgb, colour.astype(np.float32), _scaled(heat_HWC.max(axis=2), size)[..., None])
@@ -154,28 +146,14 @@ def _mixed(rgb: np.ndarray, colour: np.ndarray, weight_HW1: np.ndarray) -> np.nd
 
 
 def _scaled(picture: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    import cv2
-
     shrinks = size[1] < picture.shape[0]
     return cv2.resize(picture, size, interpolation=cv2.INTER_AREA if shrinks else cv2.INTER_LINEAR)
 
 
-def _header(frames: list[int], width: int) -> np.ndarray:
-    bar = np.full((_BAR, len(frames) * (width + _GAP), 3), 255, np.uint8)
-    for column, frame in enumerate(frames):
-        _write(bar, f"frame {frame}", column * (width + _GAP) + 2)
+def _bar(texts: list[str], width: int) -> np.ndarray:
+    """A white strip with a text every ``width`` px."""
+    bar = np.full((_BAR, len(texts) * width, 3), 255, np.uint8)
+    for column, text in enumerate(texts):
+        at = (column * width + 2, _BAR - 4)
+        cv2.putText(bar, text, at, cv2.FONT_HERSHEY_SIMPLEX, 0.4, (20, 20, 20), 1, cv2.LINE_AA)
     return bar
-
-
-def _labelled(view: str, pictures: list[np.ndarray]) -> np.ndarray:
-    gap = np.full((pictures[0].shape[0], _GAP, 3), 255, np.uint8)
-    row = np.concatenate([part for picture in pictures for part in (picture, gap)], axis=1)
-    bar = np.full((_BAR, row.shape[1], 3), 255, np.uint8)
-    _write(bar, view, 2)
-    return np.concatenate([bar, row])
-
-
-def _write(bar: np.ndarray, text: str, x: int) -> None:
-    import cv2
-
-    cv2.putText(bar, text, (x, _BAR - 4), cv2.FONT_HERSHEY_SIMPLEX, 0.4, (20, 20, 20), 1, cv2.LINE_AA)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -64,25 +63,20 @@ class CurvesSection(PageSection):
     runs: list[RunCurves] = field(default_factory=list)
 
 
-@dataclass
-class LossLog:
-    """What ``cocon.training.log`` wrote: ``terms[term][(name, validation)]`` is a list of (epoch, value)."""
+Lines = dict[tuple[str, bool], list[tuple[float, float]]]
+"""Points (epoch, value) of one term, by the name of the line and whether it is of validation videos."""
 
-    terms: defaultdict[str, defaultdict[tuple[str, bool], list[tuple[float, float]]]] = field(
-        default_factory=lambda: defaultdict(lambda: defaultdict(list))
-    )
 
-    def read(self, path: Path, view: str = "") -> None:
-        """Add the lines of a log; ``view`` names lines that do not name their view themselves."""
-        for number, line in enumerate(read_lines(path), start=1):
-            epoch = _number(line.get("epoch", number))
-            if not math.isfinite(epoch):
-                continue
-            for key, value in line.items():
-                validation = key.startswith("validation/")
-                term, _, name = key.removeprefix("validation/").partition("/")
-                if term in _TITLES and isinstance(value, int | float):
-                    self.terms[term][name or view, validation].append((epoch, _number(value)))
+def _read_log(path: Path, terms: dict[str, Lines], view: str = "") -> None:
+    """Add what ``cocon.training.log`` wrote to ``terms``; ``view`` names lines that name none themselves."""
+    for number, line in enumerate(read_lines(path), start=1):
+        epoch = _number(line.get("epoch", number))
+        for key, value in line.items():
+            validation = key.startswith("validation/")
+            term, _, name = key.removeprefix("validation/").partition("/")
+            if math.isfinite(epoch) and term in _TITLES and isinstance(value, int | float):
+                lines = terms.setdefault(term, {})
+                lines.setdefault((name or view, validation), []).append((epoch, _number(value)))
 
 
 def _number(value: object) -> float:
@@ -96,16 +90,14 @@ def section(inputs: Inputs) -> CurvesSection:
     """Find the logs of stage 1 and stage 2 and draw them."""
     page = CurvesSection("curves", "Curves of training", "Curves")
     folder = inputs.pretrained
-    stage1 = LossLog()
+    stage1: dict[str, Lines] = {}
     for path in sorted((folder / "stage1").glob("*.log.jsonl")):
-        try:
-            stage1.read(path, view=path.name.removesuffix(".log.jsonl"))
-        except OSError as error:
-            page.missing.append(f"The log {path} cannot be read ({reason(error)}).")
-    stage1.terms.pop("loss", None)  # a single term: the same as L_cpc
+        with page.on_failure(f"The log {path} cannot be read"):
+            _read_log(path, stage1, view=path.name.removesuffix(".log.jsonl"))
+    stage1.pop("loss", None)  # a single term: the same as L_cpc
     logs = {path.parent.name: path for path in folder.glob("*/log.jsonl")}
     trained = logs.keys() | {row["pretraining"] for row in inputs.rows} - {RANDOM}
-    if stage1.terms:
+    if stage1:
         page.runs.append(_run(inputs, "Stage 1: every view alone", stage1, first=True))
     elif trained - WITHOUT_STAGE1:
         page.missing.append(f"There is no stage-1 log ({folder / 'stage1'}/<view>.log.jsonl).")
@@ -113,13 +105,13 @@ def section(inputs: Inputs) -> CurvesSection:
         page.missing.append(f"There is no stage-2 log ({folder}/<pretraining>/log.jsonl).")
     names = order_pretrainings(set(logs))
     for name in sorted(names, key=lambda name: name != inputs.pretraining):
-        log = LossLog()
+        log: dict[str, Lines] = {}
         try:
-            log.read(logs[name])
+            _read_log(logs[name], log)
         except OSError as error:
             page.missing.append(f"The log {logs[name]} cannot be read ({reason(error)}).")
             continue
-        if log.terms:
+        if log:
             shown = name == inputs.pretraining or len(names) == 1
             page.runs.append(_run(inputs, f"Stage 2: all views together, {name}", log, first=shown))
         else:
@@ -129,44 +121,30 @@ def section(inputs: Inputs) -> CurvesSection:
     return page
 
 
-def _run(inputs: Inputs, name: str, log: LossLog, *, first: bool) -> RunCurves:
+def _run(inputs: Inputs, name: str, log: Mapping[str, Lines], *, first: bool) -> RunCurves:
     panels, epochs, dashed = [], 0, False
     for term, (title, scale, note) in _TITLES.items():
-        lines = _lines(log.terms.get(term, {}), inputs.views)
+        lines = _lines(log.get(term, {}), inputs.views)
         if not any(has_points(line, scale) for line in lines):
             continue
         panels.append(Panel(title, note, line_chart(lines, scale=scale)))
-        epochs = max(epochs, *(int(x) for line in lines for x in line.x if math.isfinite(x)))
+        epochs = max(epochs, *(int(x) for line in lines for x in line.x))
         dashed = dashed or any(line.dashed for line in lines)
     return RunCurves(name, epochs, panels, first, dashed)
 
 
-def _lines(
-    term: Mapping[tuple[str, bool], list[tuple[float, float]]], views: tuple[str, ...]
-) -> list[Series]:
+def _lines(term: Lines, views: tuple[str, ...]) -> list[Series]:
     """One line per view or pair; a single neutral one when all are the same, as learning rates are."""
     if len(term) > 1 and all(points == next(iter(term.values())) for points in term.values()):
         term = {("", False): next(iter(term.values()))}
-    return [
-        Series(
-            label.replace("-", "\N{EN DASH}"), [x for x, _ in points], [y for _, y in points],
-            styles(label, views), validation,
-        )
-        for (label, validation), points in _ordered(term, views)
-    ]  # fmt: skip
 
+    def places(label: str) -> list[int]:
+        return [views.index(view) if view in views else len(views) for view in label.split("-")]
 
-def _ordered(
-    term: Mapping[tuple[str, bool], list[tuple[float, float]]], views: tuple[str, ...]
-) -> list[tuple[tuple[str, bool], list[tuple[float, float]]]]:
-    places = {view: place for place, view in enumerate(views)}
-    return sorted(
-        term.items(),
-        key=lambda item: ([places.get(view, len(places)) for view in item[0][0].split("-")], item[0]),
-    )
-
-
-def styles(label: str, views: tuple[str, ...]) -> tuple[str, ...]:
-    """Classes that colour a line: that of its view, those of both views of a pair, or neutral ink."""
-    named = [view for view in label.split("-") if view in views]
-    return tuple(f"view-{view}" for view in named) or ("view-all",)
+    series = []
+    for label, validation in sorted(term, key=lambda key: (places(key[0]), key)):
+        x, y = zip(*term[label, validation], strict=True)
+        # The colour of its view, those of both views of a pair, or neutral ink.
+        styles = tuple(f"view-{view}" for view in label.split("-") if view in views) or ("view-all",)
+        series.append(Series(label.replace("-", "\N{EN DASH}"), x, y, styles, validation))
+    return series

@@ -9,7 +9,10 @@ from dataclasses import dataclass, field
 import numpy as np
 from markupsafe import Markup
 
+from cocon.registry.pretrainings import RANDOM
+from cocon.report.charts import element, svg
 from cocon.report.inputs import ENSEMBLE, UNREADABLE, Inputs, PageSection, reason
+from cocon.report.pictures import spaced
 from cocon.training.class_similarity import unit_rows
 
 #: at most so many test videos: t-SNE of 2,000 takes about 10 s per view, pairs grow with the square
@@ -31,7 +34,6 @@ class ViewMap:
 class FeatureSpaceSection(PageSection):
     """A map and a histogram per view; ``legend`` is (class, style)."""
 
-    pretraining: str = ""
     compared_with: str = ""
     views: list[ViewMap] = field(default_factory=list)
     legend: list[tuple[str, str]] = field(default_factory=list)
@@ -42,7 +44,7 @@ class FeatureSpaceSection(PageSection):
 
 def section(inputs: Inputs) -> FeatureSpaceSection:
     """Embed and compare the test videos of the first split that all views have features of."""
-    page = FeatureSpaceSection("space", "Feature space", "Feature space", pretraining=inputs.pretraining)
+    page = FeatureSpaceSection("space", "Feature space", "Feature space")
     views, page.missing = inputs.views_with_features(inputs.pretraining)
     if not views:
         return page
@@ -54,10 +56,10 @@ def section(inputs: Inputs) -> FeatureSpaceSection:
         return page
     page.shown = len(ids)
     try:
-        before = unit_features(inputs, inputs.baseline(), ids, views) if inputs.baseline() else {}
+        before = unit_features(inputs, RANDOM, ids, views) if inputs.pretraining != RANDOM else {}
     except UNREADABLE:  # without the baseline, or one that lacks some of these videos
         before = {}
-    page.compared_with = inputs.baseline() if before else ""
+    page.compared_with = RANDOM if before else ""
     styles = colours(len(names))
     page.legend = [(name, style) for name, style in zip(names, styles, strict=True) if style]
     page.classes = len(names)
@@ -169,9 +171,7 @@ def embed(x_ND: np.ndarray) -> np.ndarray:
 
 def colours(classes: int) -> list[str]:
     """The style of each class; empty for the grey ones."""
-    if classes <= COLOURS:
-        return [f"class-{number}" for number in range(classes)]
-    coloured = [round(index * (classes - 1) / (COLOURS - 1)) for index in range(COLOURS)]
+    coloured = spaced(range(classes), COLOURS)
     return [f"class-{coloured.index(number)}" if number in coloured else "" for number in range(classes)]
 
 
@@ -192,13 +192,9 @@ def draw_map(
     clouds = []
     for number in sorted(range(len(names)), key=lambda number: (bool(styles[number]), number)):
         dots = "".join(f"M{x:.1f} {y:.1f}h0" for x, y in at_N2[labels_N == number])
-        clouds.append(
-            Markup('<path class="cloud {}" data-class="{}" stroke-width="{}" d="{}"><title>{}</title></path>')
-            .format(styles[number] or "class-other", names[number], width, dots, names[number])
-        )  # fmt: skip
-    return Markup(
-        '<svg class="map" viewBox="0 0 {s:.0f} {s:.0f}" role="img" aria-label="{n}">{c}</svg>'
-    ).format(s=_SIZE, n=name, c=Markup("").join(clouds))
+        kind, title = f"cloud {styles[number] or 'class-other'}", element("title", "", names[number])
+        clouds.append(element("path", kind, title, data_class=names[number], stroke_width=width, d=dots))
+    return svg("map", f"0 0 {_SIZE:.0f} {_SIZE:.0f}", name, clouds)
 
 
 _BINS = 200  # of the counts, from -1 to 1
@@ -212,7 +208,7 @@ class Cosines:
 
     ``separation`` is the probability that a pair of one class is more alike than a pair of different
     classes: .5 is chance, 1 is perfect separation (the area under the ROC curve). It is NaN if all pairs are
-        of one kind.
+    of one kind.
     """
 
     same: np.ndarray
@@ -262,25 +258,17 @@ def draw_cosines(rows: Sequence[tuple[str, Cosines]], style: str, name: str) -> 
         top = 16 + index * (_PANEL + _GAP)
         curves = [_merged(shares[low:high], merged) for shares in (cosines.other, cosines.same)]
         most = max(float(curve.max()) for curve in curves) or 1.0
-        parts.append(Markup('<text class="row" x="{}" y="{:.0f}">{}</text>').format(_LEFT, top - 3, encoder))
+        parts.append(element("text", "row", encoder, x=_LEFT, y=round(top - 3)))
         for kind, curve in zip(("other", "same"), curves, strict=True):
-            parts.append(_steps(curve / most, top, kind, style))
-        parts.append(
-            Markup('<line class="grid" x1="{}" x2="{}" y1="{y:.1f}" y2="{y:.1f}"/>').format(
-                _LEFT, _RIGHT, y=top + _PANEL
-            )
-        )
-    bottom = 16 + len(rows) * (_PANEL + _GAP) - _GAP
-    for place, text in zip(np.linspace(_LEFT, _RIGHT, 5), np.linspace(low, high, 5), strict=True):
-        parts.append(
-            Markup('<text class="tick" x="{:.1f}" y="{:.0f}" text-anchor="{}">{:.2f}</text>').format(
-                place, bottom + 15, {_LEFT: "start", _RIGHT: "end"}.get(float(place), "middle"),
-                2 * text / _BINS - 1,
-            )
-        )  # fmt: skip
-    return Markup('<svg class="cosines" viewBox="0 0 {} {:.0f}" role="img" aria-label="{}">{}</svg>').format(
-        _WIDTH, bottom + 20, name, Markup("").join(parts)
-    )
+            parts.append(element("path", f"pairs {kind} {style}", d=_steps(curve / most, top + _PANEL)))
+        parts.append(element("line", "grid", x1=_LEFT, x2=_RIGHT, y1=top + _PANEL, y2=top + _PANEL))
+    bottom = round(16 + len(rows) * (_PANEL + _GAP) - _GAP)
+    for x, cosine in zip(
+        np.linspace(_LEFT, _RIGHT, 5), 2 * np.linspace(low, high, 5) / _BINS - 1, strict=True
+    ):
+        anchor = {_LEFT: "start", _RIGHT: "end"}.get(x, "middle")
+        parts.append(element("text", "tick", f"{cosine:.2f}", x=x, y=bottom + 15, text_anchor=anchor))
+    return svg("cosines", f"0 0 {_WIDTH} {bottom + 20}", name, parts)
 
 
 def _merged(shares: np.ndarray, merged: int) -> np.ndarray:
@@ -288,9 +276,7 @@ def _merged(shares: np.ndarray, merged: int) -> np.ndarray:
     return np.asarray(padded.reshape(-1, merged).sum(1))
 
 
-def _steps(curve: np.ndarray, top: float, kind: str, style: str) -> Markup:
-    width, bottom = (_RIGHT - _LEFT) / len(curve), top + _PANEL
+def _steps(curve: np.ndarray, bottom: float) -> str:
+    width = (_RIGHT - _LEFT) / len(curve)
     steps = "".join(f"V{bottom - (_PANEL - 4) * value:.1f}h{width:.2f}" for value in curve)
-    return Markup('<path class="pairs {} {}" d="M{} {:.1f}{}V{:.1f}z"/>').format(
-        kind, style, _LEFT, bottom, steps, bottom
-    )
+    return f"M{_LEFT} {bottom:.1f}{steps}V{bottom:.1f}z"

@@ -56,6 +56,15 @@ def pixels_of_stored(stored_HW2: np.ndarray, bound: float) -> np.ndarray:
     return (np.asarray(stored_HW2, np.float32) - FLOW_ZERO) * (bound / 127)
 
 
+def colour_of_stored(stored_THW2: np.ndarray, bound: float) -> tuple[np.ndarray, float]:
+    """Stored frames painted to one scale, (T, H, W, 3), and that scale: nearly their highest speed, px."""
+    flow_THW2 = pixels_of_stored(stored_THW2, bound)
+    speed = float(np.quantile(np.hypot(flow_THW2[..., 0], flow_THW2[..., 1]), 0.995))
+    # The smallest nonzero motion in eight bits as the minimum keeps a still video white.
+    scale = max(speed, 4 * bound / 127)
+    return np.array([colour_of_flow(flow_HW2, scale) for flow_HW2 in flow_THW2]), scale
+
+
 def wheel_picture(size: int) -> np.ndarray:
     """The legend: every direction at every speed in a disc; ``uint8`` (size, size, 4), rgb and opacity."""
     axis = (np.arange(size, dtype=np.float32) + 0.5) * (2 / size) - 1

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from statistics import mean, stdev
 from typing import Any
@@ -16,9 +16,9 @@ from cocon.evaluation.published import SOURCES, Published, published
 from cocon.evaluation.summary import listed_splits, seen_sentence
 from cocon.registry.pretrainings import PRETRAININGS, RANDOM
 from cocon.registry.protocols import PROTOCOLS
-from cocon.report.charts import WIDTH, axis
+from cocon.report.charts import WIDTH, axis, element, marker, svg
 from cocon.report.inputs import ENSEMBLE, Inputs, PageSection, order_pretrainings
-from cocon.report.style import MARKERS, mark_of, marker_path
+from cocon.report.style import mark_of
 
 
 @dataclass(frozen=True)
@@ -33,7 +33,6 @@ class AccuracyCell:
     n: int
     coverage: float
     chance: float
-    splits: tuple[str, ...]
     sd: float | None = None
     recall: tuple[tuple[int, float], ...] = ()
 
@@ -82,17 +81,15 @@ class KeyFigure:
 
 @dataclass
 class HeadlineSection(PageSection):
-    """Tables, the figures above them, and the rows they were made from."""
+    """Tables, the figures above them, and what is said about them."""
 
     figures: list[KeyFigure] = field(default_factory=list)
     tables: list[ProtocolTable] = field(default_factory=list)
-    rows: list[dict[str, Any]] = field(default_factory=list)
     ranks: list[str] = field(default_factory=list)
     legend: list[tuple[str, str, str, str]] = field(default_factory=list)
     splits: str = ""
     several: bool = False
     seen: str = ""
-    notes: list[str] = field(default_factory=list)
     published: list[tuple[str, Published]] = field(default_factory=list)
     sources: list[str] = field(default_factory=list)
 
@@ -108,13 +105,12 @@ def section(inputs: Inputs) -> HeadlineSection:
     order = [name for name in PROTOCOLS if name in protocols] + sorted(protocols - set(PROTOCOLS))
     page.tables = [_table(inputs, protocol) for protocol in order]
     page.figures = _figures(inputs, page.tables)
-    page.rows = inputs.rows
     page.ranks = sorted(
         {key for row in inputs.rows for key in row if is_rank(key)}, key=lambda key: int(key[1:])
     )
     splits = in_order({str(row.get("split", "")) for row in inputs.rows} - {""})
     page.splits, page.several = listed_splits(splits), len(splits) > 1
-    page.seen, page.notes = seen_sentence(inputs.seen), inputs.notes
+    page.seen = seen_sentence(inputs.seen)
     names = order_pretrainings({row["pretraining"] for row in inputs.rows})
     page.legend = [(name, *mark_of(name), _title(name)) for name in names]
     page.published = [
@@ -144,7 +140,6 @@ def mean_cell(rows: list[dict[str, Any]]) -> AccuracyCell:
         n=sum(int(row.get("n", 0)) for row in rows),
         coverage=sum(row.get("coverage", 1.0) for row in rows) / len(rows),
         chance=sum(row.get("chance", 0.0) for row in rows) / len(rows),
-        splits=tuple(in_order({str(row.get("split", "")) for row in rows})),
         sd=_sd_over_splits(rows),
         recall=tuple((k, sum(values) / len(values)) for k, values in recall),
     )
@@ -177,21 +172,8 @@ def _table(inputs: Inputs, protocol: str) -> ProtocolTable:
     flat = [cell for row in cells.values() for cell in row.values()]
     chance = sum(cell.chance for cell in flat) / len(flat)
     title = PROTOCOLS[protocol].title if protocol in PROTOCOLS else protocol
-    return ProtocolTable(
-        protocol, title, pretrainings, views, cells, best, chance,
-        _plot(pretrainings, views, cells, chance),
-    )  # fmt: skip
-
-
-def _plot(
-    pretrainings: Iterable[str], views: list[str], cells: dict[str, dict[str, AccuracyCell]], chance: float
-) -> Markup:
-    dots = [
-        Dot(view, f"{name}, {view}", mark_of(name)[0], cell.value, cell.low, cell.high)
-        for name in pretrainings
-        for view, cell in cells[name].items()
-    ]
-    return interval_plot(dots, views, MARKERS, chance)
+    plot = interval_plot(cells, views, chance)
+    return ProtocolTable(protocol, title, pretrainings, views, cells, best, chance, plot)
 
 
 def _figures(inputs: Inputs, tables: list[ProtocolTable]) -> list[KeyFigure]:
@@ -201,14 +183,11 @@ def _figures(inputs: Inputs, tables: list[ProtocolTable]) -> list[KeyFigure]:
     by_name = {table.protocol: table for table in tables}
     for protocol, view in wanted:
         table = by_name.get(protocol)
-        if table is None:
-            continue
-        cells = table.cells.get(inputs.pretraining, {})
-        if view not in cells:
-            continue
-        name = "ensemble of views" if view == ENSEMBLE else f"{view} alone"
-        title = f"{table.title}, {name}"
-        figures.append(KeyFigure(title, cells[view], _against(table, inputs.pretraining, view)))
+        if table and (cell := table.cells.get(inputs.pretraining, {}).get(view)):
+            name = "ensemble of views" if view == ENSEMBLE else f"{view} alone"
+            figures.append(
+                KeyFigure(f"{table.title}, {name}", cell, _against(table, inputs.pretraining, view))
+            )
     if not figures:
         table = tables[0]
         name, view, cell = max(
@@ -227,70 +206,36 @@ def _against(table: ProtocolTable, pretraining: str, view: str) -> str:
     return note
 
 
-@dataclass(frozen=True)
-class Dot:
-    """A value with its interval in one row of an interval plot; ``style`` picks colour and marker."""
-
-    row: str
-    name: str
-    style: str
-    value: float
-    low: float
-    high: float
-
-
-def interval_plot(dots: Sequence[Dot], rows: Sequence[str], markers: dict[str, str], chance: float) -> Markup:
-    """Values in [0, 1] with 95 % intervals: one band per row, one marker shape per style, chance dashed.
+def interval_plot(cells: dict[str, dict[str, AccuracyCell]], views: Sequence[str], chance: float) -> Markup:
+    """Accuracies with 95 % intervals: one band per view, one marker shape per pretraining, chance dashed.
 
     Args:
-        dots: in the order in which they stand within a row, from top to bottom.
-        rows: names of the rows, from top to bottom.
-        markers: shape by style.
+        cells: by pretraining, in the order in which they stand within a band, and by view.
+        views: names of the bands, from top to bottom.
         chance: position of the dashed line.
     """
-    per_row = max((sum(dot.row == row for dot in dots) for row in rows), default=1)
-    band = 13.0 * max(1, per_row) + 12
+    names = {view: [name for name in cells if view in cells[name]] for view in views}
+    band = 13.0 * max(map(len, names.values())) + 12
     left, right, top = 74.0, WIDTH - 16, 6.0
-    bottom = top + band * len(rows)
+    bottom = top + band * len(views)
     x_at = axis(0, 1, left, right, "number")
-    parts = [
-        Markup('<line class="grid" x1="{x:.1f}" x2="{x:.1f}" y1="{}" y2="{}"/>'
-               '<text class="tick" x="{x:.1f}" y="{}" text-anchor="middle">{}</text>').format(
-            top, bottom, bottom + 16, f"{round(100 * tick)}" + (" %" if tick == 1 else ""), x=x_at(tick))
-        for tick in (0, 0.2, 0.4, 0.6, 0.8, 1.0)
-    ]  # fmt: skip
-    parts.append(
-        Markup('<line class="chance" x1="{x:.1f}" x2="{x:.1f}" y1="{}" y2="{}"/>').format(
-            top, bottom, x=x_at(chance)
-        )
-    )
-    for index, row in enumerate(rows):
-        parts.append(
-            _band(row, [dot for dot in dots if dot.row == row], top + band * index, band, x_at, markers)
-        )
-    return Markup(
-        '<svg class="intervals" viewBox="0 0 {} {:.0f}" role="img" aria-label="{}">{}</svg>'
-    ).format(WIDTH, bottom + 22, "Accuracy with 95 % intervals per view", Markup("").join(parts))
+    parts = []
+    for tick in (0, 0.2, 0.4, 0.6, 0.8, 1.0):
+        text = f"{round(100 * tick)}" + (" %" if tick == 1 else "")
+        parts.append(element("line", "grid", x1=x_at(tick), x2=x_at(tick), y1=top, y2=bottom))
+        parts.append(element("text", "tick", text, x=x_at(tick), y=bottom + 16, text_anchor="middle"))
+    parts.append(element("line", "chance", x1=x_at(chance), x2=x_at(chance), y1=top, y2=bottom))
+    for index, view in enumerate(views):
+        y = top + band * index
+        parts.append(element("line", "grid", x1=0, x2=right, y1=y, y2=y))
+        parts.append(element("text", "row", view, x=0, y=y + band / 2 + 4))
+        for place, name in enumerate(names[view]):
+            parts.append(_dot(name, view, cells[name][view], x_at, y + 12 + 13 * place))
+    return svg("intervals", f"0 0 {WIDTH} {bottom + 22:.0f}", "Accuracy with 95 % intervals per view", parts)
 
 
-def _band(
-    row: str,
-    dots: Sequence[Dot],
-    top: float,
-    band: float,
-    x_at: Callable[[float], float],
-    markers: dict[str, str],
-) -> Markup:
-    drawn = Markup('<line class="grid" x1="0" x2="{}" y1="{y:.1f}" y2="{y:.1f}"/>').format(WIDTH - 16, y=top)
-    drawn += Markup('<text class="row" x="0" y="{:.1f}">{}</text>').format(top + band / 2 + 4, row)
-    for index, dot in enumerate(dots):
-        y = top + 12 + 13 * index
-        drawn += Markup(
-            '<g class="dot {}"><title>{}: {:.1f} % ({:.1f} to {:.1f})</title>'
-            '<line x1="{:.1f}" x2="{:.1f}" y1="{y:.1f}" y2="{y:.1f}"/>'
-            '<path d="{}" transform="translate({:.1f} {y:.1f})"/></g>'
-        ).format(
-            dot.style, dot.name, 100 * dot.value, 100 * dot.low, 100 * dot.high,
-            x_at(dot.low), x_at(dot.high), marker_path(markers[dot.style]), x_at(dot.value), y=y,
-        )  # fmt: skip
-    return drawn
+def _dot(pretraining: str, view: str, cell: AccuracyCell, x_at: Callable[[float], float], y: float) -> Markup:
+    style, shape = mark_of(pretraining)
+    text = f"{pretraining}, {view}: {100 * cell.value:.1f} % ({100 * cell.low:.1f} to {100 * cell.high:.1f})"
+    line = element("line", "", x1=x_at(cell.low), x2=x_at(cell.high), y1=y, y2=y)
+    return element("g", f"dot {style}", element("title", "", text), line, marker(shape, x_at(cell.value), y))

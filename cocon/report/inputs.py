@@ -5,7 +5,8 @@ from __future__ import annotations
 import csv
 import json
 import zipfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -19,7 +20,7 @@ from cocon.evaluation.metrics import is_rank
 from cocon.evaluation.scores import read_scores
 from cocon.evaluation.splits import Split, labelled_split
 from cocon.files.checked import as_type, number, read_object, reading
-from cocon.registry.pretrainings import PRETRAININGS, RANDOM, main_of
+from cocon.registry.pretrainings import PRETRAININGS, main_of
 from cocon.registry.views import VIEWS
 from cocon.report.settings import ReportSettings
 from cocon.shards import ShardSet, VideoInfo, membership
@@ -45,6 +46,14 @@ class PageSection:
     short: str
     missing: list[str] = field(default_factory=list)
 
+    @contextmanager
+    def on_failure(self, sentence: str) -> Iterator[None]:
+        """End the block at what cannot be read, and add the sentence with the reason to ``missing``."""
+        try:
+            yield
+        except UNREADABLE as error:
+            self.missing.append(f"{sentence} ({reason(error)}).")
+
 
 @dataclass
 class Inputs:
@@ -56,7 +65,7 @@ class Inputs:
         views: names of the views, in the order in which they are shown.
         pretraining: the pretraining that the detailed sections are about.
         videos: the manifest by id; empty when it is absent.
-        shards: the shards of each view that has any.
+        shards: the shards of each of these views that has any, in the same order.
         rows: rows of ``summary.json``; empty when it is absent.
         seen: test videos that encoders were pretrained on, and of how many, by split.
         notes: sentences to read with the figures.
@@ -97,6 +106,15 @@ class Inputs:
         """The label of a video; empty if it is not in the manifest."""
         video = self.videos.get(video_id)
         return video.label if video else ""
+
+    def is_test(self, video_id: str) -> bool:
+        """Whether a video is tested on in any split."""
+        return video_id in self.videos and TEST in self.videos[video_id].splits.values()
+
+    def with_frames(self) -> list[str]:
+        """Sorted ids of the videos that have frames in all views with shards."""
+        usable = [{row.id for row in table.values() if row.usable} for table in self.tables.values()]
+        return sorted(set.intersection(*usable)) if usable else []
 
     def scores(self, pretraining: str, view: str, protocol: str) -> tuple[str, dict[str, np.ndarray]]:
         """The arrays of the first split's score file.
@@ -146,10 +164,6 @@ class Inputs:
             except CoConError as error:
                 missing.append(f"The features of {pretraining}, {view}, cannot be shown ({error.message}).")
         return tuple(found), missing
-
-    def baseline(self) -> str:
-        """What to compare with: random networks, or nothing (an empty name) where these are shown."""
-        return "" if self.pretraining == RANDOM else RANDOM
 
 
 def read_lines(path: Path) -> Iterator[dict[str, Any]]:
@@ -204,7 +218,10 @@ def load_inputs(
     shard_sets = {}
     for view in views or tuple(VIEWS):
         try:
-            shard_sets[view] = _read_shards(folder / view, shard_count, videos)
+            shard_set = ShardSet.of_folder(folder / view, shard_count)
+            if videos:
+                membership.check(shard_set, videos.values())
+            shard_sets[view] = shard_set
         except UNREADABLE as error:
             missing[f"shards/{view}"] = f"The view {view} has no shards to show ({reason(error)})."
     found = {row["view"] for row in rows} | set(shard_sets)
@@ -262,13 +279,6 @@ def _checked(row: dict[str, Any]) -> dict[str, Any]:
         number(bound, 0, 1)
     number(row.get("n", 0), 0)
     return row
-
-
-def _read_shards(folder: Path, count: int | None, videos: Mapping[str, Video]) -> ShardSet:
-    shard_set = ShardSet.of_folder(folder, count)
-    if videos:
-        membership.check(shard_set, videos.values())
-    return shard_set
 
 
 def reason(error: Exception) -> str:

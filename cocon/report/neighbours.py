@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import cache
 
-import numpy as np
-
-from cocon.report.inputs import ENSEMBLE, UNREADABLE, Inputs, PageSection, reason
-from cocon.report.pictures import fit, grey_to_rgb, jpeg_uri, shown_by
-from cocon.report.sheets import spaced
+from cocon.report.inputs import Inputs, PageSection
+from cocon.report.pictures import shown_by, spaced, thumbnail
 
 _QUERIES = 8
 _NEIGHBOURS = 5
@@ -49,73 +48,46 @@ class ViewQueries:
 class NeighboursSection(PageSection):
     """One list of queries per view; every thumbnail is stored once."""
 
-    pretraining: str = ""
     views: list[ViewQueries] = field(default_factory=list)
     thumbnails: list[str] = field(default_factory=list)
 
 
 def section(inputs: Inputs) -> NeighboursSection:
     """The same queries, one per class and evenly chosen, in every view and in the ensemble."""
-    page = NeighboursSection("neighbours", "Nearest neighbours", "Neighbours", pretraining=inputs.pretraining)
-    thumbnails = Thumbnails(inputs)
+    page = NeighboursSection("neighbours", "Nearest neighbours", "Neighbours")
+    shown = shown_by(inputs.shards)
+
+    @cache
+    def place(video_id: str) -> int | None:
+        """Index of the video's middle frame in the page's thumbnails; None when it has no frames."""
+        if shown is None or (row := inputs.tables[shown].get(video_id)) is None or not row.usable:
+            return None
+        page.thumbnails.append(thumbnail(inputs.shards[shown].read(video_id, [row.frames // 2])[0], _HEIGHT))
+        return len(page.thumbnails) - 1
+
     for name in inputs.views_and_ensemble:
-        try:
-            split, scores = inputs.scores(inputs.pretraining, name, "retrieval")
-            page.views.append(_view(name, split, scores, thumbnails))
-        except (*UNREADABLE, IndexError) as error:
-            page.missing.append(
-                f"The retrieval of {inputs.pretraining}, {name}, has no neighbours to show ({reason(error)})."
-            )
-    page.views.sort(key=lambda view: view.name == ENSEMBLE)
-    page.thumbnails = thumbnails.uris
+        with page.on_failure(f"The retrieval of {inputs.pretraining}, {name}, has no neighbours to show"):
+            page.views.append(_view(inputs, name, place))
     if page.views and not page.thumbnails:
         page.missing.append("There are no shards with frames, so the videos are named but not shown.")
     return page
 
 
-class Thumbnails:
-    """The middle frames of videos as JPEG, each encoded once."""
-
-    def __init__(self, inputs: Inputs) -> None:
-        self.uris: list[str] = []
-        view = shown_by(inputs.shards)
-        self._shards = inputs.shards[view] if view else None
-        self._table = inputs.tables[self._shards.view] if self._shards else {}
-        self._place: dict[str, int | None] = {}
-
-    def place(self, video_id: str) -> int | None:
-        """Index into :attr:`uris`; None when the video has no frames."""
-        if video_id not in self._place:
-            self._place[video_id] = self._add(video_id)
-        return self._place[video_id]
-
-    def _add(self, video_id: str) -> int | None:
-        row = self._table.get(video_id)
-        if self._shards is None or row is None or not row.usable:
-            return None
-        frame_HWC = self._shards.read(video_id, [row.frames // 2])[0]
-        picture = fit(frame_HWC if frame_HWC.shape[2] == 3 else grey_to_rgb(frame_HWC), _HEIGHT)
-        self.uris.append(jpeg_uri(picture, 80))
-        return len(self.uris) - 1
-
-
-def _view(name: str, split: str, scores: dict[str, np.ndarray], thumbnails: Thumbnails) -> ViewQueries:
+def _view(inputs: Inputs, name: str, place: Callable[[str], int | None]) -> ViewQueries:
+    split, scores = inputs.scores(inputs.pretraining, name, "retrieval")
     classes, labels_N = [str(c) for c in scores["classes"]], scores["labels"]
     gallery_labels_M, neighbours_NK = scores["gallery_labels"], scores["neighbours"][:, :_NEIGHBOURS]
     right_NK = gallery_labels_M[neighbours_NK] == labels_N[:, None]
     queries = []
     for row in choose_queries([str(i) for i in scores["ids"]], [classes[label] for label in labels_N]):
-        near = [
-            Picture(
-                str(scores["gallery_ids"][index]), classes[gallery_labels_M[index]],
-                thumbnails.place(str(scores["gallery_ids"][index])), float(similarity), bool(right),
-            )
-            for index, similarity, right in zip(
-                neighbours_NK[row], scores["similarity"][row], right_NK[row], strict=False
-            )
-        ]  # fmt: skip
+        near = []
+        for index, cosine, right in zip(
+            neighbours_NK[row], scores["similarity"][row], right_NK[row], strict=False
+        ):
+            video, label = str(scores["gallery_ids"][index]), classes[gallery_labels_M[index]]
+            near.append(Picture(video, label, place(video), float(cosine), bool(right)))
         query = str(scores["ids"][row])
-        queries.append(Query(Picture(query, classes[labels_N[row]], thumbnails.place(query)), near))
+        queries.append(Query(Picture(query, classes[labels_N[row]], place(query)), near))
     return ViewQueries(name, split, queries, float(right_NK.mean()), len(labels_N))
 
 

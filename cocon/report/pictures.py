@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Iterable, Sequence
+from typing import TypeVar
 
+import cv2
 import numpy as np
 
 from cocon.registry.views import VIEWS
 from cocon.shards.tracks import Tracks
 
 Colour = tuple[int, int, int]
+Item = TypeVar("Item")
 
 TRUNK = ((5, 6), (11, 12), (5, 11), (6, 12))
 LIMBS = (
@@ -32,22 +35,19 @@ SEEN = 0.3
 """Keypoints with a lower score are not drawn."""
 
 
+def spaced(items: Sequence[Item], count: int) -> list[Item]:
+    """``count`` evenly spaced items from the first to the last, or all when there are fewer."""
+    if len(items) <= count:
+        return list(items)
+    return [items[round(index * (len(items) - 1) / max(count - 1, 1))] for index in range(count)]
+
+
 def fit(image_HWC: np.ndarray, height: int) -> np.ndarray:
     """Scale a picture to ``height`` pixels, keeping its proportions; ``uint8`` (height, W, C)."""
-    import cv2
-
     width = max(1, round(image_HWC.shape[1] * height / image_HWC.shape[0]))
-    return resize(
-        image_HWC, height, width, cv2.INTER_AREA if height < image_HWC.shape[0] else cv2.INTER_CUBIC
-    )
-
-
-def resize(image_HWC: np.ndarray, height: int, width: int, interpolation: int) -> np.ndarray:
-    """OpenCV's resize that keeps the axis of a single channel."""
-    import cv2
-
+    interpolation = cv2.INTER_AREA if height < image_HWC.shape[0] else cv2.INTER_CUBIC
     scaled = cv2.resize(np.ascontiguousarray(image_HWC), (width, height), interpolation=interpolation)
-    return scaled.reshape(height, width, image_HWC.shape[2])
+    return scaled.reshape(height, width, image_HWC.shape[2])  # OpenCV drops the axis of a single channel
 
 
 def grey_to_rgb(image_HWC: np.ndarray) -> np.ndarray:
@@ -97,8 +97,6 @@ def draw_skeleton(
         A new picture; limbs of the left side are blue, of the right side orange, the trunk is white. With
         numbers, the left side has a lighter shade of the person's colour.
     """
-    import cv2
-
     canvas = np.ascontiguousarray(image_HW3).copy()
     height, width = canvas.shape[:2]
     thin = max(1, round(height / 110))
@@ -134,9 +132,12 @@ def _colours(person: Colour | None) -> tuple[Colour, Colour, Colour]:
 
 def jpeg_uri(image_HW3: np.ndarray, quality: int = 82) -> str:
     """An rgb picture as a JPEG data URI."""
-    import cv2
-
     return _uri(".jpg", "image/jpeg", image_HW3[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, quality])
+
+
+def thumbnail(frame_HWC: np.ndarray, height: int) -> str:
+    """A stored frame as a small JPEG data URI."""
+    return jpeg_uri(fit(frame_HWC if frame_HWC.shape[2] == 3 else grey_to_rgb(frame_HWC), height), 80)
 
 
 def png_uri(image_HW4: np.ndarray) -> str:
@@ -145,8 +146,6 @@ def png_uri(image_HW4: np.ndarray) -> str:
 
 
 def _uri(suffix: str, kind: str, image: np.ndarray, options: list[int]) -> str:
-    import cv2
-
     ok, data = cv2.imencode(suffix, np.ascontiguousarray(image), options)
     assert ok, f"OpenCV cannot write {suffix}"
     return f"data:{kind};base64,{base64.b64encode(data.tobytes()).decode('ascii')}"

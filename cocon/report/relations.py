@@ -13,7 +13,7 @@ from cocon.evaluation.features import Features
 from cocon.evaluation.published import AGREEING_CLASSES
 from cocon.evaluation.relations import ClassRelations, relate
 from cocon.registry.views import VIEWS
-from cocon.report.charts import ticks
+from cocon.report.charts import element, svg, ticks
 from cocon.report.inputs import UNREADABLE, Inputs, PageSection, order_pretrainings, reason
 
 
@@ -40,7 +40,6 @@ class ClassNeighbours:
 class RelationsSection(PageSection):
     """Agreement of every encoder, and the nearest classes of the one that is shown."""
 
-    pretraining: str = ""
     views: tuple[str, ...] = ()
     neighbours: int = 0
     wanted: int = 0
@@ -53,7 +52,7 @@ class RelationsSection(PageSection):
 
 def section(inputs: Inputs) -> RelationsSection:
     """Relate the classes of the test videos by every encoder whose features there are."""
-    page = RelationsSection("relations", "Classes that are alike", "Classes", pretraining=inputs.pretraining)
+    page = RelationsSection("relations", "Classes that are alike", "Classes")
     settings = inputs.settings.recipe.evaluation.relations
     page.neighbours, page.wanted = settings.neighbours, settings.shared
     page.views, page.missing = inputs.views_with_features(inputs.pretraining)
@@ -144,29 +143,17 @@ def draw_tree(cosines_CC: np.ndarray, names: Sequence[str]) -> Markup:
     marks = ticks(0.0, max(float(joints[:, 2].max()), _SHORTEST))
     scale = (right - 10) / marks[-1]
     bottom = _TOP + _LEAF * len(leaves)
-    parts = [
-        Markup(
-            '<line class="grid" x1="{x:.1f}" x2="{x:.1f}" y1="{}" y2="{}"/>'
-            '<text class="tick" x="{x:.1f}" y="{}" text-anchor="middle">{:g}</text>'
-        ).format(_TOP, bottom, bottom + 15, round(1 - mark, 6), x=right - mark * scale)
-        for mark in marks
-    ]
+    parts = []
+    for mark in marks:
+        at, cosine = right - mark * scale, f"{round(1 - mark, 6):g}"
+        parts.append(element("line", "grid", x1=at, x2=at, y1=_TOP, y2=bottom))
+        parts.append(element("text", "tick", cosine, x=at, y=bottom + 15, text_anchor="middle"))
     # SciPy puts the leaves at 5, 15, 25, ... and gives each joint as four corners.
     for places, distances in zip(tree["icoord"], tree["dcoord"], strict=True):
         y = [_TOP + _LEAF * place / 10 for place in places]
         x = [right - distance * scale for distance in distances]
-        parts.append(
-            Markup(
-                '<path class="branch" d="M{:.1f} {:.1f}H{:.1f}V{:.1f}H{:.1f}"><title>{:.3f}</title></path>'
-            ).format(x[0], y[0], x[1], y[2], x[3], 1 - distances[1])
-        )
+        path = f"M{x[0]:.1f} {y[0]:.1f}H{x[1]:.1f}V{y[2]:.1f}H{x[3]:.1f}"
+        parts.append(element("path", "branch", element("title", "", f"{1 - distances[1]:.3f}"), d=path))
     for index, name in enumerate(leaves):
-        parts.append(
-            Markup('<text class="axis" x="{:.1f}" y="{:.1f}">{}</text>').format(
-                right + 8, _TOP + _LEAF * (index + 0.5) + 4, name
-            )
-        )
-    return Markup(
-        '<svg class="tree" viewBox="0 0 {} {:.0f}" role="img"'
-        ' aria-label="Tree of classes by their mean cosine">{}</svg>'
-    ).format(_WIDTH, bottom + 22, Markup("").join(parts))
+        parts.append(element("text", "axis", name, x=right + 8, y=_TOP + _LEAF * (index + 0.5) + 4))
+    return svg("tree", f"0 0 {_WIDTH} {bottom + 22:.0f}", "Tree of classes by their mean cosine", parts)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import csv
 import math
 import re
-from collections import defaultdict
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -73,19 +72,11 @@ def section(inputs: Inputs) -> ResourcesSection:
     jobs = all_benchmarks(inputs.results)
     if not jobs:
         page.missing.append(f"There are no benchmark files in {folder}, so times are not known.")
-    by_stage: defaultdict[str, list[JobCost]] = defaultdict(list)
-    for job in jobs:
-        by_stage[job.stage].append(job)
-    page.stages = sorted(
-        (
-            StageCost(
-                name, len(jobs), sum(job.seconds for job in jobs), max(job.seconds for job in jobs),
-                max(job.memory for job in jobs),
-            )
-            for name, jobs in by_stage.items()
-        ),
-        key=lambda stage: -stage.seconds,
-    )  # fmt: skip
+    for name in dict.fromkeys(job.stage for job in jobs):
+        seconds = [job.seconds for job in jobs if job.stage == name]
+        memory = max(job.memory for job in jobs if job.stage == name)
+        page.stages.append(StageCost(name, len(seconds), sum(seconds), max(seconds), memory))
+    page.stages.sort(key=lambda stage: -stage.seconds)
     page.storage = _storage(inputs)
     if not page.storage:
         page.missing.append(f"There are no shards, checkpoints or features in {inputs.results}.")
@@ -152,11 +143,10 @@ def _number(text: str | None) -> float:
 
 def _storage(inputs: Inputs) -> list[Storage]:
     entries = []
-    for view in inputs.views:
-        if view in inputs.shards:
-            sizes = [shard.path.stat().st_size for shard in inputs.shards[view].shards]
-            videos = sum(row.usable for row in inputs.tables[view].values())
-            entries.append(Storage(f"shards, {view}", len(sizes), sum(sizes), sum(sizes) / max(1, videos)))
+    for view, shards in inputs.shards.items():
+        sizes = [shard.path.stat().st_size for shard in shards.shards]
+        videos = sum(row.usable for row in inputs.tables[view].values())
+        entries.append(Storage(f"shards, {view}", len(sizes), sum(sizes), sum(sizes) / max(1, videos)))
     for name, pattern in (
         ("checkpoints", "pretrain/*/*.safetensors"),
         ("features", "features/*/*.h5"),

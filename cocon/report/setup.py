@@ -8,6 +8,7 @@ import os
 import platform
 from collections import Counter
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from importlib import metadata
 from pathlib import Path
@@ -51,11 +52,12 @@ def section(inputs: Inputs) -> SetupSection:
     checkpoints = _checkpoints(inputs)
     if not checkpoints:
         page.missing.append(f"There are no checkpoints in {inputs.pretrained}: settings are not known.")
+    shown = {key: info for key, info in checkpoints.items() if key.startswith(f"{inputs.pretraining}/")}
     page.splits = _splits(inputs)
-    page.views = [_view(inputs, view) for view in inputs.views if view in inputs.tables]
+    page.views = [_view(inputs, view) for view in inputs.shards]
     page.facts = [
         ("Data", _data(inputs)),
-        ("Learning", _learning(inputs, checkpoints)),
+        ("Learning", _learning(inputs, checkpoints) + _encoders(inputs, shown)),
         ("Machine of this report", _machine(inputs)),
         ("Software", _software()),
     ]
@@ -64,7 +66,9 @@ def section(inputs: Inputs) -> SetupSection:
         (key, _shown(value), _shown(default))
         for key, value, default in differences(inputs.settings.recipe, Recipe())
     ]
-    page.settings = [(name, json.dumps(value, indent=2)) for name, value in _settings(inputs, checkpoints)]
+    stored = {f"extraction of {view}": shards.shards[0].parameters for view, shards in inputs.shards.items()}
+    stored |= {f"checkpoint {key}": info for key, info in shown.items()}
+    page.settings = [(name, json.dumps(value, indent=2)) for name, value in stored.items()]
     return page
 
 
@@ -79,10 +83,9 @@ def _data(inputs: Inputs) -> list[tuple[str, str]]:
     labels = {video.label for video in videos if video.label}
     facts = [("Data set", inputs.title)]
     if inputs.videos:
-        groups = {(video.label, video.group) for video in videos}
         facts += [("Videos", f"{len(videos):,}"), ("Classes", f"{len(labels):,}")]
         if all(video.group for video in videos):
-            facts.append(("Groups", f"{len({group for _, group in groups}):,}"))
+            facts.append(("Groups", f"{len({video.group for video in videos}):,}"))
     if frames:
         facts.append(("Frames per view", f"{frames:,}"))
     return facts
@@ -120,36 +123,35 @@ def _learning(inputs: Inputs, checkpoints: Mapping[str, dict[str, Any]]) -> list
         facts.append(("Seeds", ", ".join(sorted(seeds))))
     if inputs.settings.device:
         facts.append(("Device", inputs.settings.device))
-    info = next((info for key, info in checkpoints.items() if key.startswith(f"{inputs.pretraining}/")), {})
+    return facts
+
+
+def _encoders(inputs: Inputs, shown: Mapping[str, dict[str, Any]]) -> list[tuple[str, str]]:
+    facts = []
+    info = next(iter(shown.values()), {})
     clip = info.get("clip", {})
     if {"blocks", "frames_per_block", "stride"} <= clip.keys():
         facts.append(
             ("Clip", f"{clip['blocks']} blocks of {clip['frames_per_block']} frames, stride {clip['stride']}")
         )
     crops = clip.get("crop", {})
-    if shown := [f"{view} {crops[view]} px" for view in inputs.views if view in crops]:
-        facts.append(("Crop", ", ".join(shown)))
-    if networks := _networks(inputs, checkpoints):
+    if sizes := [f"{view} {crops[view]} px" for view in inputs.views if view in crops]:
+        facts.append(("Crop", ", ".join(sizes)))
+    if networks := _networks(shown):
         facts.append(("Network", networks))
     if "epoch" in info:
-        facts.append(("Epochs", _epochs(info)))
+        chosen = f" of {info['epochs']}, chosen by {info['chosen_by']}" if "chosen_by" in info else ""
+        facts.append(("Epochs", f"{info['epoch']}{chosen}"))
     if "hardware" in info:
         facts.append(("Trained on", info["hardware"]))
     return facts
 
 
-def _epochs(info: Mapping[str, Any]) -> str:
-    """Training length, and how the epoch of the weights was chosen."""
-    if "chosen_by" not in info:
-        return str(info["epoch"])
-    return f"{info['epoch']} of {info['epochs']}, chosen by {info['chosen_by']}"
-
-
-def _networks(inputs: Inputs, checkpoints: Mapping[str, dict[str, Any]]) -> str:
+def _networks(checkpoints: Mapping[str, dict[str, Any]]) -> str:
     """The networks that are shown; with the views, where views have different ones."""
     found: dict[str, list[str]] = {}
     for key, info in checkpoints.items():
-        if key.startswith(f"{inputs.pretraining}/") and "network" in info:
+        if "network" in info:
             network = Network.model_validate(info["network"])
             text = f"{network.title}, width {network.width}, D {network.features}"
             found.setdefault(text, []).append(key.rpartition("/")[2])
@@ -176,25 +178,9 @@ def read_checkpoint_info(path: Path) -> dict[str, Any]:
 def _checkpoints(inputs: Inputs) -> dict[str, dict[str, Any]]:
     found = {}
     for path in sorted(inputs.pretrained.glob("*/*.safetensors")):
-        try:
+        with suppress(*UNREADABLE, SafetensorError):
             found[f"{path.parent.name}/{path.stem}"] = read_checkpoint_info(path)
-        except (*UNREADABLE, SafetensorError):
-            continue
     return found
-
-
-def _settings(inputs: Inputs, checkpoints: Mapping[str, dict[str, Any]]) -> list[tuple[str, Any]]:
-    extraction = [
-        (f"extraction of {view}", inputs.shards[view].shards[0].parameters)
-        for view in inputs.views
-        if view in inputs.shards
-    ]
-    networks = [
-        (f"checkpoint {name}", info)
-        for name, info in checkpoints.items()
-        if name.startswith(f"{inputs.pretraining}/")
-    ]
-    return extraction + networks
 
 
 def _machine(inputs: Inputs) -> list[tuple[str, str]]:
@@ -218,10 +204,8 @@ def _gpus() -> list[str]:
 def _software() -> list[tuple[str, str]]:
     facts = [("Python", platform.python_version()), ("cocon", __version__)]
     for package in _PACKAGES:
-        try:
+        with suppress(metadata.PackageNotFoundError):
             facts.append((package.removesuffix("-contrib-python-headless"), metadata.version(package)))
-        except metadata.PackageNotFoundError:
-            continue
     commit = revision().removesuffix("-dirty")
     if commit:
         changed = ", with changes" if revision().endswith("-dirty") else ""

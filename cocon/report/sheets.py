@@ -8,16 +8,17 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from cocon.registry.views import PHOTOGRAPH, VIEWS
-from cocon.report.flow_colour import colour_of_flow, pixels_of_stored, wheel_picture
-from cocon.report.inputs import UNREADABLE, Inputs, PageSection, reason
-from cocon.report.pictures import draw_skeleton, fit, grey_to_rgb, jpeg_uri, numbers_of_persons, png_uri
+from cocon.report import pictures
+from cocon.report.flow_colour import colour_of_stored, wheel_picture
+from cocon.report.inputs import Inputs, PageSection
+from cocon.shards import ShardSet
 
 _SHEETS = 6
 _FRAMES = 8
 _HEIGHT = 180
 
 
-@dataclass(frozen=True)
+@dataclass
 class Sheet:
     """One video: ``pictures[view]`` are data URIs, one per instant.
 
@@ -30,8 +31,8 @@ class Sheet:
     seconds: list[float]
     length: int
     aspect: float
-    pictures: dict[str, list[str]]
-    flow_scale: float | None
+    pictures: dict[str, list[str]] = field(default_factory=dict)
+    flow_scale: float | None = None
     apart: bool = False
 
 
@@ -50,103 +51,67 @@ class SheetsSection(PageSection):
 
 def section(inputs: Inputs) -> SheetsSection:
     """Draw one video of each of the first classes, evenly chosen, from the test videos where known."""
-    page = SheetsSection("sheets", "What the extractors saw", "Views")
-    page.views = [view for view in inputs.views if view in inputs.shards]
+    page = SheetsSection("sheets", "What the extractors saw", "Views", views=list(inputs.shards))
     if not page.views:
         page.missing.append("There are no shards, so there is nothing to show.")
         return page
     page.missing += [text for key, text in inputs.missing.items() if key.startswith("shards/")]
-    for video_id in choose(inputs, page.views):
-        try:
-            page.sheets.append(_sheet(inputs, video_id, page.views))
-        except UNREADABLE as error:
-            page.missing.append(f"The video {video_id} cannot be shown ({reason(error)}).")
+    for video_id in _choose(inputs):
+        with page.on_failure(f"The video {video_id} cannot be shown"):
+            page.sheets.append(_sheet(inputs, video_id))
     if not page.sheets:
         page.missing.append("No video has frames in all of these views.")
     if page.sheets and page.of("vectors"):
-        page.wheel = png_uri(wheel_picture(160))
+        page.wheel = pictures.png_uri(wheel_picture(160))
     return page
 
 
-def choose(inputs: Inputs, views: Iterable[str], count: int = _SHEETS) -> list[str]:
-    """Ids of up to ``count`` videos with frames in all ``views``: one per class, classes evenly spaced.
+def _choose(inputs: Inputs) -> list[str]:
+    """Ids of a few videos with frames in all views: one per class, classes evenly spaced.
 
     Within a class, test videos come first, then the order of the ids.
     """
-    usable = set.intersection(
-        *({row.id for row in inputs.tables[view].values() if row.usable} for view in views)
-    )
+    usable = inputs.with_frames()
     first_of: dict[str, str] = {}
-    for video_id in sorted(usable, key=lambda video_id: (not _is_test(inputs, video_id), video_id)):
+    for video_id in sorted(usable, key=lambda video_id: not inputs.is_test(video_id)):
         first_of.setdefault(inputs.label(video_id), video_id)
     if len(first_of) == 1:  # no labels, or a single class
-        return sorted(usable)[:count]
-    return [first_of[label] for label in spaced(sorted(first_of), count)]
+        return usable[:_SHEETS]
+    return [first_of[label] for label in pictures.spaced(sorted(first_of), _SHEETS)]
 
 
-def spaced(items: list[str], count: int) -> list[str]:
-    """``count`` evenly spaced items, or all when there are fewer."""
-    if len(items) <= count:
-        return items
-    return [items[round(index * (len(items) - 1) / (count - 1))] for index in range(count)]
-
-
-def _is_test(inputs: Inputs, video_id: str) -> bool:
-    video = inputs.videos.get(video_id)
-    return video is not None and "test" in video.splits.values()
-
-
-def _sheet(inputs: Inputs, video_id: str, views: list[str]) -> Sheet:
-    rows = {view: inputs.tables[view][video_id] for view in views}
-    length = min(row.frames for row in rows.values())
-    frames = sorted({round(index * (length - 1) / (_FRAMES - 1)) for index in range(_FRAMES)})
-    source = next(iter(rows.values()))
-    pictures: dict[str, list[str]] = {}
-    scale, apart = None, False
-    rgb = (
-        [fit(frame, _HEIGHT) for frame in inputs.shards[PHOTOGRAPH].read(video_id, frames)]
-        if PHOTOGRAPH in views
-        else None
-    )
-    for view in views:
-        content = VIEWS[view].content
-        if view == PHOTOGRAPH and rgb is not None:
+def _sheet(inputs: Inputs, video_id: str) -> Sheet:
+    rows = [table[video_id] for table in inputs.tables.values()]
+    length = min(row.frames for row in rows)
+    frames = pictures.spaced(range(length), _FRAMES)
+    seconds = [frame / (rows[0].fps or 1.0) for frame in frames]
+    sheet = Sheet(video_id, inputs.label(video_id), frames, seconds, length, rows[0].width / rows[0].height)
+    rgb = _fitted(inputs.shards[PHOTOGRAPH].read(video_id, frames)) if PHOTOGRAPH in inputs.shards else []
+    for view, shards in inputs.shards.items():
+        if view == PHOTOGRAPH:
             drawn = rgb
-        elif content == "vectors":
-            drawn, scale = _vectors(inputs, view, video_id, frames)
-        elif content == "heatmaps":
-            drawn, apart = _persons(inputs, view, video_id, frames, rgb)
+        elif VIEWS[view].content == "vectors":
+            bound = float(shards.shards[0].parameters.get("bound", 20.0))
+            painted_THW3, sheet.flow_scale = colour_of_stored(shards.read(video_id, frames), bound)
+            drawn = _fitted(painted_THW3)
+        elif VIEWS[view].content == "heatmaps":
+            drawn, sheet.apart = _persons(shards, sheet, rgb)
         else:
-            drawn = [fit(grey_to_rgb(frame), _HEIGHT) for frame in inputs.shards[view].read(video_id, frames)]
-        pictures[view] = [jpeg_uri(picture) for picture in drawn]
-    fps = source.fps or 1.0
-    return Sheet(
-        video_id, inputs.label(video_id), frames, [frame / fps for frame in frames], length,
-        source.width / source.height, pictures, scale, apart,
-    )  # fmt: skip
+            drawn = _fitted(map(pictures.grey_to_rgb, shards.read(video_id, frames)))
+        sheet.pictures[view] = [pictures.jpeg_uri(picture) for picture in drawn]
+    return sheet
 
 
-def _vectors(inputs: Inputs, view: str, video_id: str, frames: list[int]) -> tuple[list[np.ndarray], float]:
-    shards = inputs.shards[view]
-    bound = float(shards.shards[0].parameters.get("bound", 20.0))
-    flow_THW2 = pixels_of_stored(shards.read(video_id, frames), bound)
-    speed_THW = np.hypot(flow_THW2[..., 0], flow_THW2[..., 1])
-    # The smallest nonzero motion in eight bits as the minimum keeps a still video white.
-    scale = max(float(np.quantile(speed_THW, 0.995)), 4 * bound / 127)
-    return [fit(colour_of_flow(flow_HW2, scale), _HEIGHT) for flow_HW2 in flow_THW2], scale
+def _fitted(frames: Iterable[np.ndarray]) -> list[np.ndarray]:
+    return [pictures.fit(frame, _HEIGHT) for frame in frames]
 
 
-def _persons(
-    inputs: Inputs, view: str, video_id: str, frames: list[int], rgb: list[np.ndarray] | None
-) -> tuple[list[np.ndarray], bool]:
-    shards, row = inputs.shards[view], inputs.tables[view][video_id]
-    persons = shards.keypoints(video_id)
-    numbers = numbers_of_persons(persons)
-    if rgb is None:
-        blank = np.full((_HEIGHT, max(1, round(_HEIGHT * row.width / row.height)), 3), 60, np.uint8)
-        rgb = [blank] * len(frames)
+def _persons(shards: ShardSet, sheet: Sheet, rgb: list[np.ndarray]) -> tuple[list[np.ndarray], bool]:
+    persons, row = shards.keypoints(sheet.id), shards.videos[sheet.id]
+    numbers = pictures.numbers_of_persons(persons)
+    blank = np.full((_HEIGHT, max(1, round(_HEIGHT * row.width / row.height)), 3), 60, np.uint8)
     drawn = [
-        draw_skeleton(picture // 2 + 40, persons[frame], numbers[frame] if numbers else None)
-        for picture, frame in zip(rgb, frames, strict=True)
+        pictures.draw_skeleton(picture // 2 + 40, persons[frame], numbers[frame] if numbers else None)
+        for picture, frame in zip(rgb or [blank] * len(sheet.frames), sheet.frames, strict=True)
     ]
     return drawn, numbers is not None

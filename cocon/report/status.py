@@ -37,10 +37,8 @@ def section(inputs: Inputs) -> StatusSection:
     page = StatusSection("status", "Videos that are not ok", "Videos")
     if not inputs.tables:
         page.missing.append("There are no shards, so the state of the videos is not known.")
-    for view in inputs.views:
-        if view not in inputs.tables:
-            continue
-        rows = inputs.tables[view].values()
+    for view, table in inputs.tables.items():
+        rows = table.values()
         repaired = sum(row.status == "repaired" for row in rows)
         skipped = sum(not row.usable for row in rows)
         page.counts.append((view, len(rows) - repaired - skipped, repaired, skipped))
@@ -51,7 +49,7 @@ def section(inputs: Inputs) -> StatusSection:
         ]
         if (share := nobody.share(rows)) is not None:
             page.nobody.append(nobody.sentence(view, share))
-        absent = len(inputs.videos.keys() - inputs.tables[view].keys())
+        absent = len(inputs.videos.keys() - table.keys())
         if absent:
             page.unextracted.append((view, absent))
     page.troubles.sort(key=lambda row: (row.status != "skipped", row.id, row.view))

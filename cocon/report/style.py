@@ -24,9 +24,6 @@ _COLOURS = {_SHOWN: "heat"} | {
     for place, name in enumerate(name for name in PRESETS if name != _SHOWN)
 }
 
-MARKERS: dict[str, str] = dict((*_STYLES.values(), _OTHER))
-"""Shape by the classes of a mark."""
-
 
 def mark_of(pretraining: str) -> tuple[str, str]:
     """Classes of a pretraining's mark, and its shape; ``hollow`` once all shapes are in use."""
@@ -43,9 +40,6 @@ def marker_path(shape: str) -> str:
     return _PATHS[shape]
 
 
-_ASSETS = Path(__file__).with_name("assets")
-
-
 def style_sheet() -> str:
     """CSS of a page: classes ``view-<name>`` colour lines, classes ``dot-<name>`` marks of pretrainings."""
     light, dark = (
@@ -54,15 +48,16 @@ def style_sheet() -> str:
     classes = "".join(f".view-{view} {{ --series: var(--{view}); }}\n" for view in VIEWS)
     classes += "".join(f".dot-{name} {{ --mark: var(--{colour_of(name)}); }}\n" for name in PRESETS)
     return (
-        f"{_report()}:root {{ {light} }}\n"
+        f"{asset('report.css')}:root {{ {light} }}\n"
         f"@media (prefers-color-scheme: dark) {{ :root {{ {dark} }} }}\n{classes}"
     )
 
 
 def light_colours() -> dict[str, str]:
     """The variables of ``report.css`` on a light page: viewers of pictures do not support variables."""
-    return dict(re.findall(r"--([\w-]+): ([^;]+);", _report().partition("}")[0]))
+    return dict(re.findall(r"--([\w-]+): ([^;]+);", asset("report.css").partition("}")[0]))
 
 
-def _report() -> str:
-    return (_ASSETS / "report.css").read_text(encoding="utf-8")
+def asset(name: str) -> str:
+    """The text of a file in ``assets``."""
+    return (Path(__file__).with_name("assets") / name).read_text(encoding="utf-8")

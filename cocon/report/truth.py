@@ -84,13 +84,10 @@ def section(inputs: Inputs) -> TruthSection | None:
     if not found and not page.missing:
         return None
     for view in inputs.views:
-        try:
+        with page.on_failure(f"The figures of {view} cannot be shown"):
             backends = found.get(BACKENDS, {}).get("backends", [])
             table, several = _table(view, found.get(SCORES, {}), backends), _of_several(view, backends)
-        except UNREADABLE as error:
-            page.missing.append(f"The figures of {view} cannot be shown ({reason(error)}).")
-            continue
-        page.tables += [one for one in (table, several) if one.rows or one.absent]
+            page.tables += [one for one in (table, several) if one.rows or one.absent]
     return page
 
 

@@ -5,13 +5,12 @@ from xml.etree import ElementTree
 
 import pytest
 
-from cocon.report.headline import Dot, interval_plot
+from cocon.report.headline import AccuracyCell, interval_plot
 
 
 def test_interval_plot_places_values_between_their_limits() -> None:
-    svg = interval_plot(
-        [Dot("rgb", "cocon", "dot-cocon", 0.5, 0.4, 0.6)], ["rgb"], {"dot-cocon": "circle"}, 0.1
-    )
+    cell = AccuracyCell(0.5, half_width=0.1, n=80, coverage=1.0, chance=0.1)
+    svg = interval_plot({"cocon": {"rgb": cell}}, ["rgb"], 0.1)
     ElementTree.fromstring(svg)
     group = re.search(r'<g class="dot dot-cocon">.*?</g>', svg)[0]
     low, high = (float(x) for x in re.search(r'<line x1="([\d.]+)" x2="([\d.]+)"', group).groups())

@@ -32,6 +32,7 @@ from cocon.report import (
 )
 from cocon.report.build import render
 from cocon.report.inputs import ENSEMBLE, Inputs, load_inputs, order_pretrainings
+from cocon.report.pictures import spaced
 from cocon.report.settings import ReportSettings
 from cocon.shards import ShardSet, ShardWriter, VideoRecord
 from cocon.training.checkpoint import save_encoder
@@ -239,11 +240,11 @@ def test_what_chose_the_epoch_has_a_curve(tmp_path: Path) -> None:
 def test_a_log_is_sorted_by_term_view_and_validation(tmp_path: Path) -> None:
     line = {"epoch": 3, "cpc/rgb": 2.0, "validation/cpc/rgb": 2.5, "learning_rate": 1e-3, "data_seconds": 1.0}
     write_text(tmp_path / "log.jsonl", json.dumps(line) + '\n{"epoch": 4, "cpc/r')
-    log = curves.LossLog()
-    log.read(tmp_path / "log.jsonl", view="rgb")
-    assert log.terms["cpc"] == {("rgb", False): [(3.0, 2.0)], ("rgb", True): [(3.0, 2.5)]}
-    assert log.terms["learning_rate"] == {("rgb", False): [(3.0, 1e-3)]}
-    assert set(log.terms) == {"cpc", "learning_rate"}
+    terms = {}
+    curves._read_log(tmp_path / "log.jsonl", terms, view="rgb")
+    assert terms["cpc"] == {("rgb", False): [(3.0, 2.0)], ("rgb", True): [(3.0, 2.5)]}
+    assert terms["learning_rate"] == {("rgb", False): [(3.0, 1e-3)]}
+    assert set(terms) == {"cpc", "learning_rate"}
 
 
 def test_sheets_show_one_test_video_per_class_in_all_views(inputs: Inputs) -> None:
@@ -276,8 +277,8 @@ def test_sheets_tell_persons_apart_where_there_are_several(inputs: Inputs, tmp_p
 
 
 def test_many_classes_are_thinned_evenly() -> None:
-    assert sheets.spaced([str(i) for i in range(11)], 6) == ["0", "2", "4", "6", "8", "10"]
-    assert sheets.spaced(["a"], 6) == ["a"]
+    assert spaced([str(i) for i in range(11)], 6) == ["0", "2", "4", "6", "8", "10"]
+    assert spaced(["a"], 6) == ["a"]
 
 
 def test_unlabelled_videos_are_shown_too(inputs: Inputs) -> None:
