@@ -10,6 +10,7 @@ from typing import Any
 
 from markupsafe import Markup
 
+from cocon.config.schema import Retrieval
 from cocon.datasets.manifest import in_order
 from cocon.evaluation.metrics import is_rank
 from cocon.evaluation.published import SOURCES, Published, published
@@ -89,6 +90,7 @@ class HeadlineSection(PageSection):
     legend: list[tuple[str, str, str, str]] = field(default_factory=list)
     splits: str = ""
     several: bool = False
+    standardised: bool = False
     seen: str = ""
     published: list[tuple[str, Published]] = field(default_factory=list)
     sources: list[str] = field(default_factory=list)
@@ -105,6 +107,7 @@ def section(inputs: Inputs) -> HeadlineSection:
     order = [name for name in PROTOCOLS if name in protocols] + sorted(protocols - set(PROTOCOLS))
     page.tables = [_table(inputs, protocol) for protocol in order]
     page.figures = _figures(inputs, page.tables)
+    page.standardised = any(_is_standardised(inputs, protocol) for protocol in order)
     page.ranks = sorted(
         {key for row in inputs.rows for key in row if is_rank(key)}, key=lambda key: int(key[1:])
     )
@@ -121,6 +124,13 @@ def section(inputs: Inputs) -> HeadlineSection:
     ]
     page.sources = [SOURCES[key] for key in dict.fromkeys(figure.source for _, figure in page.published)]
     return page
+
+
+def _is_standardised(inputs: Inputs, protocol: str) -> bool:
+    """Whether a protocol is retrieval, or one like it, with ``standardise``."""
+    evaluation = inputs.settings.recipe.evaluation
+    settings = evaluation.section(protocol) if protocol in (*PROTOCOLS, *evaluation.own) else None
+    return isinstance(settings, Retrieval) and settings.standardise
 
 
 def _title(name: str) -> str:
@@ -172,6 +182,8 @@ def _table(inputs: Inputs, protocol: str) -> ProtocolTable:
     flat = [cell for row in cells.values() for cell in row.values()]
     chance = sum(cell.chance for cell in flat) / len(flat)
     title = PROTOCOLS[protocol].title if protocol in PROTOCOLS else protocol
+    if _is_standardised(inputs, protocol):
+        title += " (standardised)"
     plot = interval_plot(cells, views, chance)
     return ProtocolTable(protocol, title, pretrainings, views, cells, best, chance, plot)
 

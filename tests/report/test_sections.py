@@ -91,6 +91,28 @@ def test_published_figures_stand_beside_those_of_the_same_protocol(tmp_path: Pat
     assert page.sources == ["Han et al. 2020, arXiv 2010.09709"]
 
 
+@pytest.mark.parametrize(
+    ("protocol", "standardise", "heading"),
+    [
+        ("retrieval", True, "Retrieval (standardised): R@1"),
+        ("retrieval", False, "Retrieval: R@1"),
+        ("mine", True, "mine (standardised)"),
+        ("linear", True, "Linear probe"),
+        ("unknown", True, "unknown"),
+    ],
+)
+def test_the_head_says_when_retrieval_is_standardised(
+    tmp_path: Path, protocol: str, standardise: bool, heading: str
+) -> None:
+    keys = {"standardise": standardise}
+    recipe = Recipe(evaluation={"retrieval": keys, "own": {"mine": {"like": "retrieval", **keys}}})
+    inputs = inputs_with([row(protocol=protocol, view=ENSEMBLE)], tmp_path)
+    html = render(dataclasses.replace(inputs, settings=ReportSettings(recipe=recipe)))
+    assert f"<h3>{heading}</h3>" in html
+    assert f'<p class="label">{heading.removesuffix(": R@1")}, ensemble' in html
+    assert ("Published figures compare the plain mean" in html) == ("standardised" in heading)
+
+
 def test_pretrainings_stand_from_least_to_most_trained() -> None:
     assert order_pretrainings({"cocon", "mine", "random", "cpc"}) == ["random", "cpc", "cocon", "mine"]
 
