@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
+from itertools import combinations
 from pathlib import Path
 
-import cv2
 import numpy as np
 import pytest
 
@@ -17,7 +17,6 @@ from cocon.evaluation.scores import ClassScores, NeighbourScores, write_result
 from cocon.files import read_json, write_json, write_text
 from cocon.models.network import build_network
 from cocon.report.inputs import Inputs, load_inputs
-from cocon.report.pictures import LIMBS, TRUNK
 from cocon.report.settings import ReportSettings
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
@@ -35,6 +34,7 @@ SETTINGS = ReportSettings(
     recipe=Recipe(evaluation=Evaluation(relations=Relations(neighbours=2, shared=1))),
     seed=7,
 )
+PARAMETERS = {"flow": {"bound": BOUND, "backend": "tvl1_opencv"}, "pose": {"sigma": 1.5}}
 SKILL = {"random": 0.4, "stage1": 0.9, "cocon": 1.7}
 
 
@@ -48,56 +48,18 @@ def videos() -> list[Video]:
     return [*made, Video(BROKEN, Path("walk/broken.mp4"), "walk", "s09", {"1": "train"})]
 
 
-def joints(label: str, phase: float) -> np.ndarray:
-    """A figure of 17 joints as fractions of the picture, moving by class."""
-    swing = 0.14 * np.sin(phase)
-    lift = -0.05 * abs(np.sin(phase)) if label == "jump" else 0.0
-    arm = {"wave": -0.32 + swing, "box": -0.05 + swing, "jump": swing, "walk": 0.1}[label]
-    step = swing if label == "walk" else 0.03
-    xy = [
-        *((0.5, 0.2), (0.52, 0.18), (0.48, 0.18), (0.54, 0.2), (0.46, 0.2), (0.58, 0.33), (0.42, 0.33)),
-        *((0.66, 0.42 + arm / 2), (0.34, 0.46), (0.7, 0.45 + arm), (0.32, 0.58), (0.56, 0.57), (0.44, 0.57)),
-        *((0.56 + step / 2, 0.73), (0.44 - step / 2, 0.73), (0.56 + step, 0.9), (0.44 - step, 0.9)),
-    ]
-    return np.array([(x, y + lift, 0.9) for x, y in xy], np.float32)
-
-
-def silhouette(figure_J3: np.ndarray) -> np.ndarray:
-    mask_HW = np.zeros((SIZE, SIZE), np.uint8)
-    at = np.round(figure_J3[:, :2] * SIZE).astype(int)
-    for a, b in (*TRUNK, *LIMBS):
-        cv2.line(mask_HW, at[a].tolist(), at[b].tolist(), 255, 5, cv2.LINE_AA)
-    cv2.fillConvexPoly(mask_HW, at[[5, 6, 12, 11]], 255)
-    cv2.circle(mask_HW, at[0].tolist(), 6, 255, -1, cv2.LINE_AA)
-    return mask_HW
-
-
-def frames_of(video: Video, view: str, rng: np.random.Generator) -> list[np.ndarray]:
-    figures = [joints(video.label, 0.7 * frame) for frame in range(FRAMES + 1)]
+def frames_of(view: str, rng: np.random.Generator) -> list[np.ndarray]:
+    """One person, or squares of random values: as flow, up to 5 px each way."""
     if view == "pose":
-        return [figure[None] for figure in figures[:-1]]
-    masks = [silhouette(figure) for figure in figures]
-    if view == "mask":
-        return [mask[..., None] for mask in masks[:-1]]
-    if view == "rgb":
-        ground = np.linspace(rng.integers(120, 200, 3), rng.integers(60, 140, 3), SIZE)[:, None]
-        shirt = rng.integers(20, 230, 3)
-        return [np.where(mask[..., None] > 127, shirt, ground).astype(np.uint8) for mask in masks[:-1]]
-    flows = []
-    for now, then, mask in zip(figures, figures[1:], masks, strict=False):
-        motion_J2 = (then - now)[:, :2] * SIZE
-        grid = np.stack(np.meshgrid(np.arange(SIZE), np.arange(SIZE)), -1)[..., None, :] / SIZE
-        nearest = np.linalg.norm(grid - now[:, :2], axis=-1).argmin(-1)
-        flow = motion_J2[nearest] * (mask[..., None] > 127)
-        flows.append((128 + 127 * np.clip(flow / BOUND, -1, 1)).round().astype(np.uint8))
-    return flows
+        return list(rng.uniform(0.3, 0.9, (FRAMES, 1, 17, 3)).astype(np.float32))
+    channels = {"rgb": 3, "flow": 2, "mask": 1}[view]
+    squares = rng.integers(96, 160, (FRAMES, SIZE // 8, SIZE // 8, channels), np.uint8)
+    return list(squares.repeat(8, axis=1).repeat(8, axis=2))
 
 
-def write_shards(folder: Path, table: list[Video], broken: bool = True) -> None:
+def write_shards(folder: Path, table: list[Video]) -> None:
     for view in VIEWS:
-        parameters = {"flow": {"bound": BOUND, "backend": "tvl1_opencv"}, "pose": {"sigma": 1.5}}.get(
-            view, {}
-        )
+        parameters = PARAMETERS.get(view, {})
         codec = "keypoints" if view == "pose" else "jpeg"
         rng = np.random.default_rng(3)
         ids = [video.id for video in table]
@@ -108,8 +70,8 @@ def write_shards(folder: Path, table: list[Video], broken: bool = True) -> None:
                 if video.id == BROKEN:
                     writer.skip(video.id, "no frame can be decoded <moov atom not found>")
                     continue
-                frames = frames_of(video, view, rng)
-                repaired = broken and video.id == "box/box_s01"
+                frames = frames_of(view, rng)
+                repaired = video.id == "box/box_s01"
                 writer.add(
                     VideoRecord(
                         video.id, SIZE, SIZE, 160, 160, 16.0,
@@ -150,30 +112,20 @@ def write_evaluation(results: Path, table: list[Video]) -> None:
     write_json(results / "summary.json", {"rows": rows})
 
 
-def write_logs(results: Path, epochs: int = 12) -> None:
-    rng = np.random.default_rng(1)
-    pairs = [f"{a}-{b}" for i, a in enumerate(VIEWS) for b in VIEWS[i + 1 :]]
-
-    def line(epoch: int, views: tuple[str, ...], pairs: list[str]) -> dict[str, float]:
-        fade = np.exp(-epoch / 5)
-        terms = {f"cpc/{view}": 3 + 4 * fade + place * 0.3 for place, view in enumerate(views)}
-        terms |= {f"accuracy/{view}": 0.5 - 0.45 * fade - place * 0.04 for place, view in enumerate(views)}
-        terms |= {f"sync/{pair}": 0.1 + 0.2 * fade + 0.01 * place for place, pair in enumerate(pairs)}
-        terms |= {f"sim/{pair}": 0.3 + 0.2 * fade + 0.02 * place for place, pair in enumerate(pairs)}
-        return {key: float(value * rng.uniform(0.97, 1.03)) for key, value in terms.items()}
-
-    def log(views: tuple[str, ...], pairs: list[str]) -> str:
-        lines = [
-            {"epoch": epoch, "loss": 9.0 / epoch, **line(epoch, views, pairs), "validation/loss": 9.5 / epoch,
-             "learning_rate": 1e-3 if epoch < 9 else 1e-4,
-             **{f"validation/{key}": value for key, value in line(epoch, views, pairs).items()}}
-            for epoch in range(1, epochs + 1)
-        ]  # fmt: skip
-        return "".join(json.dumps(entry) + "\n" for entry in lines)
+def write_logs(results: Path) -> None:
+    def log(*views: str) -> str:
+        terms = ["loss", *(f"{term}/{view}" for term in ("cpc", "accuracy") for view in views)]
+        terms += [f"{term}/{a}-{b}" for term in ("sync", "sim") for a, b in combinations(views, 2)]
+        terms += [f"validation/{term}" for term in terms]
+        text = ""
+        for epoch in range(1, 13):
+            line = {term: 1 / (epoch + place) for place, term in enumerate(terms)}
+            text += json.dumps({"epoch": epoch, "learning_rate": 1e-3 if epoch < 9 else 1e-4, **line}) + "\n"
+        return text
 
     for view in VIEWS:
-        write_text(results / "pretrain" / "stage1" / f"{view}.log.jsonl", log((view,), []))
-    write_text(results / "pretrain" / "cocon" / "log.jsonl", log(VIEWS, pairs) + '{"epoch": 13, "tra')
+        write_text(results / "pretrain" / "stage1" / f"{view}.log.jsonl", log(view))
+    write_text(results / "pretrain" / "cocon" / "log.jsonl", log(*VIEWS) + '{"epoch": 13, "tra')
 
 
 def write_checkpoints(results: Path) -> None:
@@ -218,24 +170,18 @@ def write_benchmarks(results: Path) -> None:
         write_text(results / "benchmarks" / f"{name}.tsv", text)
 
 
-def make_results(folder: Path, broken: bool = True) -> Path:
-    """Write everything below ``folder/fake`` and return that folder."""
-    results, table = folder / "fake", videos()
-    table = table if broken else table[:-1]
+@pytest.fixture(scope="session")
+def results(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The made-up results; do not change them."""
+    results, table = tmp_path_factory.mktemp("report") / "fake", videos()
     write_manifest(results / "manifest.csv", table)
-    write_shards(results / "shards", table, broken)
+    write_shards(results / "shards", table)
     write_evaluation(results, table)
     write_logs(results)
     write_checkpoints(results)
     write_all_features(results, table)
     write_benchmarks(results)
     return results
-
-
-@pytest.fixture(scope="session")
-def results(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The made-up results; do not change them."""
-    return make_results(tmp_path_factory.mktemp("report"))
 
 
 @pytest.fixture(scope="session")

@@ -5,17 +5,22 @@ import re
 from html import unescape
 from xml.etree import ElementTree
 
+import numpy as np
 import pytest
 
 from cocon.report.charts import (
+    LEVELS,
     Scale,
     Series,
     has_points,
     line_chart,
+    shaded,
+    shades,
     show,
     spread,
     ticks,
 )
+from cocon.report.headline import AccuracyCell, interval_plot
 
 
 @pytest.mark.parametrize(("low", "high"), [(0, 1), (0.013, 0.0131), (-3, 17), (2.5, 2.5), (0, 0), (1e4, 9e6)])
@@ -117,3 +122,30 @@ def test_ranges_of_zero_and_absurd_ones_have_a_chart(
 
 def test_small_numbers_keep_their_ticks() -> None:
     assert ticks(1e-15, 2e-15) == [1e-15, 1.25e-15, 1.5e-15, 1.75e-15, 2e-15]
+
+
+def test_stronger_values_have_stronger_shades_and_zero_has_none() -> None:
+    root = ElementTree.fromstring(f"<g>{shades(np.array([[0, 0.31], [0.3, 1]]), cell=10, margin=5)}</g>")
+    levels = {element.get("style"): element.get("d") or "" for element in root}
+    assert list(levels) == ["--level:0.3", "--level:0.4", "--level:1.0"]
+    assert levels["--level:0.3"].startswith("M5 15h10")
+    assert levels["--level:0.4"].startswith("M15 5h10")
+    assert LEVELS == 10
+
+
+def test_a_drawing_is_as_wide_as_its_columns() -> None:
+    root = ElementTree.fromstring(shaded(np.ones((2, 5)), "<name>", cell=10))
+    assert root.get("viewBox") == "-1 -1 52 22"
+    assert root.get("aria-label") == "<name>"
+
+
+def test_interval_plot_places_values_between_their_limits() -> None:
+    cell = AccuracyCell(0.5, half_width=0.1, n=80, coverage=1.0, chance=0.1)
+    svg = interval_plot({"cocon": {"rgb": cell}}, ["rgb"], 0.1)
+    ElementTree.fromstring(svg)
+    group = re.search(r'<g class="dot dot-cocon">.*?</g>', svg)[0]
+    low, high = (float(x) for x in re.search(r'<line x1="([\d.]+)" x2="([\d.]+)"', group).groups())
+    centre = float(re.search(r"translate\(([\d.]+)", group)[1])
+    assert centre == pytest.approx((low + high) / 2, abs=0.1)
+    chance = float(re.search(r'class="chance" x1="([\d.]+)"', svg)[1])
+    assert chance < low

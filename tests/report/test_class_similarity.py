@@ -172,8 +172,8 @@ def test_the_largest_figure_is_small_readable_and_the_same_each_time(write: Writ
     """All presets, four views, three seeds, 300 measurements."""
     logs = []
     for seed in range(3):
-        shares = {v: [0.3 + 0.001 * epoch + 0.01 * seed for epoch in range(300)] for v in "abcd"}
-        views = {"rgb": shares["a"], "flow": shares["b"], "mask": shares["c"], "pose": shares["d"]}
+        shares = [0.3 + 0.001 * epoch + 0.01 * seed for epoch in range(300)]
+        views = dict.fromkeys(("rgb", "flow", "mask", "pose"), shares)
         logs += [write(f"seed{seed}", f"stage1/{v}.log.jsonl", {v: s}) for v, s in views.items()]
         logs += [write(f"seed{seed}", f"{preset}/log.jsonl", views) for preset in PRESETS]
     write_figure(tmp_path / "a.svg", logs)

@@ -12,13 +12,10 @@ def test_the_most_alike_are_joined_first() -> None:
     root = ElementTree.fromstring(draw_tree(cosines, ["a", "<far>", "c"]))
     names = [element.text for element in root if element.get("class") == "axis"]
     assert names in (["<far>", "a", "c"], ["<far>", "c", "a"], ["a", "c", "<far>"], ["c", "a", "<far>"])
-    joints = [float(element[0].text or "") for element in root if element.get("class") == "branch"]
+    branches = root.findall("*[@class='branch']")
+    joints = [float(branch[0].text) for branch in branches]
     assert joints == pytest.approx([0.9, 0.15])  # the mean of .1 and .2
-    corners = [
-        float(re.search(r"H([\d.]+)V", element.get("d") or "")[1])  # type: ignore[index]
-        for element in root
-        if element.get("class") == "branch"
-    ]
+    corners = [float(re.search(r"H([\d.]+)V", branch.get("d"))[1]) for branch in branches]
     assert corners[1] < corners[0]  # later joints stand further from the names
 
 

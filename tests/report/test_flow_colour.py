@@ -18,10 +18,6 @@ def test_wheel_has_the_55_hues_of_the_paper() -> None:
     assert (wheel.min(axis=1) == 0).all()
 
 
-def test_rest_is_white() -> None:
-    assert paint(0, 0) == (255, 255, 255)
-
-
 @pytest.mark.parametrize(
     ("u", "v", "strongest", "weakest"),
     [(1, 0, {0}, {1, 2}), (0, 1, {0, 1}, {2}), (-1, 0, {1, 2}, {0}), (0, -1, {2}, {1})],
@@ -33,13 +29,11 @@ def test_direction_is_hue(u: float, v: float, strongest: set[int], weakest: set[
 
 
 def test_speed_is_saturation() -> None:
+    assert paint(0, 0) == (255, 255, 255), "rest is white"
     assert paint(1, 0) == (255, 0, 0)
     assert paint(0.5, 0) == (255, 128, 128)
     assert paint(3, 0, full_scale=6) == paint(0.5, 0)
-
-
-def test_beyond_full_scale_is_darker() -> None:
-    assert paint(1.5, 0) == (191, 0, 0)
+    assert paint(1.5, 0) == (191, 0, 0), "beyond full scale is darker"
 
 
 def test_the_circle_closes() -> None:

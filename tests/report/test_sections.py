@@ -1,7 +1,7 @@
 import dataclasses
 import json
 import re
-from collections.abc import Callable
+import shutil
 from html import unescape
 from pathlib import Path
 
@@ -37,6 +37,8 @@ from cocon.report.settings import ReportSettings
 from cocon.shards import ShardSet, ShardWriter, VideoRecord
 from cocon.training.checkpoint import save_encoder
 
+VIEWS = ("rgb", "flow", "mask", "pose")
+
 
 def row(**changes: object) -> dict[str, object]:
     base = {"dataset": "d", "pretraining": "cocon", "view": "rgb", "protocol": "linear", "split": "1",
@@ -45,7 +47,23 @@ def row(**changes: object) -> dict[str, object]:
 
 
 def inputs_with(rows: list[dict[str, object]], tmp_path: Path) -> Inputs:
-    return Inputs(tmp_path, "d", ("rgb", "flow"), "cocon", rows=rows)
+    return Inputs(tmp_path, "d", VIEWS, "cocon", rows=rows)
+
+
+def facts_of(inputs: Inputs) -> dict[str, str]:
+    return {key: value for _, group in setup.section(inputs).facts for key, value in group}
+
+
+def curves_of(lines: list[dict[str, float]], tmp_path: Path, pretraining: str = "cocon") -> curves.RunCurves:
+    write_text(tmp_path / "pretrain" / pretraining / "log.jsonl", "\n".join(map(json.dumps, lines)))
+    (run,) = curves.section(inputs_with([], tmp_path)).runs
+    return run
+
+
+def hovered(panel: curves.Panel) -> list[tuple[list[float], list[str]]]:
+    """Epochs and texts of every line."""
+    hover = json.loads(unescape(re.search(r'data-chart="([^"]*)"', panel.chart)[1]))
+    return [(line["x"], line["text"]) for line in hover["series"]]
 
 
 def test_headline_averages_splits_and_combines_their_intervals(tmp_path: Path) -> None:
@@ -119,7 +137,7 @@ def test_pretrainings_stand_from_least_to_most_trained() -> None:
 
 def test_setup_reads_checkpoints_without_tensors(inputs: Inputs) -> None:
     page = setup.section(inputs)
-    facts = {key: value for _, group in page.facts for key, value in group}
+    facts = facts_of(inputs)
     assert facts["Clip"] == "4 blocks of 3 frames, stride 1"
     assert facts["Crop"] == "rgb 48 px, flow 48 px, mask 48 px, pose 48 px"
     assert facts["Network"] == "2D3D-ResNet 1-1-1-1, width 16, D 64"
@@ -131,8 +149,7 @@ def test_setup_reads_checkpoints_without_tensors(inputs: Inputs) -> None:
 
 
 def test_setup_tells_the_crops_of_its_views_only(inputs: Inputs) -> None:
-    page = setup.section(dataclasses.replace(inputs, views=("rgb", "pose")))
-    assert ("Crop", "rgb 48 px, pose 48 px") in [fact for _, group in page.facts for fact in group]
+    assert facts_of(dataclasses.replace(inputs, views=("rgb", "pose")))["Crop"] == "rgb 48 px, pose 48 px"
 
 
 def test_setup_names_the_networks_of_the_views(tmp_path: Path) -> None:
@@ -140,8 +157,7 @@ def test_setup_names_the_networks_of_the_views(tmp_path: Path) -> None:
     folder = tmp_path / "pretrain" / "cocon"
     for view in ("rgb", "flow", "mask"):
         save_encoder(folder / f"{view}.safetensors", build_network(view, settings), view, Clip(), "cocon")
-    page = setup.section(inputs_with([row(pretraining="cocon")], tmp_path))
-    facts = {key: value for _, group in page.facts for key, value in group}
+    facts = facts_of(inputs_with([row()], tmp_path))
     ours, theirs = "S3D, width 8, D 8", "2D3D-ResNet-18, width 8, D 8"
     assert facts["Network"] == f"flow, mask: {theirs}; rgb: {ours}"
 
@@ -154,15 +170,14 @@ def test_setup_says_what_chose_the_epoch(tmp_path: Path) -> None:
         ({"epoch": 6, "epochs": 7, "chosen_by": "k-NN on x"}, "6 of 7, chosen by k-NN on x"),
     ):
         save_encoder(path, build_network("rgb", network), "rgb", Clip(), "cocon", **told)
-        page = setup.section(inputs_with([row(pretraining="cocon")], tmp_path))
-        assert {key: value for _, group in page.facts for key, value in group}["Epochs"] == expected
+        assert facts_of(inputs_with([row()], tmp_path))["Epochs"] == expected
 
 
 def test_setup_tells_what_is_not_the_default(inputs: Inputs) -> None:
     page = setup.section(inputs)
     assert page.recipe == "small"
     assert ("evaluation.relations.neighbours", "2", "5") in page.changes
-    facts = {key: value for _, group in page.facts for key, value in group}
+    facts = facts_of(inputs)
     assert facts["Seeds"] == "0, 7"
     assert facts["Trained on"] == "2 x A100"
 
@@ -200,9 +215,7 @@ def test_only_logs_that_a_pretraining_has_are_missed(
 ) -> None:
     rows = [row(pretraining=name) for name in pretrainings]
     page = curves.section(inputs_with(rows, tmp_path))
-    assert [expected in said for expected, said in zip(missing, page.missing, strict=True)] == [True] * len(
-        missing
-    )
+    assert all(expected in said for expected, said in zip(missing, page.missing, strict=True))
     write_text(tmp_path / "pretrain" / "cmc" / "log.jsonl", '{"epoch": 1, "cmc/rgb-flow": 3.0}\n')
     if "cmc" in pretrainings:
         assert not curves.section(inputs_with(rows, tmp_path)).missing
@@ -210,9 +223,7 @@ def test_only_logs_that_a_pretraining_has_are_missed(
 
 def test_every_term_of_every_preset_has_a_curve(tmp_path: Path) -> None:
     lines = [{"epoch": epoch, **{f"{term}/rgb": epoch for term in TERMS}} for epoch in (1, 2)]
-    text = "".join(json.dumps(line) + "\n" for line in lines)
-    write_text(tmp_path / "pretrain" / "cmc" / "log.jsonl", text)
-    (run,) = curves.section(inputs_with([], tmp_path)).runs
+    run = curves_of(lines, tmp_path, "cmc")
     assert {panel.title for panel in run.panels} == {term.title for term in TERMS.values()}
 
 
@@ -234,29 +245,18 @@ def test_probes_have_curves_of_their_own(tmp_path: Path) -> None:
         {"epoch": epoch, "cpc/rgb": 3.0, **({"linear/rgb": 0.2 * epoch, "knn/rgb": 0.3} if epoch % 2 else {})}
         for epoch in (1, 2, 3)
     ]
-    text = "".join(json.dumps(line) + "\n" for line in lines)
-    write_text(tmp_path / "pretrain" / "cocon" / "log.jsonl", text)
-    (run,) = curves.section(inputs_with([], tmp_path)).runs
+    run = curves_of(lines, tmp_path)
     assert [panel.title for panel in run.panels] == ["L_cpc", "Probe: linear", "Probe: nearest neighbours"]
     assert run.epochs == 3
-    hover = json.loads(unescape(re.search(r'data-chart="([^"]*)"', run.panels[1].chart)[1]))
-    assert hover["series"][0]["x"] == [1, 3]
-    assert hover["series"][0]["text"] == ["20 %", "60 %"]
+    assert hovered(run.panels[1]) == [([1, 3], ["20 %", "60 %"])]
 
 
 def test_what_chose_the_epoch_has_a_curve(tmp_path: Path) -> None:
     chosen = {"group_knn/rgb": 0.5, "group_knn/flow": 0.2, "group_knn/mean": 0.35}
     lines = [{"epoch": 1, "cpc/rgb": 3.0}, {"epoch": 2, "cpc/rgb": 3.0, **chosen}]
-    text = "".join(json.dumps(line) + "\n" for line in lines)
-    write_text(tmp_path / "pretrain" / "cocon" / "log.jsonl", text)
-    (run,) = curves.section(inputs_with([], tmp_path)).runs
+    run = curves_of(lines, tmp_path)
     assert run.panels[1].title == "Probe: nearest neighbours of other groups"
-    hover = json.loads(unescape(re.search(r'data-chart="([^"]*)"', run.panels[1].chart)[1]))
-    assert [(line["x"], line["text"]) for line in hover["series"]] == [
-        ([2], ["50 %"]),
-        ([2], ["20 %"]),
-        ([2], ["35 %"]),
-    ]
+    assert hovered(run.panels[1]) == [([2], ["50 %"]), ([2], ["20 %"]), ([2], ["35 %"])]
 
 
 def test_a_log_is_sorted_by_term_view_and_validation(tmp_path: Path) -> None:
@@ -278,7 +278,6 @@ def test_sheets_show_one_test_video_per_class_in_all_views(inputs: Inputs) -> No
         assert {len(pictures) for pictures in sheet.pictures.values()} == {len(sheet.frames)} == {8}
         assert sheet.frames[0] == 0
         assert sheet.frames[-1] == sheet.length - 1
-        assert sheet.flow_scale is not None
         assert 1 < sheet.flow_scale < 10
 
 
@@ -406,11 +405,8 @@ def test_relations_name_the_classes_that_all_views_share(inputs: Inputs) -> None
 
 
 def test_a_view_without_features_costs_itself_only(results: Path, inputs: Inputs, tmp_path: Path) -> None:
-    for view in ("rgb", "pose"):
-        source = results / "features" / "cocon" / f"{view}.h5"
-        target = tmp_path / "features" / "cocon" / f"{view}.h5"
-        target.parent.mkdir(parents=True, exist_ok=True)
-        target.write_bytes(source.read_bytes())
+    left_out = shutil.ignore_patterns("flow.h5", "mask.h5")
+    shutil.copytree(results / "features/cocon", tmp_path / "features/cocon", ignore=left_out)
     partial = dataclasses.replace(inputs, results=tmp_path)
     page = relations.section(partial)
     assert page.views == ("rgb", "pose")
@@ -492,11 +488,9 @@ def test_evaluations_are_booked_under_their_protocol(name: str, stage: str) -> N
 
 
 def test_splits_with_encoders_of_their_own_count_as_well(tmp_path: Path) -> None:
-    for folder, seconds in (("benchmarks", 2), ("split2/benchmarks", 3), ("split10/benchmarks", 4)):
-        (tmp_path / folder / "pretrain").mkdir(parents=True)
-        write_text(tmp_path / folder / "pretrain/stage1_rgb.tsv", f"s\th:m:s\tmax_rss\n{seconds}\t0\t10\n")
-        (tmp_path / folder).with_name("features").joinpath("stage1").mkdir(parents=True)
-        (tmp_path / folder).with_name("features").joinpath("stage1/rgb.h5").write_bytes(b"12345")
+    for folder, seconds in ((tmp_path, 2), (tmp_path / "split2", 3), (tmp_path / "split10", 4)):
+        write_text(folder / "benchmarks/pretrain/stage1_rgb.tsv", f"s\th:m:s\tmax_rss\n{seconds}\t0\t10\n")
+        write_text(folder / "features/stage1/rgb.h5", "12345")
     page = resources.section(inputs_with([], tmp_path))
     assert [(stage.name, stage.jobs, stage.seconds) for stage in page.stages] == [
         ("pretrain stage1, rgb", 3, 9.0)
@@ -512,7 +506,7 @@ def test_a_job_too_short_to_measure_counts_as_nothing(tmp_path: Path) -> None:
 
 def test_status_lists_what_is_not_ok(inputs: Inputs) -> None:
     page = status.section(inputs)
-    assert page.counts == [(view, 23, 1, 1) for view in ("rgb", "flow", "mask", "pose")]
+    assert page.counts == [(view, 23, 1, 1) for view in VIEWS]
     assert [(row.id, row.status) for row in page.troubles[::4]] == [
         ("walk/broken", "skipped"),
         ("box/box_s01", "repaired"),
@@ -524,7 +518,7 @@ def test_status_lists_what_is_not_ok(inputs: Inputs) -> None:
 def test_status_counts_videos_that_no_shard_has(inputs: Inputs) -> None:
     extra = {"new": Video("new", Path("new.mp4"), "walk", "", {"1": "train"})}
     more = dataclasses.replace(inputs, videos=inputs.videos | extra)
-    assert status.section(more).unextracted == [(view, 1) for view in ("rgb", "flow", "mask", "pose")]
+    assert status.section(more).unextracted == [(view, 1) for view in VIEWS]
 
 
 def test_the_furthest_pretraining_is_shown_by_default(results: Path) -> None:
@@ -539,7 +533,6 @@ def test_quantities_in_words() -> None:
 
 def test_truth_shows_this_run_and_every_backend(tmp_path: Path) -> None:
     inputs = inputs_with([], tmp_path)
-    inputs.views = ("rgb", "flow", "pose")
     assert truth.section(inputs) is None
     errors = {"end-point error": 0.1, "end-point error on the person": 0.2}
     still = {f"{key}, still": 10 * value for key, value in errors.items()}
@@ -549,9 +542,7 @@ def test_truth_shows_this_run_and_every_backend(tmp_path: Path) -> None:
         {"view": "pose", "backend": "mmpose", "ms_per_frame": 0.0, "figures": {}, "absent": "not here"},
     ]
     write_json(tmp_path / "backends.json", {"videos": [], "backends": backends})
-    page = truth.section(inputs)
-    assert page is not None
-    flow, pose = page.tables
+    flow, pose = truth.section(inputs).tables
     assert [(row.name, row.values, row.cost) for row in flow.rows] == [
         ("no flow at all", (1.0, 2.0), None),
         ("this run", (0.1, 0.2), None),
@@ -563,7 +554,6 @@ def test_truth_shows_this_run_and_every_backend(tmp_path: Path) -> None:
 
 def test_truth_shows_backends_on_videos_of_two_persons(tmp_path: Path) -> None:
     inputs = inputs_with([], tmp_path)
-    inputs.views = ("mask", "pose")
     alone = {"detection rate": 1.0, "PCK@0.2": 0.9}
     several = {
         "persons found": 0.5,
@@ -573,36 +563,17 @@ def test_truth_shows_backends_on_videos_of_two_persons(tmp_path: Path) -> None:
     }
     row = {"view": "pose", "backend": "blazepose", "ms_per_frame": 4.0, "figures": alone, "absent": ""}
     write_json(tmp_path / "backends.json", {"videos": [], "backends": [row | {"several": several}]})
-    page = truth.section(inputs)
-    assert page is not None
-    one, two = page.tables
+    one, two = truth.section(inputs).tables
     assert (one.view, [row.values for row in one.rows]) == ("pose", [(1.0, 0.9)])
     assert (two.view, two.timed) == ("pose, two persons in a frame", False)
     assert [(row.name, row.values) for row in two.rows] == [("blazepose", (0.5, 0.25, 0.1, 0.8))]
     write_json(tmp_path / "backends.json", {"videos": [], "backends": [row]})  # of an earlier version
-    page = truth.section(inputs)
-    assert page is not None
-    assert [table.view for table in page.tables] == ["pose"]
+    assert [table.view for table in truth.section(inputs).tables] == ["pose"]
 
 
 def test_truth_names_a_damaged_file(tmp_path: Path) -> None:
     write_text(tmp_path / "scores.json", "{")
-    page = truth.section(inputs_with([], tmp_path))
-    assert page is not None
-    assert "scores.json" in page.missing[0]
-
-
-def with_features(
-    results: Path, inputs: Inputs, folder: Path, change: Callable[[np.ndarray], np.ndarray]
-) -> Inputs:
-    """The results with other features of rgb."""
-    for source in (results / "features").rglob("*.h5"):
-        target = folder / source.relative_to(results)
-        features = read_features(source)
-        if target.stem == "rgb":
-            features = dataclasses.replace(features, encoder=change(features.encoder))
-        write_features(target, features)
-    return dataclasses.replace(inputs, results=folder)
+    assert "scores.json" in truth.section(inputs_with([], tmp_path)).missing[0]
 
 
 @pytest.mark.parametrize("noise", [0.0, 1e-8])
@@ -610,9 +581,12 @@ def test_a_collapsed_encoder_has_a_sentence_in_place_of_a_map(
     results: Path, inputs: Inputs, tmp_path: Path, noise: float
 ) -> None:
     rng = np.random.default_rng(0)
-    changed = with_features(
-        results, inputs, tmp_path, lambda x: np.float32(1 + noise * rng.normal(size=x.shape))
-    )
+    for source in (results / "features").rglob("*.h5"):
+        features = read_features(source)
+        if source.stem == "rgb":
+            features.encoder[:] = 1 + noise * rng.normal(size=features.encoder.shape)
+        write_features(tmp_path / source.relative_to(results), features)
+    changed = dataclasses.replace(inputs, results=tmp_path)
     space = feature_space.section(changed)
     assert [view.name for view in space.views] == ["rgb", "flow", "mask", "pose", ENSEMBLE]
     assert space.views[0].separation == 0.5
@@ -627,12 +601,8 @@ def test_a_collapsed_encoder_has_a_sentence_in_place_of_a_map(
 
 
 def test_test_videos_of_one_class_have_no_separation(inputs: Inputs) -> None:
-    kept = {
-        name: video
-        if video.label == "box" or video.splits["1"] == "train"
-        else dataclasses.replace(video, label="")
-        for name, video in inputs.videos.items()
-    }
+    others = [video for video in inputs.videos.values() if video.label != "box" and inputs.is_test(video.id)]
+    kept = inputs.videos | {video.id: dataclasses.replace(video, label="") for video in others}
     page = feature_space.section(dataclasses.replace(inputs, videos=kept))
     assert [view.separation for view in page.views] == [None] * 5
     assert "there is no separation" in page.missing[-1]
@@ -700,16 +670,11 @@ def test_curves_survive_hostile_lines(tmp_path: Path) -> None:
 )
 def test_figures_of_another_kind_are_a_sentence(tmp_path: Path, scores: dict[str, object]) -> None:
     inputs = inputs_with([], tmp_path)
-    inputs.views = ("flow", "mask", "pose")
     write_json(tmp_path / "scores.json", scores)
-    page = truth.section(inputs)
-    assert page is not None
-    assert f"The figures of {next(iter(scores))} cannot be shown" in page.missing[0]
+    assert f"The figures of {next(iter(scores))} cannot be shown" in truth.section(inputs).missing[0]
     write_text(tmp_path / "scores.json", "[" * 100_000)
     write_json(tmp_path / "backends.json", {"backends": [{"view": "flow"}]})
-    page = truth.section(inputs)
-    assert page is not None
-    assert "scores.json cannot be read" in page.missing[0]
+    assert "scores.json cannot be read" in truth.section(inputs).missing[0]
 
 
 def test_damaged_scores_are_a_sentence(results: Path, inputs: Inputs, tmp_path: Path) -> None:
