@@ -107,7 +107,7 @@ def curves_of(logs: Sequence[NeighbourLog]) -> list[Curve]:
     an epoch that only some of them have measured is left out.
 
     Raises:
-        ConfigError: the log of a stage 1 is needed and not given.
+        ConfigError: the log of a stage 1 is needed and not given, or runs have no epoch in common.
     """
     stage1 = {log.path: log.steps for log in logs if log.pretraining == STAGE1}
     found: dict[tuple[str, str], list[dict[int, tuple[int, float]]]] = defaultdict(list)
@@ -139,6 +139,11 @@ def _steps_before(log: NeighbourLog, view: str, stage1: Mapping[Path, int]) -> i
 
 def _mean(pretraining: str, view: str, runs: Sequence[Mapping[int, tuple[int, float]]]) -> Curve:
     epochs = sorted(set.intersection(*map(set, runs)))
+    if not epochs:
+        raise ConfigError(
+            f"the runs of {pretraining} have no measured epoch in common",
+            "give logs of equal length and probe_every",
+        )
     steps = [mean(run[epoch][0] for run in runs) for epoch in epochs]
     shares = [[run[epoch][1] for run in runs] for epoch in epochs]
     sds = [stdev(values) for values in shares] if len(runs) > 1 else []

@@ -12,6 +12,7 @@ from cocon.commands import report as command
 from cocon.errors import ConfigError
 from cocon.report.build import render, write_report
 from cocon.report.inputs import Inputs, load_inputs
+from tests.http_server import serving
 
 SECTIONS = ("headline", "setup", "curves", "sheets", "confusion", "neighbours", "space", "relations",
             "alignment", "resources", "status")  # fmt: skip
@@ -171,13 +172,14 @@ def browse(html: str, folder: Path) -> tuple[str, str, set[str]]:
     done = subprocess.run(
         [browser, "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
          "--disable-background-networking", "--disable-component-update", "--disable-sync",
+         "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
          f"--user-data-dir={folder / 'profile'}", f"--log-net-log={folder / 'net.json'}",
          "--enable-logging=stderr", "--virtual-time-budget=2000", "--dump-dom", page.as_uri()],
         capture_output=True, text=True, timeout=300, check=True,
     )  # fmt: skip
     events = json.loads((folder / "net.json").read_text())["events"]
     started = [event["params"] for event in events if "initiator" in event.get("params", {})]
-    # Chromium itself asks for updates; such a request has no page that it comes from.
+    # Chromium itself looks for updates, in vain; such a request has no page that it comes from.
     asked = {params["url"] for params in started if params["initiator"] != "not an origin"}
     console = "\n".join(line for line in done.stderr.splitlines() if "CONSOLE" in line)
     return done.stdout, console, {url for url in asked if not url.startswith("data:")} - {page.as_uri()}
@@ -192,8 +194,10 @@ def test_the_script_runs_under_its_policy_and_asks_for_nothing(html: str, tmp_pa
 
 
 def test_a_request_would_be_noticed(tmp_path: Path) -> None:
-    _, _, asked = browse('<img src="http://127.0.0.1:9/picture.png">', tmp_path)
-    assert asked == {"http://127.0.0.1:9/picture.png"}
+    with serving() as server:
+        url = server.add("/picture.png", b"")
+        _, _, asked = browse(f'<img src="{url}">', tmp_path)
+    assert asked == {url}
 
 
 def clicked(html: str, clicks: str, folder: Path) -> str:

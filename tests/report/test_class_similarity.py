@@ -200,3 +200,10 @@ def test_on_the_command_line(write: Write, tmp_path: Path, capsys: pytest.Captur
     missing = f"{tmp_path}/seed9/pretrain/nce/log.jsonl"
     assert main(["curves", "--logs", missing, "--output", str(tmp_path / "a.svg")]) == 2
     assert f"there is no log of a pretraining {missing}" in capsys.readouterr().err
+
+
+def test_runs_without_a_common_epoch_are_refused(write: Write) -> None:
+    one = write("", "nce/log.jsonl", {"rgb": [0.2, None]})
+    two = write("seed1", "nce/log.jsonl", {"rgb": [None, 0.4]})
+    with pytest.raises(ConfigError, match="the runs of nce have no measured epoch in common"):
+        curves(one, two)
