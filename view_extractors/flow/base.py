@@ -78,7 +78,8 @@ class FlowExtractor(Extractor):
 
     def pictures(self, batch: Sequence[np.ndarray]) -> list[np.ndarray]:
         """What the flow is computed from: the frames scaled, and grey unless :attr:`colour`."""
-        return [resize(self._picture(frame), self.compute_size) for frame in batch]
+        frames = (frame if self.colour else cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in batch)
+        return [resize(frame, self.compute_size) for frame in frames]
 
     def finish(self) -> list[Any]:
         """The last frame's flow, unless it came with a pair."""
@@ -91,9 +92,6 @@ class FlowExtractor(Extractor):
         if result.dtype != np.uint8:
             result = flow_to_bytes(rescale_flow(result, self.stored_size), self.settings.bound)
         return self.encode(result)
-
-    def _picture(self, frame: np.ndarray) -> np.ndarray:
-        return frame if self.colour else cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY)
 
 
 def rescale_flow(flow_HW2: np.ndarray, size: tuple[int, int]) -> np.ndarray:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+from functools import partial
 from typing import Any
 
 import cv2
@@ -18,15 +19,10 @@ class Farneback(FlowExtractor):
 
     def flows(self, pictures: np.ndarray) -> np.ndarray:
         """Motion between neighbours, see the base class."""
-        return np.stack([self._flow(first, second) for first, second in itertools.pairwise(pictures)])
-
-    def _flow(self, first: np.ndarray, second: np.ndarray) -> np.ndarray:
         options = self.options
-        calculate: Any = cv2.calcOpticalFlowFarneback  # its stub does not allow flow=None
-        result: np.ndarray = calculate(
-            first,
-            second,
-            None,
+        opencv: Any = cv2  # its stub does not allow flow=None
+        calculate = partial(
+            opencv.calcOpticalFlowFarneback,
             pyr_scale=options.scale_step,
             levels=options.levels,
             winsize=options.window,
@@ -35,4 +31,4 @@ class Farneback(FlowExtractor):
             poly_sigma=options.sigma,
             flags=0,
         )
-        return result
+        return np.stack([calculate(first, second, None) for first, second in itertools.pairwise(pictures)])

@@ -7,12 +7,12 @@ subclass of :class:`PersonMask` that names it.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any
 
 import numpy as np
 
 from cocon.config.schema import MaskExtraction
 from view_extractors.base import Extractor
-from view_extractors.networks.persons import Persons
 
 
 class PersonMask(Extractor):
@@ -21,41 +21,31 @@ class PersonMask(Extractor):
     view = "mask"
     section = MaskExtraction
 
-    def process(self, batch: Sequence[Persons]) -> list[Persons]:
+    def process(self, batch: Sequence[Any]) -> list[Any]:
         """The persons, unchanged: they are drawn when they are stored."""
         return list(batch)
 
-    def store(self, result: Persons) -> bytes:
-        """Draw the masks at the stored size, and encode them."""
-        return self.encode(mask_picture(result, self.frame_size, self.stored_size))
+    def store(self, result: Any) -> bytes:
+        """Encode the :meth:`confidence`; 255 is a probability of 1."""
+        return self.encode(np.rint(255 * self.confidence(result)).astype(np.uint8)[:, :, None])
 
+    def confidence(self, result: Any) -> np.ndarray:
+        """That a stored pixel shows a person, (h, w): the maximum over persons of score times probability.
 
-def mask_picture(persons: Persons, frame_size: tuple[int, int], stored_size: tuple[int, int]) -> np.ndarray:
-    """The union by confidence: the maximum over persons of score times probability.
+        A stored pixel holds the mean over its area of the bilinearly interpolated masks, which fade to zero
+        within half a cell outside of their boxes.
 
-    A stored pixel holds the mean over its area of the bilinearly interpolated masks, which fade to zero
-    within half a cell outside of their boxes.
-
-    Args:
-        persons: with masks.
-        frame_size: (height, width) of the frame, px.
-        stored_size: (h, w) of the picture, px.
-
-    Returns:
-        ``uint8`` (h, w, 1); 255 is a probability of 1.
-    """
-    assert persons.masks_P is not None
-    height, width = stored_size
-    scale_4 = np.array([width / frame_size[1], height / frame_size[0]] * 2)
-    union_HW = np.zeros(stored_size)
-    for box, score, mask_MN in zip(
-        persons.boxes_P4 * scale_4, persons.scores_P, persons.masks_P, strict=True
-    ):
-        x1, y1, x2, y2 = box
-        rows_HM = _coverage(y1, y2, mask_MN.shape[0], height)
-        columns_WN = _coverage(x1, x2, mask_MN.shape[1], width)
-        np.maximum(union_HW, score * (rows_HM @ mask_MN @ columns_WN.T), out=union_HW)
-    return np.rint(255 * union_HW).astype(np.uint8)[:, :, None]
+        Args:
+            result: persons with masks; a backend with other results overrides this method.
+        """
+        height, width = self.stored_size
+        boxes_P4 = result.boxes_P4 * np.array([width / self.frame_size[1], height / self.frame_size[0]] * 2)
+        union_HW = np.zeros(self.stored_size)
+        for (x1, y1, x2, y2), score, mask_MN in zip(boxes_P4, result.scores_P, result.masks_P, strict=True):
+            rows_HM = _coverage(y1, y2, mask_MN.shape[0], height)
+            columns_WN = _coverage(x1, x2, mask_MN.shape[1], width)
+            np.maximum(union_HW, score * (rows_HM @ mask_MN @ columns_WN.T), out=union_HW)
+        return union_HW
 
 
 def _coverage(start: float, stop: float, cells: int, pixels: int) -> np.ndarray:

@@ -13,7 +13,7 @@ from view_extractors.networks.rcnn import PERSON, Rcnn
 if TYPE_CHECKING:
     import torch
 
-#: The mask head's targets and features are sampled as if pixel i had its centre at i, not at i + .5: what
+#: The mask head's targets and features are sampled as if pixel i had its centre at i, not at i + .5:
 #: its output for a box belongs half a pixel further right and down.
 _SHIFT = 0.5
 
@@ -30,16 +30,10 @@ class MaskRcnn(Rcnn):
         logits_PMM: torch.Tensor = logits_PLMM[:, PERSON]
         return logits_PMM
 
-    def _read(self, logits: torch.Tensor, boxes_P4: torch.Tensor) -> np.ndarray:
-        """Probabilities, float32 (all persons, 28, 28)."""
-        result: np.ndarray = logits.sigmoid().cpu().numpy()
-        return result
-
-    def _persons(
-        self, boxes_P4: np.ndarray, scores_P: np.ndarray, read_P: np.ndarray, scale_2: np.ndarray
-    ) -> Persons:
-        boxes_P4 = (boxes_P4 + np.float32(_SHIFT)) * np.tile(scale_2, 2)
-        return Persons(boxes_P4, scores_P, masks_P=list(read_P))
+    def _persons(self, logits: torch.Tensor, boxes_P4: torch.Tensor, scores_P: np.ndarray) -> Persons:
+        """With probabilities, float32 (28, 28) for each."""
+        masks_P = list(logits.sigmoid().cpu().numpy())
+        return Persons(boxes_P4.numpy() + np.float32(_SHIFT), scores_P, masks_P=masks_P)
 
 
 class MaskRcnnMask(PersonMask):

@@ -98,11 +98,7 @@ class BlazePose(SharedNetwork):
 
     def infer(self, frames: Sequence[np.ndarray]) -> list[Person | None]:
         """Find the person in consecutive RGB frames; None where there is no person."""
-        return [self._track(frame) for frame in frames]
-
-    def _track(self, frame: np.ndarray) -> Person | None:
-        person = self._look(frame, self._crop)
-        return person or self._look(frame, self._detect(frame))
+        return [self._look(frame, self._crop) or self._look(frame, self._detect(frame)) for frame in frames]
 
     def _detect(self, frame: np.ndarray) -> RotatedSquare | None:
         """The crop around the most certain detection, averaged over its neighbours."""
@@ -153,13 +149,9 @@ def refine(points_L2: np.ndarray, heatmaps_HWL: np.ndarray) -> np.ndarray:
     reach = np.arange(-REFINE_RADIUS, REFINE_RADIUS + 1)
     columns_LK, rows_LK = x_L1 + reach, y_L1 + reach
     index_L11 = np.arange(len(points_L2))[:, None, None]
-    last = HEATMAP_PX - 1
-    window_LKK = heatmaps_HWL[
-        rows_LK.clip(0, last)[:, :, None], columns_LK.clip(0, last)[:, None, :], index_L11
-    ]
-    inside_LKK = (rows_LK == rows_LK.clip(0, last))[:, :, None] & (columns_LK == columns_LK.clip(0, last))[
-        :, None, :
-    ]
+    x_LK, y_LK = columns_LK.clip(0, HEATMAP_PX - 1), rows_LK.clip(0, HEATMAP_PX - 1)
+    window_LKK = heatmaps_HWL[y_LK[:, :, None], x_LK[:, None, :], index_L11]
+    inside_LKK = (rows_LK == y_LK)[:, :, None] & (columns_LK == x_LK)[:, None, :]
     weight_LKK = sigmoid(window_LKK) * inside_LKK
     mass_L = np.maximum(weight_LKK.sum(axis=(1, 2)), 1e-9)
     x_L = cell * (weight_LKK.sum(axis=1) * columns_LK).sum(axis=1) / mass_L

@@ -98,9 +98,9 @@ class Detectron2Network(SharedNetwork):
                 found = self._network.inference(inputs, do_postprocess=False)
             return self.read(found, scale_2)
 
+    @abstractmethod
     def detections(self, usual: int) -> int:
         """How many detections of a frame, the best of all classes, the second head reads."""
-        return usual
 
     @abstractmethod
     def read(self, found: Any, scale_2: np.ndarray) -> list[Any]:

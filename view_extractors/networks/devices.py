@@ -101,33 +101,24 @@ def keep_float32(network: torch.nn.Module, names: Iterable[str]) -> None:
     heatmap that move its maximum. The last layers, from which such numbers come, cost little in float32.
 
     Args:
-        network: with the parts.
+        network: with the parts, on its device.
         names: of modules, wherever they are in the network; of a list of modules, for each of them.
     """
-    wanted = set(names)
+    wanted, device = set(names), next(network.parameters()).device
     for path, module in network.named_modules():
         if wanted.intersection([part for part in path.split(".") if not part.isdigit()][-1:]):
-            module.forward = _in_float32(module.forward)
+            module.forward = _in_float32(module.forward, device)
 
 
-def _in_float32(forward: Callable[..., Any]) -> Callable[..., Any]:
+def _in_float32(forward: Callable[..., Any], device: torch.device) -> Callable[..., Any]:
     @functools.wraps(forward)
     def run(*inputs: Any) -> Any:
         import torch
 
-        kind = _first_tensor(inputs).device.type
-        with torch.autocast(kind, enabled=False):
+        with torch.autocast(device.type, enabled=False):
             return forward(*map(_float32, inputs))
 
     return run
-
-
-def _first_tensor(value: Any) -> torch.Tensor:
-    """The first of the tensors in nested lists and tuples."""
-    while isinstance(value, list | tuple):
-        value = value[0]
-    tensor: torch.Tensor = value
-    return tensor
 
 
 def _float32(value: Any) -> Any:
@@ -198,11 +189,9 @@ class OnGpu:
     def __call__(self, pictures: Sequence[np.ndarray]) -> list[np.ndarray]:
         """The network's output for each of some pictures (H, W, 3) of one size."""
         found: list[np.ndarray] = []
-        for rest in range(0, len(pictures), step := self._step(pictures)):
+        pixels = pictures[0].shape[0] * pictures[0].shape[1] if pictures else 1
+        step = at_once(self._device, self._bytes_per_pixel * pixels)
+        for rest in range(0, len(pictures), step):
             pixels_BCHW = upload(np.stack(pictures[rest : rest + step]), self._device)
             found.extend(self._network(pixels_BCHW.permute(0, 2, 3, 1)).cpu().numpy())
         return found
-
-    def _step(self, pictures: Sequence[np.ndarray]) -> int:
-        pixels = pictures[0].shape[0] * pictures[0].shape[1] if pictures else 1
-        return at_once(self._device, self._bytes_per_pixel * pixels)

@@ -7,9 +7,8 @@ weights are TensorFlow Hub's, as a TensorFlow Lite file (Apache-2.0).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
-from pathlib import Path
+from collections.abc import Callable, Sequence
+from functools import partial
 
 import numpy as np
 
@@ -49,7 +48,15 @@ class MoveNet(SharedNetwork):
         self._options = options
         self._tracks = Tracks()
         file = assets.fetch("movenet")
-        self._rows = _on_gpu(file, resources) if resources.device == "cuda" else _on_cpu(file, resources)
+        # From pictures of one size to the network's output for each, float32 (6, 56).
+        self._rows: Callable[[Sequence[np.ndarray]], list[np.ndarray]]
+        if resources.device == "cuda":
+            from view_extractors.networks.movenet_torch import MoveNetMultiPose
+
+            self._rows = OnGpu(MoveNetMultiPose(file), resources, _BYTES_PER_PIXEL)
+        else:
+            networks, shape = Pool(file, resources.threads), (1, PERSONS, 3 * _JOINTS + 5)
+            self._rows = partial(networks.map, lambda network, picture: network(picture)[shape][0])
 
     def start(self) -> None:
         """Reset the tracked persons, at the start of a video."""
@@ -61,7 +68,7 @@ class MoveNet(SharedNetwork):
         size_2 = np.array(pictures[0].shape[:2]) / scaled(frames[0], self._options.frame_long_side)
         size_2 *= frames[0].shape[:2]
         return [
-            self._in_order(replace(read(self._best(rows_P56), size_2), frame=frame))
+            self._in_order(read(self._best(rows_P56), size_2), frame)
             for frame, rows_P56 in zip(frames, self._rows(pictures), strict=True)
         ]
 
@@ -74,12 +81,11 @@ class MoveNet(SharedNetwork):
         result: np.ndarray = rows_P56[best_P][rows_P56[best_P, -1] >= least_P]
         return result
 
-    def _in_order(self, persons: Persons) -> Persons:
+    def _in_order(self, persons: Persons, frame: np.ndarray) -> Persons:
         order_P = np.argsort(self._tracks.follow(persons.boxes_P4))
         assert persons.keypoints_PJ3 is not None
-        return replace(
-            persons, boxes_P4=persons.boxes_P4[order_P], keypoints_PJ3=persons.keypoints_PJ3[order_P]
-        )
+        boxes_P4, keypoints_PJ3 = persons.boxes_P4[order_P], persons.keypoints_PJ3[order_P]
+        return Persons(boxes_P4, persons.scores_P, keypoints_PJ3, frame=frame)
 
 
 def picture_of(frame: np.ndarray, long_side: int) -> np.ndarray:
@@ -115,19 +121,3 @@ def read(rows_P56: np.ndarray, size_2: np.ndarray) -> Persons:
         np.ones(len(rows_P56), np.float32),
         (points_PJ3[:, :, [1, 0, 2]] * np.append(size_2[::-1], 1)).astype(np.float32),
     )
-
-
-Rows = Callable[[Sequence[np.ndarray]], Iterable[np.ndarray]]
-"""From pictures of one size to the network's output for each, float32 (6, 56)."""
-
-
-def _on_cpu(file: Path, resources: Resources) -> Rows:
-    networks = Pool(file, resources.threads)
-    shape = (1, PERSONS, 3 * _JOINTS + 5)
-    return lambda pictures: networks.map(lambda network, picture: network(picture)[shape][0], pictures)
-
-
-def _on_gpu(file: Path, resources: Resources) -> Rows:
-    from view_extractors.networks.movenet_torch import MoveNetMultiPose
-
-    return OnGpu(MoveNetMultiPose(file), resources, _BYTES_PER_PIXEL)

@@ -66,9 +66,7 @@ class OpenMMLabNetwork:
         from mmengine.config import Config
         from mmengine.registry import DefaultScope
 
-        package_file = importlib.import_module(package).__file__
-        assert package_file is not None
-        path = Path(package_file).parent / ".mim" / "configs" / config
+        path = Path(importlib.import_module(package).__path__[0]) / ".mim" / "configs" / config
         self.settings = Config.fromfile(path)
         models = importlib.import_module(f"{package}.registry").MODELS
         with DefaultScope.overwrite_default_scope(package):

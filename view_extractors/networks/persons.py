@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -34,6 +35,26 @@ class Persons:
     frame: np.ndarray | None = None
 
 
+def by_frame(found: Persons, counts: Sequence[int], scale_2: np.ndarray) -> list[Persons]:
+    """The persons of each frame, from those of several frames in a row.
+
+    Args:
+        found: with coordinates in px of a network's input.
+        counts: how many of them each frame has.
+        scale_2: leads from the network's px to the frame's, in x and y.
+    """
+    scale_3, scale_4 = np.append(scale_2, np.float32(1)), np.tile(scale_2, 2)
+    return [
+        Persons(
+            found.boxes_P4[begin:end] * scale_4,
+            found.scores_P[begin:end],
+            None if found.keypoints_PJ3 is None else found.keypoints_PJ3[begin:end] * scale_3,
+            None if found.masks_P is None else found.masks_P[begin:end],
+        )
+        for begin, end in pairwise(np.cumsum([0, *counts]))
+    ]
+
+
 def best_persons(labels: Sequence[torch.Tensor], person: int, limit: int) -> tuple[list[int], torch.Tensor]:
     """Which detections of several frames to take: the first ones that are persons.
 
@@ -47,12 +68,9 @@ def best_persons(labels: Sequence[torch.Tensor], person: int, limit: int) -> tup
     """
     import torch
 
-    sizes = [len(labels_A) for labels_A in labels]
-    starts = np.cumsum([0, *sizes[:-1]])
     # Chosen on the CPU, after one copy: on the device, each frame would wait for the number of its persons.
-    parts = np.split(torch.cat(list(labels)).cpu().numpy(), starts[1:])
-    places = [
-        np.flatnonzero(part == person)[:limit] + start for part, start in zip(parts, starts, strict=True)
-    ]
+    is_person_A = torch.cat(list(labels)).cpu().numpy() == person
+    ends = np.cumsum([0, *map(len, labels)])
+    places = [begin + np.flatnonzero(is_person_A[begin:end])[:limit] for begin, end in pairwise(ends)]
     places_P = torch.from_numpy(np.concatenate(places)).to(labels[0].device)
     return [len(of_frame) for of_frame in places], places_P

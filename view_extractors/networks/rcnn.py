@@ -23,7 +23,7 @@ from view_extractors.networks.devices import (
     torch_device,
     torchvision_models,
 )
-from view_extractors.networks.persons import Persons, best_persons
+from view_extractors.networks.persons import Persons, best_persons, by_frame
 from view_extractors.networks.resizing import scaled
 
 if TYPE_CHECKING:
@@ -104,15 +104,10 @@ class Rcnn(SharedNetwork):
                 logits = self._logits(features, boxes, images.image_sizes)
             # What several frames have found leaves the device in one copy.
             found_P5 = torch.cat([torch.cat(boxes), scores_P[:, None]], dim=1).cpu()
-            read = self._read(logits, found_P5[:, :4])
-        ends = np.cumsum([len(boxes_P4) for boxes_P4 in boxes])[:-1]
+            found = self._persons(logits, found_P5[:, :4], found_P5[:, 4].numpy())
         height, width = images.image_sizes[0]
         scale_2 = np.array([frames[0].shape[1] / width, frames[0].shape[0] / height], np.float32)
-        columns = (np.split(x, ends) for x in (found_P5[:, :4].numpy(), found_P5[:, 4].numpy(), read))
-        return [
-            self._persons(boxes_P4, scores_P, read_P, scale_2)
-            for boxes_P4, scores_P, read_P in zip(*columns, strict=True)
-        ]
+        return by_frame(found, [len(boxes_P4) for boxes_P4 in boxes], scale_2)
 
     def _find(self, features: Any, proposals: Any, sizes: Any) -> tuple[list[torch.Tensor], torch.Tensor]:
         """The best persons: boxes (P, 4) in px of the network's input per frame, and the scores of all."""
@@ -129,11 +124,5 @@ class Rcnn(SharedNetwork):
         """The second head's output for the boxes of all frames together, on the device."""
 
     @abstractmethod
-    def _read(self, logits: torch.Tensor, boxes_P4: torch.Tensor) -> np.ndarray:
-        """What the logits say of each box; the boxes are on the CPU."""
-
-    @abstractmethod
-    def _persons(
-        self, boxes_P4: np.ndarray, scores_P: np.ndarray, read_P: np.ndarray, scale_2: np.ndarray
-    ) -> Persons:
-        """The persons of one frame; ``scale_2`` leads from the network's px to the frame's, in x and y."""
+    def _persons(self, logits: torch.Tensor, boxes_P4: torch.Tensor, scores_P: np.ndarray) -> Persons:
+        """The persons of all frames together, in px of the network's input; the boxes are on the CPU."""

@@ -7,7 +7,6 @@ implementation, with its published weights for the 80 classes of COCO.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 import cv2
@@ -15,6 +14,7 @@ import numpy as np
 
 from view_extractors.networks.devices import at_once, half_precision, keep_float32
 from view_extractors.networks.openmmlab import OpenMMLabNetwork
+from view_extractors.networks.persons import Persons
 from view_extractors.networks.resizing import resized
 
 if TYPE_CHECKING:
@@ -31,19 +31,8 @@ OVERLAP = 0.65
 _FLOAT32 = ("rtm_cls", "rtm_reg")
 #: memory for a picture: tensors take 43 MB in half precision (counted on a CPU), and convolutions need room
 _BYTES = 120 << 20
-
-
-@dataclass(frozen=True)
-class Boxes:
-    """The P persons in one frame, best first.
-
-    Attributes:
-        boxes_P4: float32, x1, y1, x2, y2 in px of the frame; the first pixel's corner is at (0, 0).
-        scores_P: float32, in [0, 1].
-    """
-
-    boxes_P4: np.ndarray
-    scores_P: np.ndarray
+#: what the detector finds: persons without keypoints, best first
+Boxes = Persons
 
 
 class Rtmdet:

@@ -33,6 +33,8 @@ MARGIN = 1.25
 BINS_PER_PX = 2
 #: memory for a crop: tensors take 6 MB in half precision (counted on a CPU), and convolutions need room
 _BYTES = 16 << 20
+#: the index of its frame, and its map from :func:`crop_to_frame`
+Crop = tuple[int, np.ndarray]
 
 
 class RtmPose(SharedNetwork):
@@ -63,15 +65,12 @@ class RtmPose(SharedNetwork):
         """The persons in RGB frames of one size, with keypoints."""
         source = upload(frames, self._device) if is_gpu(self._device) else frames
         found = list(self._detector(source)) if self._detector else list(map(whole_frame, frames))
-        maps = [[crop_to_frame(box) for box in boxes.boxes_P4] for boxes in found]
-        keypoints = iter(self._keypoints(Crops(source, maps)))
-        return [
-            self._persons(boxes, [in_frame(next(keypoints), m) for m in of_frame])
-            for boxes, of_frame in zip(found, maps, strict=True)
-        ]
+        crops = [(index, crop_to_frame(box)) for index, boxes in enumerate(found) for box in boxes.boxes_P4]
+        keypoints = map(in_frame, self._keypoints(source, crops), (to_frame for _, to_frame in crops))
+        return [self._persons(boxes, [next(keypoints) for _ in boxes.boxes_P4]) for boxes in found]
 
-    def _keypoints(self, crops: Crops) -> np.ndarray:
-        """Per crop (17, 3): x, y in pixels of the crop, and a score."""
+    def _keypoints(self, frames: Sequence[np.ndarray] | torch.Tensor, crops: Sequence[Crop]) -> np.ndarray:
+        """Per crop (17, 3): x, y in pixels of the crop, and a score; frames are as for the detector."""
         import torch
 
         step = at_once(self._device, _BYTES)
@@ -79,7 +78,12 @@ class RtmPose(SharedNetwork):
         parts = [torch.zeros(0, 17, 3, device=self._device)]
         with torch.inference_mode():
             for start in range(0, len(crops), step):
-                input_BCHW = self._network.normalise(crops[start : start + step])
+                indices, maps = zip(*crops[start : start + step], strict=True)
+                input_BCHW = self._network.normalise(
+                    cut_out(frames, np.stack(indices), np.stack(maps), CROP_PX[::-1])
+                    if isinstance(frames, torch.Tensor)
+                    else [cut(frames[index], to_frame) for index, to_frame in zip(indices, maps, strict=True)]
+                )
                 with half_precision(self._device):
                     features = module.backbone(input_BCHW)
                 # The head is small, and the places of its maxima are the result.
@@ -91,33 +95,6 @@ class RtmPose(SharedNetwork):
         keypoints_PJ3 = np.array(keypoints, np.float32).reshape(-1, 17, 3)
         sure_P = keypoints_PJ3[:, :, 2].mean(axis=1) >= self._options.score
         return Persons(boxes.boxes_P4[sure_P], boxes.scores_P[sure_P], keypoints_PJ3[sure_P])
-
-
-class Crops:
-    """The crops of all frames in a row, cut out as they are asked for.
-
-    Args:
-        frames: RGB, ``uint8``: (H, W, 3) each, or (B, 3, H, W) on the device.
-        maps: of the persons of each frame, see :func:`crop_to_frame`.
-    """
-
-    def __init__(
-        self, frames: Sequence[np.ndarray] | torch.Tensor, maps: Sequence[Sequence[np.ndarray]]
-    ) -> None:
-        self._frames = frames
-        self._crops = [(index, m) for index, of_frame in enumerate(maps) for m in of_frame]
-
-    def __len__(self) -> int:
-        return len(self._crops)
-
-    def __getitem__(self, part: slice) -> Sequence[np.ndarray] | torch.Tensor:
-        """Some of them: ``uint8`` (256, 192, 3) each, or on the device float32 (N, 3, 256, 192)."""
-        import torch
-
-        if isinstance(self._frames, torch.Tensor):
-            index_N, maps_N23 = (np.stack(column) for column in zip(*self._crops[part], strict=True))
-            return cut_out(self._frames, index_N, maps_N23, CROP_PX[::-1])
-        return [cut(self._frames[index], m) for index, m in self._crops[part]]
 
 
 def whole_frame(frame: np.ndarray) -> Boxes:

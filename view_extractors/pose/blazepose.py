@@ -5,10 +5,10 @@ from __future__ import annotations
 import numpy as np
 
 from view_extractors.networks.blazepose import BlazePose, Person
-from view_extractors.pose.persons import Pose
+from view_extractors.pose.persons import PersonPose
 
 
-class BlazePosePose(Pose):
+class BlazePosePose(PersonPose):
     """17 COCO keypoints of one person; frames without a person have none."""
 
     backend = "blazepose"

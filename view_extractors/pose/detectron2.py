@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from view_extractors.networks.detectron2 import Detectron2Network
-from view_extractors.networks.persons import Persons
+from view_extractors.networks.persons import Persons, by_frame
 from view_extractors.pose.persons import PersonPose, with_certainty
 
 
@@ -27,18 +27,9 @@ class Detectron2KeypointRcnn(Detectron2Network):
         counts, (boxes_P4, scores_P, points_PJ3, logits_PJMM) = self.persons(
             found, ["pred_keypoints", "pred_keypoint_heatmaps"]
         )
-        read = boxes_P4.cpu(), scores_P.cpu(), with_certainty(logits_PJMM, boxes_P4, points_PJ3[:, :, :2])
-        ends = np.cumsum(counts)[:-1]
-        return [
-            Persons(
-                boxes_P4 * np.tile(scale_2, 2),
-                scores_P,
-                keypoints_PJ3=keypoints_PJ3 * np.append(scale_2, np.float32(1)),
-            )
-            for boxes_P4, scores_P, keypoints_PJ3 in zip(
-                *(np.split(np.asarray(x), ends) for x in read), strict=True
-            )
-        ]
+        keypoints_PJ3 = with_certainty(logits_PJMM, boxes_P4, points_PJ3[:, :, :2])
+        persons = Persons(boxes_P4.cpu().numpy(), scores_P.cpu().numpy(), keypoints_PJ3)
+        return by_frame(persons, counts, scale_2)
 
 
 class Detectron2Pose(PersonPose):

@@ -6,7 +6,6 @@ and a subclass of :class:`PersonPose` that names it.
 
 from __future__ import annotations
 
-from abc import abstractmethod
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -16,7 +15,6 @@ from cocon.config.schema import PoseExtraction
 from cocon.registry.views import COCO_KEYPOINTS
 from view_extractors.base import Extractor
 from view_extractors.networks.devices import is_gpu
-from view_extractors.networks.persons import Persons
 from view_extractors.pose.smoothing import Tracks, smooth
 
 if TYPE_CHECKING:
@@ -30,7 +28,7 @@ _SIGMAS_J = (
 _AREA = 0.53
 
 
-class Pose(Extractor):
+class PersonPose(Extractor):
     """17 COCO keypoints of every person, smoothed along time with ``smoothing: one_euro``."""
 
     view = "pose"
@@ -43,9 +41,21 @@ class Pose(Extractor):
         super().start(height, width)
         self._tracks = ()
 
-    @abstractmethod
     def pose(self, result: Any) -> np.ndarray:
-        """Keypoints as fractions of the frame, float32 (P, 17, 3), from the network's result for it."""
+        """The keypoints of one frame as they are stored; a frame without a person has none.
+
+        Args:
+            result: persons with keypoints; a backend with other results overrides this method.
+
+        Returns:
+            ``float32`` (P, 17, 3): x and y as fractions of the frame, and the certainty of the keypoint times
+            that of its person, which is the height of the keypoint's peak in the heatmap.
+        """
+        height, width = self.frame_size
+        pose_PJ3: np.ndarray = result.keypoints_PJ3.reshape(-1, len(COCO_KEYPOINTS), 3).astype(np.float32)
+        pose_PJ3 *= np.array([1 / width, 1 / height, 1], np.float32)
+        pose_PJ3[:, :, 2] *= result.scores_P[:, None]
+        return pose_PJ3
 
     def process(self, batch: Sequence[Any]) -> list[np.ndarray]:
         """Keypoints as fractions of the frame, float32 (P, 17, 3)."""
@@ -55,33 +65,6 @@ class Pose(Extractor):
                 poses, self._tracks, self.frame_size, self.fps, self.settings.one_euro
             )
         return poses
-
-
-class PersonPose(Pose):
-    """17 COCO keypoints of every person; frames without a person have none."""
-
-    def pose(self, result: Persons) -> np.ndarray:
-        """See :func:`pose_array`."""
-        return pose_array(result, self.frame_size)
-
-
-def pose_array(persons: Persons, frame_size: tuple[int, int]) -> np.ndarray:
-    """Keypoints as the pose view stores them.
-
-    Args:
-        persons: with keypoints.
-        frame_size: (height, width) of the frame, px.
-
-    Returns:
-        ``float32`` (P, 17, 3): x and y as fractions of the frame, and the certainty of the keypoint times
-        that of its person, which is the height of the keypoint's peak in the heatmap.
-    """
-    assert persons.keypoints_PJ3 is not None
-    height, width = frame_size
-    pose_PJ3 = persons.keypoints_PJ3.reshape(-1, len(COCO_KEYPOINTS), 3).astype(np.float32)
-    pose_PJ3 *= np.array([1 / width, 1 / height, 1], np.float32)
-    pose_PJ3[:, :, 2] *= persons.scores_P[:, None]
-    return pose_PJ3
 
 
 def keypoint_certainty(logits_PJMN: np.ndarray, boxes_P4: np.ndarray, points_PJ2: np.ndarray) -> np.ndarray:

@@ -26,19 +26,13 @@ class KeypointRcnn(Rcnn):
         logits_PJMM: torch.Tensor = heads.keypoint_predictor(heads.keypoint_head(pooled))
         return logits_PJMM
 
-    def _read(self, logits: torch.Tensor, boxes_P4: torch.Tensor) -> np.ndarray:
-        """Keypoints (all persons, 17, 3) in px of the network's input, with their certainty."""
+    def _persons(self, logits: torch.Tensor, boxes_P4: torch.Tensor, scores_P: np.ndarray) -> Persons:
+        """With keypoints (all persons, 17, 3) in px of the network's input, and their certainty."""
         from torchvision.models.detection.roi_heads import heatmaps_to_keypoints
 
         # It reads the size of each box: from the CPU's copy, because it would wait for the device each time.
         points_PJ2 = heatmaps_to_keypoints(logits, boxes_P4)[0][:, :, :2]
-        return with_certainty(logits, boxes_P4, points_PJ2)
-
-    def _persons(
-        self, boxes_P4: np.ndarray, scores_P: np.ndarray, read_P: np.ndarray, scale_2: np.ndarray
-    ) -> Persons:
-        keypoints_PJ3 = read_P * np.append(scale_2, np.float32(1))
-        return Persons(boxes_P4 * np.tile(scale_2, 2), scores_P, keypoints_PJ3=keypoints_PJ3)
+        return Persons(boxes_P4.numpy(), scores_P, with_certainty(logits, boxes_P4, points_PJ2))
 
 
 class KeypointRcnnPose(PersonPose):

@@ -6,7 +6,7 @@ import pytest
 
 from cocon.config.schema import MaskExtraction
 from cocon.shards.codecs import decode
-from view_extractors.mask.persons import PersonMask, mask_picture
+from view_extractors.mask.persons import PersonMask
 from view_extractors.networks.persons import Persons
 
 
@@ -14,6 +14,14 @@ def persons(boxes, scores=None, masks=None):
     boxes = np.float32(boxes).reshape(-1, 4)
     scores = np.ones(len(boxes), np.float32) if scores is None else np.float32(scores)
     return Persons(boxes, scores, masks_P=masks)
+
+
+def mask_picture(found, frame_size, stored_size):
+    """What is stored, ``uint8`` (h, w, 1)."""
+    mask = PersonMask(MaskExtraction(short_side=min(stored_size)))
+    mask.start(*frame_size)
+    (stored,) = map(mask.store, mask.process([found]))
+    return decode(stored, 1)
 
 
 def test_full_mask_covers_exactly_its_box():

@@ -22,7 +22,6 @@ from cocon.shards.codecs import decode
 from view_extractors.base import Output, Resources, resize
 from view_extractors.flow import raft
 from view_extractors.flow.raft import Raft
-from view_extractors.mask.persons import mask_picture
 from view_extractors.mask.torchvision import MaskRcnn, MaskRcnnMask
 from view_extractors.networks import rcnn
 from view_extractors.pipeline.run import extract
@@ -136,7 +135,9 @@ def test_score_and_number_of_persons_are_limits(make, moving, network):
     (nobody,) = make(network, score=1.0).infer(frames)
     assert nobody.boxes_P4.shape == (0, 4)
     if network is MaskRcnn:
-        assert mask_picture(nobody, (90, 130), (9, 13)).max() == 0
+        extractor = MaskRcnnMask(MaskExtraction(short_side=9))
+        extractor.start(90, 130)
+        assert decode(extractor.store(nobody), 1).max() == 0
     else:
         assert nobody.keypoints_PJ3.shape == (0, 17, 3)
 

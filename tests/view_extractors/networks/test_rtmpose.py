@@ -15,7 +15,7 @@ from cocon.config.schema import MmposeParameters, PoseExtraction
 from view_extractors.base import Resources
 from view_extractors.networks import devices, openmmlab, rtmdet, rtmpose
 from view_extractors.networks.rtmdet import Boxes, Rtmdet, letterbox
-from view_extractors.networks.rtmpose import Crops, RtmPose, crop_to_frame, cut, in_frame, read_bins
+from view_extractors.networks.rtmpose import RtmPose, crop_to_frame, cut, in_frame, read_bins
 from view_extractors.pose.mmpose import MmposePose
 
 pytestmark = pytest.mark.backends
@@ -71,17 +71,17 @@ def test_persons_keep_their_frames(two_persons, moving):
     for index, persons in enumerate(found):
         np.testing.assert_array_equal(persons.boxes_P4, BOXES[: 2 - index % 2])
         for number in range(len(persons.scores_P)):
-            (keypoints,) = two_persons._keypoints(Crops(frames[index:], [[crop_to_frame(BOXES[number])]]))
+            (keypoints,) = two_persons._keypoints(frames[index:], [(0, crop_to_frame(BOXES[number]))])
             expected = in_frame(keypoints, crop_to_frame(BOXES[number]))
             np.testing.assert_allclose(persons.keypoints_PJ3[number], expected, atol=1e-4)
 
 
 def test_batching_equals_one_by_one(network, monkeypatch, moving):
     frames = moving(5, 90, 130, step=7)
-    crops = Crops(frames, [[crop_to_frame(BOXES[0])]] * 5)
-    one_by_one = network._keypoints(crops)
+    crops = [(index, crop_to_frame(BOXES[0])) for index in range(5)]
+    one_by_one = network._keypoints(frames, crops)
     monkeypatch.setattr(rtmpose, "at_once", lambda device, each: 2)
-    batched = network._keypoints(crops)
+    batched = network._keypoints(frames, crops)
     # A random network's maxima are no peaks, so only their heights are compared.
     np.testing.assert_allclose(batched[..., 2], one_by_one[..., 2], atol=1e-4)
 
@@ -146,7 +146,7 @@ def test_the_crop_shows_the_box_with_a_margin():
 
 
 def test_persons_whose_keypoints_are_unsure_are_left_out(two_persons, monkeypatch, moving):
-    def keypoints(crops):
+    def keypoints(frames, crops):
         return [np.full((17, 3), score) for score in np.linspace(0.1, 0.9, len(crops))]
 
     monkeypatch.setattr(two_persons, "_keypoints", keypoints)
@@ -381,7 +381,8 @@ def test_gpu_agrees_with_the_cpu(whole, frames):
     for there, here in zip(made.infer(frames), expected, strict=True):
         assert len(there.scores_P) == len(here.scores_P)
         np.testing.assert_allclose(there.scores_P, here.scores_P, atol=0.15)
-    crops = [crop_to_frame(np.float32([300, 20, 600, 280])), crop_to_frame(np.float32([10, 30, 100, 200]))]
-    here = whole._keypoints(Crops(frames, [crops] * 3))
-    there = made._keypoints(Crops(devices.upload(frames, made._device), [crops] * 3))
+    boxes = np.float32([[300, 20, 600, 280], [10, 30, 100, 200]])
+    crops = [(index, crop_to_frame(box)) for index in range(3) for box in boxes]
+    here = whole._keypoints(frames, crops)
+    there = made._keypoints(devices.upload(frames, made._device), crops)
     assert np.median(np.abs(there - here)[..., :2]) < 1

@@ -6,7 +6,15 @@ import pytest
 from cocon.config.schema import PoseExtraction
 from view_extractors.networks import devices
 from view_extractors.networks.persons import Persons
-from view_extractors.pose.persons import PersonPose, keypoint_certainty, pose_array, with_certainty
+from view_extractors.pose.persons import PersonPose, keypoint_certainty, with_certainty
+
+
+def pose_array(persons, frame_size):
+    """What is stored."""
+    pose = PersonPose(PoseExtraction())
+    pose.start(*frame_size)
+    (stored,) = map(pose.store, pose.process([persons]))
+    return stored
 
 
 def test_keypoints_are_fractions_weighted_by_the_person():
