@@ -7,6 +7,7 @@ import pytest
 
 from cocon.config.schema import FlowExtraction
 from cocon.shards.codecs import decode
+from tests.view_extractors.flow.frames import stored_by
 from view_extractors.flow.base import FlowExtractor, bytes_to_flow, flow_to_bytes, rescale_flow
 
 
@@ -27,17 +28,14 @@ class Constant(FlowExtractor):
         return np.stack(flows)
 
 
-def run(settings, batches, size=(40, 60)):
-    extractor = Constant(FlowExtraction.model_validate(settings))
-    extractor.start(*size)
-    results = [flow for batch in batches for flow in extractor.process(batch)]
-    results += extractor.finish()
-    stored = [decode(extractor.store(result), 2) for result in results]
-    return extractor, [bytes_to_flow(flow, settings["bound"]) for flow in stored]
+def run(count, cuts=(), **settings):
+    """The extractor, and the flow that it stores of so many frames."""
+    extractor = Constant(FlowExtraction(bound=10, **settings))
+    return extractor, bytes_to_flow(stored_by(extractor, frames(count), cuts), 10)
 
 
-def frames(count, size=(40, 60)):
-    return [np.full((*size, 3), 20 * i, np.uint8) for i in range(count)]
+def frames(count):
+    return [np.full((40, 60, 3), 20 * i, np.uint8) for i in range(count)]
 
 
 def test_zero_is_128_and_the_bound_clips():
@@ -58,11 +56,9 @@ def test_rescaling_scales_the_vectors_per_axis():
     np.testing.assert_allclose(scaled, np.broadcast_to([2.0, 6.0], (20, 20, 2)))
 
 
-@pytest.mark.parametrize("batches", [[4], [1, 1, 1, 1], [3, 1]])
-def test_last_frame_repeats_and_batches_do_not_matter(batches):
-    pictures = frames(4)
-    cut = np.split(np.arange(4), np.cumsum(batches)[:-1])
-    extractor, flows = run({"short_side": 40, "bound": 10}, [[pictures[i] for i in part] for part in cut])
+@pytest.mark.parametrize("cuts", [[], [1, 2, 3], [3]])
+def test_last_frame_repeats_and_batches_do_not_matter(cuts):
+    extractor, flows = run(4, cuts, short_side=40)
     assert len(flows) == 4
     np.testing.assert_allclose([flow.mean(axis=(0, 1))[0] for flow in flows], [3, 4, 5, 5], atol=0.05)
     np.testing.assert_array_equal(flows[2], flows[3])
@@ -70,20 +66,19 @@ def test_last_frame_repeats_and_batches_do_not_matter(batches):
 
 
 def test_one_frame_has_zero_flow():
-    _, flows = run({"short_side": 20, "bound": 10}, [frames(1)])
-    assert len(flows) == 1
-    np.testing.assert_array_equal(flows[0], np.zeros((20, 30, 2)))
+    _, flows = run(1, short_side=20)
+    np.testing.assert_array_equal(flows, np.zeros((1, 20, 30, 2)))
 
 
 def test_computed_at_one_size_and_stored_at_another():
-    extractor, flows = run({"short_side": 20, "compute_short_side": 10, "bound": 10}, [frames(2)])
+    extractor, flows = run(2, short_side=20, compute_short_side=10)
     assert extractor.pairs[0][0].shape == (10, 15)
     assert flows[0].shape == (20, 30, 2)
     np.testing.assert_allclose(flows[0].mean(axis=(0, 1)), [6, -2], atol=0.05)
 
 
 def test_videos_do_not_leak_into_each_other():
-    extractor, _ = run({"short_side": 20, "bound": 10}, [frames(3)])
+    extractor, _ = run(3, short_side=20)
     extractor.start(40, 60)
     assert extractor.process(frames(1)) == []
     (last,) = extractor.finish()

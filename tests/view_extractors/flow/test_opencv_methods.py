@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
+from unittest.mock import Mock
+
 import cv2
 import numpy as np
 import pytest
 
 from cocon.config.schema import FlowExtraction
-from cocon.shards.codecs import decode
+from cocon.errors import CoConError
+from tests.view_extractors.flow.frames import grey, stored_by
 from view_extractors.base import Resources
 from view_extractors.flow.base import bytes_to_flow
-from view_extractors.flow.dis import Dis
-from view_extractors.flow.farneback import Farneback
 from view_extractors.registry import extractor_class
 
 BACKENDS = ["tvl1_opencv", "dis", "farneback"]
@@ -25,14 +26,7 @@ def make(backend, **settings):
 
 
 def extract(backend, frames, **settings):
-    extractor = make(backend, **settings)
-    extractor.start(*frames[0].shape[:2])
-    return np.stack(
-        [
-            bytes_to_flow(decode(extractor.store(flow), 2), 8)
-            for flow in [*extractor.process(frames), *extractor.finish()]
-        ]
-    )
+    return bytes_to_flow(stored_by(make(backend, **settings), frames), 8)
 
 
 @pytest.mark.parametrize("backend", BACKENDS)
@@ -54,25 +48,21 @@ def test_still_video_has_zero_flow(backend, moving):
 @pytest.mark.parametrize("backend", BACKENDS)
 @pytest.mark.parametrize("size", [(1, 1), (2, 3), (7, 200), (15, 15)])
 def test_tiny_frames_are_no_trouble(backend, size, moving):
-    extractor = make(backend)
-    pictures = np.stack([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in moving(2, *size)])
-    flows = extractor.flows(pictures)
+    flows = make(backend).flows(grey(moving(2, *size)))
     assert flows.shape == (1, *size, 2)
     assert np.isfinite(flows).all()
+    assert np.isfinite(extract(backend, moving(2, *size), short_side=8)).all()
 
 
 def test_dis_does_not_remember_a_smaller_video(moving):
-    small, pictures = (
-        np.stack([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in moving(2, *size)])
-        for size in ((20, 20), (60, 80))
-    )
+    small, pictures = grey(moving(2, 20, 20)), grey(moving(2, 60, 80))
     fresh, used = make("dis"), make("dis")
     used.flows(small)
     np.testing.assert_array_equal(used.flows(pictures), fresh.flows(pictures))
 
 
 def test_dis_presets_differ_and_threads_do_not_matter(moving):
-    pictures = np.stack([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in moving(2, 96, 128, step=3)])
+    pictures = grey(moving(2, 96, 128, step=3))
     presets = [
         make("dis", dis={"preset": preset}).flows(pictures) for preset in ("ultrafast", "fast", "medium")
     ]
@@ -83,22 +73,46 @@ def test_dis_presets_differ_and_threads_do_not_matter(moving):
 
 
 def test_every_farneback_option_reaches_opencv(monkeypatch):
-    seen = {}
-    monkeypatch.setattr(
-        cv2,
-        "calcOpticalFlowFarneback",
-        lambda first, second, flow, **given: seen.update(given) or np.zeros((*first.shape, 2)),
-    )
+    calculate = Mock(return_value=np.zeros((8, 8, 2)))
+    monkeypatch.setattr(cv2, "calcOpticalFlowFarneback", calculate)
     changed = {"scale_step": 0.6, "levels": 2, "window": 9, "iterations": 4, "neighbourhood": 7, "sigma": 1.5}
-    extractor = Farneback(FlowExtraction.model_validate({"backend": "farneback", "farneback": changed}))
-    extractor.flows(np.zeros((2, 8, 8), np.uint8))
+    make("farneback", farneback=changed).flows(np.zeros((2, 8, 8), np.uint8))
     names = {"scale_step": "pyr_scale", "levels": "levels", "window": "winsize"}
     names |= {"iterations": "iterations", "neighbourhood": "poly_n", "sigma": "poly_sigma"}
-    assert seen == {names[key]: value for key, value in changed.items()} | {"flags": 0}
+    assert calculate.call_args.kwargs == {names[key]: value for key, value in changed.items()} | {"flags": 0}
 
 
 def test_parameters_name_the_used_backend_only():
-    parameters = Dis(FlowExtraction(backend="dis")).parameters
+    parameters = make("dis").parameters
     assert parameters["backend"] == "dis"
     assert parameters["dis"] == {"preset": "medium"}
     assert not {"farneback", "raft", "tvl1_opencv"} & set(parameters)
+
+
+def test_tvl1_has_the_translation_on_average_too(moving):
+    flow_THW2 = extract("tvl1_opencv", moving(3, 48, 64, step=2), short_side=24)
+    np.testing.assert_allclose(flow_THW2[:, 4:-4, 4:-4].mean(axis=(1, 2)), [[-1, 0]] * 3, atol=0.06)
+
+
+def test_every_tvl1_option_reaches_opencv():
+    changed = [
+        ("tau", 0.2, "getTau"),
+        ("lambda", 0.1, "getLambda"),
+        ("theta", 0.4, "getTheta"),
+        ("scales", 3, "getScalesNumber"),
+        ("scale_step", 0.5, "getScaleStep"),
+        ("warps", 2, "getWarpingsNumber"),
+        ("epsilon", 0.02, "getEpsilon"),
+        ("inner_iterations", 7, "getInnerIterations"),
+        ("outer_iterations", 4, "getOuterIterations"),
+        ("median_filter", 3, "getMedianFiltering"),
+    ]
+    method = make("tvl1_opencv", tvl1_opencv={key: value for key, value, _ in changed})._method
+    for key, value, getter in changed:
+        assert getattr(method, getter)() == pytest.approx(value), key
+
+
+def test_other_build_of_opencv_is_named(monkeypatch):
+    monkeypatch.delattr(cv2, "optflow")
+    with pytest.raises(CoConError, match="contrib"):
+        make("tvl1_opencv")

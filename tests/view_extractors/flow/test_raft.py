@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+from unittest.mock import Mock
+
 import numpy as np
 import pytest
 
@@ -9,6 +11,7 @@ import torch
 from cocon.config.schema import FlowExtraction
 from cocon.errors import CoConError
 from cocon.shards.codecs import decode
+from tests.view_extractors.flow.frames import results_of, stored_by
 from view_extractors.base import Resources
 from view_extractors.flow import raft
 from view_extractors.flow.base import bytes_to_flow
@@ -41,9 +44,9 @@ def test_flow_per_pixel_and_pair(no_weights, moving, model):
     assert flow.shape == (2, 130, 150, 2)
     assert flow.dtype == np.float32
     assert np.isfinite(flow).all()
-    stored = [extractor.store(flow) for flow in [*extractor.process(frames), *extractor.finish()]]
+    stored = stored_by(extractor, frames)
     assert len(stored) == 3
-    assert np.abs(bytes_to_flow(decode(stored[0], 2), 20) - np.clip(flow[0], -20, 20)).mean() < 0.5
+    assert np.abs(bytes_to_flow(stored[0], 20) - np.clip(flow[0], -20, 20)).mean() < 0.5
 
 
 @pytest.mark.parametrize("size", [(8, 8), (37, 200), (128, 129), (1, 300)])
@@ -99,7 +102,7 @@ def test_a_gpu_stores_what_a_cpu_stores(no_weights, moving):
         torch.manual_seed(0)
         extractor = prepared(model="small", short_side=65)
         extractor._on_gpu = on_gpu
-        results = [*extractor.process(frames[:3]), *extractor.process(frames[3:]), *extractor.finish()]
+        results = results_of(extractor, frames, [3])
         assert all((result.dtype == np.uint8) == on_gpu for result in results)
         stored.append(np.stack([decode(extractor.store(result), 2) for result in results]).astype(int))
     assert stored[0].shape == (4, 65, 75, 2)
@@ -107,20 +110,13 @@ def test_a_gpu_stores_what_a_cpu_stores(no_weights, moving):
     assert np.abs(stored[1] - stored[0]).max() <= 1
 
 
-def test_every_option_reaches_the_network(no_weights):
-    few, many = prepared(model="small", updates=1), prepared(model="small", updates=3)
-    seen = []
-
-    def network(first, second, updates):
-        seen.append(updates)
-        return [torch.zeros(1, 2, *first.shape[-2:])]
-
-    for extractor in (few, many):
-        extractor._network.forward = network
-        extractor.flows(np.zeros((2, 130, 150, 3), np.uint8))
-    assert seen == [1, 3]
-    assert few.parameters["weights"].startswith("raft_small")
-    assert prepared(model="large").parameters["weights"].startswith("raft_large")
+@pytest.mark.parametrize(("model", "updates"), [("small", 1), ("large", 3)])
+def test_every_option_reaches_the_network(no_weights, model, updates):
+    extractor = prepared(model=model, updates=updates)
+    extractor._network = Mock(wraps=Coordinates())
+    extractor.flows(np.zeros((2, 130, 150, 3), np.uint8))
+    assert [call.args[2] for call in extractor._network.call_args_list] == [updates]
+    assert extractor.parameters["weights"].startswith(f"raft_{model}")
 
 
 def test_memory_grows_with_the_square_of_the_pixels():

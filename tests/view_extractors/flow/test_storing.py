@@ -45,17 +45,11 @@ def test_halves_go_to_the_even_byte_and_the_bound_clips():
     np.testing.assert_array_equal(found[0, :, 0], [128, 130, 128, 255, 1, 255, 1])
 
 
-@pytest.mark.parametrize(
-    ("source", "target"), [(320, 200), (240, 150), (100, 33), (7, 7), (1000, 999), (9, 1)]
-)
-def test_weights_by_area_are_opencvs(source, target):
-    each = np.eye(source, dtype=np.float32)
-    wanted = cv2.resize(each, (target, source), interpolation=cv2.INTER_AREA).T
-    np.testing.assert_allclose(resize_weights(source, target, True), wanted, atol=2e-6)
+SHRINKING = [(320, 200), (240, 150), (100, 33), (7, 7), (1000, 999), (9, 1)]
 
 
-@pytest.mark.parametrize(("source", "target"), [(50, 94), (40, 75), (3, 7), (1, 4)])
-def test_linear_weights_are_opencvs(source, target):
-    each = np.eye(source, dtype=np.float32)
-    wanted = cv2.resize(each, (target, source), interpolation=cv2.INTER_LINEAR).T
-    np.testing.assert_allclose(resize_weights(source, target, False), wanted, atol=2e-6)
+@pytest.mark.parametrize(("source", "target"), [*SHRINKING, (50, 94), (40, 75), (3, 7), (1, 4)])
+def test_weights_are_opencvs(source, target):
+    each, by_area = np.eye(source, dtype=np.float32), target <= source
+    wanted = cv2.resize(each, (target, source), interpolation=cv2.INTER_AREA if by_area else cv2.INTER_LINEAR)
+    np.testing.assert_allclose(resize_weights(source, target, by_area), wanted.T, atol=2e-6)

@@ -2,8 +2,7 @@ from __future__ import annotations
 
 import sys
 import threading
-from collections.abc import Callable
-from itertools import pairwise
+from itertools import islice, pairwise
 
 import cv2
 import numpy as np
@@ -16,7 +15,8 @@ from cocon.shards.codecs import decode as decoded
 from cocon.video import decode
 from tests.view_extractors.conftest import texture
 from tests.view_extractors.flow import tvl1_reference as reference
-from view_extractors.base import Output, Resources, finished
+from tests.view_extractors.flow.frames import grey, results_of, stored_by
+from view_extractors.base import Output, Resources
 from view_extractors.flow.tvl1 import batched, compiled, cpu, on_gpu
 from view_extractors.flow.tvl1.extractor import Tvl1
 from view_extractors.flow.tvl1.iteration import iterate
@@ -29,6 +29,7 @@ from view_extractors.pipeline.run import extract
 from view_extractors.registry import extractor_class
 
 PRESETS = ("exact", "fast")
+NEEDS_CUDA = pytest.mark.skipif(not torch.cuda.is_available(), reason="no CUDA device")
 FEW = Tvl1PresetParameters(scales=3, warps=2, iterations=6, epsilon=0)
 
 
@@ -47,8 +48,10 @@ def deformed(height: int = 100, width: int = 130) -> tuple[np.ndarray, np.ndarra
     return first, second, np.stack([u, v], axis=-1)
 
 
-def grey(frames: list[np.ndarray]) -> np.ndarray:
-    return np.stack([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames])
+def juggling(shared_data, count: int) -> np.ndarray:
+    """The first pictures of a real clip."""
+    path = shared_data / "clips" / "ucf101" / "SoccerJuggling" / "v_SoccerJuggling_g23_c01.avi"
+    return grey(islice(decode(path), count))
 
 
 def error(flow: np.ndarray, truth: np.ndarray) -> float:
@@ -112,16 +115,9 @@ def test_every_option_changes_the_flow():
 
 def test_neither_batches_nor_threads_change_a_bit(moving):
     frames = moving(8, 40, 56)
-    wanted = None
-    for size, threads in ((8, 1), (1, 1), (3, 1), (8, 3), (2, 3)):
-        extractor = ready(threads)
-        extractor.start(40, 56)
-        found = []
-        for first in range(0, 8, size):
-            found += extractor.process(frames[first : first + size])
-        found = np.stack(found + extractor.finish())
-        wanted = found if wanted is None else wanted
-        np.testing.assert_array_equal(found, wanted)
+    wanted = results_of(ready(), frames)
+    for size, threads in ((1, 1), (3, 1), (8, 3), (2, 3)):
+        np.testing.assert_array_equal(results_of(ready(threads), frames, range(size, 8, size)), wanted)
 
 
 # ----------------------------------------------------------------------- the equations, and OpenCV
@@ -186,51 +182,44 @@ def test_as_accurate_as_opencv_and_close_to_it(preset):
     first, second, truth = deformed(150, 200)
     pictures = np.stack([first, second])
     ours = ready(preset=preset).flows(pictures)[0]
-    opencv = Tvl1OpenCv(FlowExtraction(backend="tvl1_opencv"))
-    opencv.prepare(Resources(device="cpu"))
-    theirs = opencv.flows(pictures)[0]
+    theirs = Tvl1OpenCv(FlowExtraction()).flows(pictures)[0]
     assert error(ours, truth) < error(theirs, truth) + 0.01 < 0.1
     assert error(ours, theirs) < 0.1
 
 
 @pytest.mark.parametrize("preset", PRESETS)
 def test_close_to_opencv_on_real_clips(preset, shared_data):
-    path = shared_data / "clips" / "ucf101" / "SoccerJuggling" / "v_SoccerJuggling_g23_c01.avi"
-    pictures = grey([frame for _, frame in zip(range(3), decode(path), strict=False)])[1:]
-    opencv = Tvl1OpenCv(FlowExtraction(backend="tvl1_opencv"))
-    opencv.prepare(Resources(device="cpu"))
-    assert error(ready(preset=preset).flows(pictures), opencv.flows(pictures)) < 0.1
+    pictures = juggling(shared_data, 3)[1:]
+    assert error(ready(preset=preset).flows(pictures), Tvl1OpenCv(FlowExtraction()).flows(pictures)) < 0.1
 
 
 # ------------------------------------------------------------------------ on a GPU, in torch's operations
 
 
-def agree(found_by: Callable[[Scheme], Tvl1OnGpu]) -> None:
+def in_torch(scheme: Scheme, device: str = "cpu") -> Tvl1OnGpu:
+    """By default with a CPU in the GPU's place."""
+    return Tvl1OnGpu(scheme, torch.device(device), batched.refine)
+
+
+class AsOnGpu(Tvl1):
+    """The extractor with a CPU in the GPU's place."""
+
+    def prepare(self, resources):
+        super().prepare(resources)
+        self._queue = FlowQueue(in_torch(self._scheme))
+
+
+@pytest.mark.parametrize("device", ["cpu", pytest.param("cuda", marks=[pytest.mark.gpu, NEEDS_CUDA])])
+@pytest.mark.parametrize("preset", PRESETS)
+def test_torch_agrees_with_the_compiled_loops(preset, device):
     first, second, _ = deformed()
     pictures = np.stack([first, second, first, first])
-    for preset in PRESETS:
-        scheme = scheme_of(Tvl1PresetParameters(preset=preset))
-        ours = np.stack(list(cpu.flows(pictures, scheme)))
-        found = found_by(scheme).flows(pictures)
-        assert found.dtype == np.float32
-        assert error(found, ours) < 1e-3
-        assert np.abs(found - ours).max() < 0.02
-        assert np.abs(found[2]).max() == 0
-
-
-def in_torch(scheme: Scheme) -> Tvl1OnGpu:
-    """With a CPU in the GPU's place."""
-    return Tvl1OnGpu(scheme, torch.device("cpu"), batched.refine)
-
-
-def test_torch_agrees_with_the_compiled_loops():
-    agree(in_torch)
-
-
-@pytest.mark.gpu
-@pytest.mark.skipif(not torch.cuda.is_available(), reason="no CUDA device")
-def test_torch_agrees_on_a_gpu():
-    agree(lambda scheme: Tvl1OnGpu(scheme, torch.device("cuda"), batched.refine))
+    ours = ready(preset=preset).flows(pictures)
+    found = in_torch(scheme_of(Tvl1PresetParameters(preset=preset)), device).flows(pictures)
+    assert found.dtype == np.float32
+    assert error(found, ours) < 1e-3
+    assert np.abs(found - ours).max() < 0.02
+    assert np.abs(found[2]).max() == 0
 
 
 @pytest.mark.parametrize("size", [(1, 1), (2, 3), (7, 60)])
@@ -254,25 +243,18 @@ def test_torch_splits_what_is_too_much_at_once(moving, monkeypatch):
 def test_no_more_pairs_at_once_than_fit_the_gpu(monkeypatch, free):
     asked = []
     monkeypatch.setattr(on_gpu, "at_once", lambda device, each: asked.append(each) or max(1, free // each))
-    gpu = Tvl1OnGpu(scheme_of(FEW), torch.device("cuda"), batched.refine)
-    assert gpu.at_once(20, 30) == max(1, free // asked[0])
+    assert in_torch(scheme_of(FEW), "cuda").at_once(20, 30) == max(1, free // asked[0])
 
 
-@pytest.mark.parametrize("batches", [[0, 6], [0, 2, 3, 6]])
+@pytest.mark.parametrize("cuts", [[], [2, 3]])
 @pytest.mark.parametrize("settings", [{"short_side": 24}, {"short_side": 24, "compute_short_side": 32}])
-def test_a_gpu_stores_what_a_cpu_stores(moving, settings, batches):
-    frames = moving(6, 48, 61, step=2)
+def test_a_gpu_stores_what_a_cpu_stores(moving, settings, cuts):
     stored = []
-    for gpu in (False, True):
-        extractor = Tvl1(FlowExtraction.model_validate({"bound": 4, **settings, "tvl1": FEW}))
+    for kind in (Tvl1, AsOnGpu):
+        extractor = kind(FlowExtraction(bound=4, tvl1=FEW, **settings))
         extractor.prepare(Resources(device="cpu"))
-        extractor._queue = FlowQueue(in_torch(extractor._scheme)) if gpu else None
-        extractor.start(48, 61)
-        results = [r for begin, end in pairwise(batches) for r in extractor.process(frames[begin:end])]
-        results = finished(results + extractor.finish())
-        assert len(results) == 6
-        stored.append(np.stack([decoded(extractor.store(result), 2) for result in results]).astype(int))
-    assert stored[0].shape == (6, 24, 30, 2)
+        stored.append(stored_by(extractor, moving(6, 48, 61, step=2), cuts))
+    assert stored[0].shape == stored[1].shape == (6, 24, 30, 2)
     assert stored[0].std() > 10
     apart = np.abs(stored[1] - stored[0])
     assert apart.max() <= 1
@@ -287,21 +269,13 @@ def test_a_run_on_a_gpu_writes_the_cpus_flow(moving, write_video, tmp_path, monk
     shapes = {1: (32, 48), 4: (32, 48), 13: (32, 48), 5: (40, 60), 6: (32, 48)}
     videos = {str(n): write_video(tmp_path / f"{n}.mp4", moving(n, *shapes[n])) for n in shapes}
     stored = {}
-    for gpu in (False, True):
-        extractor = Tvl1(FlowExtraction.model_validate({"short_side": 16, "bound": 4, "tvl1": FEW}))
-        prepare = extractor.prepare
-
-        def stand_in(resources, extractor=extractor, prepare=prepare, gpu=gpu):
-            prepare(resources)
-            extractor._queue = FlowQueue(in_torch(extractor._scheme)) if gpu else None
-
-        monkeypatch.setattr(extractor, "prepare", stand_in)
-        path = tmp_path / f"{gpu}.h5"
+    for kind in (Tvl1, AsOnGpu):
+        extractor = kind(FlowExtraction(short_side=16, bound=4, tvl1=FEW))
+        path = tmp_path / f"{kind.__name__}.h5"
         extract(videos, [Output(extractor, path)], resources=Resources(device="cpu"), batch_size=3)
-        shard = Shard(path)
-        stored[gpu] = np.concatenate([shard.read(name, list(range(int(name)))) for name in videos])
-    assert stored[False].shape == (29, 16, 24, 2)
-    assert np.abs(stored[True].astype(int) - stored[False]).max() <= 1
+        stored[kind] = np.concatenate([Shard(path).read(name, range(int(name))) for name in videos])
+    assert stored[Tvl1].shape == (29, 16, 24, 2)
+    assert np.abs(stored[AsOnGpu].astype(int) - stored[Tvl1]).max() <= 1
 
 
 def test_while_a_gpu_is_busy_the_next_videos_are_decoded_for_its_next_batch(
@@ -373,11 +347,10 @@ def test_without_triton_a_gpu_computes_in_torch_and_says_so_once(monkeypatch, ca
 
 
 @pytest.mark.gpu
-@pytest.mark.skipif(not torch.cuda.is_available(), reason="no CUDA device")
+@NEEDS_CUDA
 @pytest.mark.parametrize("preset", PRESETS)
 def test_a_gpu_is_as_good_on_real_clips(preset, shared_data):
-    path = shared_data / "clips" / "ucf101" / "SoccerJuggling" / "v_SoccerJuggling_g23_c01.avi"
-    pictures = grey([frame for _, frame in zip(range(9), decode(path), strict=False)])
+    pictures = juggling(shared_data, 9)
     scheme = scheme_of(Tvl1PresetParameters(preset=preset))
     ours = np.stack(list(cpu.flows(pictures, scheme)))
     found = Tvl1OnGpu(scheme, torch.device("cuda")).flows(pictures)
@@ -388,16 +361,11 @@ def test_a_gpu_is_as_good_on_real_clips(preset, shared_data):
 def photometric(pictures: np.ndarray, flows: np.ndarray) -> float:
     """Mean difference between each picture and the next one moved back, grey levels."""
     y, x = np.mgrid[: pictures.shape[1], : pictures.shape[2]].astype(np.float32)
-    return float(
-        np.mean(
-            [
-                np.abs(cv2.remap(second.astype(np.float32), x + u, y + v, cv2.INTER_LINEAR) - first).mean()
-                for (first, second), (u, v) in zip(
-                    pairwise(pictures), flows.transpose(0, 3, 1, 2), strict=True
-                )
-            ]
-        )
-    )
+    moved_back = [
+        cv2.remap(second.astype(np.float32), x + flow[..., 0], y + flow[..., 1], cv2.INTER_LINEAR)
+        for second, flow in zip(pictures[1:], flows, strict=True)
+    ]
+    return float(np.abs(np.stack(moved_back) - pictures[:-1]).mean())
 
 
 @pytest.mark.parametrize("width", [1, 3, 5])
@@ -420,18 +388,13 @@ def test_without_a_place_for_the_cache_every_process_compiles_for_itself(monkeyp
     assert compiled.compiled(abs) is abs
 
 
-def test_kernels_that_compute_something_else_are_found_out():
-    def slightly_off(level, flow, dual, scheme, number):
+@pytest.mark.parametrize("wrong_by", [0.02, float("nan")])
+def test_kernels_that_compute_something_else_are_found_out(wrong_by):
+    def wrong(level, flow, dual, scheme, number):
         flow, dual = batched.refine(level, flow, dual, scheme, number)
-        flow[:, 0, 3, 5] += 0.02
+        flow[:, 0, 3, 5] += wrong_by if number == 0 else 0
         return flow, dual
 
     on_gpu.check(batched.refine, torch.device("cpu"))
     with pytest.raises(ArithmeticError, match=r"px away from the correct flow"):
-        on_gpu.check(slightly_off, torch.device("cpu"))
-
-    def no_number(level, flow, dual, scheme, number):
-        return flow * float("nan"), dual
-
-    with pytest.raises(ArithmeticError):
-        on_gpu.check(no_number, torch.device("cpu"))
+        on_gpu.check(wrong, torch.device("cpu"))

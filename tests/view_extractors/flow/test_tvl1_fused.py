@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
-from collections import Counter
+from collections import Counter, defaultdict
+from functools import partial
 from itertools import pairwise
 
 import cv2
@@ -187,21 +189,6 @@ def test_where_there_is_no_gradient_nothing_overflows():
 # --------------------------------------------------------------------------------------------- what it costs
 
 
-class Launches:
-    """In a kernel's place: counts its launches, and lets every pair move."""
-
-    def __init__(self, count: Counter, name: str) -> None:
-        self._count, self._name = count, name
-
-    def __getitem__(self, grid):
-        return self._launch
-
-    def _launch(self, *arguments, **options):
-        self._count[self._name] += 1
-        if self._name == "_moves":
-            arguments[1].fill_(1)
-
-
 class Operations(TorchDispatchMode):
     """Counts torch's operations that compute something."""
 
@@ -210,19 +197,8 @@ class Operations(TorchDispatchMode):
         self.count = 0
 
     def __torch_dispatch__(self, function, types, args=(), kwargs=None):
-        views = (
-            "view",
-            "empty",
-            "slice",
-            "select",
-            "unsqueeze",
-            "permute",
-            "expand",
-            "alias",
-            "detach",
-            "as_strided",
-        )
-        self.count += not any(name in str(function) for name in views)
+        views = "view|empty|slice|select|unsqueeze|permute|expand|alias|detach|as_strided"
+        self.count += not re.search(views, str(function))
         return function(*args, **kwargs or {})
 
 
@@ -230,8 +206,15 @@ class Operations(TorchDispatchMode):
 def test_launches_of_a_batch(preset, most, monkeypatch):
     """At most one per four iterations and two per warp, whatever the number of pairs."""
     count: Counter = Counter()
+
+    def launch(name, *arguments, **options):
+        """In a kernel's place, for any grid: counts its launches, and lets every pair move."""
+        count[name] += 1
+        if name == "_moves":
+            arguments[1].fill_(1)
+
     for module, name in ((iteration, "_iterate"), (warping, "_linearise"), (iteration, "_moves")):
-        monkeypatch.setattr(module, name, Launches(count, name))
+        monkeypatch.setattr(module, name, defaultdict(lambda name=name: partial(launch, name)))
     scheme = scheme_of(Tvl1PresetParameters(preset=preset))
     levels = range(len(scheme.sizes(240, 320)))
     pictures = torch.zeros(4, 240, 320)

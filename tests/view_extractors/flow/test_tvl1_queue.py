@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -110,10 +111,7 @@ def test_an_error_reaches_everyone_in_its_batch_and_nobody_else(gpu: Gpu) -> Non
 
 
 def test_an_error_of_any_kind_leaves_nobody_waiting(gpu: Gpu, monkeypatch: pytest.MonkeyPatch) -> None:
-    def fails(height: int, width: int) -> int:
-        raise RuntimeError("the device is gone")
-
-    monkeypatch.setattr(gpu, "at_once", fails)
+    monkeypatch.setattr(gpu, "at_once", Mock(side_effect=RuntimeError("the device is gone")))
     queue = FlowQueue(gpu)  # type: ignore[arg-type]
     for _ in range(2):
         with pytest.raises(RuntimeError, match="the device is gone"):

@@ -69,10 +69,5 @@ def test_a_box_without_area_is_no_person():
 
 
 def test_frames_without_persons():
-    class Mask(PersonMask):
-        backend = "test"
-
-    mask = Mask(MaskExtraction(short_side=10))
-    mask.start(40, 60)
-    (stored,) = map(mask.store, mask.process([persons([], masks=[])]))
-    np.testing.assert_array_equal(decode(stored, 1), np.zeros((10, 15, 1)))
+    nobody = mask_picture(persons([], masks=[]), (40, 60), (10, 15))
+    np.testing.assert_array_equal(nobody, np.zeros((10, 15, 1)))

@@ -48,15 +48,16 @@ def test_a_square_apart_from_the_frame_is_black(square):
     assert cut_out(np.full((50, 60, 3), 255, np.uint8), np.array(square)).max() == 0
 
 
-def everything(pictures):
-    """Stands for the network: whatever is not black is a person."""
-    return [picture[:, :, 0] / np.float32(255) for picture in pictures]
+def started(size, **options):
+    """With a stand-in for the network: whatever is not black is a person."""
+    extractor = SelfieMask(MaskExtraction(short_side=50, selfie=options))
+    extractor._masks = lambda pictures: [picture[:, :, 0] / np.float32(255) for picture in pictures]
+    extractor.start(*size)
+    return extractor
 
 
 def test_masks_are_drawn_where_the_squares_are():
-    extractor = SelfieMask(MaskExtraction.model_validate({"short_side": 50, "selfie": {"margin": 1}}))
-    extractor._masks = everything
-    extractor.start(100, 160)
+    extractor = started((100, 160), margin=1)
     frame = np.zeros((100, 160, 3), np.uint8)
     frame[20:84, 40:72], frame[30:70, 110:150], frame[0:10, 0:10] = 255, 255, 255
     boxes = np.array([[40, 20, 72, 84], [110, 30, 150, 70]], np.float32)
@@ -75,13 +76,8 @@ def test_masks_are_drawn_where_the_squares_are():
 
 
 def test_masks_are_no_finer_than_what_is_stored():
-    extractor = SelfieMask(MaskExtraction(short_side=50))
-    extractor._masks = everything
-    extractor.start(200, 200)
-    persons = Persons(
-        np.array([[50, 50, 130, 130]], np.float32), np.ones(1), frame=np.zeros((200, 200, 3), np.uint8)
-    )
-    (found,) = extractor.process([persons])
+    persons = Persons(np.float32([[50, 50, 130, 130]]), np.ones(1), frame=np.zeros((200, 200, 3), np.uint8))
+    (found,) = started((200, 200)).process([persons])
     assert found.masks_P[0].shape == (44, 44), "a square of 88 px in the frame has 22 px as stored"
 
 

@@ -1,7 +1,8 @@
-"""Networks on a CPU as on a GPU: frames scaled by torch, and half precision."""
+"""Networks on a CPU as on a GPU: frames scaled by torch, and half precision. Missing packages."""
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -38,3 +39,16 @@ def as_on_a_gpu(monkeypatch) -> Iterator[Callable[[str], None]]:
 
     with SumsInFloat32():
         yield start
+
+
+@pytest.fixture
+def forget(monkeypatch) -> Callable[..., None]:
+    """What other tests may have imported of a package is forgotten for a while; it may be missing then."""
+
+    def forget(package: str, missing: bool = False) -> None:
+        for name in [name for name in sys.modules if name.partition(".")[0] == package]:
+            monkeypatch.delitem(sys.modules, name)
+        if missing:
+            monkeypatch.setitem(sys.modules, package, None)
+
+    return forget

@@ -7,7 +7,7 @@ that it is given, so that a wrong order of channels, scale or offset shows.
 from __future__ import annotations
 
 from importlib.util import find_spec
-from types import ModuleType, SimpleNamespace
+from types import SimpleNamespace
 from typing import Any
 
 import numpy as np
@@ -18,22 +18,8 @@ OTHER_PERSON_RGB = (240, 40, 240)
 BALL_RGB = (40, 40, 240)
 CLASSES = ((PERSON_RGB, 0, 0.9), (OTHER_PERSON_RGB, 0, 0.85), (BALL_RGB, 32, 0.95))
 DIVISIBLE_BY = 32
-
-
-class Boxes:
-    """As detectron2.structures.Boxes: float32 (N, 4)."""
-
-    def __init__(self, tensor: torch.Tensor) -> None:
-        self.tensor = tensor
-
-
-class Instances:
-    """As detectron2.structures.Instances: fields of one length, and the size (h, w) of the picture."""
-
-    def __init__(self, image_size: tuple[int, int], **fields: Any) -> None:
-        self.image_size = image_size
-        for name, value in fields.items():
-            setattr(self, name, value)
+#: as in detectron2.structures: ``tensor``, float32 (N, 4); and fields of one length, ``image_size`` (h, w)
+Boxes = Instances = SimpleNamespace
 
 
 class Pooler(torch.nn.Module):
@@ -67,12 +53,7 @@ class FakeNetwork(torch.nn.Module):
         self.pictures: list[torch.Tensor] = []
         self.second_head: list[int] = []
 
-    def inference(
-        self,
-        batched_inputs: list[dict[str, Any]],
-        detected_instances: Any = None,
-        do_postprocess: bool = True,
-    ) -> Any:
+    def inference(self, batched_inputs: list[dict[str, Any]], *, do_postprocess: bool = True) -> Any:
         assert not self.training
         assert not do_postprocess
         self.batches.append(len(batched_inputs))
@@ -118,7 +99,7 @@ class FakeNetwork(torch.nn.Module):
         order = torch.tensor(scores).argsort(descending=True)[: self.settings.TEST.DETECTIONS_PER_IMAGE]
         self.second_head.append(len(order))
         fields = {
-            "pred_boxes": Boxes(boxes_N4[order]),
+            "pred_boxes": Boxes(tensor=boxes_N4[order]),
             "pred_classes": torch.tensor(classes, dtype=torch.int64)[order],
             "scores": torch.tensor(scores)[order],
         }
@@ -126,8 +107,8 @@ class FakeNetwork(torch.nn.Module):
             # The left half of every box is certain, the right half doubtful.
             mask = torch.ones(len(order), 1, 28, 28)
             mask[..., 14:] = 0.25
-            return Instances(size, **fields, pred_masks=mask)
-        return Instances(size, **fields, **self._keypoints(boxes_N4[order]))
+            return Instances(image_size=size, **fields, pred_masks=mask)
+        return Instances(image_size=size, **fields, **self._keypoints(boxes_N4[order]))
 
     @staticmethod
     def _keypoints(boxes_N4: torch.Tensor) -> dict[str, torch.Tensor]:
@@ -165,18 +146,8 @@ class FakePicture:
         return resized_BCHW[0].permute(1, 2, 0).numpy()
 
 
-def pillow() -> dict[str, ModuleType]:
-    """Pillow's modules that we import, unless it is installed."""
-    if find_spec("PIL"):
-        return {}
-    package, image = ModuleType("PIL"), ModuleType("PIL.Image")
-    image.fromarray = FakePicture  # type: ignore[attr-defined]
-    image.BILINEAR = 2  # type: ignore[attr-defined]
-    return {module.__name__: module for module in (package, image)}
-
-
-def modules(built: list[FakeNetwork]) -> dict[str, ModuleType]:
-    """The package's modules that we import; networks are noted in ``built``."""
+def modules(built: list[FakeNetwork]) -> dict[str, SimpleNamespace]:
+    """The modules that we import, Pillow's unless it is installed; networks are noted in ``built``."""
 
     def get_config(config_path: str, trained: bool = False) -> SimpleNamespace:
         assert not trained, "that would download weights without our pinned hash"
@@ -196,7 +167,9 @@ def modules(built: list[FakeNetwork]) -> dict[str, ModuleType]:
         built.append(FakeNetwork(settings))
         return built[-1].to(settings.MODEL.DEVICE)
 
-    package, zoo, modeling = (ModuleType(f"detectron2{name}") for name in ("", ".model_zoo", ".modeling"))
-    zoo.get_config = get_config  # type: ignore[attr-defined]
-    modeling.build_model = build_model  # type: ignore[attr-defined]
-    return {module.__name__: module for module in (package, zoo, modeling)} | pillow()
+    pillow = {} if find_spec("PIL") else {"PIL.Image": SimpleNamespace(fromarray=FakePicture, BILINEAR=2)}
+    return {
+        "detectron2.model_zoo": SimpleNamespace(get_config=get_config),
+        "detectron2.modeling": SimpleNamespace(build_model=build_model),
+        **pillow,
+    }

@@ -1,7 +1,5 @@
 from __future__ import annotations
 
-import builtins
-
 import numpy as np
 import pytest
 
@@ -31,9 +29,10 @@ right_ankle left_heel right_heel left_foot_index right_foot_index
 """
 
 
-def person(to_frame, logits=None, keypoints=None):
-    logits = np.full((CROP_PX, CROP_PX), 20, np.float32) if logits is None else logits
-    return Person(np.zeros((17, 3), np.float32) if keypoints is None else keypoints, logits, to_frame)
+def person(to_frame):
+    """One who fills the crop, with all keypoints at (50, 90) px."""
+    keypoints = np.tile(np.float32([50, 90, 0.5]), (17, 1))
+    return Person(keypoints, np.full((CROP_PX, CROP_PX), 20, np.float32), to_frame)
 
 
 def test_landmarks_are_mapped_to_coco_by_name():
@@ -81,24 +80,20 @@ def test_refinement_agrees_with_a_slow_one():
         if not (0 <= column < 64 and 0 <= row < 64):
             continue
         cells = [
-            (1 / (1 + np.exp(-heatmaps[r, c, j])), c, r)
+            (c, r)
             for r in range(max(0, row - 3), min(64, row + 4))
             for c in range(max(0, column - 3), min(64, column + 4))
         ]
-        if max(weight for weight, _, _ in cells) >= 0.5:
-            mass = sum(weight for weight, _, _ in cells)
-            expected[j] = [
-                4 * sum(w * c for w, c, _ in cells) / mass,
-                4 * sum(w * r for w, _, r in cells) / mass,
-            ]
+        weights = [1 / (1 + np.exp(-heatmaps[r, c, j])) for c, r in cells]
+        if max(weights) >= 0.5:
+            expected[j] = 4 * np.average(cells, axis=0, weights=weights)
     np.testing.assert_allclose(refine(points, heatmaps), expected, rtol=1e-5)
 
 
 def test_keypoints_are_fractions_of_the_frame():
     extractor = BlazePosePose(PoseExtraction())
     extractor.start(120, 200)
-    keypoints = np.tile(np.float32([50, 90, 0.5]), (17, 1))
-    found, nobody = extractor.process([person(np.eye(2, 3), keypoints=keypoints), None])
+    found, nobody = extractor.process([person(np.eye(2, 3)), None])
     assert found.shape == (1, 17, 3)
     np.testing.assert_allclose(found[0, 0], [0.25, 0.75, 0.5])
     assert nobody.shape == (0, 17, 3)
@@ -125,15 +120,8 @@ def test_pixel_centres_of_a_doubling():
     np.testing.assert_allclose(doubling @ [0, 0, 1], [0.5, 0.5])
 
 
-def test_missing_interpreter_is_named(blazepose_weights, monkeypatch):
-    real = builtins.__import__
-
-    def without(name, *args, **kwargs):
-        if name.startswith("ai_edge_litert"):
-            raise ImportError(name)
-        return real(name, *args, **kwargs)
-
-    monkeypatch.setattr(builtins, "__import__", without)
+def test_missing_interpreter_is_named(blazepose_weights, forget):
+    forget("ai_edge_litert", missing=True)
     with pytest.raises(AssetError, match="ai-edge-litert"):
         BlazePose(None, Resources())
 

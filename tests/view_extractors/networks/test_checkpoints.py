@@ -37,59 +37,52 @@ def network() -> torch.nn.Module:
     return torch.nn.Sequential(torch.nn.Conv2d(3, 4, 3), torch.nn.BatchNorm2d(4))
 
 
-@pytest.mark.parametrize("zipped", [True, False])
-def test_tensors_are_read_and_nothing_is_executed(network, tmp_path, zipped):
-    path, trace = tmp_path / "a.pth", tmp_path / "trace"
+def saved(folder, kind, tensors, **others):
+    """A checkpoint in one of torch's two formats, or with arrays as Detectron2 writes it."""
+    path = folder / ("a.pkl" if kind == "pkl" else "a.pth")
+    if kind == "pkl":
+        arrays = {name: tensor.numpy() for name, tensor in tensors.items()}
+        path.write_bytes(pickle.dumps({"model": arrays, **others}, protocol=2))
+    else:
+        torch.save({"state_dict": tensors, **others}, path, _use_new_zipfile_serialization=kind == "zip")
+    return path
+
+
+@pytest.mark.parametrize("kind", ["zip", "legacy", "pkl"])
+def test_tensors_are_read_and_nothing_is_executed(network, tmp_path, kind):
+    trace = tmp_path / "trace"
     meta = {"evil": Evil(trace), "meta": Meta(), "palette": np.arange(6), "classes": ("person",)}
-    torch.save(
-        {"meta": meta, "state_dict": network.state_dict()}, path, _use_new_zipfile_serialization=zipped
-    )
-    read = read_tensors(path)
+    path = saved(tmp_path, kind, network.state_dict(), meta=meta, __author__="someone", evil=Evil(trace))
+    torch.testing.assert_close(read_tensors(path), network.state_dict())
     assert not trace.exists()
-    assert read.keys() == network.state_dict().keys()
-    for name, tensor in network.state_dict().items():
-        torch.testing.assert_close(read[name], tensor)
-
-
-def test_detectron2_writes_arrays(network, tmp_path):
-    path, trace = tmp_path / "a.pkl", tmp_path / "trace"
-    arrays = {name: tensor.numpy() for name, tensor in network.state_dict().items()}
-    path.write_bytes(
-        pickle.dumps({"model": arrays, "__author__": "someone", "evil": Evil(trace)}, protocol=2)
-    )
-    read = read_tensors(path)
-    assert not trace.exists()
-    for name, tensor in network.state_dict().items():
-        torch.testing.assert_close(read[name], tensor)
 
 
 def test_an_evil_weight_is_no_weight(tmp_path):
-    path, trace = tmp_path / "a.pth", tmp_path / "trace"
-    torch.save({"state_dict": {"weight": Evil(trace)}}, path)
     with pytest.raises(AssetError, match="contains no tensors"):
-        read_tensors(path)
-    assert not trace.exists()
-
-
-def published(monkeypatch, path, tensors) -> None:
-    torch.save({"state_dict": tensors}, path)
-    monkeypatch.setattr(checkpoints, "resolve", lambda name: path)
+        read_tensors(saved(tmp_path, "zip", {"weight": Evil(tmp_path / "trace")}))
+    assert not (tmp_path / "trace").exists()
 
 
 def test_weights_are_loaded(network, tmp_path, monkeypatch):
-    wanted = {name: torch.full_like(tensor, 3) for name, tensor in network.state_dict().items()}
-    del wanted["1.num_batches_tracked"]
-    published(monkeypatch, tmp_path / "a.pth", wanted | {"anchors": torch.zeros(2)})
+    tensors = {name: torch.full_like(tensor, 3) for name, tensor in network.state_dict().items()}
+    del tensors["1.num_batches_tracked"]
+    tensors["anchors"] = torch.zeros(2)
+    monkeypatch.setattr(checkpoints, "resolve", lambda name: saved(tmp_path, "zip", tensors))
     load_published(network, "any")
     assert all((parameter == 3).all() for parameter in network.parameters())
 
 
-def test_weights_of_another_network_are_named(network, tmp_path, monkeypatch):
-    published(monkeypatch, tmp_path / "a.pth", {"0.weight": torch.zeros(4, 3, 3, 3)})
-    with pytest.raises(AssetError, match=r"another network: it lacks 0\.bias"):
-        load_published(network, "any")
-    published(monkeypatch, tmp_path / "a.pth", {"0.weight": torch.zeros(9, 3, 3, 3)})
-    with pytest.raises(AssetError, match="another network"):
+@pytest.mark.parametrize(
+    ("tensors", "message"),
+    [
+        ({"0.weight": torch.zeros(4, 3, 3, 3)}, r"another network: it lacks 0\.bias"),
+        ({"0.weight": torch.zeros(9, 3, 3, 3)}, "another network"),
+        ({"0.bias": torch.full((4,), torch.nan)}, r"weights that are not finite numbers: 0\.bias"),
+    ],
+)
+def test_wrong_weights_are_named(network, tmp_path, monkeypatch, tensors, message):
+    monkeypatch.setattr(checkpoints, "resolve", lambda name: saved(tmp_path, "zip", tensors))
+    with pytest.raises(AssetError, match=message):
         load_published(network, "any")
 
 
@@ -110,18 +103,7 @@ def test_something_else_in_place_of_weights(tmp_path, content, suffix):
 
 @pytest.mark.parametrize("kind", ["zip", "legacy", "pkl"])
 def test_damaged_checkpoints_get_a_sentence(tmp_path, kind):
-    path = tmp_path / ("a.pkl" if kind == "pkl" else "a.pth")
-    if kind == "pkl":
-        path.write_bytes(pickle.dumps({"model": {"a": np.ones((3, 4), np.float32)}}, protocol=2))
-    else:
-        tensors = {"state_dict": {"a": torch.ones(3, 4)}}
-        torch.save(tensors, path, _use_new_zipfile_serialization=kind == "zip")
+    path = saved(tmp_path, kind, {"a": torch.ones(3, 4)})
     for damaged in mutants(path.read_bytes(), 60):
         # Its sha256 is compared before; here it only must not end with another error than ours.
         refused(path, damaged, lambda: read_tensors(path), lambda found: True)
-
-
-def test_weights_that_are_not_finite_are_refused(network, tmp_path, monkeypatch):
-    published(monkeypatch, tmp_path / "a.pth", network.state_dict() | {"0.bias": torch.full((4,), torch.nan)})
-    with pytest.raises(AssetError, match=r"weights that are not finite numbers: 0\.bias"):
-        load_published(network, "any")

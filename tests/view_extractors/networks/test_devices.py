@@ -1,7 +1,5 @@
 from __future__ import annotations
 
-import sys
-
 import numpy as np
 import pytest
 import torch
@@ -44,16 +42,12 @@ def test_the_cpu_is_asked_for_or_all_there_is(threads, monkeypatch):
     assert "cpu" in error.value.hint
 
 
-def test_pictures_keep_their_pixels():
+@pytest.mark.parametrize("given_as", [np.asarray, list])
+def test_pictures_keep_their_pixels(given_as):
     pictures = np.random.default_rng(0).integers(0, 256, (2, 4, 6, 3), np.uint8)[:, :, ::-1]
-    pixels = upload(pictures, torch.device("cpu"))
+    pixels = upload(given_as(pictures), torch.device("cpu"))
     assert pixels.shape == (2, 3, 4, 6)
     np.testing.assert_array_equal(pixels.permute(0, 2, 3, 1).numpy(), pictures)
-
-
-def test_pictures_may_come_one_by_one():
-    pictures = np.random.default_rng(0).integers(0, 256, (2, 4, 6, 3), np.uint8)
-    np.testing.assert_array_equal(upload(list(pictures), torch.device("cpu")).permute(0, 2, 3, 1), pictures)
 
 
 @pytest.mark.filterwarnings("ignore:CUDA is not available")
@@ -132,23 +126,18 @@ def test_a_gpu_takes_what_fits_into_half_of_its_free_memory(monkeypatch):
     ("missing", "message"),
     [("mmpose", "the package mmpose, which is not installed"), ("mmcv", "which needs the module mmcv")],
 )
-def test_the_missing_package_of_openmmlab_is_named(missing, message, monkeypatch, tmp_path):
+def test_the_missing_package_of_openmmlab_is_named(missing, message, forget, monkeypatch, tmp_path):
     (tmp_path / "mmpose.py").write_text("import mmcv")
     monkeypatch.syspath_prepend(tmp_path)
-    for name in list(sys.modules):
-        if name.partition(".")[0] in ("mmpose", "mmcv"):
-            monkeypatch.delitem(sys.modules, name)
-    monkeypatch.setitem(sys.modules, missing, None)
+    forget("mmpose")
+    forget(missing, missing=True)
     with pytest.raises(CoConError, match=f"the backend 'mmpose' needs .*{message}"):
         import_packages()
 
 
 @pytest.mark.parametrize("backend", ["raft", "torchvision mask", "torchvision pose"])
-def test_missing_package_is_named(backend, monkeypatch):
-    monkeypatch.setitem(sys.modules, "torchvision", None)
-    for name in list(sys.modules):
-        if name.startswith("torchvision."):
-            monkeypatch.delitem(sys.modules, name)
+def test_missing_package_is_named(backend, forget):
+    forget("torchvision", missing=True)
     start = {
         "raft": lambda: Raft(FlowExtraction(backend="raft")).prepare(Resources()),
         "torchvision mask": lambda: MaskRcnn(RcnnParameters(), Resources()),

@@ -1,6 +1,6 @@
 from __future__ import annotations
 
-import builtins
+import sys
 import threading
 from pathlib import Path
 
@@ -12,15 +12,9 @@ from cocon.files import assets
 from view_extractors.networks.litert import LiteRt, Pool
 
 
-def test_missing_interpreter_is_named(monkeypatch):
-    real = builtins.__import__
-
-    def without(name, *args, **kwargs):
-        if name.startswith("ai_edge_litert"):
-            raise ModuleNotFoundError("No module named 'ai_edge_litert'", name="ai_edge_litert")
-        return real(name, *args, **kwargs)
-
-    monkeypatch.setattr(builtins, "__import__", without)
+def test_missing_interpreter_is_named(forget, monkeypatch):
+    forget("ai_edge_litert")
+    monkeypatch.setattr(sys, "path", [])
     with pytest.raises(
         AssetError, match=r"a\.tflite needs the package ai-edge-litert, which is not installed"
     ):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -162,10 +163,7 @@ FRAME, INPUT, STORED = (120, 180), (240, 360), (40, 60)
 def test_perfect_mask_head_gives_the_true_mask(make, moving, monkeypatch, box):
     """A head that says exactly what torchvision trains it to say: the stored mask is the person's."""
     y, x = np.mgrid[: INPUT[0], : INPUT[1]] + 0.5
-    centre, radii = (
-        ((box[0] + box[2]) / 2, (box[1] + box[3]) / 2),
-        ((box[2] - box[0]) / 2, (box[3] - box[1]) / 2),
-    )
+    centre, radii = np.add(box[:2], box[2:]) / 2, np.subtract(box[2:], box[:2]) / 2
     true = (((x - centre[0]) / radii[0]) ** 2 + ((y - centre[1]) / radii[1]) ** 2 < 1).astype(np.float32)
     target = project_masks_on_boxes(
         torch.from_numpy(true)[None], torch.tensor([box]), torch.tensor([0]), 28
@@ -218,15 +216,9 @@ def test_perfect_keypoint_head_gives_the_true_points(make, moving, monkeypatch):
 
 def test_other_classes_are_no_persons(make, moving, monkeypatch):
     made = make(MaskRcnn)
-    with monkeypatch.context() as patch:
-        plant(
-            patch,
-            made,
-            [[0.0, 0, 9, 9], [1, 2, 30, 40], [2, 2, 9, 9]],
-            labels=[3, 1, 90],
-            scores=[0.9, 0.8, 0.7],
-        )
-        (found,) = made.infer(moving(1, 90, 130))
+    boxes = [[0.0, 0, 9, 9], [1, 2, 30, 40], [2, 2, 9, 9]]
+    plant(monkeypatch, made, boxes, labels=[3, 1, 90], scores=[0.9, 0.8, 0.7])
+    (found,) = made.infer(moving(1, 90, 130))
     np.testing.assert_allclose(found.scores_P, [0.8], atol=1e-6)
 
 
@@ -317,14 +309,8 @@ def test_nothing_leaves_a_gpu_in_half_precision(make, moving, monkeypatch, as_on
     """bfloat16 would stop numpy. Proposals, boxes and logits have never been in it."""
     as_on_a_gpu("bfloat16")
     made = remade(make, network)
-    heads, seen = made._network.roi_heads, []
-    decode_boxes = heads.postprocess_detections
-
-    def note(logits, offsets, proposals, sizes):
-        seen.extend([logits.dtype, offsets.dtype, *(boxes.dtype for boxes in proposals)])
-        return decode_boxes(logits, offsets, proposals, sizes)
-
-    monkeypatch.setattr(heads, "postprocess_detections", note)
+    decode_boxes = Mock(wraps=made._network.roi_heads.postprocess_detections)
+    monkeypatch.setattr(made._network.roi_heads, "postprocess_detections", decode_boxes)
     features = []
     made._network.backbone.register_forward_hook(lambda module, x, y: features.extend(y.values()))
     for persons in made.infer(moving(2, 90, 130)):
@@ -332,7 +318,9 @@ def test_nothing_leaves_a_gpu_in_half_precision(make, moving, monkeypatch, as_on
         for result in (persons.boxes_P4, persons.scores_P, values):
             assert result.dtype == np.float32
             assert np.isfinite(result).all()
-    assert set(seen) == {torch.float32}
+    calls = [call.args for call in decode_boxes.call_args_list]
+    seen = {x.dtype for logits, offsets, proposals, _ in calls for x in (logits, offsets, *proposals)}
+    assert seen == {torch.float32}
     assert {x.dtype for x in features} == {torch.bfloat16}
 
 

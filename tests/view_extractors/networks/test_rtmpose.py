@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -326,17 +327,14 @@ def test_nothing_leaves_a_gpu_in_half_precision(whole, frames, monkeypatch, as_o
     made = remade(whole)
     seen = {}
 
-    def note(name):
-        def hook(module, inputs, outputs):
-            levels = outputs if torch.is_tensor(outputs[0]) else sum(outputs, ())
-            seen[name] = {x.dtype for x in levels}
-
-        return hook
+    def note(name, module, inputs, outputs):
+        levels = outputs if torch.is_tensor(outputs[0]) else sum(outputs, ())
+        seen[name] = {x.dtype for x in levels}
 
     detector, pose = made._detector._network.module, made._network.module
     parts = {"neck": detector.neck, "boxes": detector.bbox_head, "pose": pose.backbone, "bins": pose.head}
     for name, part in parts.items():
-        part.register_forward_hook(note(name))
+        part.register_forward_hook(partial(note, name))
     for persons in made.infer(frames):
         assert len(persons.scores_P) == 10
         for result in (persons.boxes_P4, persons.scores_P, persons.keypoints_PJ3):

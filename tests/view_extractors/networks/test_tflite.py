@@ -53,12 +53,11 @@ class File:
         name: str,
         inputs: list[int],
         shape: tuple[int, ...],
-        kind: str = "",
         label: str = "",
         dtype: str = "float32",
         **options: Any,
     ) -> int:
-        """An operator with options of a kind, and its output."""
+        """An operator with its options, and its output."""
         code = schema.OperatorCodeT()
         code.builtinCode = getattr(schema.BuiltinOperator, name)
         code.deprecatedBuiltinCode, code.version = code.builtinCode, 1
@@ -66,11 +65,11 @@ class File:
         operator = schema.OperatorT()
         operator.opcodeIndex = len(self.model.operatorCodes) - 1
         operator.inputs, operator.outputs = inputs, [self.tensor(shape, dtype, label)]
-        if kind:
+        kind = name.removeprefix("AVERAGE_").title().replace("_", "") + "Options"
+        if hasattr(schema.BuiltinOptions, kind):
             operator.builtinOptionsType = getattr(schema.BuiltinOptions, kind)
             operator.builtinOptions = getattr(schema, f"{kind}T")()
-            for key, value in options.items():
-                setattr(operator.builtinOptions, key, value)
+            vars(operator.builtinOptions).update(options)
         self.graph.operators.append(operator)
         return operator.outputs[0]
 
@@ -101,9 +100,7 @@ def test_same_padding_with_stride_2(tmp_path, pixels, expected):
     weights = file.constant(np.ones((1, 1, 3, 1), np.float32))
     bias = file.constant(np.zeros(1, np.float32))
     strides = {"strideH": 2, "strideW": 2}
-    made = file.add(
-        "CONV_2D", [0, weights, bias], (1, 1, len(expected), 1), "Conv2DOptions", padding=SAME, **strides
-    )
+    made = file.add("CONV_2D", [0, weights, bias], (1, 1, len(expected), 1), padding=SAME, **strides)
     row = np.float32(pixels).reshape(1, 1, -1, 1)
     assert in_torch(file.write(tmp_path / "a.tflite", made), row).ravel().tolist() == expected
 
@@ -124,13 +121,8 @@ def test_convolutions_are_those_of_litert(tmp_path, depthwise, padding, stride, 
     options |= {"dilationHFactor": dilation, "dilationWFactor": dilation}
     if depthwise:
         options["depthMultiplier"] = 2
-    made = file.add(
-        "DEPTHWISE_CONV_2D" if depthwise else "CONV_2D",
-        [0, file.constant(weights), file.constant(noise(channels))],
-        (1, *sides, channels),
-        "DepthwiseConv2DOptions" if depthwise else "Conv2DOptions",
-        **options,
-    )
+    inputs = [0, file.constant(weights), file.constant(noise(channels))]
+    made = file.add("DEPTHWISE_CONV_2D" if depthwise else "CONV_2D", inputs, (1, *sides, channels), **options)
     path, x = file.write(tmp_path / "a.tflite", made), noise(3, *size, 4)
     (expected,) = with_litert(path, x)
     assert 0 < (expected == 0).mean() < 1
@@ -147,7 +139,7 @@ def test_convolutions_are_those_of_litert(tmp_path, depthwise, padding, stride, 
 def test_bilinear_scaling(tmp_path, options, expected):
     file = File((1, 1, 2, 1))
     size = file.constant(np.int32([1, 4]))
-    made = file.add("RESIZE_BILINEAR", [0, size], (1, 1, 4, 1), "ResizeBilinearOptions", **options)
+    made = file.add("RESIZE_BILINEAR", [0, size], (1, 1, 4, 1), **options)
     row = np.float32([0, 1]).reshape(1, 1, 2, 1)
     path = file.write(tmp_path / "a.tflite", made)
     np.testing.assert_allclose(in_torch(path, row).ravel(), expected, atol=1e-6)
@@ -157,13 +149,11 @@ def test_bilinear_scaling(tmp_path, options, expected):
 def test_sizes_that_the_network_computes_are_those_of_its_input(tmp_path):
     """Doubling, as MoveNet does it: shape, a part of it, times two."""
     file = File((1, 2, 3, 1))
-    shape = file.add("SHAPE", [0], (4,), "ShapeOptions", dtype="int32", outType=TYPES["int32"])
+    shape = file.add("SHAPE", [0], (4,), dtype="int32", outType=TYPES["int32"])
     bounds = [file.constant(np.int32([i])) for i in (1, 3, 1)]
-    part = file.add("STRIDED_SLICE", [shape, *bounds], (2,), "StridedSliceOptions", dtype="int32")
-    double = file.add("MUL", [part, file.constant(np.int32([2, 2]))], (2,), "MulOptions", dtype="int32")
-    made = file.add(
-        "RESIZE_BILINEAR", [0, double], (1, 4, 6, 1), "ResizeBilinearOptions", halfPixelCenters=True
-    )
+    part = file.add("STRIDED_SLICE", [shape, *bounds], (2,), dtype="int32")
+    double = file.add("MUL", [part, file.constant(np.int32([2, 2]))], (2,), dtype="int32")
+    made = file.add("RESIZE_BILINEAR", [0, double], (1, 4, 6, 1), halfPixelCenters=True)
     path, x = file.write(tmp_path / "a.tflite", made), noise(2, 5, 4, 1)
     assert in_torch(path, x).shape == (2, 10, 8, 1)
     np.testing.assert_allclose(in_torch(path, x), with_litert(path, x)[0], atol=1e-6)
@@ -184,11 +174,11 @@ def test_functions_of_one_number(tmp_path, name):
 
 def test_sums_products_and_means(tmp_path):
     file = File((1, 4, 6, 3))
-    doubled = file.add("MUL", [0, file.constant(np.float32(2))], (1, 4, 6, 3), "MulOptions")
-    less = file.add("SUB", [doubled, file.constant(np.float32([0, 1, 2]))], (1, 4, 6, 3), "SubOptions")
-    more = file.add("ADD", [less, 0], (1, 4, 6, 3), "AddOptions", fusedActivationFunction=RELU)
+    doubled = file.add("MUL", [0, file.constant(np.float32(2))], (1, 4, 6, 3))
+    less = file.add("SUB", [doubled, file.constant(np.float32([0, 1, 2]))], (1, 4, 6, 3))
+    more = file.add("ADD", [less, 0], (1, 4, 6, 3), fusedActivationFunction=RELU)
     pool = {"filterHeight": 2, "filterWidth": 3, "strideH": 2, "strideW": 3, "padding": VALID}
-    pooled = file.add("AVERAGE_POOL_2D", [more], (1, 2, 2, 3), "Pool2DOptions", **pool)
+    pooled = file.add("AVERAGE_POOL_2D", [more], (1, 2, 2, 3), **pool)
     path, x = file.write(tmp_path / "a.tflite", more, pooled), noise(2, 4, 6, 3)
     expected = (3 * x - np.float32([0, 1, 2])).clip(0)
     sums, means = TfliteModule(path)(torch.from_numpy(x))
@@ -217,7 +207,7 @@ def halved(file: File, kind: str = "float16") -> int:
     """The input times weights in half precision, in a tensor named ``twice;more``."""
     stored = file.constant(np.full((1, 1, 1, 3), 2).astype(kind))
     weights = file.add("DEQUANTIZE", [stored], (1, 1, 1, 3))
-    return file.add("MUL", [0, weights], (1, 2, 2, 3), "MulOptions", label="twice;more")
+    return file.add("MUL", [0, weights], (1, 2, 2, 3), label="twice;more")
 
 
 def test_weights_in_half_precision_and_a_tensor_by_name(tmp_path):
@@ -257,24 +247,21 @@ def test_unknown_variants_of_known_operators_are_refused(tmp_path):
         TfliteModule(path)
     file = File((1, 2, 2, 3))
     size = file.constant(np.int32([4, 4]))
-    made = file.add("RESIZE_BILINEAR", [0, size], (1, 4, 4, 3), "ResizeBilinearOptions")
+    made = file.add("RESIZE_BILINEAR", [0, size], (1, 4, 4, 3))
     with pytest.raises(AssetError, match="RESIZE_BILINEAR with pixels that lie on"):
         TfliteModule(file.write(tmp_path / "a.tflite", made))
     file = File((1, 2, 2, 3))
     tanh = schema.ActivationFunctionType.TANH
-    made = file.add("ADD", [0, 0], (1, 2, 2, 3), "AddOptions", fusedActivationFunction=tanh)
+    made = file.add("ADD", [0, 0], (1, 2, 2, 3), fusedActivationFunction=tanh)
     with pytest.raises(AssetError, match="ADD with the activation 4"):
         TfliteModule(file.write(tmp_path / "a.tflite", made))
 
 
-def test_another_file_is_refused(tmp_path):
-    path = tmp_path / "a.tflite"
-    path.write_bytes(b"<html>not found</html>")
+@pytest.mark.parametrize("content", [b"<html>not found</html>", b"\x10\0\0\0TFL3\xff\xff\xff\xff"])
+def test_another_file_is_refused(tmp_path, content):
+    (tmp_path / "a.tflite").write_bytes(content)
     with pytest.raises(AssetError, match="is not a TensorFlow Lite file"):
-        TfliteModule(path)
-    path.write_bytes(b"\x10\0\0\0TFL3\xff\xff\xff\xff")
-    with pytest.raises(AssetError, match="is not a TensorFlow Lite file"):
-        TfliteModule(path)
+        TfliteModule(tmp_path / "a.tflite")
 
 
 @pytest.fixture(scope="module")

@@ -27,14 +27,7 @@ def test_keypoints_are_fractions_weighted_by_the_person():
 
 def test_frames_without_persons():
     nobody = Persons(np.zeros((0, 4), np.float32), np.zeros(0, np.float32), np.zeros((0, 17, 3), np.float32))
-
-    class Pose(PersonPose):
-        backend = "test"
-
-    pose = Pose(PoseExtraction())
-    pose.start(40, 60)
-    (stored,) = map(pose.store, pose.process([nobody]))
-    assert stored.shape == (0, 17, 3)
+    assert pose_array(nobody, (40, 60)).shape == (0, 17, 3)
 
 
 def test_certainty_is_the_expected_similarity():

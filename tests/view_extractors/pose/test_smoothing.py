@@ -9,8 +9,8 @@ from cocon.config.schema import OneEuroParameters, PoseExtraction
 from view_extractors.networks.blazepose import Person
 from view_extractors.networks.persons import Persons
 from view_extractors.pose.blazepose import BlazePosePose
-from view_extractors.pose.persons import PersonPose
 from view_extractors.pose.smoothing import LOST_SECONDS, USUAL_FPS, smooth
+from view_extractors.pose.torchvision import KeypointRcnnPose
 
 SIZE = (120, 200)
 FPS = 20.0
@@ -122,10 +122,6 @@ def test_without_a_likely_frame_rate_the_usual_one_is_taken(fps):
     np.testing.assert_array_equal(found, usual)
 
 
-class Everybody(PersonPose):
-    backend = "torchvision"
-
-
 def persons(*places):
     keypoints = pose(*places)
     keypoints[..., :2] *= SIZE[::-1]
@@ -133,8 +129,8 @@ def persons(*places):
     return Persons(np.zeros((count, 4), np.float32), np.ones(count, np.float32), keypoints)
 
 
-def started(**settings):
-    extractor = Everybody(PoseExtraction(backend="torchvision", **settings))
+def started(kind=KeypointRcnnPose, **settings):
+    extractor = kind(PoseExtraction(backend=kind.backend, **settings))
     extractor.fps = FPS
     extractor.start(*SIZE)
     return extractor
@@ -162,12 +158,7 @@ def test_off_by_default_and_for_blazepose_as_well():
     np.testing.assert_allclose(plain[8][0, 0, 0], 84 / SIZE[1], rtol=1e-6)
     keypoints = pose((60, 30))[0] * [*SIZE[::-1], 1]
     one = [Person(keypoints + np.array([3 * t, 0, 0]), np.zeros((256, 256)), np.eye(2, 3)) for t in range(3)]
-    x = {}
-    for smoothing in ("none", "one_euro"):
-        extractor = BlazePosePose(PoseExtraction(smoothing=smoothing))
-        extractor.fps = FPS
-        extractor.start(*SIZE)
-        x[smoothing] = pixels(extractor.process(one))
+    x = {way: pixels(started(BlazePosePose, smoothing=way).process(one)) for way in ("none", "one_euro")}
     np.testing.assert_allclose(x["none"], [60, 63, 66], rtol=1e-6)
     assert x["one_euro"][0] == pytest.approx(60)
     assert 60 < x["one_euro"][1] < 63
