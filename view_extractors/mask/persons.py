@@ -13,6 +13,7 @@ import numpy as np
 
 from cocon.config.schema import MaskExtraction
 from view_extractors.base import Extractor
+from view_extractors.networks.persons import Persons
 
 
 class PersonMask(Extractor):
@@ -38,10 +39,12 @@ class PersonMask(Extractor):
         Args:
             result: persons with masks; a backend with other results overrides this method.
         """
+        persons: Persons = result
+        assert persons.masks_P is not None
         height, width = self.stored_size
-        boxes_P4 = result.boxes_P4 * np.array([width / self.frame_size[1], height / self.frame_size[0]] * 2)
+        boxes_P4 = persons.boxes_P4 * np.array([width / self.frame_size[1], height / self.frame_size[0]] * 2)
         union_HW = np.zeros(self.stored_size)
-        for (x1, y1, x2, y2), score, mask_MN in zip(boxes_P4, result.scores_P, result.masks_P, strict=True):
+        for (x1, y1, x2, y2), score, mask_MN in zip(boxes_P4, persons.scores_P, persons.masks_P, strict=True):
             rows_HM = _coverage(y1, y2, mask_MN.shape[0], height)
             columns_WN = _coverage(x1, x2, mask_MN.shape[1], width)
             np.maximum(union_HW, score * (rows_HM @ mask_MN @ columns_WN.T), out=union_HW)

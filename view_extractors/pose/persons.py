@@ -15,6 +15,7 @@ from cocon.config.schema import PoseExtraction
 from cocon.registry.views import COCO_KEYPOINTS
 from view_extractors.base import Extractor
 from view_extractors.networks.devices import is_gpu
+from view_extractors.networks.persons import Persons
 from view_extractors.pose.smoothing import Tracks, smooth
 
 if TYPE_CHECKING:
@@ -51,10 +52,12 @@ class PersonPose(Extractor):
             ``float32`` (P, 17, 3): x and y as fractions of the frame, and the certainty of the keypoint times
             that of its person, which is the height of the keypoint's peak in the heatmap.
         """
+        persons: Persons = result
+        assert persons.keypoints_PJ3 is not None
         height, width = self.frame_size
-        pose_PJ3: np.ndarray = result.keypoints_PJ3.reshape(-1, len(COCO_KEYPOINTS), 3).astype(np.float32)
+        pose_PJ3 = persons.keypoints_PJ3.reshape(-1, len(COCO_KEYPOINTS), 3).astype(np.float32)
         pose_PJ3 *= np.array([1 / width, 1 / height, 1], np.float32)
-        pose_PJ3[:, :, 2] *= result.scores_P[:, None]
+        pose_PJ3[:, :, 2] *= persons.scores_P[:, None]
         return pose_PJ3
 
     def process(self, batch: Sequence[Any]) -> list[np.ndarray]:
