@@ -46,6 +46,7 @@ class Tvl1OpenCv(FlowExtractor):
 
     def flows(self, pictures: np.ndarray) -> np.ndarray:
         """Motion between neighbours, see the base class."""
+        self._method.setScalesNumber(self.options.scales)  # OpenCV lowers it for small frames, for good
         return np.stack(
             [self._method.calc(first, second, None) for first, second in itertools.pairwise(pictures)]
         )

@@ -119,7 +119,7 @@ def letterbox_on_device(pixels_BCHW: torch.Tensor) -> tuple[torch.Tensor, np.nda
 def _size_in_square(height: int, width: int) -> tuple[int, int]:
     """Height and width of a frame whose longer side is the square's."""
     scale = INPUT_PX / max(height, width)
-    return int(height * scale + 0.5), int(width * scale + 0.5)
+    return max(1, int(height * scale + 0.5)), max(1, int(width * scale + 0.5))
 
 
 def decode(

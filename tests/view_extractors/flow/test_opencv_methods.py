@@ -54,9 +54,10 @@ def test_tiny_frames_are_no_trouble(backend, size, moving):
     assert np.isfinite(extract(backend, moving(2, *size), short_side=8)).all()
 
 
-def test_dis_does_not_remember_a_smaller_video(moving):
+@pytest.mark.parametrize("backend", BACKENDS)
+def test_a_small_video_does_not_change_the_flow_of_the_next(backend, moving):
     small, pictures = grey(moving(2, 20, 20)), grey(moving(2, 60, 80))
-    fresh, used = make("dis"), make("dis")
+    fresh, used = make(backend), make(backend)
     used.flows(small)
     np.testing.assert_array_equal(used.flows(pictures), fresh.flows(pictures))
 

@@ -249,6 +249,11 @@ def test_pictures_are_bgr_for_the_detector_and_rgb_for_the_pose(detector, networ
         assert x_BCHW[0, channel, 0, 0] == pytest.approx((255 - 123.675) / 58.395, abs=1e-4)
 
 
+def test_letterbox_keeps_a_row_of_a_thin_frame():
+    pictures, _ = letterbox([np.full((2, 3000, 3), 200, np.uint8)])
+    assert pictures[0, :2, 0, 0].tolist() == [200, rtmdet.GREY]
+
+
 def test_letterbox_keeps_the_aspect_ratio():
     pictures, scale = letterbox([np.full((100, 50, 3), 200, np.uint8)])
     assert pictures.shape == (1, 640, 640, 3)
