@@ -38,6 +38,7 @@ from view_extractors.pipeline.progress import ConsoleProgress
 from view_extractors.pipeline.run import extract
 from view_extractors.registry import default_backend, section_of, to_install
 from view_extractors.scoring import comparison
+from view_extractors.scoring.score import score, table
 
 _EXAMPLES = """examples:
   view-extractors flow my.mp4 --output flow.h5
@@ -46,6 +47,7 @@ _EXAMPLES = """examples:
   view-extractors rgb --manifest manifest.csv --shard 3 --shards 12 --output 00003.h5
   view-extractors estimate --dataset kinetics400 --cores 64
 """
+_SETTINGS = "settings (--settings '{key: value, ...}'), with their defaults:"
 _EXIT = """exit status:
   0    done
   1    a bug, with a traceback and the video; finished videos are kept
@@ -74,7 +76,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--version", action="version", version=f"view-extractors {__version__}")
     commands = parser.add_subparsers(required=True, metavar="COMMAND", parser_class=_Parser)
     for view in BACKENDS:
-        text, epilog = description(view), "\n".join([settings_help(view), "", _EXIT])
+        text, epilog = description(view), "\n".join([_SETTINGS, *_keys(section_of(view)), "", _EXIT])
         _add_view(commands.add_parser(view, help=text, description=text, epilog=epilog), view)
     estimate.add_arguments(commands.add_parser("estimate", help=estimate.HELP, description=estimate.__doc__))
     backends = commands.add_parser("backends", help="list backends, and how to install the missing ones")
@@ -82,17 +84,17 @@ def _parser() -> argparse.ArgumentParser:
     comparison.add_arguments(
         commands.add_parser("compare", help=comparison.HELP, description=comparison.__doc__)
     )
-    score = commands.add_parser("score", help="score shards against the truth of the demo")
-    score.add_argument("--shards", type=Path, required=True, help="folder with one folder per view")
-    score.add_argument(
+    scoring = commands.add_parser("score", help="score shards against the truth of the demo")
+    scoring.add_argument("--shards", type=Path, required=True, help="folder with one folder per view")
+    scoring.add_argument(
         "--shard-count",
         type=int,
         metavar="N",
         help="number of shards per view: 00000.h5 and so on; default: all",
     )
-    score.add_argument("--truth", type=Path, required=True, help="folder with one .npz file per video")
-    score.add_argument("--output", type=output_file, help="also write the figures to this JSON file")
-    score.set_defaults(run=_score)
+    scoring.add_argument("--truth", type=Path, required=True, help="folder with one .npz file per video")
+    scoring.add_argument("--output", type=output_file, help="also write the figures to this JSON file")
+    scoring.set_defaults(run=_score)
     return parser
 
 
@@ -193,13 +195,7 @@ def _outputs(options: argparse.Namespace) -> list[Output]:
     return [Output(extractor_of(view, settings.get(view, "{}")), path) for view, path in paths.items()]
 
 
-def _backends(options: argparse.Namespace) -> None:
-    say(backends_table())
-
-
 def _score(options: argparse.Namespace) -> None:
-    from view_extractors.scoring.score import score, table
-
     figures = score(options.shards, options.truth, options.shard_count)
     say(table(figures))
     if options.output:
@@ -223,8 +219,8 @@ def views_in_short() -> str:
     return "\n".join(lines)
 
 
-def backends_table() -> str:
-    """A line per backend: view, method, where it runs, whether it is installed or how to get it."""
+def _backends(options: argparse.Namespace) -> None:
+    """Print a line per backend: view, method, where it runs, whether it is installed or how to get it."""
     rows = [("view", "backend", "method", "runs on", "installed")]
     for view, backends in BACKENDS.items():
         for name, entry in backends.items():
@@ -232,7 +228,7 @@ def backends_table() -> str:
             advice = to_install(entry)
             installed = f"no: {advice}" if advice else "yes"
             rows.append((view, name + default, entry.title, _runs_on(entry, bool(advice)), installed))
-    return aligned(rows, left=5)
+    say(aligned(rows, left=5))
 
 
 def _runs_on(entry: Backend, missing: bool) -> str:
@@ -243,14 +239,8 @@ def _runs_on(entry: Backend, missing: bool) -> str:
     return "GPU or CPU" if missing or importlib.util.find_spec("torch") else "CPU; GPU with torch"
 
 
-def settings_help(view: str) -> str:
-    """The keys of a view's settings with defaults and meanings."""
-    return "\n".join(
-        ["settings (--settings '{key: value, ...}'), with their defaults:", *_keys(section_of(view))]
-    )
-
-
 def _keys(section: type[BaseModel], indent: str = "  ") -> Iterator[str]:
+    """The keys of a view's settings with defaults and meanings."""
     for name, field in section.model_fields.items():
         default = field.default
         key = field.alias or name

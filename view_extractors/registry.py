@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import importlib.util
 import warnings
-from collections.abc import Iterable
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
@@ -85,14 +84,11 @@ def to_install(backend: Backend) -> str:
     package = backend.package
     if not package:
         return ""
-    if found := importlib.util.find_spec(package):
-        return _also_to_install(package, found.submodule_search_locations or ())
-    return backend.advice or how_to_install(package)
-
-
-def _also_to_install(package: str, folders: Iterable[str]) -> str:
+    found = importlib.util.find_spec(package)
+    if not found:
+        return backend.advice or how_to_install(package)
     file, module, advice = _ALSO_NEEDED.get(package, ("", "", ""))
     if not module or importlib.util.find_spec(module):
         return ""
-    files = [Path(folder) / file for folder in folders]
+    files = [Path(folder) / file for folder in found.submodule_search_locations or ()]
     return advice if any(path.is_file() and module in path.read_text() for path in files) else ""

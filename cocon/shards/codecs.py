@@ -2,25 +2,34 @@
 
 ``jpeg``: most compatible. ``dct``: JPEG's transform without JPEG's slow entropy coding. ``delta``: lossless.
 ``docs/shard_format.md`` specifies them.
+
+``delta`` stores every row of the picture (its pixels with their channels side by side) as the difference from
+the row above, modulo 256, packed by LZ4. It is read several times faster than JPEG. Flow, masks and other
+smooth pictures become about as small as JPEG of quality 95 makes them, photographs do not.
 """
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Sequence
-from types import ModuleType
 from typing import Literal
 
+import lz4.block
 import numpy as np
 
-from cocon.shards import dct, delta
+from cocon.shards import dct
 from cocon.shards.format import KEYPOINT_SHAPE
-from cocon.shards.picture import HEADER, Header
 
 PictureCodec = Literal["jpeg", "dct", "delta"]
 
-_JPEG = 0xFF
-_MODULES: dict[int, ModuleType] = {dct.KIND: dct, delta.KIND: delta}
-_KINDS: dict[PictureCodec, int] = {"jpeg": _JPEG, "dct": dct.KIND, "delta": delta.KIND}
+_KINDS: dict[PictureCodec, int] = {"jpeg": 0xFF, "dct": ord("T"), "delta": ord("D")}
+#: begins a frame of dct or delta: kind, channels, quality (0: it has no meaning), reserved, height, width
+_HEADER = struct.Struct("<3Bx2H")
+#: a coefficient of dct that needs more than 8 bits: its index and value
+_WIDE = np.dtype([("index", "<u4"), ("value", "<i2")])
+#: LZ4-HC's effort: 9 saves 8 % more of a flow field in four times the time, reading is the same
+_LEVEL = 6
+_decompress = lz4.block.decompress  # looked up once: small frames take a microsecond
 
 
 def encode(frame_HWC: np.ndarray, quality: int) -> bytes:
@@ -31,8 +40,7 @@ def encode(frame_HWC: np.ndarray, quality: int) -> bytes:
     """
     import cv2
 
-    if frame_HWC.dtype != np.uint8 or frame_HWC.ndim != 3:
-        raise ValueError(f"expected uint8 (H, W, C), got {frame_HWC.dtype} {frame_HWC.shape}")
+    _check(frame_HWC)
     if frame_HWC.shape[2] == 3:
         image = frame_HWC[:, :, ::-1]
     else:
@@ -52,11 +60,48 @@ def encode_as(codec: PictureCodec, frame_HWC: np.ndarray, quality: int) -> bytes
         quality: JPEG's scale, 1 to 100; without meaning for ``delta``.
     """
     if codec == "delta":
-        return delta.encode(frame_HWC)
-    return dct.encode(frame_HWC, quality) if codec == "dct" else encode(frame_HWC, quality)
+        _check(frame_HWC)
+        difference_HWC = frame_HWC.copy()
+        difference_HWC[1:] -= frame_HWC[:-1]
+        body, quality = _pack(difference_HWC), 0
+    elif codec == "dct":
+        values = dct.transform(frame_HWC, quality).reshape(-1)
+        index = np.flatnonzero(np.abs(values) > 127)
+        wide = np.empty(len(index), _WIDE)
+        wide["index"], wide["value"] = index, values[index]
+        values[index] = 0
+        body = len(wide).to_bytes(4, "little") + wide.tobytes() + _pack(values.astype(np.int8))
+    else:
+        return encode(frame_HWC, quality)
+    height, width, channels = frame_HWC.shape
+    return _HEADER.pack(_KINDS[codec], channels, quality, height, width) + body
 
 
-def is_of(codec: PictureCodec, data: bytes) -> bool:
+def _check(frame_HWC: np.ndarray) -> None:
+    if frame_HWC.dtype != np.uint8 or frame_HWC.ndim != 3:
+        raise ValueError(f"expected uint8 (H, W, C), got {frame_HWC.dtype} {frame_HWC.shape}")
+
+
+def _pack(values: np.ndarray) -> bytes:
+    return bytes(lz4.block.compress(values, mode="high_compression", compression=_LEVEL, store_size=False))
+
+
+def _unpack(data: bytes | memoryview, position: int, size: int) -> bytes:
+    """The ``size`` bytes that the LZ4 block behind ``position`` holds.
+
+    Raises:
+        ValueError: when it is damaged or holds another number of bytes.
+    """
+    try:
+        unpacked: bytes = _decompress(data[position:], size)
+    except lz4.block.LZ4BlockError as error:
+        raise ValueError("the LZ4 block is damaged") from error
+    if len(unpacked) != size:
+        raise ValueError(f"the LZ4 block holds {len(unpacked)} bytes, not {size}")
+    return unpacked
+
+
+def is_of(codec: PictureCodec, data: bytes | memoryview) -> bool:
     """Whether ``data`` begins as this codec's frames begin."""
     return len(data) > 0 and data[0] == _KINDS[codec]
 
@@ -67,10 +112,10 @@ def decode(data: bytes, channels: int) -> np.ndarray:
     Raises:
         ValueError: when ``data`` is no such frame.
     """
-    if len(data) > 0 and data[0] == _JPEG:
+    if is_of("jpeg", data):
         return _decode_jpeg(data, channels)
-    header = Header.of(data)
-    out_HWC = np.empty((header.height, header.width, channels), np.uint8)
+    *_, height, width = _header(data)
+    out_HWC = np.empty((height, width, channels), np.uint8)
     decode_into([data], out_HWC[None])
     return out_HWC
 
@@ -83,21 +128,54 @@ def decode_into(frames: Sequence[bytes | memoryview], out_THWC: np.ndarray) -> N
     """
     if len(frames) == 0:
         return
-    heads = {bytes(data[: HEADER.size]) for data in frames}
+    heads = {bytes(data[: _HEADER.size]) for data in frames}
     if len({head[:1] for head in heads}) > 1 or b"" in heads:
         raise ValueError("not a coded picture")
-    module = _MODULES.get(frames[0][0])
-    if module is None:
+    if frames[0][0] not in (_KINDS["dct"], _KINDS["delta"]):
         for data, out_HWC in zip(frames, out_THWC, strict=True):
             picture = _decode_jpeg(data, out_HWC.shape[2])
             if picture.shape != out_HWC.shape:
                 raise ValueError(f"a picture of size {picture.shape}, not {out_HWC.shape}")
             out_HWC[:] = picture
         return
-    Header.of(frames[0]).check(out_THWC.shape[1:])
+    kind, channels, quality, height, width = _header(frames[0])
+    if (height, width, channels) != out_THWC.shape[1:]:
+        raise ValueError(f"a picture of size {(height, width, channels)}, not {out_THWC.shape[1:]}")
     if len(heads) > 1:
         raise ValueError("its frames differ in size or quality")
-    module.decode_into(frames, out_THWC)
+    from cocon.shards.kernels import decode_dct, integrate
+
+    # Frame by frame, so that what one step writes is still in the cache when the next one reads it.
+    if kind == _KINDS["delta"]:
+        for data, rows_HX in zip(frames, out_THWC.reshape(len(out_THWC), height, -1), strict=True):
+            integrate(np.frombuffer(_unpack(data, _HEADER.size, rows_HX.size), np.uint8), rows_HX)
+    elif channels != 3:
+        raise ValueError(f"a picture of dct has 3 channels, not {channels}")
+    else:
+        for data, out_HWC in zip(frames, out_THWC, strict=True):
+            decode_dct(_coefficients(data, height, width), dct.scales(quality), out_HWC)
+
+
+def _header(data: bytes | memoryview) -> tuple[int, ...]:
+    """The fields of ``_HEADER``; raises ValueError when there are fewer than eight bytes."""
+    if len(data) < _HEADER.size:
+        raise ValueError("the frame is truncated")
+    return _HEADER.unpack_from(data)
+
+
+def _coefficients(data: bytes | memoryview, height: int, width: int) -> np.ndarray:
+    """Of a frame of ``dct``, ``int16`` (8, 8, blocks); raises ValueError for damaged data."""
+    luma, chroma = dct.blocks_of(height, width)
+    size, begin = 64 * (luma + 2 * chroma), _HEADER.size + 4
+    end = begin + int.from_bytes(data[_HEADER.size : begin], "little") * _WIDE.itemsize
+    if end > len(data):
+        raise ValueError("the frame is truncated")
+    wide = np.frombuffer(data[begin:end], _WIDE)
+    if len(wide) and wide["index"].max() >= size:
+        raise ValueError("a coefficient lies outside of the frame")
+    values = np.frombuffer(_unpack(data, end, size), np.int8).astype(np.int16)
+    values[wide["index"]] = wide["value"]
+    return values.reshape(8, 8, -1)
 
 
 def _decode_jpeg(data: bytes | memoryview, channels: int) -> np.ndarray:

@@ -1,4 +1,4 @@
-"""The codec ``dct``: the same picture as JPEG, decoded in 0.4 of JPEG's time.
+"""The transform of the codec ``dct``, which gives the same picture as JPEG.
 
 JPEG's colour space, chroma at half resolution, 8 x 8 cosine transform and quantisation (ITU-T T.81, with the
 tables of annex K), but the coefficients are packed by LZ4, frequency by frequency, instead of by a Huffman
@@ -8,23 +8,9 @@ code: 45 % more bytes, and no bit-by-bit decoding.
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
 from functools import cache
 
-import lz4.block
 import numpy as np
-
-from cocon.shards.delta import unpack
-from cocon.shards.picture import HEADER, Header
-
-KIND = ord("T")
-
-#: LZ4-HC's effort: 9 saves 2 % more in four times the time, reading is the same
-_LEVEL = 6
-_COUNT = np.dtype("<u4")
-_BEGIN = HEADER.size + _COUNT.itemsize
-#: a coefficient that needs more than 8 bits: its index and value
-_WIDE = np.dtype([("index", "<u4"), ("value", "<i2")])
 
 _ANNEX_K_LUMA = """
     16 11 10 16  24  40  51  61   12 12 14 19  26  58  60  55   14 13 16 24  40  57  69  56
@@ -53,11 +39,11 @@ def quantisation(quality: int) -> np.ndarray:
 
 
 @cache
-def _scales(quality: int) -> np.ndarray:
-    """The decoder's scale per coefficient: the steps times the norm of the cosines."""
+def scales(quality: int) -> np.ndarray:
+    """The decoder's scale per coefficient: the steps times the norm of the cosines; (2, 8, 8)."""
     norm_8 = np.full(8, 0.5)
     norm_8[[0, 4]] = math.sqrt(1 / 8)  # frequency 4 has cos(pi / 4) in it
-    return (quantisation(quality) * np.outer(norm_8, norm_8).reshape(-1)).astype(np.float32)
+    return (quantisation(quality).reshape(2, 8, 8) * np.outer(norm_8, norm_8)).astype(np.float32)
 
 
 @cache
@@ -75,8 +61,8 @@ def blocks_of(height: int, width: int) -> tuple[int, int]:
     return -(-height // 8) * -(-width // 8), -(-height // 16) * -(-width // 16)
 
 
-def encode(frame_HW3: np.ndarray, quality: int) -> bytes:
-    """Encode one ``uint8`` rgb frame (H, W, 3); ``quality`` is on JPEG's scale."""
+def transform(frame_HW3: np.ndarray, quality: int) -> np.ndarray:
+    """The coefficients of a ``uint8`` rgb frame, ``int32`` (64, blocks); ``quality`` is on JPEG's scale."""
     import cv2
 
     if frame_HW3.dtype != np.uint8 or frame_HW3.ndim != 3 or frame_HW3.shape[2] != 3:
@@ -89,16 +75,7 @@ def encode(frame_HW3: np.ndarray, quality: int) -> bytes:
     half = (even_HW3.shape[1] // 2, even_HW3.shape[0] // 2)
     half_HW3 = cv2.resize(even_HW3, half, interpolation=cv2.INTER_AREA)
     planes += [_coefficients(half_HW3[..., channel], chroma_step) for channel in (1, 2)]
-    values = np.concatenate(planes, axis=1).reshape(-1)
-    index = np.flatnonzero(np.abs(values) > 127)
-    wide = np.empty(len(index), _WIDE)
-    wide["index"], wide["value"] = index, values[index]
-    values[index] = 0
-    packed: bytes = lz4.block.compress(
-        values.astype(np.int8), mode="high_compression", compression=_LEVEL, store_size=False
-    )
-    header = Header(KIND, 3, quality, 0, height, width).to_bytes()
-    return header + np.array(len(wide), _COUNT).tobytes() + wide.tobytes() + packed
+    return np.concatenate(planes, axis=1)
 
 
 def _coefficients(plane_HW: np.ndarray, step_K: np.ndarray) -> np.ndarray:
@@ -114,35 +91,3 @@ def _coefficients(plane_HW: np.ndarray, step_K: np.ndarray) -> np.ndarray:
     values_KB: np.ndarray = np.rint(exact_KB).astype(np.int32)
     values_KB[0] = np.diff(values_KB[0], prepend=0)
     return values_KB
-
-
-def decode_into(frames: Sequence[bytes | memoryview], out_THW3: np.ndarray) -> None:
-    """Decode frames to a C-contiguous array of their size; raises ValueError for damaged data."""
-    from cocon.shards.kernels import decode_dct
-
-    header = Header.of(frames[0])
-    luma, chroma = blocks_of(header.height, header.width)
-    size = 64 * (luma + 2 * chroma)
-    ends = [_end_of_wide(data) for data in frames]
-    wide = np.frombuffer(b"".join([data[_BEGIN:end] for data, end in zip(frames, ends, strict=True)]), _WIDE)
-    if len(wide) and wide["index"].max() >= size:
-        raise ValueError("a coefficient lies outside of the frame")
-    index, value = wide["index"].astype(np.int64), wide["value"].astype(np.int16)
-    scales = _scales(header.quality)
-    first = 0
-    # Frame by frame, so that what one step writes is still in the cache when the next one reads it.
-    for data, end, out_HW3 in zip(frames, ends, out_THW3, strict=True):
-        last = first + (end - _BEGIN) // _WIDE.itemsize
-        low_N = np.frombuffer(unpack(data, end, size), np.int8)
-        decode_dct(low_N, first, last, index, value, scales, out_HW3)
-        first = last
-
-
-def _end_of_wide(data: bytes | memoryview) -> int:
-    """Where the LZ4 block begins."""
-    if len(data) < _BEGIN:
-        raise ValueError("the frame is truncated")
-    end = _BEGIN + int.from_bytes(data[HEADER.size : _BEGIN], "little") * _WIDE.itemsize
-    if end > len(data):
-        raise ValueError("the frame is truncated")
-    return end

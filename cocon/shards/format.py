@@ -1,7 +1,7 @@
 """Contents of a shard: names, types, the records for writing and reading, and the state of a source file.
 
 ``docs/shard_format.md`` is the specification. Frames and videos are defined here, the user block in
-:mod:`cocon.shards.header`, the limits in :mod:`cocon.shards.tables`, and each codec in its own module.
+:mod:`cocon.shards.header`, the limits in :mod:`cocon.shards.reader`, codecs in :mod:`cocon.shards.codecs`.
 """
 
 from __future__ import annotations
@@ -28,6 +28,9 @@ READABLE = (2, 3)
 
 Codec = Literal["jpeg", "dct", "delta", "keypoints"]
 Status = Literal["ok", "repaired", "skipped"]
+
+NUMBERS = {"int": "<i8", "float": "<f8"}
+"""How columns of the video table are stored, by their type; all others are strings."""
 
 KEYPOINT_SHAPE = (17, 3)
 """Per person: 17 COCO keypoints x (x / source width, y / source height, score)."""

@@ -1,84 +1,55 @@
-"""Reads and verifies shards: no HDF5 lock, safe after fork and spawn, one page cache for all workers."""
+"""Reads and verifies shards: no HDF5 lock, safe after fork and spawn, one page cache for all workers.
+
+The checksum of the user block finds accidents. What a stranger may have written on purpose is looked at as
+well: nothing outside the file is read, and no number takes more memory than the file justifies.
+"""
 
 from __future__ import annotations
 
+import json
 import logging
-import os
+import math
 import zlib
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from functools import cached_property, lru_cache
+from itertools import accumulate
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args
 
+import h5py
 import numpy as np
 from xxhash import xxh64_intdigest
 
 from cocon.errors import ShardError
 from cocon.registry.views import VIEWS
 from cocon.shards.codecs import decode_into, render_heatmaps
-from cocon.shards.format import KEYPOINT_SHAPE, PERSON_BYTES, VideoInfo
-from cocon.shards.header import DamagedShardError
-from cocon.shards.tables import read_contents
+from cocon.shards.format import (
+    FORMAT,
+    KEYPOINT_SHAPE,
+    NUMBERS,
+    PERSON_BYTES,
+    Codec,
+    Status,
+    VideoInfo,
+    columns,
+)
+from cocon.shards.header import DamagedShardError, ShardFile, ShardHeader
+from cocon.shards.nobody import count
 
 log = logging.getLogger(__name__)
 
 #: px; a Gaussian of this width covers any picture
 _LARGEST_SIGMA = 1 << 16
 
-
-Identity = tuple[int, int, int]
-
-
-def _identity_of(file: Path | int) -> Identity:
-    """Inode, size and modification time, which change when another file takes the name.
-
-    Raises:
-        ShardError: when there is no such file, or its folder is not readable.
-    """
-    try:
-        state = os.stat(file)
-    except FileNotFoundError as error:
-        raise ShardError(f"there is no shard {file}", "run the extraction first") from error
-    except OSError as error:
-        raise ShardError(f"{file} cannot be opened ({error.strerror})") from error
-    return state.st_ino, state.st_size, state.st_mtime_ns
-
-
-class _OpenFile:
-    """An open shard, closed with its last user. Reads state their position: threads and forks may share it.
-
-    A file that is truncated, or gone on the server, raises an error; with a memory map it would be a signal.
-    """
-
-    def __init__(self, path: Path, identity: Identity) -> None:
-        self._path = path
-        try:
-            self._descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
-        except OSError as error:
-            raise ShardError(f"{path} cannot be opened ({error.strerror})") from error
-        if _identity_of(self._descriptor) != identity:
-            raise ShardError(f"{path} was replaced after it was opened", "run the command again")
-
-    def __del__(self) -> None:
-        if hasattr(self, "_descriptor"):
-            os.close(self._descriptor)
-
-    def read(self, size: int, position: int) -> bytes:
-        """The bytes from a position on; raises ShardError."""
-        try:
-            data = os.pread(self._descriptor, size, position)
-        except OSError as error:
-            raise ShardError(
-                f"{self._path} cannot be read ({error.strerror})",
-                "it may have been replaced, or the file server may be unavailable: run the command again",
-            ) from error
-        if len(data) < size:
-            raise ShardError(f"{self._path} was cut off while it was being read")
-        return data
-
-
 #: a few open files per process, however many shards there are
-_opened = lru_cache(maxsize=128)(_OpenFile)
+_opened = lru_cache(maxsize=128)(ShardFile)
+
+LARGEST_PICTURE = 1 << 26
+"""Pixels. A picture of 8K has half of that."""
+
+_UNREADABLE = (AttributeError, KeyError, MemoryError, OSError, RuntimeError, TypeError, ValueError)
 
 
 class Shard:
@@ -93,19 +64,54 @@ class Shard:
 
     def __init__(self, path: Path) -> None:
         self.path = Path(path)
-        self._identity = _identity_of(self.path)
-        contents = read_contents(self.path)
-        self.version = contents.version
-        self.view: str = contents.view
-        self.codec: str = contents.codec
-        self.parameters: dict[str, Any] = contents.parameters
-        self._starts = contents.starts
-        self._checksums = contents.checksums
-        self.videos: dict[str, VideoInfo] = {row.id: row for row in contents.rows}
-        firsts = np.cumsum([0, *(row.frames for row in contents.rows)]).tolist()
-        self._first: dict[str, int] = {
-            row.id: first for row, first in zip(contents.rows, firsts, strict=False)
-        }
+        opened = ShardFile(self.path)
+        header = ShardHeader.read(opened)
+        self._identity = opened.identity
+        self.version = header.version
+        try:
+            with h5py.File(path, "r", locking=False) as file:
+                self._read_tables(file, header)
+        except _UNREADABLE as error:
+            raise DamagedShardError(f"{self.path} is damaged ({error})") from error
+
+    def _read_tables(self, file: h5py.File, header: ShardHeader) -> None:
+        """Read everything but the frames; refuse what is inconsistent or refers to data outside the file."""
+        texts = [file.attrs[name] for name in ("format", "view", "codec", "parameters")]
+        # Version 2 has strings of variable length, which h5py returns decoded.
+        format_, view, codec, parameters = (
+            text.decode() if isinstance(text, bytes) else str(text) for text in texts
+        )
+        if (format_, file.attrs["version"]) != (FORMAT, header.version):
+            raise ValueError("its attributes do not match its version")
+        if view not in VIEWS or codec not in get_args(Codec):
+            raise ValueError(f"the view '{view}' or the codec '{codec}' is unknown")
+        data = _column(file, "frames/data", header)
+        if (data.dtype, data.shape) != (np.uint8, (header.size,)) or (
+            header.size and data.id.get_offset() != header.position
+        ):
+            raise ValueError("frames/data differs from the user block")
+        settings = json.loads(parameters)
+        if not isinstance(settings, dict):
+            raise ValueError("its parameters are not a mapping")
+        rows = _rows(file, header)
+        offsets = _numbers(file, "frames/offsets", "<i8", header)
+        checksums = _numbers(file, "frames/xxh64", "<u8", header) if header.version > 2 else None
+        frames = sum(row.frames for row in rows)
+        if len(offsets) != frames + 1 or (checksums is not None and len(checksums) != frames):
+            raise ValueError("the offsets or checksums do not fit the frames")
+        if offsets[0] != 0 or offsets[-1] != header.size or np.any(offsets[1:] < offsets[:-1]):
+            raise ValueError("the offsets are not in order")
+        if "videos/nobody" in file:
+            empty = _numbers(file, "videos/nobody", "<i8", header).tolist()
+        else:  # written by 0.1.0 or 0.2.0
+            empty = count(view, codec, rows, offsets, checksums)
+        self.view: str = view
+        self.codec: str = codec
+        self.parameters: dict[str, Any] = settings
+        self.videos = {row.id: replace(row, nobody=number) for row, number in zip(rows, empty, strict=True)}
+        self._first = dict(zip(self.videos, accumulate([0, *(row.frames for row in rows)]), strict=False))
+        self._starts = offsets + header.position  # of each frame in the file, and the end of the last one
+        self._checksums = checksums
 
     def _info(self, video_id: str) -> VideoInfo:
         info = self.videos.get(video_id)
@@ -125,11 +131,11 @@ class Shard:
 
         The file is closed at the end: one that is open keeps its space on the disk when it is deleted.
         """
-        file = _OpenFile(self.path, self._identity)
+        file = ShardFile(self.path, self._identity)
         for row in self.videos.values():
             yield row, self._stored(file, row.id, range(row.frames))
 
-    def _stored(self, file: _OpenFile, video_id: str, indices: Iterable[int]) -> Iterator[bytes]:
+    def _stored(self, file: ShardFile, video_id: str, indices: Iterable[int]) -> Iterator[bytes]:
         info, first = self.videos[video_id], self._first[video_id]
         for number in indices:
             if not 0 <= number < info.frames:
@@ -284,3 +290,50 @@ def verify(path: Path) -> list[VideoInfo]:
         if crc32 != row.crc32:
             raise DamagedShardError(f"{path}: the checksum of video '{row.id}' is wrong")
     return list(shard.videos.values())
+
+
+def _column(file: h5py.File, name: str, header: ShardHeader) -> h5py.Dataset:
+    """A list that is stored in one piece in the file itself; its content is not read."""
+    for part in accumulate(name.split("/"), "{}/{}".format):
+        if not isinstance(file.get(part, getlink=True), h5py.HardLink):
+            raise ValueError(f"{part} is not in this file")
+    found = file[name]
+    if not isinstance(found, h5py.Dataset) or found.ndim != 1:
+        raise ValueError(f"{name} is not a list")
+    if found.chunks or found.external or found.is_virtual or found.nbytes > header.file_size:
+        raise ValueError(f"{name} is not stored in one piece in the file itself")
+    return found
+
+
+def _numbers(file: h5py.File, name: str, type_: str, header: ShardHeader) -> np.ndarray:
+    found = _column(file, name, header)
+    if found.dtype != np.dtype(type_):
+        raise ValueError(f"{name} has another type than {type_}")
+    values: np.ndarray = found[:]
+    return values
+
+
+def _rows(file: h5py.File, header: ShardHeader) -> list[VideoInfo]:
+    """The rows of the video table, in their order; raises ValueError for the first impossible one."""
+    table = []
+    for column in columns(header.version):
+        name = f"videos/{column.name}"
+        if type_ := NUMBERS.get(str(column.type)):
+            table.append(_numbers(file, name, type_, header).tolist())
+            continue
+        found = _column(file, name, header)
+        if found.dtype.kind != "S":
+            raise ValueError(f"{name} is not a list of strings of fixed length")
+        table.append([text.decode("utf-8", "surrogateescape") for text in found[:].tolist()])
+    rows = [VideoInfo(*row) for row in zip(*table, strict=True)]
+    repeated = [video_id for video_id, number in Counter(row.id for row in rows).items() if number > 1]
+    if repeated:
+        raise ValueError(f"the video '{repeated[0]}' is listed twice")
+    for row in rows:
+        if min(row.frames, row.source_height, row.source_width, row.source_bytes) < 0:
+            raise ValueError(f"the row of video '{row.id}' has a negative number")
+        if row.usable and not (min(row.height, row.width) > 0 and row.height * row.width <= LARGEST_PICTURE):
+            raise ValueError(f"video '{row.id}' has pictures of {row.height} x {row.width} px")
+        if row.status not in get_args(Status) or not math.isfinite(row.fps):
+            raise ValueError(f"the row of video '{row.id}' has an unknown status or rate")
+    return rows

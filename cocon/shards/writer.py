@@ -10,7 +10,7 @@ import shutil
 import warnings
 import zlib
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict
 from operator import index
 from pathlib import Path
@@ -21,11 +21,10 @@ import numpy as np
 
 from cocon.errors import CoConError, ShardError
 from cocon.files import atomic_path, file_lock, fingerprint, no_room, read_json, write_json, write_text
-from cocon.shards.assemble import copy_frames, seal, write_tables
+from cocon.shards.assemble import VideoSpool, copy_frames, read_index, seal, write_tables
 from cocon.shards.format import UNKNOWN, VERSION, Codec, FileState, VideoInfo, VideoRecord
 from cocon.shards.parameters import VERSIONS, essential
 from cocon.shards.reader import Shard, verify
-from cocon.shards.spool import VideoSpool, read_index
 
 #: the reason of a row without a file
 MISSING = "file is missing"
@@ -83,34 +82,27 @@ class ShardWriter:
             self._settings["sources"] = fingerprint(sources)
         self.work = self.path.with_name(f".{self.path.stem}.work")
         self._remembers = remember
-        self._last = _last(self.path)
-        self._lock = file_lock(self.path.with_name(f".{self.path.stem}.lock"), blocking=False)
         self._rows: dict[str, VideoInfo] = {}
 
     def __enter__(self) -> Self:
-        with self._full_disk_is_said():
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(self._full_disk_is_said())
             try:
-                self._lock.__enter__()
+                stack.enter_context(file_lock(self.work.with_suffix(".lock"), blocking=False))
             except BlockingIOError as error:
                 raise ShardError(
                     f"another process is writing {self.path}",
                     "wait until it has finished, or stop it, then run again",
                 ) from error
-            try:
-                self._rows = self._resume()
-                self._take_over()
-            except BaseException as error:
-                self._lock.__exit__(type(error), error, error.__traceback__)
-                raise
+            self._rows = self._resume()
+            self._take_over()
+            self._entered = stack.pop_all()
         return self
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        self._lock.__exit__(kind, error, trace)
-        with self._full_disk_is_said():
-            if error is not None and no_room(error):
-                raise error
+        self._entered.__exit__(kind, error, trace)
 
     @contextlib.contextmanager
     def _full_disk_is_said(self) -> Iterator[None]:
@@ -149,7 +141,7 @@ class ShardWriter:
             if row.id in self._sources
             and row.source.same_state(self._sources[row.id])
             and row.source_sha256 == self._sources[row.id].sha256
-            and (not row.usable or self._is_whole(row))
+            and (not row.usable or read_index(self._file(_DATA, row.id), row.frames) is not None)
         }
 
     def _is_mine(self, rows: Sequence[VideoInfo]) -> bool:
@@ -177,13 +169,10 @@ class ShardWriter:
         key.unlink()
         return True
 
-    def _is_whole(self, row: VideoInfo) -> bool:
-        return read_index(self._file(_DATA, row.id), row.frames) is not None
-
     def _take_over(self) -> None:
         """Copy the videos of the existing or previous shard that have the same settings and source files."""
         pending = [video_id for video_id in self.pending if self._sources[video_id].known]
-        place = self.path if self.path.exists() else self._last
+        place = self.path if self.path.exists() else _last(self.path)
         if not pending or not place.exists():
             return
         with contextlib.suppress(ShardError):
@@ -200,21 +189,7 @@ class ShardWriter:
                     continue
                 # Format 2 does not know its videos' files: they are right if they are older.
                 if row.source.same_state(source) if row.source.known else source.modified < made:
-                    self._copy(old, row)
-
-    def _copy(self, old: Shard, row: VideoInfo) -> None:
-        with self.video(row.id) as spool:
-            for frame in old.stored(row.id, range(row.frames)):
-                spool.append_stored(frame)
-            spool.commit(
-                height=row.height,
-                width=row.width,
-                source_height=row.source_height,
-                source_width=row.source_width,
-                fps=row.fps,
-                status=row.status,
-                reason=row.reason,
-            )
+                    self._store(row, old.stored(row.id, range(row.frames)), VideoSpool.append_stored)
 
     @property
     def pending(self) -> list[str]:
@@ -238,9 +213,17 @@ class ShardWriter:
         """Keep one finished video whose frames are in memory."""
         if (record.keypoints is not None) != (self.codec == "keypoints"):
             raise ValueError(f"video '{record.id}' does not belong in a {self.codec} shard")
+        self._store(record, record.content, VideoSpool.append)
+
+    def _store(
+        self,
+        record: VideoRecord | VideoInfo,
+        frames: Iterable[Any],
+        append: Callable[[VideoSpool, Any], None],
+    ) -> None:
         with self.video(record.id) as spool:
-            for frame in record.content:
-                spool.append(frame)
+            for frame in frames:
+                append(spool, frame)
             spool.commit(
                 height=record.height,
                 width=record.width,
@@ -303,25 +286,15 @@ class ShardWriter:
 
     def _assemble(self, path: Path) -> None:
         rows = [self._rows[video_id] for video_id in self.video_ids]
-        indices = [self._index(row) for row in rows if row.usable]
-        lengths = np.concatenate([np.empty(0, np.int64), *(index["length"] for index in indices)])
-        offsets = np.concatenate([[0], lengths]).astype(np.int64).cumsum()
-        position = write_tables(
-            path,
-            view=self.view,
-            codec=self.codec,
-            parameters=self.parameters,
-            rows=rows,
-            offsets=offsets,
-            checksums=np.concatenate([np.empty(0, np.uint64), *(index["checksum"] for index in indices)]),
-        )
-        with path.open("r+b") as file:
-            file.seek(position)
-            for row, index in zip((row for row in rows if row.usable), indices, strict=True):
-                size = int(index["length"].sum())
-                if copy_frames(self._file(_DATA, row.id), size, file) != row.crc32:
+        indices = {row.id: self._index(row) for row in rows if row.usable}
+        with path.open("wb") as file:
+            header = write_tables(file, self.view, self.codec, self.parameters, rows, list(indices.values()))
+            file.seek(header.position)
+            for video_id, index in indices.items():
+                row = self._rows[video_id]
+                if copy_frames(self._file(_DATA, row.id), int(index["length"].sum()), file) != row.crc32:
                     raise self._lost(row)
-        seal(path, position, int(offsets[-1]))
+            seal(file, header)
 
     def _index(self, row: VideoInfo) -> np.ndarray:
         index = read_index(self._file(_DATA, row.id), row.frames)

@@ -7,7 +7,7 @@ import lz4.block
 import numpy as np
 import pytest
 
-from cocon.shards import dct, delta
+from cocon.shards import dct
 from cocon.shards.codecs import decode, decode_into, encode, encode_as
 
 rng = np.random.default_rng(0)
@@ -34,12 +34,12 @@ SIZES = [(1, 1), (1, 9), (9, 1), (2, 3), (8, 8), (15, 17), (16, 16), (17, 33), (
 def test_delta_is_lossless(size: tuple[int, int], channels: int) -> None:
     smooth, noise = natural(*size, channels), rng.integers(0, 256, (*size, channels), np.uint8)
     for picture in (smooth, noise, np.zeros_like(noise)):
-        np.testing.assert_array_equal(decode(delta.encode(picture), channels), picture)
+        np.testing.assert_array_equal(decode(encode_as("delta", picture, 0), channels), picture)
 
 
 def test_delta_packs_what_is_smooth() -> None:
     ramp = np.linspace(100, 156, 200).astype(np.uint8)[None, :, None].repeat(150, 0).repeat(2, 2)
-    assert len(delta.encode(ramp)) < ramp.size / 50
+    assert len(encode_as("delta", ramp, 0)) < ramp.size / 50
 
 
 def psnr(a: np.ndarray, b: np.ndarray) -> float:
@@ -50,7 +50,7 @@ def psnr(a: np.ndarray, b: np.ndarray) -> float:
 @pytest.mark.parametrize("size", [(150, 200), (151, 199), (31, 50)])
 def test_dct_shows_what_jpeg_of_the_quality_shows(size: tuple[int, int], quality: int) -> None:
     picture = natural(*size)
-    ours = decode(dct.encode(picture, quality), 3)
+    ours = decode(encode_as("dct", picture, quality), 3)
     jpeg = decode(encode(picture, quality), 3)
     assert psnr(ours, picture) > psnr(jpeg, picture) - 0.1
     assert np.abs(ours.astype(int) - jpeg).mean() < 1.5, "rounding, and no more"
@@ -59,12 +59,12 @@ def test_dct_shows_what_jpeg_of_the_quality_shows(size: tuple[int, int], quality
 @pytest.mark.parametrize("size", SIZES)
 def test_dct_of_any_size(size: tuple[int, int]) -> None:
     flat = np.full((*size, 3), (200, 30, 90), np.uint8)
-    np.testing.assert_allclose(decode(dct.encode(flat, 95), 3).astype(int), flat.astype(int), atol=4)
+    np.testing.assert_allclose(decode(encode_as("dct", flat, 95), 3).astype(int), flat.astype(int), atol=4)
 
 
 def test_dct_of_coefficients_that_need_more_than_eight_bits() -> None:
     squares = np.kron(rng.integers(0, 2, (8, 8)), np.ones((8, 8), int))[..., None].repeat(3, 2) * 255
-    data = dct.encode(squares.astype(np.uint8), 100)
+    data = encode_as("dct", squares.astype(np.uint8), 100)
     assert int.from_bytes(data[8:12], "little") > 20
     np.testing.assert_allclose(decode(data, 3).astype(int), squares, atol=2)
 
@@ -107,7 +107,7 @@ def doubled(half_YX: np.ndarray) -> np.ndarray:
 def test_dct_is_its_blocks_one_by_one(size: tuple[int, int], quality: int) -> None:
     """Whatever is done side by side: all the differences come from rounding the colours."""
     height, width = size
-    data = dct.encode(natural(*size), quality)
+    data = encode_as("dct", natural(*size), quality)
     y, u, v = planes_of(data, height, width)
     half = slice(None, (height + 1) // 2), slice(None, (width + 1) // 2)
     u, v = doubled(u[half] - 128)[:height, :width], doubled(v[half] - 128)[:height, :width]
@@ -170,14 +170,14 @@ def test_damaged_bytes_give_an_error_or_a_picture(codec: str) -> None:
 
 def test_wrong_arrays_are_refused() -> None:
     for function in (
-        delta.encode,
-        lambda picture: dct.encode(picture, 90),
+        lambda picture: encode_as("delta", picture, 0),
+        lambda picture: encode_as("dct", picture, 90),
         lambda picture: encode(picture, 90),
     ):
         with pytest.raises(ValueError, match="expected uint8"):
             function(np.zeros((4, 4, 3), np.float32))
     with pytest.raises(ValueError, match="expected uint8"):
-        dct.encode(np.zeros((4, 4, 2), np.uint8), 90)
+        encode_as("dct", np.zeros((4, 4, 2), np.uint8), 90)
     for data in (b"", b"\xff", b"D", b"Dxx", b"hello world", b"\xff\xd8\xff"):
         with pytest.raises(ValueError, match=r"not a|truncated"):
             decode(data, 3)

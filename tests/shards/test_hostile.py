@@ -14,8 +14,8 @@ import numpy as np
 import pytest
 
 from cocon.errors import ShardError
-from cocon.shards import Shard, ShardWriter, VideoRecord, tables
-from cocon.shards.reader import verify
+from cocon.shards import Shard, ShardWriter, VideoRecord
+from cocon.shards.reader import LARGEST_PICTURE, verify
 from tests.shards.hostile import edit, replace, sealed, write
 
 
@@ -239,4 +239,4 @@ def test_random_changes(tmp_path: Path) -> None:
 
 
 def test_limits_leave_room_for_what_the_extraction_makes() -> None:
-    assert tables.LARGEST_PICTURE >= 7680 * 4320
+    assert LARGEST_PICTURE >= 7680 * 4320

@@ -5,9 +5,8 @@ from __future__ import annotations
 import copy
 import itertools
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -137,35 +136,21 @@ def _steps(
             began = time.perf_counter()
             pictures = [instant.frame for instant in batch]
             process, found = work_of(extractor, batch, network.infer(pictures) if network else pictures)
-            infer = time.perf_counter() - began
-            yield {
-                "frames": len(batch),
-                "infer": infer,
-                **_results(extractor, partial(_all_but_pending, partial(process, found), pending)),
-            }
+            inferred = time.perf_counter()
+            results = process(found)
+            pending += [result for result in results if isinstance(result, Pending)]
+            ready = [result for result in results if not isinstance(result, Pending)]
+            yield {"frames": len(batch), "infer": inferred - began, **_stored(extractor, ready, inferred)}
         # Some backends do much of their work here, on buffered frames; a GPU has done it by then.
-        yield {"frames": 0, "infer": 0, **_results(extractor, partial(_at_last, extractor, pending))}
+        began = time.perf_counter()
+        yield _stored(extractor, finished(pending + extractor.finish()), began)
 
 
-def _all_but_pending(process: Callable[[], list[Any]], pending: list[Any]) -> list[Any]:
-    """The results, but for those that are pending: they are added to the others of that kind."""
-    results = process()
-    pending += [result for result in results if isinstance(result, Pending)]
-    return [result for result in results if not isinstance(result, Pending)]
-
-
-def _at_last(extractor: Extractor, pending: list[Any]) -> list[Any]:
-    """The last results of a video, with those that were pending."""
-    return finished(pending + extractor.finish())
-
-
-def _results(extractor: Extractor, process: Callable[[], list[Any]]) -> dict[str, float]:
-    """Seconds that the results and their storing take, and the stored bytes."""
-    times = [time.perf_counter()]
-    results = process()
-    times.append(time.perf_counter())
+def _stored(extractor: Extractor, results: list[Any], began: float) -> dict[str, float]:
+    """Seconds that the results have taken since ``began`` and that their storing takes; the stored bytes."""
+    processed = time.perf_counter()
     stored = [extractor.store(result) for result in results]
-    times.append(time.perf_counter())
+    write = time.perf_counter() - processed
     # Keypoints are stored as half-precision floats.
     size = sum(len(data) if isinstance(data, bytes) else 2 * np.size(data) for data in stored)
-    return {"process": times[1] - times[0], "write": times[2] - times[1], "bytes": size}
+    return {"process": processed - began, "write": write, "bytes": size}

@@ -112,7 +112,6 @@ def run(options: argparse.Namespace) -> None:
             samples = [write_sample(folder / "sample.mkv", _SAMPLE_FRAMES, amount.size, amount.codec)]
         costs = measure(extractors, samples, resources_of(options), options.batch_size, options.fps)
     document = _document(options, amount, costs)
-    document["assumed"] = list(_assumed(options, amount, costs))
     say(json.dumps(document, indent=2) if options.json else _table(document))
 
 
@@ -177,6 +176,7 @@ def _document(options: argparse.Namespace, amount: Extent, costs: Sequence[Cost]
         "hours": sum(view["hours"] for view in views.values()),
         "gigabytes": sum(view["gigabytes"] for view in views.values()),
         "views": views,
+        "assumed": list(_assumed(options, amount, costs)),
     }
 
 
@@ -245,7 +245,4 @@ def _texture(height: int, width: int) -> np.ndarray:
         noise = rng.normal(size=(*cells, 3)).astype(np.float32)
         noise += 2 * noise.mean(axis=2, keepdims=True)  # most of it is brightness
         texture += 1.5**octave * cv2.resize(noise, (width, height), interpolation=cv2.INTER_CUBIC)
-    result: np.ndarray = np.clip(128 + 60 * (texture - texture.mean()) / texture.std(), 0, 255).astype(
-        np.uint8
-    )
-    return result
+    return np.asarray(np.clip(128 + 60 * (texture - texture.mean()) / texture.std(), 0, 255), np.uint8)

@@ -132,7 +132,7 @@ class ConsoleProgress(Progress):
             self._bar.total = self.total_frames
             self._bar.update(count)
         elif time.monotonic() - self._spoke > _PATIENCE:
-            self._line(f"{self._position(self._done + 1)} goes on")
+            self._line(f"[{self._done + 1}/{self._videos}] goes on")
 
     def video(self, video_id: str, frames: int, reason: str) -> None:
         """A video is done; frames is 0 when it was skipped."""
@@ -141,7 +141,7 @@ class ConsoleProgress(Progress):
         level = logging.WARNING if reason and not frames else logging.INFO
         status = ("repaired" if frames else "SKIPPED") + f" ({reason})" if reason else "ok"
         if self._bar is None:
-            self._line(f"{self._position(self._done)} {video_id}: {frames} frames, {status}", level)
+            self._line(f"[{self._done}/{self._videos}] {video_id}: {frames} frames, {status}", level)
         else:
             if reason:
                 self._log(f"{video_id}: {frames} frames, {status}", level)
@@ -181,9 +181,6 @@ class ConsoleProgress(Progress):
         mean = (self._finished_frames + self._expected) / known
         left = max(0, self._videos - self._done - (current > 0))
         return round(self._finished_frames + current + left * mean)
-
-    def _position(self, number: int) -> str:
-        return f"[{number}/{self._videos}]"
 
     def _describe(self) -> None:
         if self._bar is not None:

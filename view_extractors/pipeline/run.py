@@ -91,7 +91,16 @@ def extract(
     writers: dict[ShardWriter, Extractor] = {}
     with contextlib.ExitStack() as stack, _full_disk_explained(writers):
         for output in wanted:
-            writer = stack.enter_context(_writer(output, sources, remember, fps))
+            writer = ShardWriter(
+                output.path,
+                view=output.extractor.view,
+                video_ids=list(sources),
+                parameters=_parameters(output, fps),
+                codec=output.extractor.codec,
+                sources=sources,
+                remember=remember,
+            )
+            stack.enter_context(writer)
             log.debug("%s: %d of %d videos to do", output.path, len(writer.pending), len(sources))
             writers[writer] = output.extractor
         if any(writer.pending for writer in writers):
@@ -115,8 +124,7 @@ def _full_disk_explained(writers: Collection[ShardWriter]) -> Iterator[None]:
         number = no_room(error)
         if not number:
             raise
-        finished = [len(writer.video_ids) - len(writer.pending) for writer in writers]
-        kept = [f", {n} of {len(w.video_ids)} in {w.work}" for n, w in zip(finished, writers, strict=True)]
+        kept = [f", {len(w.video_ids) - len(w.pending)} of {len(w.video_ids)} in {w.work}" for w in writers]
         raise ShardError(
             f"there is no space left to write ({os.strerror(number)}); finished videos are "
             f"kept{''.join(kept)}",
@@ -139,19 +147,6 @@ def _read(path: Path, expected: str, source: FileState) -> FileState:
 
 def _parameters(output: Output, fps: float) -> dict[str, Any]:
     return output.extractor.parameters | ({"fps": fps} if fps else {})
-
-
-def _writer(output: Output, sources: Mapping[str, FileState], remember: bool, fps: float) -> ShardWriter:
-    extractor = output.extractor
-    return ShardWriter(
-        output.path,
-        view=extractor.view,
-        video_ids=list(sources),
-        parameters=_parameters(output, fps),
-        codec=extractor.codec,
-        sources=sources,
-        remember=remember,
-    )
 
 
 def _up_to_date(

@@ -1,24 +1,33 @@
-"""The three stages of a run: decode, infer, write; see :func:`view_extractors.pipeline.run.extract`."""
+"""The three stages of a run: decode, infer, write; see :func:`view_extractors.pipeline.run.extract`.
+
+:func:`prefetched` decodes ahead of inference, :class:`WriterThread` writes behind it. Both keep the order,
+hold a bounded number of items, pass errors to the caller's thread and leave no thread running. With no room
+they start none: the same code then runs one stage after the other.
+"""
 
 from __future__ import annotations
 
 import contextlib
+import copy
 import itertools
 import logging
+import threading
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from queue import SimpleQueue
+from types import TracebackType
+from typing import Any, Generic, Self, TypeVar
 
 from cocon.shards import ShardWriter
+from cocon.shards.assemble import VideoSpool
 from cocon.shards.writer import MISSING
 from cocon.video import Instant, VideoError, VideoMissingError, open_video
 from cocon.video.times import share_kept
 from view_extractors.base import Extractor, Resources, finished
 from view_extractors.pipeline.inference import FittingBatches, frames_at_once, network_key, on_gpu, work_of
 from view_extractors.pipeline.progress import Progress, Summary
-from view_extractors.pipeline.threads import WriterThread, prefetched
-from view_extractors.pipeline.work_item import Results, WorkItem
 
 log = logging.getLogger(__name__)
 
@@ -28,6 +37,100 @@ _DEPTH = 2
 _PENDING_BYTES = 256 << 20
 #: bytes of decoded frames in a batch: large frames come in smaller batches
 _BATCH_BYTES = 64 << 20
+
+T = TypeVar("T")
+
+_END = object()
+
+
+@dataclass
+class WorkItem:
+    """One video on its way through the stages.
+
+    Attributes:
+        id: of the video.
+        path: of the video.
+        writers: the shards that lack it, each with an extractor of the video's own: while its last results
+            are written, the next video has begun.
+        spools: per writer, where the stored frames go.
+        expected_frames: how many the file declares; 0: none.
+        size: height and width of the frames, px.
+        fps: stored frames per second of the video.
+        started: inference has begun.
+        frames: to be stored; final, like the next two, when decoding has ended.
+        reason: what was wrong with the file.
+        skipped: no frame can be decoded, or no view can store one, for this reason.
+        refused: the reason, per shard whose view cannot store the video; ``writers`` has it no longer.
+    """
+
+    id: str
+    path: Path
+    writers: dict[ShardWriter, Extractor]
+    spools: list[VideoSpool] = field(default_factory=list)
+    expected_frames: int = 0
+    size: tuple[int, int] = (0, 0)
+    fps: float = 0.0
+    started: bool = False
+    frames: int = 0
+    reason: str = ""
+    skipped: bool = False
+    refused: dict[ShardWriter, str] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        self.writers = {writer: copy.copy(extractor) for writer, extractor in self.writers.items()}
+
+    @contextlib.contextmanager
+    def named_in_errors(self, stage: str) -> Iterator[None]:
+        """Add the action and the video's name to any error."""
+        try:
+            yield
+        except Exception as error:
+            error.add_note(f"{stage} of video '{self.id}' ({self.path}) failed; finished videos are kept")
+            raise
+
+    def start(self, height: int, width: int, fps: float) -> None:
+        """Start the extractors for frames of this size and, if the file has one, this rate.
+
+        Raises:
+            VideoError: no view can store them.
+        """
+        self.size = (height, width)
+        for writer, extractor in list(self.writers.items()):
+            extractor.fps = fps
+            try:
+                extractor.start(height, width)
+            except VideoError as error:
+                self.refused[writer] = error.message
+                del self.writers[writer]
+        if not self.writers:
+            raise VideoError(next(iter(self.refused.values())))
+
+    @property
+    def outcome(self) -> tuple[int, str]:
+        """How many frames are kept, and what is missing, in any of the views."""
+        if self.skipped:
+            return 0, self.reason
+        return self.frames, "; ".join(filter(None, [self.reason, *self.refused.values()]))
+
+    def commit(self) -> None:
+        """Commit the video, or the reason why it has no frames."""
+        for writer, reason in self.refused.items():
+            writer.skip(self.id, reason)
+        if self.skipped:
+            for writer in self.writers:
+                writer.skip(self.id, self.reason)
+            return
+        for extractor, spool in zip(self.writers.values(), self.spools, strict=True):
+            assert spool.frames == self.frames
+            spool.commit(
+                height=extractor.stored_size[0],
+                width=extractor.stored_size[1],
+                source_height=self.size[0],
+                source_width=self.size[1],
+                fps=self.fps,
+                status="repaired" if self.reason else "ok",
+                reason=self.reason,
+            )
 
 
 class Stages:
@@ -50,15 +153,15 @@ class Stages:
         batch_size: int | None,
         progress: Progress,
         summary: Summary,
-        was_there: Mapping[str, bool] | None = None,
-        fps: float = 0.0,
+        was_there: Mapping[str, bool],
+        fps: float,
     ) -> None:
         self._fps = fps
         self._writers = writers
         self._resources = resources
         self._progress = progress
         self._summary = summary
-        self._was_there = was_there or {}
+        self._was_there = was_there
         self._fitting = FittingBatches(progress.batches_halved)
         for extractor in writers.values():
             extractor.prepare(resources)
@@ -93,7 +196,8 @@ class Stages:
             for item, batch in stack.enter_context(prefetched(self._decode(items), self._depth)):
                 with self._summary.at_work("inference"), item.named_in_errors("inference"):
                     results = self._infer(item, batch)
-                sink.put(results, max(_bytes(batch), *map(_size, results.of_writers)) if self._on_gpu else 1)
+                weight = max([_bytes(batch), *map(_size, results)]) if self._on_gpu else 1
+                sink.put((item, len(batch), results), weight)
 
     def _decode(self, items: Iterator[WorkItem]) -> Generator[tuple[WorkItem, list[Instant]], None, None]:
         """Batches of RGB frames; an empty one ends its video."""
@@ -133,13 +237,14 @@ class Stages:
                 batch += itertools.islice(instants, min(self._batch_size, room) - 1)
             return batch
 
-    def _infer(self, item: WorkItem, batch: Sequence[Instant]) -> Results:
+    def _infer(self, item: WorkItem, batch: Sequence[Instant]) -> list[list[Any]]:
+        """The results of a batch, per writer of the item."""
         frames = [instant.frame for instant in batch]
         extractors = list(item.writers.values())
         if item.skipped:
-            return Results(item, 0, [[] for _ in extractors])
+            return [[] for _ in extractors]
         if not frames:
-            return Results(item, 0, [extractor.finish() for extractor in extractors])
+            return [extractor.finish() for extractor in extractors]
         keys = [network_key(extractor) for extractor in extractors]
         used = {key: self._networks[key] for key in keys if key}
         if not item.started:
@@ -147,32 +252,28 @@ class Stages:
             for network in used.values():
                 network.start()
         found = {key: self._fitting(network.infer, frames) for key, network in used.items()}
-        return Results(
-            item,
-            len(frames),
-            [
-                self._fitting(*work_of(extractor, batch, found[key] if key else frames))
-                for extractor, key in zip(extractors, keys, strict=True)
-            ],
-        )
+        return [
+            self._fitting(*work_of(extractor, batch, found[key] if key else frames))
+            for extractor, key in zip(extractors, keys, strict=True)
+        ]
 
-    def _write(self, results: Results) -> None:
-        """Encode results and write them; commit the video after its last results."""
-        item = results.item
+    def _write(self, inferred: tuple[WorkItem, int, list[list[Any]]]) -> None:
+        """Encode and write the results of so many frames; with 0 frames the video ends and is committed."""
+        item, frames, results = inferred
         with self._summary.at_work("inference"), item.named_in_errors("inference"):
-            of_writers = [finished(new) for new in results.of_writers]
+            of_writers = [finished(new) for new in results]
         with self._summary.at_work("write"), item.named_in_errors("writing"):
             if not item.spools:
                 item.spools = [self._open.enter_context(writer.video(item.id)) for writer in item.writers]
             for extractor, spool, new in zip(item.writers.values(), item.spools, of_writers, strict=True):
                 for frame in self._map(extractor.store, new):
                     spool.append(frame)
-            if not results.frames:
+            if not frames:
                 item.commit()
                 self._open.close()
-        if results.frames:
-            self._progress.frames(results.frames, item.expected_frames)
-            self._summary.frames += results.frames
+        if frames:
+            self._progress.frames(frames, item.expected_frames)
+            self._summary.frames += frames
         else:
             self._summary.count(*item.outcome)
             self._progress.video(item.id, *item.outcome)
@@ -185,3 +286,103 @@ def _bytes(batch: Sequence[Instant]) -> int:
 def _size(arrays: Sequence[Any]) -> int:
     """Bytes of arrays; other results are small, or as large as the frames while they are pending."""
     return sum(getattr(array, "nbytes", 0) for array in arrays)
+
+
+@contextlib.contextmanager
+def prefetched(items: Generator[T, None, None], depth: int) -> Iterator[Iterator[T]]:
+    """Iterate over ``items`` in a thread of its own, while up to ``depth`` of them wait.
+
+    An error of ``items`` is raised where the next item would have been taken. Leaving the context closes
+    ``items``, after the item in progress.
+    """
+    if depth == 0:
+        with contextlib.closing(items):
+            yield items
+        return
+    made: SimpleQueue[tuple[Any, BaseException | None]] = SimpleQueue()
+    room = threading.Semaphore(depth)
+    stopped = threading.Event()
+
+    def produce() -> None:
+        try:
+            with contextlib.closing(items):
+                for item in items:
+                    room.acquire()
+                    if stopped.is_set():
+                        return
+                    made.put((item, None))
+            made.put((_END, None))
+        except BaseException as error:
+            made.put((_END, error))
+
+    def consume() -> Iterator[T]:
+        while True:
+            item, error = made.get()
+            if error is not None:
+                raise error
+            if item is _END:
+                return
+            room.release()
+            yield item
+
+    thread = threading.Thread(target=produce, name="prefetched", daemon=True)
+    thread.start()
+    try:
+        yield consume()
+    finally:
+        stopped.set()
+        room.release()
+        thread.join()
+
+
+class WriterThread(Generic[T]):
+    """Calls ``consume`` for every item in a thread of its own, while items of up to ``room`` in weight wait.
+
+    An error of ``consume`` is raised by the next :meth:`put`, or when the context is left; after it, items
+    are dropped. Leaving the context, whether or not by an error, first consumes what was put.
+    """
+
+    def __init__(self, consume: Callable[[T], None], room: int) -> None:
+        self._consume = consume
+        self._waiting: SimpleQueue[Any] = SimpleQueue()
+        self._room, self._used = room, 0
+        self._changed = threading.Condition()
+        self._error: BaseException | None = None
+        self._thread = threading.Thread(target=self._work, name="writer", daemon=True) if room else None
+
+    def __enter__(self) -> Self:
+        if self._thread:
+            self._thread.start()
+        return self
+
+    def put(self, item: T, weight: int = 1) -> None:
+        """Hand over an item; waits for room, which a single item always has, however heavy."""
+        if self._thread is None:
+            self._consume(item)
+            return
+        with self._changed:
+            self._changed.wait_for(lambda: not self._used or self._used + weight <= self._room)
+            self._used += weight
+        if self._error is not None:
+            raise self._error
+        self._waiting.put((item, weight))
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        if self._thread:
+            self._waiting.put((_END, 0))
+            self._thread.join()
+        if self._error is not None and error is None:
+            raise self._error
+
+    def _work(self) -> None:
+        for item, weight in iter(self._waiting.get, (_END, 0)):
+            try:
+                if self._error is None:
+                    self._consume(item)
+            except BaseException as error:
+                self._error = error
+            with self._changed:
+                self._used -= weight
+                self._changed.notify_all()

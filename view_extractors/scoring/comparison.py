@@ -10,14 +10,15 @@ from __future__ import annotations
 import argparse
 import tempfile
 import time
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import asdict, dataclass, field, replace
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import asdict, dataclass, field
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 from cocon.errors import AssetError, CoConError
 from cocon.files import output_file, write_json
 from cocon.registry.backends import BACKENDS
-from cocon.shards import Shard
 from cocon.text.terminal import say
 from view_extractors.arguments import (
     add_machine_arguments,
@@ -135,6 +136,7 @@ def compare(
         batch_size: frames that a network sees at once; None: more on a GPU.
         several: videos with several persons in a frame.
     """
+    extracting = partial(extract, resources=resources, batch_size=batch_size)
     for view in views:
         for backend, entry in BACKENDS[view].items():
             advice = to_install(entry)
@@ -142,50 +144,37 @@ def compare(
                 yield Comparison(view, backend, absent=f"not installed: {advice}")
                 continue
             try:
-                row = _measure(view, backend, known, resources, batch_size)
-                if several and view in MEASURES_OF_SEVERAL:
-                    row = replace(row, several=_of_several(row, several, resources, batch_size))
-                yield row
+                yield _measure(view, backend, known, several, extracting)
             except AssetError as error:
                 yield Comparison(view, backend, absent=error.message)
 
 
 def _measure(
-    view: str, backend: str, known: VideosWithTruth, resources: Resources, batch_size: int | None
+    view: str, backend: str, known: VideosWithTruth, several: VideosWithTruth | None, run: Callable[..., Any]
 ) -> Comparison:
-    with tempfile.TemporaryDirectory() as folder:
-        path = Path(folder) / view / "00000.h5"
-        # Once for what is loaded or compiled at the first use, once for the time.
-        for part, name in ((known.some(1), path.with_name("warm.h5")), (known, path)):
-            extractor = extractor_of(view, f"{{backend: {backend}}}")
+    def scored(part: VideosWithTruth) -> tuple[float, dict[str, Figures]]:
+        with tempfile.TemporaryDirectory() as folder:
+            output = Output(extractor_of(view, f"{{backend: {backend}}}"), Path(folder) / view / "00000.h5")
             began = time.process_time()
-            extract(part.videos, [Output(extractor, name)], resources=resources, batch_size=batch_size)
-            seconds = time.process_time() - began
-        path.with_name("warm.h5").unlink()
-        frames = sum(info.frames for info in Shard(path).videos.values())
-        figures = score(Path(folder), known.truth)
-        if view not in figures:
-            raise CoConError(
-                f"the truth in {known.truth} has several persons in a frame",
-                "pass its folder as --two-persons, and the demo's truth to --truth",
-            )
-        return Comparison(view, backend, 1000 * seconds / frames, figures[view])
+            frames = run(part.videos, [output]).frames
+            return 1000 * (time.process_time() - began) / frames, score(Path(folder), part.truth)
 
-
-def _of_several(
-    row: Comparison, several: VideosWithTruth, resources: Resources, batch_size: int | None
-) -> Figures:
-    with tempfile.TemporaryDirectory() as folder:
-        path = Path(folder) / row.view / "00000.h5"
-        extractor = extractor_of(row.view, f"{{backend: {row.backend}}}")
-        extract(several.videos, [Output(extractor, path)], resources=resources, batch_size=batch_size)
-        figures = score(Path(folder), several.truth)
-        if of_several(row.view) not in figures:
-            raise CoConError(
-                f"the truth in {several.truth} has one person in a frame",
-                "create others with `cocon render --persons 2`",
-            )
-        return figures[of_several(row.view)]
+    scored(known.some(1))  # for what is loaded or compiled at the first use
+    ms_per_frame, figures = scored(known)
+    if view not in figures:
+        raise CoConError(
+            f"the truth in {known.truth} has several persons in a frame",
+            "pass its folder as --two-persons, and the demo's truth to --truth",
+        )
+    if not several or view not in MEASURES_OF_SEVERAL:
+        return Comparison(view, backend, ms_per_frame, figures[view])
+    _, of_pairs = scored(several)
+    if of_several(view) not in of_pairs:
+        raise CoConError(
+            f"the truth in {several.truth} has one person in a frame",
+            "create others with `cocon render --persons 2`",
+        )
+    return Comparison(view, backend, ms_per_frame, figures[view], several=of_pairs[of_several(view)])
 
 
 def table(rows: Iterable[Comparison]) -> str:

@@ -1,21 +1,38 @@
-"""Scores extracted views against the truth of the demo's renderer."""
+"""Scores extracted views against the truth of the demo's renderer.
+
+Of several persons, one counts in a frame if at least half of the 17 joints are in sight: inside the picture
+and not behind another person. The smaller person of a video is the one whose torso is smallest in the mean
+over its frames.
+"""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
 
 from cocon.errors import CoConError
+from cocon.registry.views import COCO_KEYPOINTS
 from cocon.shards import Shard, ShardSet, VideoInfo
 from cocon.text.terminal import aligned
 from view_extractors.flow.base import bytes_to_flow, rescale_flow
-from view_extractors.scoring.several import score_masks, score_poses
-from view_extractors.scoring.truth import PCK_RADIUS, is_of_several, load, torso, true_masks
+from view_extractors.scoring.truth import JOINTS, PCK_RADIUS, Truth, is_of_several, load, torso, true_masks
 
 Figures = dict[str, float]
+
+MATCH_RADIUS = 0.5
+"""A person is found if the mean distance of the keypoints from the joints is smaller, in torsos."""
+COVERED = 0.5
+"""A mask has found a person if it covers this part of the person's visible part."""
+_EXCHANGE = {"left": "right", "right": "left"}
+#: where the joint of the other side stands
+OTHER_SIDE = [
+    COCO_KEYPOINTS.index("_".join(_EXCHANGE.get(word, word) for word in name.split("_")))
+    for name in COCO_KEYPOINTS
+]
 
 
 def score(shards: Path, truth: Path, shard_count: int | None = None) -> dict[str, Figures]:
@@ -35,7 +52,8 @@ def score(shards: Path, truth: Path, shard_count: int | None = None) -> dict[str
     for view, measure in MEASURES.items():
         if (Path(shards) / view).is_dir():
             shard_set = ShardSet.of_folder(Path(shards) / view, shard_count)
-            pairs = list(_pairs(shard_set, Path(truth)))
+            files = [(info, Path(truth) / f"{info.id}.npz") for info in shard_set.videos.values()]
+            pairs = [(info, path) for info, path in files if info.usable and path.is_file()]
             several = [pair for pair in pairs if view in MEASURES_OF_SEVERAL and is_of_several(pair[1])]
             alone = [pair for pair in pairs if pair not in several]
             if alone:
@@ -72,17 +90,19 @@ def score_pose(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures
     detected, correct = [], []
     for info, path in pairs:
         truth = load(path, shards, info, ("joints", "joints_visible"))
-        source = np.array([info.source_width, info.source_height])
         found = shards.keypoints(info.id)
         for persons, joints, visible in zip(found, truth["joints"], truth["joints_visible"], strict=True):
             detected.append(len(persons) > 0)
             if len(persons):
                 best = persons[persons[:, :, 2].mean(axis=1).argmax()]
-                # The truth has pixel centres at integers, the shard has pixel corners there.
-                distance = np.linalg.norm(best[:, :2] * source - 0.5 - joints, axis=1)
-                correct.append((distance < PCK_RADIUS * torso(joints))[visible])
-    pck = float(np.concatenate(correct).mean()) if correct else 0.0
-    return {"frames": float(len(detected)), "detection rate": float(np.mean(detected)), "PCK@0.2": pck}
+                distance = np.linalg.norm(_in_pixels(best, info) - joints, axis=1)
+                correct += list((distance < PCK_RADIUS * torso(joints))[visible])
+    return {"frames": float(len(detected)), "detection rate": _mean(detected), "PCK@0.2": _mean(correct)}
+
+
+def _in_pixels(keypoints: np.ndarray, info: VideoInfo) -> np.ndarray:
+    """X and y as in the truth: it has pixel centres at integers, the shard has pixel corners there."""
+    return np.asarray(keypoints[..., :2] * np.array([info.source_width, info.source_height]) - 0.5)
 
 
 def score_mask(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
@@ -90,13 +110,14 @@ def score_mask(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures
     ratios = []
     for info, path in pairs:
         truth = load(path, shards, info, ("mask_packed", "size"))
-        true_THW = true_masks(truth["mask_packed"], truth, info)
-        found_THW = shards.read(info.id, np.arange(info.frames))[..., 0] > 127
-        union_T = (true_THW | found_THW).sum(axis=(1, 2))
-        both_T = (true_THW & found_THW).sum(axis=(1, 2))
-        ratios.append((both_T / np.maximum(union_T, 1))[true_THW.any(axis=(1, 2))])
-    per_frame = np.concatenate(ratios)
-    return {"frames": float(len(per_frame)), "IoU": float(per_frame.mean()) if len(per_frame) else 0.0}
+        ratios += _overlaps(shards.read(info.id, np.arange(info.frames))[..., 0] > 127, truth, info)
+    return {"frames": float(len(ratios)), "IoU": _mean(ratios)}
+
+
+def _overlaps(found_THW: np.ndarray, truth: Truth, info: VideoInfo) -> list[float]:
+    """Intersection over union of each frame that has a person."""
+    masks = zip(true_masks(truth["mask_packed"], truth, info), found_THW, strict=True)
+    return [(true & found).sum() / (true | found).sum() for true, found in masks if true.any()]
 
 
 def score_flow(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
@@ -131,13 +152,142 @@ def _bound(shard: Shard) -> float:
     return bound
 
 
+@dataclass(frozen=True)
+class _Person:
+    """The result for one person who counts in one frame; joint arrays are bool (17,)."""
+
+    smaller: bool
+    found: bool
+    correct_J: np.ndarray
+    inside_J: np.ndarray
+    in_sight_J: np.ndarray
+
+
+def score_poses_of_several(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
+    """How many persons are found, and PCK@0.2 of those.
+
+    In each frame, true and found persons are matched (see :func:`match`); a found person without a match is a
+    false positive. PCK@0.2 is taken over all joints inside the picture, whether another person hides them or
+    not; ``in sight`` leaves hidden ones out. ``lost persons as wrong`` counts the joints of persons who are
+    not found, too, as wrong.
+    """
+    frames = false = 0
+    persons: list[_Person] = []
+    for info, path in pairs:
+        truth = load(path, shards, info, ("joints", "joints_inside", "joints_visible"))
+        smallest = _smallest(truth)
+        for t, found_FJ3 in enumerate(shards.keypoints(info.id)):
+            joints_PJ2, inside_PJ = truth["joints"][t], truth["joints_inside"][t]
+            found_FJ2 = _in_pixels(found_FJ3, info)
+            matches = match(joints_PJ2, inside_PJ, found_FJ2)
+            frames += 1
+            false += len(found_FJ2) - len(matches)
+            for person in _counting(truth, t):
+                near_J = np.zeros(JOINTS, bool)
+                if person in matches:
+                    distance_J = np.linalg.norm(found_FJ2[matches[person]] - joints_PJ2[person], axis=1)
+                    near_J = distance_J < PCK_RADIUS * torso(joints_PJ2[person])
+                in_sight_J = truth["joints_visible"][t, person]
+                persons.append(
+                    _Person(person == smallest, person in matches, near_J, inside_PJ[person], in_sight_J)
+                )
+    there = [person for person in persons if person.found]
+    small = [person for person in persons if person.smaller]
+    return {
+        "frames": float(frames),
+        "persons": float(len(persons)),
+        "persons found": _mean([person.found for person in persons]),
+        "persons found, the smaller": _mean([person.found for person in small]),
+        "false persons per frame": false / max(frames, 1),
+        "PCK@0.2": _pck(there),
+        "PCK@0.2, in sight": _pck(there, in_sight=True),
+        "PCK@0.2, the smaller": _pck([person for person in small if person.found]),
+        "PCK@0.2, lost persons as wrong": _pck(persons),
+    }
+
+
+def _pck(persons: Sequence[_Person], in_sight: bool = False) -> float:
+    """Part of the joints inside the picture, or of those in sight, that are correct."""
+    return _mean([hit for p in persons for hit in p.correct_J[p.in_sight_J if in_sight else p.inside_J]])
+
+
+def match(joints_PJ2: np.ndarray, inside_PJ: np.ndarray, found_FJ2: np.ndarray) -> dict[int, int]:
+    """Which found person is which true person: the nearest two first, up to :data:`MATCH_RADIUS`.
+
+    Near is the mean distance of the keypoints over the joints inside the picture, in units of the true torso,
+    with left and right exchanged if that is nearer.
+
+    Args:
+        joints_PJ2: of the true persons.
+        inside_PJ: joints inside the picture; a person without any has no match.
+        found_FJ2: of the found persons, in the same units.
+
+    Returns:
+        Index of the found person by that of the true one.
+    """
+    apart_PF = np.full((len(joints_PJ2), len(found_FJ2)), np.inf)
+    for person, (joints_J2, inside_J) in enumerate(zip(joints_PJ2, inside_PJ, strict=True)):
+        if inside_J.any() and len(found_FJ2):
+            ways = [
+                np.linalg.norm(found_FJ2[:, order][:, inside_J] - joints_J2[inside_J], axis=2).mean(axis=1)
+                for order in (list(range(JOINTS)), OTHER_SIDE)
+            ]
+            apart_PF[person] = np.min(ways, axis=0) / torso(joints_J2)
+    matches: dict[int, int] = {}
+    while apart_PF.size and apart_PF.min() < MATCH_RADIUS:
+        person, found = divmod(int(apart_PF.argmin()), len(found_FJ2))
+        matches[person] = found
+        apart_PF[person], apart_PF[:, found] = np.inf, np.inf
+    return matches
+
+
+def score_masks_of_several(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
+    """How much of the persons is covered, at the stored size and with masks cut at .5.
+
+    ``IoU`` is that of the union of all persons, mean over frames with a person. ``persons covered`` is the
+    part of what is in sight of a person that the found mask covers, mean over persons; a person is found if
+    that is at least :data:`COVERED`.
+    """
+    ratios: list[float] = []
+    covered: list[float] = []
+    of_smaller: list[float] = []
+    for info, path in pairs:
+        names = ("mask_packed", "size", "persons_packed", "joints", "joints_visible")
+        truth = load(path, shards, info, names)
+        persons_TPHW = true_masks(truth["persons_packed"], truth, info)
+        found_THW = shards.read(info.id, np.arange(info.frames))[..., 0] > 127
+        smallest = _smallest(truth)
+        ratios += _overlaps(found_THW, truth, info)
+        for t, found_HW in enumerate(found_THW):
+            for person in _counting(truth, t):
+                in_sight_HW = persons_TPHW[t, person]
+                if in_sight_HW.any():
+                    covered.append(float(found_HW[in_sight_HW].mean()))
+                    of_smaller += covered[-1:] if person == smallest else []
+    return {
+        "frames": float(len(ratios)),
+        "persons": float(len(covered)),
+        "IoU": _mean(ratios),
+        "persons covered": _mean(covered),
+        "persons covered, the smaller": _mean(of_smaller),
+        "persons found": _mean([part >= COVERED for part in covered]),
+    }
+
+
+def _counting(truth: Truth, t: int) -> list[int]:
+    """The persons that count in frame ``t``."""
+    return [person for person, seen_J in enumerate(truth["joints_visible"][t]) if 2 * seen_J.sum() >= JOINTS]
+
+
+def _smallest(truth: Truth) -> int:
+    sizes_PT = [[torso(joints) for joints in joints_TJ2] for joints_TJ2 in truth["joints"].swapaxes(0, 1)]
+    return int(np.mean(sizes_PT, axis=1).argmin())
+
+
+def _mean(values: Sequence[float]) -> float:
+    return float(np.mean(values)) if len(values) else 0.0
+
+
 Measure = Callable[[ShardSet, list[tuple[VideoInfo, Path]]], Figures]
 MEASURES: dict[str, Measure] = {"pose": score_pose, "mask": score_mask, "flow": score_flow}
-MEASURES_OF_SEVERAL: dict[str, Measure] = {"pose": score_poses, "mask": score_masks}
-
-
-def _pairs(shards: ShardSet, truth: Path) -> Iterator[tuple[VideoInfo, Path]]:
-    for video_id, info in shards.videos.items():
-        path = truth / f"{video_id}.npz"
-        if info.usable and path.is_file():
-            yield info, path
+MEASURES_OF_SEVERAL: dict[str, Measure] = {"pose": score_poses_of_several, "mask": score_masks_of_several}

@@ -5,6 +5,7 @@ See :class:`cocon.renderer.truth.Truth` for the arrays.
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 from zipfile import ZipFile
 
@@ -26,6 +27,8 @@ _SHOULDERS = [COCO_KEYPOINTS.index("left_shoulder"), COCO_KEYPOINTS.index("right
 _HIPS = [COCO_KEYPOINTS.index("left_hip"), COCO_KEYPOINTS.index("right_hip")]
 _OF_SEVERAL = "persons_packed"
 _NOT_BY_FRAME = ("size", "flow", "flow_index")
+_AGAIN = "render the videos again"
+_reading = partial(reading, what="file of the truth", error=CoConError, missing=_AGAIN, damaged=_AGAIN)
 
 
 def is_of_several(path: Path) -> bool:
@@ -34,11 +37,7 @@ def is_of_several(path: Path) -> bool:
     Raises:
         CoConError: it is not a truth file.
     """
-    again = "render the videos again"
-    with (
-        reading(path, "file of the truth", CoConError, missing=again, damaged=again),
-        ZipFile(path) as members,
-    ):
+    with _reading(path), ZipFile(path) as members:
         return f"{_OF_SEVERAL}.npy" in members.namelist()
 
 
@@ -54,8 +53,7 @@ def load(path: Path, shards: ShardSet, info: VideoInfo, names: tuple[str, ...]) 
     Raises:
         CoConError: it is not a truth file, or belongs to another rendering.
     """
-    again = "render the videos again"
-    with reading(path, "file of the truth", CoConError, missing=again, damaged=again):
+    with _reading(path):
         arrays = read_npz(path)
         truth = {name: _check(name, arrays) for name in names}
     if fps := shards.shards[0].parameters.get("fps"):

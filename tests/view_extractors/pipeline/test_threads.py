@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from view_extractors.pipeline.threads import WriterThread, prefetched
+from view_extractors.pipeline.stages import WriterThread, prefetched
 
 
 def wait_for(condition):

@@ -6,8 +6,7 @@ import pytest
 from cocon.errors import CoConError
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
-from view_extractors.scoring.score import score
-from view_extractors.scoring.several import OTHER_SIDE, match
+from view_extractors.scoring.score import OTHER_SIDE, match, score
 from view_extractors.scoring.truth import torso
 
 FRAMES, SIZE, STORED = 3, 160, 80
