@@ -11,22 +11,17 @@ from typing import Any
 import h5py
 import numpy as np
 
-from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import VERSION
+from tests.shards.written import write_shard
 
 PICTURES = np.random.default_rng(0).integers(0, 256, (3, 12, 16, 1), np.uint8)
 
 
 def write(path: Path) -> Path:
     """A shard of masks: a and b of three frames, c skipped."""
-    with ShardWriter(path, view="mask", video_ids=["a", "b", "c"], parameters={}, codec="delta") as writer:
-        for video_id in "ab":
-            frames = [encode_as("delta", picture, 0) for picture in PICTURES]
-            writer.add(VideoRecord(video_id, 12, 16, 24, 32, 25.0, frames=frames))
-        writer.skip("c", "broken")
-        writer.finish(0.5)
-    return path
+    frames = [encode_as("delta", picture, 0) for picture in PICTURES]
+    return write_shard(path, "mask", "delta", {"a": frames, "b": frames, "c": "broken"}, parameters={})
 
 
 def sealed(content: bytes) -> bytes:

@@ -169,15 +169,13 @@ def test_damaged_bytes_give_an_error_or_a_picture(codec: str) -> None:
 
 
 def test_wrong_arrays_are_refused() -> None:
-    for function in (
-        lambda picture: encode_as("delta", picture, 0),
-        lambda picture: encode_as("dct", picture, 90),
-        lambda picture: encode(picture, 90),
-    ):
+    for codec in ("delta", "dct", "jpeg"):
         with pytest.raises(ValueError, match="expected uint8"):
-            function(np.zeros((4, 4, 3), np.float32))
+            encode_as(codec, np.zeros((4, 4, 3), np.float32), 90)
     with pytest.raises(ValueError, match="expected uint8"):
         encode_as("dct", np.zeros((4, 4, 2), np.uint8), 90)
+    with pytest.raises(ValueError, match="3 channels, not 1"):
+        decode(b"T\x01" + encode_as("dct", natural(8, 8), 90)[2:], 1)
     for data in (b"", b"\xff", b"D", b"Dxx", b"hello world", b"\xff\xd8\xff"):
         with pytest.raises(ValueError, match=r"not a|truncated"):
             decode(data, 3)

@@ -12,8 +12,8 @@ import numpy as np
 import pytest
 
 from cocon.cli import main
-from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import PictureCodec, encode_as
+from tests.shards.written import write_shard
 
 HEIGHT, WIDTH, FRAMES = 30, 40, 9
 PERSON = np.full((1, 17, 3), (0.75, 0.5, 1.0), np.float32)
@@ -28,22 +28,10 @@ def shards(tmp_path: Path) -> Path:
     pictures = {"rgb": np.full((HEIGHT, WIDTH, 3), 100, np.uint8), "flow": flow, "mask": mask}
     codecs: dict[str, PictureCodec] = {"rgb": "dct", "flow": "delta", "mask": "delta"}
     for view in ("rgb", "flow", "mask", "pose"):
-        path = tmp_path / view / "00000.h5"
-        size = (HEIGHT, WIDTH, 2 * HEIGHT, 2 * WIDTH, 25.0)
-        with ShardWriter(
-            path,
-            view=view,
-            video_ids=["a b", "c"],
-            parameters={"sigma": 2.0, "bound": 10.0},
-            codec=codecs.get(view, "keypoints"),
-        ) as writer:
-            if view == "pose":
-                writer.add(VideoRecord("a b", *size, keypoints=[PERSON] * FRAMES))
-            else:
-                frames = [encode_as(codecs[view], pictures[view], 95)] * FRAMES
-                writer.add(VideoRecord("a b", *size, frames=frames))
-            writer.skip("c", "no frame can be decoded")
-            writer.finish(max_failed_fraction=0.5)
+        frame = PERSON if view == "pose" else encode_as(codecs[view], pictures[view], 95)
+        videos = {"a b": [frame] * FRAMES, "c": "no frame can be decoded"}
+        path, codec = tmp_path / view / "00000.h5", codecs.get(view, "keypoints")
+        write_shard(path, view, codec, videos, (HEIGHT, WIDTH), parameters={"sigma": 2.0, "bound": 10.0})
     return tmp_path
 
 
@@ -141,13 +129,8 @@ def test_a_sheet_tells_persons_apart(tmp_path: Path) -> None:
     left, right = PERSON.copy(), PERSON.copy()
     left[..., 0], right[..., 0] = 0.25, 0.75
     path = tmp_path / "pose.h5"
-    with ShardWriter(
-        path, view="pose", video_ids=["a"], parameters={"sigma": 4.0}, codec="keypoints"
-    ) as writer:
-        size = (HEIGHT, WIDTH, 2 * HEIGHT, 2 * WIDTH, 25.0)
-        frames = [np.concatenate([left, right]), np.concatenate([right, left]), left]
-        writer.add(VideoRecord("a", *size, keypoints=frames))
-        writer.finish()
+    frames = [np.concatenate([left, right]), np.concatenate([right, left]), left]
+    write_shard(path, "pose", "keypoints", {"a": frames}, (HEIGHT, WIDTH), parameters={"sigma": 4.0})
     output = tmp_path / "sheet.png"
     arguments = ["--output", str(output), "--frames", "3", "--height", "60"]  # of the first video
     assert main(["shards", "show", str(path), *arguments]) == 0

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from pathlib import Path
 
 import h5py
@@ -11,9 +10,10 @@ import pytest
 from xxhash import xxh64_intdigest
 
 from cocon.errors import ShardError
-from cocon.shards import Shard, ShardWriter, VideoRecord
+from cocon.shards import Shard
 from cocon.shards.codecs import encode_as
 from cocon.shards.reader import verify
+from tests.shards.written import flip, write_shard
 
 VIEWS = {"dct": "rgb", "jpeg": "rgb", "delta": "flow", "keypoints": "pose"}
 
@@ -22,43 +22,28 @@ VIEWS = {"dct": "rgb", "jpeg": "rgb", "delta": "flow", "keypoints": "pose"}
 def shard(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     rng = np.random.default_rng(1)
     codec, view = request.param, VIEWS[request.param]
-    path = tmp_path / f"{codec}.h5"
-    with ShardWriter(
-        path, view=view, video_ids=["a", "b", "c"], parameters={"sigma": 1.5, "bound": 8.0}, codec=codec
-    ) as writer:
-        for video_id in ("a", "b"):
-            if codec == "keypoints":
-                persons = [rng.uniform(0, 1, (n, 17, 3)).astype(np.float32) for n in (1, 0, 2)]
-                record = VideoRecord(video_id, 12, 16, 24, 32, 25.0, keypoints=persons)
-            else:
-                pictures = rng.integers(0, 256, (3, 12, 16, 2 if view == "flow" else 3), np.uint8)
-                frames = [encode_as(codec, picture, 90) for picture in pictures]
-                record = VideoRecord(video_id, 12, 16, 24, 32, 25.0, frames=frames)
-            writer.add(record)
-        writer.skip("c", "broken")
-        writer.finish(max_failed_fraction=0.5)
-    verify(path)
-    return path
+
+    def video() -> list:
+        if codec == "keypoints":
+            return [rng.uniform(0, 1, (n, 17, 3)).astype(np.float32) for n in (1, 0, 2)]
+        pictures = rng.integers(0, 256, (3, 12, 16, 2 if view == "flow" else 3), np.uint8)
+        return [encode_as(codec, picture, 90) for picture in pictures]
+
+    return write_shard(tmp_path / f"{codec}.h5", view, codec, {"a": video(), "b": video(), "c": "broken"})
 
 
-def noticed(path: Path) -> bool:
-    """Open and read everything, as training does; ShardError is the only error that may come."""
-    try:
-        shard = Shard(path)
-        for row in shard.videos.values():
-            if row.usable:
-                frames = shard.read(row.id, range(row.frames))
-                assert frames.shape[:3] == (3, 12, 16)
-    except ShardError:
-        return True
-    return False
+def read_all(path: Path) -> None:
+    """Open and read everything, as training does."""
+    shard = Shard(path)
+    for video_id in "ab":
+        assert shard.read(video_id, range(3)).shape[:3] == (3, 12, 16)
 
 
-def damaged(path: Path, change: Callable[[bytearray], bytearray]) -> None:
-    path.write_bytes(change(bytearray(path.read_bytes())))
-    with pytest.raises(ShardError, match=path.stem):
-        verify(path)
-    assert noticed(path)
+def damaged(path: Path, content: bytes) -> None:
+    path.write_bytes(content)
+    for read in (verify, read_all):
+        with pytest.raises(ShardError, match=path.name):
+            read(path)
 
 
 def test_every_flipped_bit_is_found(shard: Path) -> None:
@@ -66,22 +51,14 @@ def test_every_flipped_bit_is_found(shard: Path) -> None:
     rng, whole = np.random.default_rng(2), shard.read_bytes()
     positions = [*range(40), *rng.integers(0, len(whole), 120).tolist()]
     for position in positions:
-        shard.write_bytes(whole)
-        bit = 1 << int(rng.integers(8))
-
-        def flip(content: bytearray, position: int = position, bit: int = bit) -> bytearray:
-            content[position] ^= bit
-            return content
-
-        damaged(shard, flip)
+        content = bytearray(whole)
+        content[position] ^= 1 << int(rng.integers(8))
+        damaged(shard, content)
 
 
-def test_a_damaged_frame_is_named(shard: Path) -> None:
-    with h5py.File(shard) as file:
-        position = file["frames/data"].id.get_offset() + file["frames/offsets"][5]  # the last of b
-    content = bytearray(shard.read_bytes())
-    content[position + 20] ^= 4
-    shard.write_bytes(content)
+@pytest.mark.parametrize("offset", [0, 20])
+def test_a_damaged_frame_is_named(shard: Path, offset: int) -> None:
+    flip(shard, 5, offset)  # the last of b
     reader = Shard(shard)
     reader.read("a", [0, 1, 2])
     reader.read("b", [1, 0])
@@ -111,17 +88,15 @@ def test_every_byte_of_the_frames_counts(shard: Path) -> None:
 
 def test_every_cut_is_found(shard: Path) -> None:
     rng, whole = np.random.default_rng(3), shard.read_bytes()
-    for size in [0, 1, 8, 39, 511, 512, len(whole) - 1, *rng.integers(0, len(whole), 40).tolist()]:
-        shard.write_bytes(whole)
-        damaged(shard, lambda content, size=size: content[:size])
+    for size in [0, 1, 8, 39, 100, 511, 512, 3000, len(whole) - 1, *rng.integers(0, len(whole), 40).tolist()]:
+        damaged(shard, whole[:size])
 
 
 def test_bytes_at_the_end_and_exchanged_blocks_are_found(shard: Path) -> None:
     whole = shard.read_bytes()
-    damaged(shard, lambda content: content + b"x")
-    shard.write_bytes(whole)
+    damaged(shard, whole + b"x")
     middle = len(whole) // 2
-    damaged(shard, lambda content: content[:512] + content[middle:] + content[512:middle])
+    damaged(shard, whole[:512] + whole[middle:] + whole[512:middle])
 
 
 def test_a_file_that_is_cut_off_while_it_is_open_gives_an_error(shard: Path) -> None:

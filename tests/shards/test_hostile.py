@@ -14,9 +14,10 @@ import numpy as np
 import pytest
 
 from cocon.errors import ShardError
-from cocon.shards import Shard, ShardWriter, VideoRecord
+from cocon.shards import Shard
 from cocon.shards.reader import LARGEST_PICTURE, verify
 from tests.shards.hostile import edit, replace, sealed, write
+from tests.shards.written import write_shard
 
 
 def refused(path: Path) -> str:
@@ -28,8 +29,12 @@ def refused(path: Path) -> str:
     return error.value.message
 
 
-def test_the_editor_leaves_a_shard_whole(tmp_path: Path) -> None:
-    path = write(tmp_path / "0.h5")
+@pytest.fixture
+def path(tmp_path: Path) -> Path:
+    return write(tmp_path / "0.h5")
+
+
+def test_the_editor_leaves_a_shard_whole(path: Path) -> None:
     edit(path, lambda file: None)
     assert [row.id for row in verify(path)] == ["a", "b", "c"]
 
@@ -41,20 +46,23 @@ def external(file: h5py.File) -> None:
     file.create_dataset("videos/id", (3,), "S10", external=[(str(secret), 0, 30)])
 
 
-def external_link(file: h5py.File) -> None:
+def other_file(file: h5py.File) -> str:
     other = Path(file.filename).with_name("other.h5")
     with h5py.File(other, "w") as target:
         target["reason"] = np.array([b"top secret"] * 3)
+        file.copy("videos", target)
+    return str(other)
+
+
+def external_link(file: h5py.File) -> None:
     del file["videos/reason"]
-    file["videos/reason"] = h5py.ExternalLink(str(other), "reason")
+    file["videos/reason"] = h5py.ExternalLink(other_file(file), "reason")
 
 
 def external_group(file: h5py.File) -> None:
-    other = Path(file.filename).with_name("other.h5")
-    with h5py.File(other, "w") as target:
-        file.copy("videos", target)
+    link = h5py.ExternalLink(other_file(file), "videos")
     del file["videos"]
-    file["videos"] = h5py.ExternalLink(str(other), "videos")
+    file["videos"] = link
 
 
 def soft_link(file: h5py.File) -> None:
@@ -64,11 +72,8 @@ def soft_link(file: h5py.File) -> None:
 
 
 def virtual(file: h5py.File) -> None:
-    other = Path(file.filename).with_name("other.h5")
-    with h5py.File(other, "w") as target:
-        target["reason"] = np.array([b"top secret"] * 3)
     layout = h5py.VirtualLayout((3,), "S10")
-    layout[:] = h5py.VirtualSource(str(other), "reason", (3,))
+    layout[:] = h5py.VirtualSource(other_file(file), "reason", (3,))
     del file["videos/reason"]
     file.create_virtual_dataset("videos/reason", layout)
 
@@ -83,9 +88,8 @@ def virtual(file: h5py.File) -> None:
     ],
 )
 def test_only_what_lies_in_the_file_as_one_piece_is_read(
-    tmp_path: Path, change: Callable[[h5py.File], Any]
+    path: Path, change: Callable[[h5py.File], Any]
 ) -> None:
-    path = write(tmp_path / "0.h5")
     edit(path, change)
     message = refused(path)
     assert "0.h5 is damaged" in message
@@ -100,14 +104,6 @@ def group_for(name: str) -> Callable[[h5py.File], None]:
     def change(file: h5py.File) -> None:
         del file[name]
         file.create_group(name)
-
-    return change
-
-
-def data_for(name: str) -> Callable[[h5py.File], None]:
-    def change(file: h5py.File) -> None:
-        del file[name]
-        file[name] = [1, 2, 3]
 
     return change
 
@@ -152,7 +148,7 @@ WRONG: dict[str, Callable[[h5py.File], Any]] = {
     "no offsets": replace("frames/offsets", np.array([], INT)),
     "too few checksums": replace("frames/xxh64", np.array([1], np.uint64)),
     "group for a table": group_for("videos/id"),
-    "table for a group": data_for("videos"),
+    "table for a group": replace("videos", [1, 2, 3]),
     "no table": without("videos/id"),
     "no frames": without("frames"),
     "frames of another type": replace("frames/data", np.zeros(8, np.int16)),
@@ -173,22 +169,19 @@ WRONG: dict[str, Callable[[h5py.File], Any]] = {
 
 
 @pytest.mark.parametrize("name", WRONG)
-def test_tables_that_cannot_be(tmp_path: Path, name: str) -> None:
-    path = write(tmp_path / "0.h5")
+def test_tables_that_cannot_be(path: Path, name: str) -> None:
     edit(path, WRONG[name])
     assert "0.h5 is damaged" in refused(path)
 
 
 @pytest.mark.parametrize("block", [{"position": 600}, {"size": 7}, {"size": 1 << 40}, {"position": 1 << 40}])
-def test_a_user_block_that_says_something_else(tmp_path: Path, block: dict[str, int]) -> None:
-    path = write(tmp_path / "0.h5")
+def test_a_user_block_that_says_something_else(path: Path, block: dict[str, int]) -> None:
     edit(path, lambda file: None, **block)
     assert "0.h5 is damaged" in refused(path)
 
 
-def test_terabytes_of_nothing_are_not_read(tmp_path: Path) -> None:
+def test_terabytes_of_nothing_are_not_read(path: Path) -> None:
     """A sparse file of 2^40 bytes, as tables and as a frame."""
-    path = write(tmp_path / "0.h5")
     content = bytearray(path.read_bytes())
     struct.pack_into("<Q", content, 16, 1 << 40)
     with path.open("wb") as file:
@@ -198,20 +191,14 @@ def test_terabytes_of_nothing_are_not_read(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("sigma", [1e300, -1.0, float("nan"), "wide", None])
-def test_heatmaps_of_an_impossible_width(tmp_path: Path, sigma: Any) -> None:
-    path, person = tmp_path / "0.h5", np.full((1, 17, 3), 0.5, np.float32)
-    with ShardWriter(
-        path, view="pose", video_ids=["a"], parameters={"sigma": sigma}, codec="keypoints"
-    ) as writer:
-        writer.add(VideoRecord("a", 12, 16, 24, 32, 25.0, keypoints=[person]))
-        writer.finish()
+def test_heatmaps_of_an_impossible_width(path: Path, sigma: Any) -> None:
+    write_shard(path, "pose", "keypoints", {"a": [np.full((1, 17, 3), 0.5)]}, parameters={"sigma": sigma})
     with pytest.raises(ShardError, match="how wide its heatmaps"):
         Shard(path).read("a", [0])
 
 
-def test_random_changes(tmp_path: Path) -> None:
+def test_random_changes(path: Path) -> None:
     """200 files in which some bytes of the tables are others: read, or refused in a sentence."""
-    path = write(tmp_path / "0.h5")
     whole, rng = path.read_bytes(), random.Random(3)
     position, size = struct.unpack_from("<QQ", whole, 24)
     used = [n for n in range(512, len(whole)) if whole[n] and not position <= n < position + size]

@@ -7,11 +7,12 @@ import pytest
 
 from cocon.datasets.manifest import Video
 from cocon.errors import ShardError
-from cocon.shards import ShardSet, ShardWriter, VideoRecord
+from cocon.shards import ShardSet
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import UNKNOWN, FileState
 from cocon.shards.membership import check
 from tests.shards.hostile import PICTURES
+from tests.shards.written import write_shard
 
 OLD, NEW = FileState(100, 7_000_000), FileState(100, 8_000_000)
 ONE, OTHER = "1" * 64, "2" * 64
@@ -20,13 +21,8 @@ ONE, OTHER = "1" * 64, "2" * 64
 def shards(folder: Path, sources: Mapping[str, FileState]) -> ShardSet:
     """Every video in a shard of its own."""
     for number, (video_id, source) in enumerate(sources.items()):
-        with ShardWriter(
-            folder / f"{number:05d}.h5",
-            view="mask", video_ids=[video_id], parameters={}, codec="delta", sources={video_id: source},
-        ) as writer:  # fmt: skip
-            frames = [encode_as("delta", PICTURES[0], 0)]
-            writer.add(VideoRecord(video_id, 12, 16, 24, 32, 25.0, frames=frames))
-            writer.finish()
+        video = {video_id: [encode_as("delta", PICTURES[0], 0)]}
+        write_shard(folder / f"{number:05d}.h5", "mask", "delta", video, sources={video_id: source})
     return ShardSet.of_folder(folder)
 
 

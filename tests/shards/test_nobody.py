@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
 
 import h5py
 import numpy as np
 import pytest
 
 from cocon.commands.shards import info
-from cocon.shards import Shard, ShardWriter, VideoRecord, nobody
+from cocon.shards import Shard, nobody
 from cocon.shards.codecs import encode_as
 from tests.shards.hostile import edit
+from tests.shards.written import write_shard
 
 EMPTY = np.zeros((12, 16, 1), np.uint8)
 ONE_PIXEL = EMPTY.copy()
@@ -21,19 +21,13 @@ MASKS = [encode_as("delta", picture, 0) for picture in (EMPTY, ONE_PIXEL, EMPTY,
 POSES = [np.full((persons, 17, 3), 0.5, np.float32) for persons in (0, 1, 0, 0)]
 
 
-def write(path: Path, view: str, content: dict[str, Any]) -> Path:
+def write(path: Path, view: str, content: list) -> Path:
     """A shard with the video a, and b of which nothing can be decoded."""
-    codec: Any = "keypoints" if view == "pose" else "delta"
-    with ShardWriter(path, view=view, video_ids=["b", "a"], parameters={}, codec=codec) as writer:
-        writer.skip("b", "broken")
-        writer.add(VideoRecord("a", 12, 16, 24, 32, 25.0, **content))
-        rows = writer.finish(0.5)
-    assert rows == list(Shard(path).videos.values())
-    return path
+    return write_shard(path, view, "keypoints" if view == "pose" else "delta", {"b": "broken", "a": content})
 
 
-@pytest.mark.parametrize(("view", "content"), [("mask", {"frames": MASKS}), ("pose", {"keypoints": POSES})])
-def test_the_shard_counts_frames_without_anybody(tmp_path: Path, view: str, content: dict[str, Any]) -> None:
+@pytest.mark.parametrize(("view", "content"), [("mask", MASKS), ("pose", POSES)])
+def test_the_shard_counts_frames_without_anybody(tmp_path: Path, view: str, content: list) -> None:
     path = write(tmp_path / "0.h5", view, content)
     with h5py.File(path) as file:
         assert file["videos/nobody"][:].tolist() == [0, 3]
@@ -45,14 +39,14 @@ def test_the_shard_counts_frames_without_anybody(tmp_path: Path, view: str, cont
 
 def test_other_views_say_nothing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     still = encode_as("delta", np.zeros((12, 16, 2), np.uint8), 0)
-    path = write(tmp_path / "0.h5", "flow", {"frames": [still]})
+    path = write(tmp_path / "0.h5", "flow", [still])
     assert nobody.share(Shard(path).videos.values()) is None
     info([path], as_json=False)
     assert "nobody" not in capsys.readouterr().out
 
 
 def test_advice_when_the_share_is_high(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    info([write(tmp_path / "0.h5", "pose", {"keypoints": POSES})], as_json=False)
+    info([write(tmp_path / "0.h5", "pose", POSES)], as_json=False)
     assert "pose: nobody found in 75 % of the frames; look at some" in capsys.readouterr().out
     assert nobody.sentence("mask", 0.004) == "mask: nobody found in 0.4 % of the frames"
     assert nobody.sentence("mask", 0) == "mask: nobody found in 0 % of the frames"

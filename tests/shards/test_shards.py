@@ -1,11 +1,7 @@
 from __future__ import annotations
 
-import errno
 import multiprocessing
-import os
 import pickle
-import signal
-import time
 from pathlib import Path
 
 import h5py
@@ -15,8 +11,7 @@ import pytest
 from cocon.errors import ShardError
 from cocon.shards import Shard, ShardSet, ShardWriter, VideoRecord, shard_of
 from cocon.shards.codecs import encode, render_heatmaps
-from cocon.shards.format import FileState
-from cocon.shards.reader import verify
+from tests.shards.written import write_shard
 
 rng = np.random.default_rng(0)
 
@@ -28,10 +23,10 @@ def smooth_frames(count: int, channels: int, height: int = 24, width: int = 32) 
     return (ramp + levels).clip(0, 255).astype(np.uint8)
 
 
-def record(video_id: str, frames_THWC: np.ndarray, **changes: object) -> VideoRecord:
+def record(video_id: str, frames_THWC: np.ndarray) -> VideoRecord:
     height, width = frames_THWC.shape[1:3]
     encoded = [encode(frame, 98) for frame in frames_THWC]
-    return VideoRecord(video_id, height, width, 2 * height, 2 * width, 25.0, frames=encoded, **changes)
+    return VideoRecord(video_id, height, width, 2 * height, 2 * width, 25.0, frames=encoded)
 
 
 def write(path: Path, videos: dict[str, np.ndarray], view: str = "rgb") -> Path:
@@ -75,12 +70,7 @@ def test_one_gaussian_per_keypoint(tmp_path: Path) -> None:
     person[0, 5] = (10.5 / 64, 20.5 / 48, 1.0)  # the centre of pixel (column 10, row 20)
     person[0, 6] = (10.5 / 64, 20.5 / 48, 0.5)
     keypoints = [person, np.zeros((0, 17, 3), np.float32)]
-    parameters = {"sigma": 2.0}
-    with ShardWriter(
-        tmp_path / "0.h5", view="pose", video_ids=["a"], parameters=parameters, codec="keypoints"
-    ) as writer:
-        writer.add(VideoRecord("a", 48, 64, 480, 640, 25.0, keypoints=keypoints))
-        writer.finish()
+    write_shard(tmp_path / "0.h5", "pose", "keypoints", {"a": keypoints}, (48, 64), parameters={"sigma": 2.0})
     shard = Shard(tmp_path / "0.h5")
     heat = shard.read("a", [0, 1])
     assert heat.shape == (2, 48, 64, 17)
@@ -119,13 +109,8 @@ def test_heatmaps_follow_the_specification() -> None:
 
 
 def test_a_skipped_video_has_a_row_and_a_reason(tmp_path: Path) -> None:
-    with ShardWriter(
-        tmp_path / "0.h5", view="rgb", video_ids=["a", "b"], parameters={}, codec="jpeg"
-    ) as writer:
-        writer.add(record("a", smooth_frames(2, 3)))
-        writer.skip("b", "no frame can be decoded")
-        writer.finish(max_failed_fraction=0.5)
-    shard = Shard(tmp_path / "0.h5")
+    videos = {"a": record("a", smooth_frames(2, 3)).frames, "b": "no frame can be decoded"}
+    shard = Shard(write_shard(tmp_path / "0.h5", "rgb", "jpeg", videos, (24, 32)))
     assert shard.videos["b"].status == "skipped"
     assert shard.videos["b"].reason == "no frame can be decoded"
     assert not shard.videos["b"].usable
@@ -135,144 +120,6 @@ def test_a_skipped_video_has_a_row_and_a_reason(tmp_path: Path) -> None:
         shard.read("c", [0])
     with pytest.raises(IndexError, match="frames 0 to 1"):
         shard.read("a", [2])
-
-
-def test_too_many_failures_leave_no_shard_but_keep_the_work(tmp_path: Path) -> None:
-    arguments = {"view": "rgb", "video_ids": ["a", "b"], "parameters": {}, "codec": "jpeg"}
-    with ShardWriter(tmp_path / "0.h5", **arguments) as writer:
-        writer.add(record("a", smooth_frames(2, 3)))
-        writer.skip("b", "broken")
-        with pytest.raises(ShardError, match="1 of 2 videos") as error:
-            writer.finish(max_failed_fraction=0.4)
-    assert "b: broken" in str(error.value)
-    assert not (tmp_path / "0.h5").exists()
-    with ShardWriter(tmp_path / "0.h5", **arguments) as writer:
-        assert writer.pending == ["b"], "what succeeded is kept, what failed is tried again"
-
-
-def _write_one_and_die(path: Path) -> None:
-    with ShardWriter(path, view="rgb", video_ids=["a", "b"], parameters={"p": 1}, codec="jpeg") as writer:
-        writer.add(record("a", smooth_frames(2, 3)))
-        os.kill(os.getpid(), signal.SIGKILL)
-
-
-def test_a_killed_writer_is_resumed_to_the_same_bytes(tmp_path: Path) -> None:
-    path = tmp_path / "0.h5"
-    process = multiprocessing.get_context("fork").Process(target=_write_one_and_die, args=(path,))
-    process.start()
-    process.join()
-    assert process.exitcode == -signal.SIGKILL
-    assert not path.exists()
-    with ShardWriter(path, view="rgb", video_ids=["a", "b"], parameters={"p": 1}, codec="jpeg") as writer:
-        assert writer.pending == ["b"]
-        writer.add(record("b", smooth_frames(3, 3)))
-        writer.finish()
-    straight = tmp_path / "straight.h5"
-    time.sleep(1.1)  # a time stamp would differ
-    with ShardWriter(straight, view="rgb", video_ids=["a", "b"], parameters={"p": 1}, codec="jpeg") as writer:
-        writer.add(record("b", smooth_frames(3, 3)))
-        writer.add(record("a", smooth_frames(2, 3)))
-        writer.finish()
-    assert path.read_bytes() == straight.read_bytes()
-    assert sorted(p.name for p in tmp_path.iterdir()) == ["0.h5", "straight.h5"], "nothing is left over"
-
-
-@pytest.mark.parametrize("removed", [False, True])
-def test_what_a_finished_shard_has_is_taken_over(tmp_path: Path, removed: bool) -> None:
-    """Only what changed is asked for, and the bytes are those of a full extraction.
-
-    Snakemake removes the shard first; then it has its other name left.
-    """
-    frames = {name: smooth_frames(70 if name == "a" else 2, 3) for name in "abcd"}
-    old = {name: FileState(10, 1) for name in "abc"}
-    new = {"d": FileState(10, 1), "c": FileState(10, 2_000_000), "a": FileState(10, 1), "b": FileState(10, 1)}
-
-    def make(path: Path, sources: dict[str, FileState]) -> list[str]:
-        arguments = {"view": "rgb", "video_ids": list(sources), "parameters": {}, "codec": "jpeg"}
-        with ShardWriter(path, **arguments, sources=sources, remember=removed) as writer:
-            pending = writer.pending
-            for name in pending:
-                writer.add(record(name, frames[name], status="repaired", reason=name))
-            writer.finish()
-        return pending
-
-    assert make(tmp_path / "0.h5", old) == ["a", "b", "c"]
-    if removed:
-        (tmp_path / "0.h5").unlink()
-    assert make(tmp_path / "0.h5", new) == ["d", "c"]
-    assert make(tmp_path / "straight.h5", new) == ["d", "c", "a", "b"]
-    assert (tmp_path / "0.h5").read_bytes() == (tmp_path / "straight.h5").read_bytes()
-
-
-@pytest.mark.parametrize(
-    "change", [{"parameters": {"p": 2}}, {"sources": {"a": FileState(7, 9)}}, {"view": "flow"}]
-)
-def test_work_under_other_parameters_is_not_taken_over(tmp_path: Path, change: dict) -> None:
-    arguments = {"view": "rgb", "video_ids": ["a"], "parameters": {"p": 1}, "codec": "jpeg"}
-    with ShardWriter(tmp_path / "0.h5", **arguments) as writer:
-        writer.add(record("a", smooth_frames(2, 3)))
-    with ShardWriter(tmp_path / "0.h5", **(arguments | change)) as writer:
-        assert writer.pending == ["a"]
-
-
-def test_two_writers_of_one_shard_do_not_meet(tmp_path: Path) -> None:
-    arguments = {"view": "rgb", "video_ids": ["a"], "parameters": {}, "codec": "jpeg"}
-    first = ShardWriter(tmp_path / "0.h5", **arguments)
-    with first, pytest.raises(ShardError, match="another process"):
-        ShardWriter(tmp_path / "0.h5", **arguments).__enter__()
-    with ShardWriter(tmp_path / "0.h5", **arguments) as writer:
-        assert writer.pending == ["a"]
-
-
-@pytest.mark.parametrize(
-    ("error", "reason"),
-    [
-        (OSError(errno.ENOSPC, "No space left on device"), "No space left on device"),
-        (OSError(errno.EDQUOT, "Disk quota exceeded"), "Disk quota exceeded"),
-        (OSError(errno.EFBIG, "File too large"), "File too large"),
-        (
-            OSError("Can't write data (errno = 28, error message = 'No space left')"),
-            "No space left on device",
-        ),
-    ],
-)
-def test_a_full_disk_is_said_and_keeps_the_work(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, error: OSError, reason: str
-) -> None:
-    """The last as HDF5 has it, with the number in the text only."""
-
-    def full(*_: object) -> None:
-        raise error
-
-    arguments = {"view": "rgb", "video_ids": ["a"], "parameters": {}, "codec": "jpeg"}
-    monkeypatch.setattr("cocon.shards.writer.ShardWriter._assemble", full)
-    with pytest.raises(ShardError, match=f"there is no room to write in .*: {reason}"):  # noqa: SIM117, PT012
-        with ShardWriter(tmp_path / "0.h5", **arguments) as writer:
-            writer.add(record("a", smooth_frames(2, 3)))
-            writer.finish()
-    assert not (tmp_path / "0.h5").exists()
-    with ShardWriter(tmp_path / "0.h5", **arguments) as writer:
-        assert writer.pending == []
-
-
-def test_verify_finds_a_flipped_byte(tmp_path: Path) -> None:
-    path = write(tmp_path / "0.h5", {"a": smooth_frames(2, 3), "b": smooth_frames(2, 3)})
-    verify(path)
-    with h5py.File(path) as file:
-        position = file["frames/data"].id.get_offset() + file["frames/offsets"][3]
-    content = bytearray(path.read_bytes())
-    content[position] ^= 1
-    path.write_bytes(content)
-    with pytest.raises(ShardError, match="frame 1 of video 'b' is damaged"):
-        verify(path)
-
-
-@pytest.mark.parametrize("size", [0, 100, 3000])
-def test_a_truncated_file_is_named(tmp_path: Path, size: int) -> None:
-    path = write(tmp_path / "0.h5", {"a": smooth_frames(3, 3)})
-    path.write_bytes(path.read_bytes()[:size])
-    with pytest.raises(ShardError, match=r"0\.h5"):
-        verify(path)
 
 
 def test_other_hdf5_files_are_refused(tmp_path: Path) -> None:

@@ -13,8 +13,9 @@ import numpy as np
 import pytest
 from xxhash import xxh64_intdigest
 
-from cocon.shards import Shard, ShardWriter, VideoRecord
+from cocon.shards import Shard
 from cocon.shards.codecs import encode_as
+from tests.shards.written import write_shard
 
 HEIGHT, WIDTH = 45, 70
 
@@ -27,13 +28,6 @@ def snippets(repository: Path) -> dict[str, str]:
     return {codec: re.search(r"```python\n(.*?)```", part, re.S).group(1) for codec, part in found.items()}  # type: ignore[union-attr]
 
 
-def write(path: Path, view: str, codec: Any, content: list[Any]) -> None:
-    kind = "keypoints" if codec == "keypoints" else "frames"
-    with ShardWriter(path, view=view, video_ids=["a"], parameters={"sigma": 1.5}, codec=codec) as writer:
-        writer.add(VideoRecord("a", HEIGHT, WIDTH, 90, 140, 25.0, **{kind: content}))
-        writer.finish()
-
-
 @pytest.mark.parametrize(("codec", "view"), [("delta", "flow"), ("dct", "rgb"), ("jpeg", "rgb")])
 def test_pictures(
     repository: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, codec: str, view: str
@@ -41,7 +35,7 @@ def test_pictures(
     noise = np.random.default_rng(0).uniform(0, 255, (8, 9, 3 if view == "rgb" else 2)).astype(np.float32)
     picture = cv2.resize(noise, (WIDTH, HEIGHT), interpolation=cv2.INTER_LINEAR).astype(np.uint8)
     path = tmp_path / f"results/demo/shards/{view}/00000.h5"
-    write(path, view, codec, [encode_as(codec, picture, 90)])  # type: ignore[arg-type]
+    write_shard(path, view, codec, {"a": [encode_as(codec, picture, 90)]}, (HEIGHT, WIDTH))
     monkeypatch.chdir(tmp_path)
     names: dict[str, Any] = {}
     exec(snippets(repository)[codec], names)
@@ -56,7 +50,7 @@ def test_pictures(
 def test_keypoints(repository: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     persons = np.random.default_rng(0).uniform(0, 1, (2, 17, 3)).astype(np.float32)
     path = tmp_path / "results/demo/shards/pose/00000.h5"
-    write(path, "pose", "keypoints", [persons])
+    write_shard(path, "pose", "keypoints", {"a": [persons]}, (HEIGHT, WIDTH))
     monkeypatch.chdir(tmp_path)
     names: dict[str, Any] = {}
     exec(snippets(repository)["keypoints"], names)
@@ -66,7 +60,13 @@ def test_keypoints(repository: Path, tmp_path: Path, monkeypatch: pytest.MonkeyP
 def test_user_block(tmp_path: Path) -> None:
     """Read by the table of the specification: the place of the frames, and the checksum of all the rest."""
     path = tmp_path / "0.h5"
-    write(path, "mask", "delta", [encode_as("delta", np.zeros((HEIGHT, WIDTH, 1), np.uint8), 0)])
+    write_shard(
+        path,
+        "mask",
+        "delta",
+        {"a": [encode_as("delta", np.zeros((HEIGHT, WIDTH, 1), np.uint8), 0)]},
+        (HEIGHT, WIDTH),
+    )
     content = path.read_bytes()
     size, position, of_data = np.frombuffer(content, "<u8", 3, 16).tolist()
     version, crc = np.frombuffer(content, "<u4", 2, 8).tolist()
@@ -81,10 +81,7 @@ def test_user_block(tmp_path: Path) -> None:
         assert data[:].tobytes() == content[position : position + of_data]
         assert file["frames/xxh64"].dtype == np.uint64
         assert file["frames/xxh64"][0] == xxh64_intdigest(data[:].tobytes())
-        assert [file.attrs[name] for name in ("format", "view", "codec")] == [
-            b"cocon-shard",
-            b"mask",
-            b"delta",
-        ]
+        for name, text in {"format": b"cocon-shard", "view": b"mask", "codec": b"delta"}.items():
+            assert file.attrs[name] == text
         assert file.attrs["version"] == 3
         assert file["videos/crc32"][0] == zlib.crc32(data[:].tobytes())

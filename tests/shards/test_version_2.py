@@ -9,7 +9,6 @@ import gzip
 import pickle
 from pathlib import Path
 
-import h5py
 import numpy as np
 import pytest
 
@@ -18,6 +17,7 @@ from cocon.errors import ShardError
 from cocon.shards import Shard, ShardSet
 from cocon.shards.format import UNKNOWN
 from cocon.shards.reader import verify
+from tests.shards.written import flip
 
 PICTURES = (np.arange(3 * 6 * 8) * 5 % 256).astype(np.uint8).reshape(3, 6, 8, 1)
 
@@ -42,11 +42,7 @@ def test_it_is_read(shard: Path) -> None:
 
 
 def test_its_frames_are_checked_by_verify_only(shard: Path) -> None:
-    with h5py.File(shard) as file:
-        position = file["frames/data"].id.get_offset() + file["frames/offsets"][1] - 1
-    content = bytearray(shard.read_bytes())
-    content[position] ^= 1
-    shard.write_bytes(content)
+    flip(shard, 1, -1)
     Shard(shard).read("walk/a", [0])
     with pytest.raises(ShardError, match="checksum of video 'walk/a' is wrong"):
         verify(shard)

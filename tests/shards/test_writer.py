@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import errno
+import multiprocessing
 import os
+import signal
 import subprocess
 import sys
+import time
 import tracemalloc
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,11 +19,13 @@ import pytest
 
 from cocon.errors import ShardError
 from cocon.files import fingerprint, read_json
-from cocon.shards import Shard, ShardWriter
+from cocon.shards import Shard, ShardWriter, VideoRecord
+from cocon.shards.assemble import SparseFile
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import FileState
 from cocon.shards.reader import verify
 from tests import full_disk
+from tests.shards.written import write_shard
 
 SIZE = {"height": 12, "width": 16, "source_height": 24, "source_width": 32, "fps": 25.0}
 RNG = np.random.default_rng(0)
@@ -29,18 +35,39 @@ FRAMES = [encode_as("delta", picture, 0) for picture in PICTURES]
 MS = 10**6
 
 
-def writer(path: Path, ids: list[str]) -> ShardWriter:
-    return ShardWriter(path, view="mask", video_ids=ids, parameters={}, codec="delta")
+@pytest.fixture
+def path(tmp_path: Path) -> Path:
+    return tmp_path / "0.h5"
 
 
-def spooled(folder: Path) -> Path:
+def writer(path: Path, ids: list[str], **options: Any) -> ShardWriter:
+    defaults = {"view": "mask", "parameters": {"short_side": 12}, "codec": "delta"}
+    return ShardWriter(path, video_ids=ids, **(defaults | options))
+
+
+def run(path: Path, ids: list[str], finish: bool = False, **options: Any) -> list[str]:
+    """Add the videos that are pending, and return them: a has frames 0 to 39, b 1 to 39, and so on."""
+    with writer(path, ids, **options) as shard:
+        pending = shard.pending
+        for name in pending:
+            shard.add(record(name))
+        if finish:
+            shard.finish()
+    return pending
+
+
+def record(name: str) -> VideoRecord:
+    return VideoRecord(name, **SIZE, frames=FRAMES["abcd".index(name) :], status="repaired", reason=name)
+
+
+def spooled(path: Path) -> Path:
     """The only video in the work folder."""
-    (path,) = (folder / ".0.work" / "data").iterdir()
-    return path
+    (video,) = path.parent.glob(".0.work/data/*")
+    return video
 
 
-def test_frames_one_by_one(tmp_path: Path) -> None:
-    with writer(tmp_path / "0.h5", ["a", "b"]) as shard:
+def test_frames_one_by_one(path: Path) -> None:
+    with writer(path, ["a", "b"]) as shard:
         with shard.video("b") as b, shard.video("a") as a:  # two at a time
             for frame in FRAMES[:3]:
                 a.append(frame)
@@ -50,14 +77,14 @@ def test_frames_one_by_one(tmp_path: Path) -> None:
             a.commit(**SIZE)
             b.commit(**SIZE, status="repaired", reason="cut off")
         shard.finish()
-    read = Shard(tmp_path / "0.h5")
+    read = Shard(path)
     np.testing.assert_array_equal(read.read("b", [3, 0]), PICTURES[[3, 0]])
     assert (read.videos["b"].status, read.videos["b"].reason) == ("repaired", "cut off")
     assert read.videos["a"].frames == 3
 
 
-def test_what_is_not_committed_stays_pending(tmp_path: Path) -> None:
-    with writer(tmp_path / "0.h5", ["a", "b"]) as shard:
+def test_what_is_not_committed_stays_pending(path: Path) -> None:
+    with writer(path, ["a", "b"]) as shard:
         with shard.video("a") as spool:
             spool.append(FRAMES[0])
         with pytest.raises(KeyError), shard.video("b") as spool:  # noqa: PT012
@@ -68,83 +95,108 @@ def test_what_is_not_committed_stays_pending(tmp_path: Path) -> None:
             spool.commit(**SIZE)
         with shard.video("a") as spool, pytest.raises(ValueError, match="does not belong"):
             spool.append(encode_as("jpeg", PICTURES[0], 90))
-    assert list((tmp_path / ".0.work" / "data").iterdir()) == []
+    assert list((path.parent / ".0.work" / "data").iterdir()) == []
 
 
-def test_a_spooled_video_that_is_not_whole_is_extracted_again(tmp_path: Path) -> None:
-    for damage in (lambda f: f.write_bytes(f.read_bytes()[:-1]), Path.unlink):
-        with writer(tmp_path / "0.h5", ["a"]) as shard, shard.video("a") as spool:
-            spool.append(FRAMES[0])
-            spool.commit(**SIZE)
-        damage(spooled(tmp_path))
-        with writer(tmp_path / "0.h5", ["a"]) as shard:
-            assert shard.pending == ["a"]
+@pytest.mark.parametrize(
+    "damage", [lambda f: f.write_bytes(f.read_bytes()[:-1]), Path.unlink], ids=["cut", "gone"]
+)
+def test_a_spooled_video_that_is_not_whole_is_extracted_again(path: Path, damage: Any) -> None:
+    run(path, ["a"])
+    damage(spooled(path))
+    assert run(path, ["a"]) == ["a"]
 
 
-def interrupted(path: Path, ids: list[str], sources: Any = None, **options: Any) -> list[str]:
-    """Finish all videos, and not the shard; returns those that were pending."""
-    with ShardWriter(path, view="mask", video_ids=ids, codec="delta", sources=sources, **options) as shard:
-        pending = shard.pending
-        for video_id in pending:
-            with shard.video(video_id) as spool:
-                spool.append(FRAMES[ids.index(video_id)])
-                spool.commit(**SIZE)
-    return pending
+def test_too_many_failures_leave_no_shard_but_keep_the_work(path: Path) -> None:
+    with writer(path, ["a", "b"]) as shard:
+        shard.add(record("a"))
+        shard.skip("b", "broken")
+        with pytest.raises(ShardError, match=r"(?s)1 of 2 videos.*b: broken"):
+            shard.finish(max_failed_fraction=0.4)
+    assert not path.exists()
+    assert run(path, ["a", "b"]) == ["b"], "what succeeded is kept, what failed is tried again"
 
 
-def test_a_changed_list_keeps_the_finished_videos_of_an_interrupted_shard(tmp_path: Path) -> None:
-    path, files = tmp_path / "0.h5", {name: FileState(7, 10**9 + number) for number, name in enumerate("abc")}
-    interrupted(path, ["a", "b", "c"], files, parameters={"short_side": 12})
+def test_a_killed_writer_is_resumed_to_the_same_bytes(path: Path, tmp_path: Path) -> None:
+    def write_the_second_and_die() -> None:
+        with writer(path, ["a", "b"]) as shard:
+            shard.add(record("b"))
+            os.kill(os.getpid(), signal.SIGKILL)
+
+    process = multiprocessing.get_context("fork").Process(target=write_the_second_and_die)
+    process.start()
+    process.join()
+    assert process.exitcode == -signal.SIGKILL
+    assert not path.exists()
+    assert run(path, ["a", "b"], finish=True) == ["a"]
+    time.sleep(1.1)  # a time stamp would differ
+    run(tmp_path / "straight.h5", ["a", "b"], finish=True)
+    assert path.read_bytes() == (tmp_path / "straight.h5").read_bytes()
+    assert sorted(p.name for p in tmp_path.iterdir()) == ["0.h5", "straight.h5"], "nothing is left over"
+
+
+@pytest.mark.parametrize("removed", [False, True])
+def test_what_a_finished_shard_has_is_taken_over(path: Path, tmp_path: Path, removed: bool) -> None:
+    """Only what changed is asked for, and the bytes are those of a full extraction.
+
+    Snakemake removes the shard first; then it has its other name left.
+    """
+    old = dict.fromkeys("abc", FileState(10, 1))
+    new = dict.fromkeys("dcab", FileState(10, 1)) | {"c": FileState(10, 2 * MS)}
+    assert run(path, list(old), finish=True, sources=old, remember=removed) == ["a", "b", "c"]
+    if removed:
+        path.unlink()
+    assert run(path, list(new), finish=True, sources=new, remember=removed) == ["d", "c"]
+    assert run(tmp_path / "straight.h5", list(new), finish=True, sources=new) == ["d", "c", "a", "b"]
+    assert path.read_bytes() == (tmp_path / "straight.h5").read_bytes()
+
+
+@pytest.mark.parametrize(
+    ("change", "warned"),
+    [
+        ({"parameters": {"short_side": 24}}, True),
+        ({"parameters": {"short_side": 12, "p": 2}}, True),
+        ({"parameters": {}}, True),
+        ({"view": "flow"}, True),
+        ({"sources": dict.fromkeys("ab", FileState(7, 9))}, False),
+    ],
+    ids=str,
+)
+def test_work_of_other_settings_or_files_is_dropped(
+    path: Path, caplog: pytest.LogCaptureFixture, change: dict, warned: bool
+) -> None:
+    run(path, ["a", "b"])
+    assert not caplog.records
+    assert run(path, ["a", "b"], **change) == ["a", "b"]
+    assert ("2 finished videos" in caplog.text) == warned
+
+
+def test_two_writers_of_one_shard_do_not_meet(path: Path) -> None:
+    with writer(path, ["a"]), pytest.raises(ShardError, match="another process"):
+        run(path, ["a"])
+    assert run(path, ["a"]) == ["a"]
+
+
+def test_a_changed_list_keeps_the_finished_videos_of_an_interrupted_shard(path: Path) -> None:
+    files = {name: FileState(7, 10**9 + number) for number, name in enumerate("abc")}
+    run(path, ["a", "b", "c"], sources=files)
     files["b"] = FileState(8, 5)
-    with ShardWriter(
-        path,
-        view="mask",
-        video_ids=["new", "c", "b", "a"],
-        codec="delta",
-        sources=files,
-        parameters={"short_side": 12},
-    ) as shard:
-        assert shard.pending == ["new", "b"], "of the others, one has another file"
-        for video_id in shard.pending:
-            shard.skip(video_id, "no picture")
-        shard.finish(max_failed_fraction=1)
+    assert run(path, ["d", "c", "b", "a"], finish=True, sources=files) == ["d", "b"]
     np.testing.assert_array_equal(Shard(path).read("c", [0]), PICTURES[2:3])
     np.testing.assert_array_equal(Shard(path).read("a", [0]), PICTURES[:1])
 
 
-def test_finished_videos_of_other_settings_are_dropped_with_a_warning(
-    tmp_path: Path, caplog: pytest.LogCaptureFixture
-) -> None:
-    interrupted(tmp_path / "0.h5", ["a", "b"], parameters={"short_side": 12})
-    assert not caplog.records
-    interrupted(tmp_path / "0.h5", ["a", "b"], parameters={"short_side": 24})
-    assert "2 finished videos" in caplog.text
-    with writer(tmp_path / "0.h5", ["a"]) as shard:
-        assert shard.pending == ["a"]
-
-
-def test_the_work_folder_of_release_0_2_0_is_taken_over(tmp_path: Path) -> None:
-    path, files = tmp_path / "0.h5", {"b": FileState(7, 9), "a": FileState(7, 8)}
-    interrupted(path, ["b", "a"], files, parameters={"short_side": 12})
-    work = tmp_path / ".0.work"
+def test_the_work_folder_of_release_0_2_0_is_taken_over(path: Path) -> None:
+    files, work = {"b": FileState(7, 9), "a": FileState(7, 8)}, path.with_name(".0.work")
+    run(path, ["b", "a"], sources=files)
     for row in (work / "rows").iterdir():
         number = f"{['b', 'a'].index(read_json(row)['id']):06d}"
         (work / "data" / row.name).rename(work / "data" / number)
         row.rename(row.with_name(number))
     (work / "settings.json").unlink()
-    key = fingerprint([3, "mask", "delta", {"short_side": 12}, list(files.items())])
-    (work / "key").write_text(key)
-    with ShardWriter(
-        path,
-        view="mask",
-        video_ids=["b", "a"],
-        codec="delta",
-        sources=files,
-        parameters={"short_side": 12},
-    ) as shard:
-        assert shard.pending == []
-        shard.finish()
-    np.testing.assert_array_equal(Shard(path).read("a", [0]), PICTURES[1:2])
+    (work / "key").write_text(fingerprint([3, "mask", "delta", {"short_side": 12}, list(files.items())]))
+    assert run(path, ["b", "a"], finish=True, sources=files) == []
+    np.testing.assert_array_equal(Shard(path).read("a", [0]), PICTURES[:1])
 
 
 @pytest.mark.parametrize(
@@ -156,36 +208,40 @@ def test_the_work_folder_of_release_0_2_0_is_taken_over(tmp_path: Path) -> None:
     ],
 )
 @pytest.mark.filterwarnings("ignore:ShardWriter:FutureWarning")
-def test_sources_in_the_forms_of_the_first_release(tmp_path: Path, sources: Any, others: Any) -> None:
-    path = tmp_path / "0.h5"
-    assert interrupted(path, ["a", "b"], sources, parameters={}) == ["a", "b"]
-    assert interrupted(path, ["a", "b"], sources, parameters={}) == []
-    assert "b" in interrupted(path, ["a", "b"], others, parameters={}), "from another file"
+def test_sources_in_the_forms_of_the_first_release(path: Path, sources: Any, others: Any) -> None:
+    assert run(path, ["a", "b"], sources=sources) == ["a", "b"]
+    assert run(path, ["a", "b"], sources=sources) == []
+    assert "b" in run(path, ["a", "b"], sources=others), "from another file"
     with pytest.warns(FutureWarning, match="FileState"):
-        interrupted(path, ["a", "b"], sources, parameters={})
+        run(path, ["a", "b"], sources=sources)
 
 
-def test_a_flipped_bit_in_the_work_folder_does_not_reach_the_shard(tmp_path: Path) -> None:
-    with writer(tmp_path / "0.h5", ["a"]) as shard:
-        with shard.video("a") as spool:
-            spool.append(FRAMES[0])
-            spool.commit(**SIZE)
-        content = bytearray(spooled(tmp_path).read_bytes())
-        content[20] ^= 1
-        spooled(tmp_path).write_bytes(content)
-        with pytest.raises(ShardError, match=r"work on video 'a' .* is damaged"):
-            shard.finish()
-    assert not (tmp_path / "0.h5").exists()
-    with writer(tmp_path / "0.h5", ["a"]) as shard:
-        assert shard.pending == ["a"]
+def test_a_flipped_bit_in_the_work_folder_does_not_reach_the_shard(path: Path) -> None:
+    run(path, ["a"])
+    content = bytearray(spooled(path).read_bytes())
+    content[20] ^= 1
+    spooled(path).write_bytes(content)
+    with pytest.raises(ShardError, match=r"work on video 'a' .* is damaged"):
+        run(path, ["a"], finish=True)
+    assert not path.exists()
+    assert run(path, ["a"]) == ["a"]
 
 
-def test_memory_does_not_grow_with_a_video(tmp_path: Path) -> None:
+def test_hdf5_can_read_what_it_wrote() -> None:
+    file, found = SparseFile(), bytearray(b"?????")
+    for position, data in ((0, b"abc"), (2, b"d"), (5, b"ef"), (9, b"g")):
+        file.seek(position)
+        file.write(data)
+    file.seek(1)
+    assert (file.readinto(found), found, file.tell()) == (5, b"bd\0\0e", 6)
+
+
+def test_memory_does_not_grow_with_a_video(path: Path) -> None:
     """18,000 frames of 1 kB, ten minutes, pass through less than 4 MB."""
     frame = FRAMES[0].ljust(1000, b"\0")
     tracemalloc.start()
     try:
-        with writer(tmp_path / "0.h5", ["a"]) as shard:
+        with writer(path, ["a"]) as shard:
             with shard.video("a") as spool:
                 for _ in range(18_000):
                     spool.append(frame)
@@ -194,7 +250,34 @@ def test_memory_does_not_grow_with_a_video(tmp_path: Path) -> None:
         assert tracemalloc.get_traced_memory()[1] < 12e6
     finally:
         tracemalloc.stop()
-    assert (tmp_path / "0.h5").stat().st_size > 18e6
+    assert path.stat().st_size > 18e6
+
+
+@pytest.mark.parametrize(
+    ("error", "reason"),
+    [
+        (OSError(errno.ENOSPC, "No space left on device"), "No space left on device"),
+        (OSError(errno.EDQUOT, "Disk quota exceeded"), "Disk quota exceeded"),
+        (OSError(errno.EFBIG, "File too large"), "File too large"),
+        (
+            OSError("Can't write data (errno = 28, error message = 'No space left')"),
+            "No space left on device",
+        ),
+    ],
+)
+def test_a_full_disk_is_said_and_keeps_the_work(
+    path: Path, monkeypatch: pytest.MonkeyPatch, error: OSError, reason: str
+) -> None:
+    """The last as HDF5 has it, with the number in the text only."""
+
+    def full(*_: object) -> None:
+        raise error
+
+    monkeypatch.setattr(ShardWriter, "_assemble", full)
+    with pytest.raises(ShardError, match=f"there is no room to write in .*: {reason}"):
+        run(path, ["a"], finish=True)
+    assert not path.exists()
+    assert run(path, ["a"]) == []
 
 
 @pytest.fixture
@@ -203,32 +286,22 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
         yield folder
 
 
-def test_a_disk_that_is_full_at_any_step(small_disk: Path, tmp_path: Path) -> None:
+def test_a_disk_that_is_full_at_any_step(small_disk: Path, path: Path) -> None:
     """Fill all but n pages of it: whatever fails, the error says so, and with room the shard is complete."""
-
-    def extract(path: Path) -> None:
-        with writer(path, ["a", "b"]) as shard:
-            for video_id in shard.pending:
-                with shard.video(video_id) as spool:
-                    for frame in FRAMES:
-                        spool.append(frame)
-                    spool.commit(**SIZE)
-            shard.finish()
-
-    extract(tmp_path / "0.h5")
-    whole, ballast, outcomes = (tmp_path / "0.h5").read_bytes(), small_disk / "ballast", []
+    run(path, ["a", "b"], finish=True)
+    whole, ballast, outcomes = path.read_bytes(), small_disk / "ballast", []
     for pages in range(1, 36):
         room = os.statvfs(small_disk).f_bavail * os.statvfs(small_disk).f_frsize
         ballast.write_bytes(b"x" * (room - 4096 * pages))
         try:
-            extract(small_disk / "0.h5")
+            run(small_disk / "0.h5", ["a", "b"], finish=True)
             outcomes.append(True)
         except ShardError as error:
             outcomes.append(False)
             assert "there is no room to write" in error.message  # noqa: PT017
             assert not (small_disk / "0.h5").exists()
         ballast.unlink()
-        extract(small_disk / "0.h5")
+        run(small_disk / "0.h5", ["a", "b"], finish=True)
         assert (small_disk / "0.h5").read_bytes() == whole
         (small_disk / "0.h5").unlink()
         assert list(small_disk.iterdir()) == [], "nothing is left over"
@@ -247,26 +320,16 @@ print(int(shard.read("a", [1]).sum()))
 """
 
 
-def test_a_replaced_shard_is_never_read_at_old_offsets(tmp_path: Path) -> None:
+def test_a_replaced_shard_is_never_read_at_old_offsets(path: Path) -> None:
     """A process that has it open reads the old file; a copy of the reader that opens it anew says so."""
-    path = tmp_path / "0.h5"
-
-    def write(frames: list[bytes]) -> None:
-        with writer(path, ["a"]) as shard:
-            with shard.video("a") as spool:
-                for frame in frames:
-                    spool.append(frame)
-                spool.commit(**SIZE)
-            shard.finish()
-
-    write(FRAMES[:2])
+    write_shard(path, "mask", "delta", {"a": FRAMES[:2]})
     fresh = Shard(path)
     process = subprocess.Popen(
         [sys.executable, "-c", _ANOTHER, path], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
     )
     assert process.stdout is not None
     assert int(process.stdout.readline()) == PICTURES[0].sum()
-    write(FRAMES[5:9])
+    write_shard(path, "mask", "delta", {"a": FRAMES[5:9]})
     output, _ = process.communicate("\n")
     assert int(output) == PICTURES[1].sum()
     with pytest.raises(ShardError, match="was replaced"):
@@ -274,6 +337,6 @@ def test_a_replaced_shard_is_never_read_at_old_offsets(tmp_path: Path) -> None:
     verify(path)
     reader = Shard(path)
     np.testing.assert_array_equal(reader.read("a", [3]), PICTURES[8:9])
-    write(FRAMES[9:12])
+    write_shard(path, "mask", "delta", {"a": FRAMES[9:12]})
     np.testing.assert_array_equal(Shard(path).read("a", [0]), PICTURES[9:10])
     np.testing.assert_array_equal(reader.read("a", [2]), PICTURES[7:8])

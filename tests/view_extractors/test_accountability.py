@@ -10,12 +10,12 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
 from cocon.config.schema import RgbExtraction
 from cocon.errors import ShardError
-from cocon.shards import Shard
 from cocon.shards.reader import verify
 from tests.full_disk import files_up_to
 from view_extractors.base import Output
@@ -36,15 +36,10 @@ def folder(tmp_path, moving, write_video):
     return tmp_path
 
 
-def command(*arguments):
-    return [sys.executable, "-m", "view_extractors", *map(str, arguments)]
-
-
-def start(folder, *arguments, **options):
+def start(folder, *arguments):
+    command = [sys.executable, "-m", "view_extractors", *map(str, arguments)]
     environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])}
-    return subprocess.Popen(
-        command(*arguments), cwd=folder, stderr=subprocess.PIPE, text=True, env=environment, **options
-    )
+    return subprocess.Popen(command, cwd=folder, stderr=subprocess.PIPE, text=True, env=environment)
 
 
 def read_until(process, text):
@@ -54,18 +49,11 @@ def read_until(process, text):
     pytest.fail(f"the process ended without '{text}'")
 
 
-def decoded_videos(monkeypatch, run):
-    """The names of the videos that a run opens."""
-    opened, open_video = [], stages.open_video
-
-    def watched(path):
-        opened.append(path.stem)
-        return open_video(path)
-
-    with monkeypatch.context() as patch:
-        patch.setattr(stages, "open_video", watched)
-        run()
-    return opened
+def decoded_videos(*arguments):
+    """The names of the videos that a command opens."""
+    with mock.patch.object(stages, "open_video", wraps=stages.open_video) as opened:
+        main([*map(str, arguments)])
+    return [call.args[0].stem for call in opened.call_args_list]
 
 
 @pytest.mark.parametrize(
@@ -88,13 +76,8 @@ def test_stopped_run_is_finished_by_the_same_command(folder, monkeypatch, stop, 
     assert not (folder / "flow.h5").exists()
     assert not list(folder.glob(".*.tmp*"))
     monkeypatch.chdir(folder)
-    opened = decoded_videos(monkeypatch, lambda: main([*map(str, arguments)]))
-    assert opened == ["z"]
-    assert {key: row.frames for key, row in Shard(folder / "flow.h5").videos.items()} == {
-        "a": 3,
-        "b": 2,
-        "z": 40,
-    }
+    assert decoded_videos(*arguments) == ["z"]
+    assert {row.id: row.frames for row in verify(folder / "flow.h5")} == {"a": 3, "b": 2, "z": 40}
 
 
 def test_second_process_on_one_output_keeps_out(folder):
@@ -141,8 +124,7 @@ def test_full_disk_is_explained_and_nothing_false_remains(folder, monkeypatch, r
     assert "run the same command again" in error
     assert "Traceback" not in error
     assert sorted(path.name for path in folder.iterdir()) == [".rgb.work", "videos", "whole.h5"]
-    opened = decoded_videos(monkeypatch, lambda: main([*arguments, "rgb.h5"]))
-    assert opened == ["a", "b", "z"][kept:]
+    assert decoded_videos(*arguments, "rgb.h5") == ["a", "b", "z"][kept:]
     assert (folder / "rgb.h5").read_bytes() == (folder / "whole.h5").read_bytes()
 
 

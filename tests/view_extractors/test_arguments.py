@@ -29,17 +29,12 @@ def test_folder_gives_its_videos_with_their_paths_as_ids(folder):
     }
 
 
-def test_files_and_folders_together(folder):
-    assert list(from_names([Path("videos/walk"), Path("videos/c.mkv"), Path("gone.mp4")])) == [
-        "a.b",
-        "b",
-        "c",
-        "gone",
-    ]
-
-
-def test_file_that_is_named_counts_whatever_its_suffix(folder):
-    assert list(from_names([Path("videos/run/list.txt")])) == ["list"]
+@pytest.mark.parametrize(
+    ("names", "ids"),
+    [("videos/walk videos/c.mkv gone.mp4", ["a.b", "b", "c", "gone"]), ("videos/run/list.txt", ["list"])],
+)
+def test_what_is_named_counts_whatever_it_is(folder, names, ids):
+    assert list(from_names([Path(name) for name in names.split()])) == ids
 
 
 def test_links_are_followed_but_not_in_circles(folder):

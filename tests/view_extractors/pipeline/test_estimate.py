@@ -11,7 +11,8 @@ import pytest
 from cocon.config.schema import MaskExtraction, PoseExtraction, RgbExtraction
 from cocon.shards.codecs import encode
 from cocon.video import decode
-from view_extractors.base import Extractor, Pending, Resources, SharedNetwork, resize, scaled_size
+from tests.view_extractors.pipeline.conftest import MeanMask, MeanPose
+from view_extractors.base import Pending, Resources, resize, scaled_size
 from view_extractors.cli import main
 from view_extractors.pipeline import costs
 from view_extractors.pipeline.costs import Cost, measure
@@ -21,40 +22,15 @@ from view_extractors.rgb.decode import Rgb
 SMALL = ("--settings", "rgb", "{short_side: 16}")
 
 
-class Mean(SharedNetwork):
-    weights = "none"
-
-    def __init__(self, options, resources):
-        pass
-
-    def start(self):
-        pass
-
-    def infer(self, frames):
-        return [float(frame.mean()) for frame in frames]
-
-
-class MeanMask(Extractor):
-    view, backend, section, network = "mask", "mean", MaskExtraction, Mean
-
-    def process(self, batch):
-        return list(batch)
-
+class TenBytes(MeanMask):
     def store(self, result):
         return bytes(10)
 
 
-class MeanPose(Extractor):
-    view, backend, section, network, codec = "pose", "mean", PoseExtraction, Mean, "keypoints"
-
-    def process(self, batch):
-        return [np.zeros((2, 17, 3), np.float32) for _ in batch]
-
-
-class LateMask(Extractor):
+class LateMask(TenBytes):
     """Has all its work and results at the end of a video."""
 
-    view, backend, section = "mask", "late", MaskExtraction
+    network = None
 
     def start(self, height, width):
         super().start(height, width)
@@ -68,8 +44,22 @@ class LateMask(Extractor):
         time.sleep(0.001 * len(self.frames))
         return self.frames
 
-    def store(self, result):
-        return bytes(10)
+
+class PendingMask(LateMask):
+    """Its work is done by then, as by a GPU."""
+
+    def start(self, height, width):
+        super().start(height, width)
+        self.done = Future()
+
+    def process(self, batch):
+        begin = len(self.frames)
+        super().process(batch)
+        return [Pending(self.done, index) for index in range(begin, len(self.frames))]
+
+    def finish(self):
+        self.done.set_result(super().finish())
+        return []
 
 
 @pytest.fixture(autouse=True)
@@ -97,13 +87,9 @@ def test_hours_are_frames_times_cost():
 
 
 def test_bytes_and_shared_networks(video):
-    rgb, mask, pose = measure(
-        [Rgb(RgbExtraction(short_side=16)), MeanMask(MaskExtraction()), MeanPose(PoseExtraction())],
-        [video],
-        Resources(),
-        batch_size=4,
-    )
     extractor = Rgb(RgbExtraction(short_side=16))
+    extractors = [extractor, TenBytes(MaskExtraction()), MeanPose(PoseExtraction())]
+    rgb, mask, pose = measure(extractors, [video], Resources(), batch_size=4)
     extractor.start(48, 64)
     sizes = [len(extractor.store(frame)) for frame in decode(video)]
     assert min(sizes) <= rgb.bytes <= max(sizes)
@@ -115,28 +101,9 @@ def test_bytes_and_shared_networks(video):
     assert mask.inference > pose.inference
 
 
-def test_work_at_the_end_of_a_video_counts(video):
-    (mask,) = measure([LateMask(MaskExtraction())], [video], Resources(), batch_size=4)
-    assert mask.bytes == 10
-    assert mask.inference >= 0.001
-
-
-def test_work_of_a_gpu_counts_when_it_is_done(video):
-    class OnGpu(LateMask):
-        def start(self, height, width):
-            super().start(height, width)
-            self.done = Future()
-
-        def process(self, batch):
-            begin = len(self.frames)
-            super().process(batch)
-            return [Pending(self.done, index) for index in range(begin, len(self.frames))]
-
-        def finish(self):
-            self.done.set_result(super().finish())
-            return []
-
-    (mask,) = measure([OnGpu(MaskExtraction())], [video], Resources(), batch_size=4)
+@pytest.mark.parametrize("late", [LateMask, PendingMask])
+def test_work_at_the_end_of_a_video_counts(video, late):
+    (mask,) = measure([late(MaskExtraction())], [video], Resources(), batch_size=4)
     assert mask.bytes == 10
     assert mask.inference >= 0.001
 

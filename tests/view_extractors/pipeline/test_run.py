@@ -11,42 +11,12 @@ from cocon.errors import ShardError
 from cocon.files import sha256_of
 from cocon.shards import Shard
 from cocon.shards.reader import verify
-from view_extractors.base import Extractor, Output, Resources, SharedNetwork
+from tests.view_extractors.pipeline.conftest import Mean, MeanMask, MeanPose
+from view_extractors.base import Output, Resources
 from view_extractors.flow.tvl1_opencv import Tvl1OpenCv
 from view_extractors.pipeline.progress import Progress
 from view_extractors.pipeline.run import extract
 from view_extractors.rgb.decode import Rgb
-
-
-class Counter(SharedNetwork):
-    """A network that counts what it does; its result is the mean of the frame."""
-
-    weights = "none"
-    created = started = seen = 0
-
-    def __init__(self, options, resources):
-        Counter.created += 1
-
-    def start(self):
-        Counter.started += 1
-
-    def infer(self, frames):
-        Counter.seen += len(frames)
-        return [float(frame.mean()) for frame in frames]
-
-
-class MeanMask(Extractor):
-    view, backend, section, network = "mask", "mean", MaskExtraction, Counter
-
-    def process(self, batch):
-        return [self.encode(np.full((*self.stored_size, 1), int(mean), np.uint8)) for mean in batch]
-
-
-class MeanPose(Extractor):
-    view, backend, section, network, codec = "pose", "mean", PoseExtraction, Counter, "keypoints"
-
-    def process(self, batch):
-        return [np.full((1, 17, 3), mean / 255, np.float32) for mean in batch]
 
 
 class Recorder(Progress):
@@ -74,6 +44,11 @@ def videos(tmp_path, moving, write_video):
     return {name: write_video(tmp_path / f"{name}.mp4", moving(n)) for name, n in counts.items()}
 
 
+@pytest.fixture
+def path(tmp_path):
+    return tmp_path / "rgb.h5"
+
+
 def rgb(path, **settings):
     return Output(Rgb(RgbExtraction(**{"short_side": 24, **settings})), path)
 
@@ -82,6 +57,17 @@ def small_flow(path):
     return Output(
         Tvl1OpenCv(FlowExtraction(backend="tvl1_opencv", short_side=24, compute_short_side=24)), path
     )
+
+
+def recorded(videos, outputs, **options):
+    recorder = Recorder()
+    extract(videos, outputs, progress=recorder, **options)
+    return recorder
+
+
+def run_again(videos, path, **options):
+    """Which videos are extracted by another call."""
+    return sorted(recorded(videos, [rgb(path)], max_failed_fraction=0.5, **options).rows)
 
 
 def test_every_view_has_the_frames_of_the_video(tmp_path, videos):
@@ -106,9 +92,9 @@ def test_views_of_one_network_share_its_work_and_its_bytes(tmp_path, videos):
             Output(MeanPose(PoseExtraction(short_side=8)), tmp_path / folder / "pose.h5"),
         ]
 
-    Counter.created = Counter.started = Counter.seen = 0
+    Mean.created = Mean.started = Mean.seen = 0
     extract(videos, outputs("together"))
-    assert (Counter.created, Counter.started, Counter.seen) == (1, 3, 27)
+    assert (Mean.created, Mean.started, Mean.seen) == (1, 3, 27)
     for output in outputs("apart"):
         extract(videos, [output], batch_size=3)
     for view in ("mask", "pose"):  # the rows hold the checksums of the frames
@@ -117,20 +103,11 @@ def test_views_of_one_network_share_its_work_and_its_bytes(tmp_path, videos):
         assert len({row.crc32 for row in verify(together)}) == 3
 
 
-def test_bad_videos_become_rows_with_reasons(tmp_path, videos, write_video, moving):
-    cut = write_video(tmp_path / "cut.mkv", moving(40, 96, 128))
-    cut.write_bytes(cut.read_bytes()[: cut.stat().st_size * 7 // 10])
-    (tmp_path / "text.mp4").write_text("no video")
-    bad = {**videos, "gone": tmp_path / "gone.mp4", "text": tmp_path / "text.mp4", "cut": cut}
-    recorder = Recorder()
-    extract(bad, [rgb(tmp_path / "rgb.h5")], max_failed_fraction=0.4, progress=recorder)
+def test_bad_videos_become_rows_with_reasons(tmp_path, videos, bad_videos):
+    recorder = recorded(videos | bad_videos, [rgb(tmp_path / "rgb.h5")], max_failed_fraction=0.4)
     rows = Shard(tmp_path / "rgb.h5").videos
-    assert {name: row.status for name, row in rows.items()} == {
-        **dict.fromkeys("abc", "ok"),
-        "gone": "skipped",
-        "text": "skipped",
-        "cut": "repaired",
-    }
+    statuses = dict.fromkeys("abc", "ok") | {"gone": "skipped", "text": "skipped", "cut": "repaired"}
+    assert {name: row.status for name, row in rows.items()} == statuses
     assert rows["gone"].reason == "file is missing"
     assert "cannot be opened" in rows["text"].reason
     assert 0 < rows["cut"].frames < 40
@@ -146,10 +123,9 @@ def test_a_video_that_is_too_long_and_narrow_is_skipped_before_inference(tmp_pat
         Output(MeanMask(MaskExtraction()), tmp_path / "mask.h5"),
         Output(MeanPose(PoseExtraction()), tmp_path / "pose.h5"),
     ]
-    Counter.started = Counter.seen = 0
-    recorder = Recorder()
-    extract(videos, outputs, max_failed_fraction=1.0, progress=recorder)
-    assert (Counter.started, Counter.seen, recorder.frame_count) == (0, 0, 0)
+    Mean.started = Mean.seen = 0
+    recorder = recorded(videos, outputs, max_failed_fraction=1.0)
+    assert (Mean.started, Mean.seen, recorder.frame_count) == (0, 0, 0)
     for output in outputs:
         row = verify(output.path)[0]
         assert (row.status, row.frames) == ("skipped", 0)
@@ -169,10 +145,9 @@ def test_a_view_that_cannot_store_a_video_does_not_hold_up_the_others(tmp_path, 
             Output(MeanPose(PoseExtraction(short_side=16)), tmp_path / folder / "pose.h5"),
         ]
 
-    recorder = Recorder()
     together = outputs("together")
     resources = Resources(threads, "cpu")
-    extract(videos, together, max_failed_fraction=0.25, progress=recorder, resources=resources)
+    recorder = recorded(videos, together, max_failed_fraction=0.25, resources=resources)
     found = {output.extractor.view: verify(output.path) for output in together}
     assert [row.status for row in found["rgb"]] == [row.status for row in found["pose"]] == ["ok"] * 4
     assert [row.status for row in found["mask"]] == ["ok"] * 3 + ["skipped"]
@@ -213,8 +188,7 @@ def test_too_many_failures_raise_and_leave_no_shard(tmp_path, videos):
     with pytest.raises(ShardError, match="gone: file is missing"):
         extract(videos, [rgb(tmp_path / "rgb.h5")], max_failed_fraction=0.2)
     assert not (tmp_path / "rgb.h5").exists()
-    recorder = Recorder()
-    extract(videos, [rgb(tmp_path / "rgb.h5")], max_failed_fraction=0.25, progress=recorder)
+    recorder = recorded(videos, [rgb(tmp_path / "rgb.h5")], max_failed_fraction=0.25)
     assert set(recorder.rows) == {"gone"}, "what succeeded is kept"
 
 
@@ -223,19 +197,16 @@ def test_interrupted_run_goes_on(tmp_path, videos):
     with pytest.raises(KeyboardInterrupt):
         extract(videos, outputs, progress=Killed())
     assert not list(tmp_path.glob("*.h5"))
-    recorder = Recorder()
-    extract(videos, outputs, progress=recorder)
+    recorder = recorded(videos, outputs)
     assert set(recorder.rows) == {"b", "c"}
     extract(videos, [rgb(tmp_path / "whole" / "rgb.h5")])
     assert verify(tmp_path / "whole" / "rgb.h5") == verify(tmp_path / "rgb.h5")
 
 
-def test_finished_shard_is_left_alone_until_something_changes(tmp_path, videos, moving, write_video):
-    path = tmp_path / "rgb.h5"
+def test_finished_shard_is_left_alone_until_something_changes(path, videos, moving, write_video):
 
     def run(**settings):
-        recorder = Recorder()
-        extract(videos, [rgb(path, **settings)], progress=recorder)
+        recorder = recorded(videos, [rgb(path, **settings)])
         return recorder.fresh, len(recorder.rows)
 
     assert run() == ([], 3)
@@ -248,15 +219,9 @@ def test_finished_shard_is_left_alone_until_something_changes(tmp_path, videos, 
     assert run(jpeg_quality=50) == ([], 3)
 
 
-def run_again(videos, path, **options):
-    """Which videos are extracted by another call."""
-    recorder = Recorder()
-    extract(videos, [rgb(path)], progress=recorder, max_failed_fraction=0.5, **options)
-    return sorted(recorder.rows)
-
-
-def test_a_video_in_place_of_another_is_noticed_however_old_it_is(tmp_path, videos, moving, write_video):
-    path = tmp_path / "rgb.h5"
+def test_a_video_in_place_of_another_is_noticed_however_old_it_is(
+    tmp_path, path, videos, moving, write_video
+):
     assert run_again(videos, path) == ["a", "b", "c"]
     state = videos["b"].stat()
     rows = Shard(path).videos
@@ -271,16 +236,15 @@ def test_a_video_in_place_of_another_is_noticed_however_old_it_is(tmp_path, vide
     assert run_again(videos, path) == ["a"]
 
 
-def test_videos_that_tar_unpacked_again_are_the_same(tmp_path, videos):
-    path = tmp_path / "rgb.h5"
+def test_videos_that_tar_unpacked_again_are_the_same(path, videos):
     os.utime(videos["a"], ns=(0, 1_700_000_000_123_456_789))
     assert run_again(videos, path) == ["a", "b", "c"]
     os.utime(videos["a"], (0, 1_700_000_000))  # tar keeps whole seconds
     assert run_again(videos, path) == []
 
 
-def test_a_video_that_comes_late_is_noticed(tmp_path, videos):
-    path, there = tmp_path / "rgb.h5", tmp_path / "elsewhere.mp4"
+def test_a_video_that_comes_late_is_noticed(tmp_path, path, videos):
+    there = tmp_path / "elsewhere.mp4"
     videos["a"].rename(there)
     assert run_again(videos, path) == ["a", "b", "c"]
     assert (Shard(path).videos["a"].status, Shard(path).videos["a"].source_bytes) == ("skipped", 0)
@@ -290,8 +254,7 @@ def test_a_video_that_comes_late_is_noticed(tmp_path, videos):
     assert Shard(path).videos["a"].frames == 5
 
 
-def test_a_shard_of_version_2_is_compared_by_its_age(tmp_path, videos, monkeypatch):
-    path = tmp_path / "rgb.h5"
+def test_a_shard_of_version_2_is_compared_by_its_age(path, videos, monkeypatch):
     run_again(videos, path)
     shard = Shard(path)
     rows = [dataclasses.replace(row, source_bytes=0, source_modified=0) for row in shard.videos.values()]
@@ -303,9 +266,9 @@ def test_a_shard_of_version_2_is_compared_by_its_age(tmp_path, videos, monkeypat
     assert run_again(videos, path) == ["a"]
 
 
-def test_checksums_of_the_list(tmp_path, videos):
+def test_checksums_of_the_list(path, videos):
     """They are stored when they are right; a file that is not the one of the list stops the run."""
-    path, right = tmp_path / "rgb.h5", sha256_of(videos["b"])
+    right = sha256_of(videos["b"])
     assert run_again(videos, path, checksums={"b": right}) == ["a", "b", "c"]
     assert [row.source_sha256 for row in Shard(path).videos.values()] == ["", right, ""]
     assert run_again(videos, path, checksums={"b": right}) == []

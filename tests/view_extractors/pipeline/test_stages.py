@@ -10,48 +10,17 @@ import pytest
 
 from cocon.config.schema import FlowExtraction, MaskExtraction, PoseExtraction, RgbExtraction
 from cocon.shards import Shard
-from view_extractors.base import Extractor, Output, Resources, SharedNetwork
+from tests.view_extractors.pipeline.conftest import MeanMask, MeanPose
+from view_extractors.base import Output, Resources
 from view_extractors.flow.tvl1_opencv import Tvl1OpenCv
 from view_extractors.pipeline import stages
 from view_extractors.pipeline.progress import Progress
 from view_extractors.pipeline.run import extract
 from view_extractors.rgb.decode import Rgb
 
+pytestmark = pytest.mark.usefixtures("no_thread_is_left")
+
 WAIT = 20
-
-
-class Mean(SharedNetwork):
-    weights = "none"
-
-    def __init__(self, options, resources):
-        self.before = None
-
-    def start(self):
-        self.before = None
-
-    def infer(self, frames):
-        """The mean of each frame and of the one before it."""
-        means = [float(frame.mean()) for frame in frames]
-        pairs = list(zip([means[0] if self.before is None else self.before, *means], means, strict=False))
-        self.before = means[-1]
-        return pairs
-
-
-class MeanMask(Extractor):
-    view, backend, section, network = "mask", "mean", MaskExtraction, Mean
-
-    def process(self, batch):
-        return list(batch)
-
-    def store(self, result):
-        return self.encode(np.full((*self.stored_size, 1), sum(result) / 2, np.uint8))
-
-
-class MeanPose(Extractor):
-    view, backend, section, network, codec = "pose", "mean", PoseExtraction, Mean, "keypoints"
-
-    def process(self, batch):
-        return [np.full((1, 17, 3), sum(pair) / 510, np.float32) for pair in batch]
 
 
 class Watched(Rgb):
@@ -71,13 +40,6 @@ class Watched(Rgb):
         return super().store(result)
 
 
-@pytest.fixture(autouse=True)
-def no_thread_is_left():
-    before = threading.active_count()
-    yield
-    assert threading.active_count() <= before  # one of another test may have been ending
-
-
 @pytest.fixture
 def videos(tmp_path, moving, write_video):
     """Of different lengths and sizes; a number, 10 * its frames, is the height of each."""
@@ -85,6 +47,11 @@ def videos(tmp_path, moving, write_video):
     return {
         key: write_video(tmp_path / f"{key}.mp4", moving(n, 10 * n + 10, 64)) for key, n in counts.items()
     }
+
+
+def watch(videos, folder, on_process=None, on_store=None, threads=1, **options):
+    output = Output(Watched(on_process, on_store), folder / "x.h5")
+    return extract(videos, [output], resources=Resources(threads), **options)
 
 
 def all_views(folder):
@@ -100,11 +67,9 @@ def all_views(folder):
     ]
 
 
-def test_bytes_do_not_depend_on_threads_and_batches(tmp_path, videos, moving, write_video):
-    cut = write_video(tmp_path / "cut.mkv", moving(40, 96, 128))
-    cut.write_bytes(cut.read_bytes()[: cut.stat().st_size * 7 // 10])
-    (tmp_path / "text.mp4").write_text("no video")
-    videos = {"cut": cut, "text": tmp_path / "text.mp4", **videos, "gone": tmp_path / "gone.mp4"}
+def test_bytes_do_not_depend_on_threads_and_batches(tmp_path, videos, bad_videos):
+    gone = bad_videos.pop("gone")
+    videos = {**bad_videos, **videos, "gone": gone}
     written = {}
     for name, threads, batch in (("in_turns", 1, 16), ("small", 1, 3), ("beside", 2, 4), ("pool", 5, 2)):
         outputs = all_views(tmp_path / name)
@@ -137,10 +102,7 @@ def test_next_video_is_decoded_and_inferred_while_the_last_is_written(tmp_path, 
             assert inferred_d.wait(WAIT), "d is inferred while c is written"
 
     monkeypatch.setattr(stages, "open_video", watched_open)
-    two = {key: videos[key] for key in "cd"}
-    extract(
-        two, [Output(Watched(on_process, on_store), tmp_path / "x.h5")], resources=Resources(2), batch_size=21
-    )
+    watch({key: videos[key] for key in "cd"}, tmp_path, on_process, on_store, threads=2, batch_size=21)
 
 
 def test_one_cpu_thread_means_one_thread(tmp_path, videos):
@@ -164,17 +126,11 @@ def test_decoding_does_not_run_far_ahead_of_writing(tmp_path, moving, write_vide
 
     def on_store(frame):
         if len(waits) < 3:  # long enough for the other stages to fill their queues
-            waits.append(decoded[0])
             threading.Event().wait(0.1)
-            waits[-1] = decoded[0]
+            waits.append(decoded[0])
 
     monkeypatch.setattr(stages.Stages, "_batch", counted)
-    extract(
-        {"long": video},
-        [Output(Watched(None, on_store), tmp_path / "x.h5")],
-        resources=Resources(2),
-        batch_size=4,
-    )
+    watch({"long": video}, tmp_path, on_store=on_store, threads=2, batch_size=4)
     assert decoded[0] == 120
     # being written, waiting to be (2), inferred, waiting to be (2), in the decoder's hand, and one more
     assert max(waits) <= 8 * 4
@@ -183,7 +139,7 @@ def test_decoding_does_not_run_far_ahead_of_writing(tmp_path, moving, write_vide
 def test_large_frames_come_in_small_batches(tmp_path, videos, monkeypatch):
     sizes = []
     monkeypatch.setattr(stages, "_BATCH_BYTES", 3 * 220 * 64 * 3)
-    extract({"c": videos["c"]}, [Output(Watched(lambda b: sizes.append(len(b))), tmp_path / "x.h5")])
+    watch({"c": videos["c"]}, tmp_path, lambda b: sizes.append(len(b)))
     assert sizes == [3] * 7
 
 
@@ -191,8 +147,7 @@ def test_large_frames_come_in_small_batches(tmp_path, videos, monkeypatch):
 def test_batches_are_larger_on_a_gpu(tmp_path, moving, write_video, monkeypatch, gpu, given, largest):
     video, sizes = write_video(tmp_path / "long.mkv", moving(70, 16, 16), "ffv1", "bgr0"), []
     monkeypatch.setattr(stages, "on_gpu", lambda extractor, resources: gpu)
-    watched = Watched(lambda batch: sizes.append(len(batch)))
-    extract({"long": video}, [Output(watched, tmp_path / "x.h5")], batch_size=given)
+    watch({"long": video}, tmp_path, lambda batch: sizes.append(len(batch)), batch_size=given)
     assert max(sizes) == largest
     assert sum(sizes) == 70
 
@@ -210,20 +165,18 @@ def test_bug_names_its_video_and_keeps_what_is_finished(tmp_path, videos, monkey
         return open_video(path)
 
     open_video = stages.open_video
-    broken = Watched(
-        (lambda batch: bug(batch[0])) if stage == "inference" else None, bug if stage == "writing" else None
-    )
+    on_process = (lambda batch: bug(batch[0])) if stage == "inference" else None
     with monkeypatch.context() as patch:
         if stage == "decoding":
             patch.setattr(stages, "open_video", open_with_bug)
         with pytest.raises(ZeroDivisionError) as raised:
-            extract(videos, [Output(broken, tmp_path / "x.h5")], resources=Resources(threads))
+            watch(videos, tmp_path, on_process, bug if stage == "writing" else None, threads)
     assert raised.value.__notes__ == [
         f"{stage} of video 'c' ({videos['c']}) failed; finished videos are kept"
     ]
     assert not (tmp_path / "x.h5").exists()
     done = []
-    summary = extract(videos, [Output(Watched(lambda batch: done.append(len(batch[0]))), tmp_path / "x.h5")])
+    summary = watch(videos, tmp_path, lambda batch: done.append(len(batch[0])))
     assert summary.videos == len(set(done)) == 2, "c and d were left to do"
 
 
@@ -234,8 +187,8 @@ def test_interruption_keeps_what_is_finished(tmp_path, videos, threads):
             signal.raise_signal(signal.SIGINT)
 
     with pytest.raises(KeyboardInterrupt):
-        extract(videos, [Output(Watched(interrupt), tmp_path / "x.h5")], resources=Resources(threads))
-    assert extract(videos, [Output(Watched(), tmp_path / "x.h5")]).videos == 2
+        watch(videos, tmp_path, interrupt, threads=threads)
+    assert watch(videos, tmp_path).videos == 2
 
 
 def test_error_in_the_middle_of_a_video_leaves_nothing_of_it(tmp_path, videos):
@@ -247,8 +200,8 @@ def test_error_in_the_middle_of_a_video_leaves_nothing_of_it(tmp_path, videos):
             raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
-        extract({"c": videos["c"]}, [Output(Watched(interrupt), tmp_path / "x.h5")], batch_size=2)
-    extract({"c": videos["c"]}, [Output(Watched(), tmp_path / "x.h5")])
+        watch({"c": videos["c"]}, tmp_path, interrupt, batch_size=2)
+    watch({"c": videos["c"]}, tmp_path)
     assert Shard(tmp_path / "x.h5").videos["c"].frames == 21
 
 
@@ -258,8 +211,7 @@ def test_summary_tells_how_the_time_was_divided(tmp_path, videos):
             self.summary = summary
 
     told = Told()
-    slow = Watched(lambda batch: threading.Event().wait(0.05))
-    summary = extract(videos, [Output(slow, tmp_path / "x.h5")], progress=told)
+    summary = watch(videos, tmp_path, lambda batch: threading.Event().wait(0.05), progress=told)
     assert told.summary is summary
     assert summary.frames == 31
     assert set(summary.busy) == {"decode", "inference", "write"}
@@ -279,15 +231,8 @@ class TellsRate(MeanPose):
 
 
 def test_extractors_know_the_frame_rate_when_a_video_begins(tmp_path, moving, write_video):
-    videos = {
-        name: write_video(tmp_path / f"{name}.mp4", moving(3, 48, 64), rate=rate)
-        for name, rate in (("slow", 10), ("fast", 50))
-    }
-    extract(
-        videos, [Output(TellsRate(PoseExtraction()), tmp_path / "pose.h5")], resources=Resources(threads=1)
-    )
+    rates = {"slow": 10, "fast": 50}
+    videos = {name: write_video(tmp_path / f"{name}.mp4", moving(3), rate=rates[name]) for name in rates}
+    extract(videos, [Output(TellsRate(PoseExtraction()), tmp_path / "pose.h5")])
     shard = Shard(tmp_path / "pose.h5")
-    assert {name: round(100 * float(shard.keypoints(name)[0][0, 0, 2])) for name in videos} == {
-        "slow": 10,
-        "fast": 50,
-    }
+    assert {name: round(100 * float(shard.keypoints(name)[0][0, 0, 2])) for name in videos} == rates

@@ -7,6 +7,8 @@ import pytest
 
 from view_extractors.pipeline.stages import WriterThread, prefetched
 
+pytestmark = pytest.mark.usefixtures("no_thread_is_left")
+
 
 def wait_for(condition):
     end = time.monotonic() + 10
@@ -15,30 +17,21 @@ def wait_for(condition):
         time.sleep(0.001)
 
 
-def numbers(count, made=None, fail_at=None):
+def numbers(count, made, fail_at=None):
     try:
         for i in range(count):
             if i == fail_at:
                 raise ValueError(f"item {i}")
-            if made is not None:
-                made.append(i)
+            made.append(i)
             yield i
     finally:
-        if made is not None:
-            made.append("closed")
-
-
-@pytest.fixture(autouse=True)
-def no_thread_is_left():
-    before = threading.active_count()
-    yield
-    assert threading.active_count() <= before  # one of another test may have been ending
+        made.append("closed")
 
 
 @pytest.mark.parametrize("depth", [0, 1, 3])
 def test_order_is_kept(depth):
     seen = []
-    with WriterThread(seen.append, depth) as sink, prefetched(numbers(50), depth) as items:
+    with WriterThread(seen.append, depth) as sink, prefetched(numbers(50, []), depth) as items:
         for item in items:
             sink.put(10 * item)
     assert seen == [10 * i for i in range(50)]
@@ -57,14 +50,8 @@ def test_production_runs_ahead_but_not_far():
 @pytest.mark.parametrize("depth", [0, 2])
 def test_error_of_production_comes_after_the_items_before_it(depth):
     taken = []
-
-    def run():
-        with prefetched(numbers(9, fail_at=3), depth) as items:
-            for item in items:
-                taken.append(item)
-
-    with pytest.raises(ValueError, match="item 3"):
-        run()
+    with pytest.raises(ValueError, match="item 3"), prefetched(numbers(9, [], fail_at=3), depth) as items:
+        taken.extend(items)
     assert taken == [0, 1, 2]
 
 
@@ -81,30 +68,6 @@ def test_leaving_early_closes_the_source(depth):
         run()
     assert made[-1] == "closed"
     assert len(made) < 8
-
-
-def test_waiting_items_are_bounded():
-    release, seen = threading.Event(), []
-
-    def consume(item):
-        release.wait(10)
-        seen.append(item)
-
-    def fill():
-        with WriterThread(consume, 2) as sink:
-            for i in range(8):
-                sink.put(i)
-                put.append(i)
-
-    put = []
-    thread = threading.Thread(target=fill)
-    thread.start()
-    wait_for(lambda: len(put) == 2)
-    time.sleep(0.02)
-    assert put == [0, 1]
-    release.set()
-    thread.join()
-    assert seen == list(range(8))
 
 
 def test_error_of_consumption_reaches_the_caller_and_what_follows_is_dropped():
@@ -145,21 +108,32 @@ def test_what_was_put_is_consumed_even_when_the_caller_fails():
     assert seen == [0, 1, 2]
 
 
-def test_heavy_items_take_more_room_and_one_alone_may_be_too_heavy():
-    release, put = threading.Semaphore(0), []
+@pytest.mark.parametrize(
+    ("room", "weights", "accepted"),
+    [(2, [1] * 8, [2]), (10, [25, 4, 6, 1], [1, 3, 4])],
+    ids=["by number", "heavy items take more room, and one alone may be too heavy"],
+)
+def test_waiting_items_are_bounded(room, weights, accepted):
+    """``accepted``: how many have been put when none, one, two are consumed."""
+    release, put, seen = threading.Semaphore(0), [], []
+
+    def consume(item):
+        release.acquire(timeout=10)
+        seen.append(item)
 
     def fill():
-        with WriterThread(lambda _: release.acquire(timeout=10), 10) as sink:
-            for weight in (25, 4, 6, 1):
-                sink.put(weight, weight)
-                put.append(weight)
+        with WriterThread(consume, room) as sink:
+            for item, weight in enumerate(weights):
+                sink.put(item, weight)
+                put.append(item)
 
     thread = threading.Thread(target=fill)
     thread.start()
-    for waiting in ([25], [25, 4, 6], [25, 4, 6, 1]):
-        wait_for(lambda waiting=waiting: put == waiting)
+    for count in accepted:
+        wait_for(lambda count=count: len(put) == count)
         time.sleep(0.02)
-        assert put == waiting
+        assert len(put) == count
         release.release()
-    release.release(4)
+    release.release(len(weights))
     thread.join()
+    assert seen == list(range(len(weights)))

@@ -24,7 +24,7 @@ def known(tmp_path, moving, write_video):
     """Two videos that move left by 2 px, with their truth, and the manifest."""
     rows = []
     for name in ("a", "b"):
-        path = write_video(tmp_path / f"{name}.mp4", moving(FRAMES, HEIGHT, WIDTH, step=2))
+        path = write_video(tmp_path / "videos" / f"{name}.mp4", moving(FRAMES, HEIGHT, WIDTH, step=2))
         rows.append({"id": name, "path": str(path)})
         flow = np.zeros((2, HEIGHT, WIDTH, 2), np.int16)
         flow[..., 0] = -2 * 64
@@ -37,16 +37,17 @@ def known(tmp_path, moving, write_video):
             size=np.array([HEIGHT, WIDTH], np.int32),
             flow_index=np.array([0, 2], np.int32),
             flow=flow,
+            joints=np.zeros((FRAMES, 17, 2), np.float32),
+            joints_visible=np.ones((FRAMES, 17), bool),
         )
     rows.append({"id": "unknown", "path": "nowhere.mp4"})
     write_csv(tmp_path / "manifest.csv", rows, ["id", "path"])
     return tmp_path
 
 
-def only(monkeypatch, view, name):
-    """One backend of the view: a class of this module."""
-    entry = replace(BACKENDS[view]["blazepose"], path=f"{__name__}:{name}")
-    monkeypatch.setitem(BACKENDS, view, {"blazepose": entry})
+def command(root, *arguments, truth="truth"):
+    given = ["compare", "--manifest", root / "manifest.csv", "--truth", root / truth, *arguments]
+    return main([*map(str, given)])
 
 
 @pytest.fixture
@@ -56,8 +57,7 @@ def two_methods(monkeypatch):
 
 
 def test_every_backend_is_measured_against_the_truth(known, two_methods, capsys):
-    arguments = ["--manifest", str(known / "manifest.csv"), "--truth", str(known / "truth")]
-    assert main(["compare", *arguments, "--views", "flow", "--output", str(known / "out.json")]) == 0
+    assert command(known, "--views", "flow", "--output", known / "out.json") == 0
     written = json.loads((known / "out.json").read_text())
     assert written["videos"] == ["a", "b"]
     assert [row["backend"] for row in written["backends"]] == ["dis", "farneback"]
@@ -79,46 +79,41 @@ def test_a_backend_that_cannot_run_is_named_and_the_others_go_on(known, two_meth
     monkeypatch.setattr(
         comparison, "to_install", lambda entry: "pip install it" if entry.name == "farneback" else ""
     )
-    rows = list(compare(VideosWithTruth({"a": known / "a.mp4"}, known / "truth"), ["flow"], Resources()))
+    rows = list(
+        compare(VideosWithTruth({"a": known / "videos/a.mp4"}, known / "truth"), ["flow"], Resources())
+    )
     assert [row.absent for row in rows] == ["the weights are nowhere", "not installed: pip install it"]
 
 
 def test_videos_without_a_truth_are_an_error(known, capsys):
-    arguments = ["--manifest", str(known / "manifest.csv"), "--truth", str(known / "elsewhere")]
-    assert main(["compare", *arguments]) == 2
+    assert command(known, truth="elsewhere") == 2
     assert "has its truth in" in capsys.readouterr().err
 
 
-class Everybody(Extractor):
-    """Keypoints of nobody, and a mask that covers the whole frame."""
-
-    backend = "blazepose"
+class Nobody(Extractor):
+    view, backend, section, codec = "pose", "blazepose", PoseExtraction, "keypoints"
 
     def process(self, batch):
-        return [self.result() for _ in batch]
+        return [np.zeros((0, 17, 3), np.float32) for _ in batch]
 
 
-class Poses(Everybody):
-    view, section, codec = "pose", PoseExtraction, "keypoints"
+class WholeFrame(Extractor):
+    view, backend, section = "mask", "blazepose", MaskExtraction
 
-    def result(self):
-        return np.zeros((0, 17, 3), np.float32)
-
-
-class Masks(Everybody):
-    view, section = "mask", MaskExtraction
-
-    def result(self):
-        return self.encode(np.full((*self.stored_size, 1), 255, np.uint8))
+    def process(self, batch):
+        return [self.encode(np.full((*self.stored_size, 1), 255, np.uint8)) for _ in batch]
 
 
 @pytest.fixture
-def two_persons(known, moving, write_video):
-    """One video of two persons, who fill the left and the right half but for a margin."""
+def two_persons(known, moving, write_video, monkeypatch):
+    """One video of two persons, who fill the left and the right half but for a margin; the backends above."""
+    for view, name in (("pose", "Nobody"), ("mask", "WholeFrame")):
+        entry = replace(BACKENDS[view]["blazepose"], path=f"{__name__}:{name}", package="")
+        monkeypatch.setitem(BACKENDS, view, {"blazepose": entry})
     root = known / "two"
-    (root / "videos").mkdir(parents=True)
-    (root / "truth").mkdir()
-    write_video(root / "videos" / "pair.mp4", moving(FRAMES, HEIGHT, WIDTH))
+    (root / "truth").mkdir(parents=True)
+    video = write_video(root / "videos" / "pair.mp4", moving(FRAMES, HEIGHT, WIDTH))
+    (root / "manifest.csv").write_text(f"id,path\npair,{video}\n")
     persons = np.zeros((FRAMES, 2, HEIGHT, WIDTH), bool)
     persons[:, 0, 16:80, 8:56], persons[:, 1, 16:80, 72:120] = True, True
     y, x = np.mgrid[20:70:17j, 20:40:17j].reshape(2, 17, 17)[:, :, 0]
@@ -136,21 +131,9 @@ def two_persons(known, moving, write_video):
     return root
 
 
-def test_videos_of_two_persons_have_a_table_of_their_own(known, two_persons, monkeypatch, capsys):
-    for view, name in (("pose", "Poses"), ("mask", "Masks")):
-        only(monkeypatch, view, name)
-    monkeypatch.setattr(comparison, "to_install", lambda entry: "")
-    with np.load(known / "truth" / "a.npz") as stored:
-        one = {key: stored[key] for key in stored.files}
-    for name in ("a", "b"):
-        alone = {
-            "joints": np.zeros((FRAMES, 17, 2), np.float32),
-            "joints_visible": np.ones((FRAMES, 17), bool),
-        }
-        np.savez_compressed(known / "truth" / f"{name}.npz", **one, **alone)
-    arguments = ["--manifest", str(known / "manifest.csv"), "--truth", str(known / "truth")]
-    arguments += ["--two-persons", str(two_persons), "--views", "pose", "mask"]
-    assert main(["compare", *arguments, "--output", str(known / "out.json")]) == 0
+def test_videos_of_two_persons_have_a_table_of_their_own(known, two_persons, capsys):
+    arguments = ["--two-persons", two_persons, "--views", "pose", "mask", "--output", known / "out.json"]
+    assert command(known, *arguments) == 0
     written = json.loads((known / "out.json").read_text())
     assert (written["videos"], written["two_persons"]) == (["a", "b"], ["pair"])
     pose, mask = written["backends"]
@@ -166,25 +149,10 @@ def test_videos_of_two_persons_have_a_table_of_their_own(known, two_persons, mon
     assert "persons covered, the smaller 1" in second
 
 
-def test_a_truth_in_the_wrong_place_is_named(known, two_persons, monkeypatch, capsys):
-    only(monkeypatch, "mask", "Masks")
-    monkeypatch.setattr(comparison, "to_install", lambda entry: "")
-    write_csv(
-        known / "two.csv", [{"id": "pair", "path": two_persons / "videos" / "pair.mp4"}], ["id", "path"]
-    )
-    arguments = ["--manifest", str(known / "two.csv"), "--truth", str(two_persons / "truth")]
-    assert main(["compare", *arguments, "--views", "mask"]) == 2
+def test_a_truth_in_the_wrong_place_is_named(known, two_persons, capsys):
+    assert command(two_persons, "--views", "mask") == 2
     assert "has several persons in a frame" in capsys.readouterr().err
-    (known / "videos").mkdir()
-    for name in ("a", "b"):
-        (known / f"{name}.mp4").rename(known / "videos" / f"{name}.mp4")
-    write_csv(
-        known / "one.csv",
-        [{"id": name, "path": known / "videos" / f"{name}.mp4"} for name in ("a", "b")],
-        ["id", "path"],
-    )
-    arguments = ["--manifest", str(known / "one.csv"), "--truth", str(known / "truth")]
-    assert main(["compare", *arguments, "--views", "mask", "--two-persons", str(known)]) == 2
+    assert command(known, "--views", "mask", "--two-persons", known) == 2
     assert "has one person in a frame" in capsys.readouterr().err
 
 
@@ -199,6 +167,5 @@ def test_videos_are_chosen_evenly(tmp_path, there, count, chosen):
 
 def test_a_folder_without_videos_of_two_persons_is_an_error(known, capsys):
     (known / "two" / "videos").mkdir(parents=True)
-    arguments = ["--manifest", str(known / "manifest.csv"), "--truth", str(known / "truth")]
-    assert main(["compare", *arguments, "--two-persons", str(known / "two")]) == 2
+    assert command(known, "--two-persons", known / "two") == 2
     assert "there is no video in the folder" in capsys.readouterr().err

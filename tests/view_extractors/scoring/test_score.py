@@ -6,13 +6,14 @@ import numpy as np
 import pytest
 
 from cocon.errors import CoConError
-from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
+from tests.shards.written import write_shard
 from view_extractors.cli import main
 from view_extractors.flow.base import flow_to_bytes, rescale_flow
 from view_extractors.scoring.score import score, table, torso
 
 FRAMES, SIZE, STORED = 4, 160, 80
+STILL = encode(np.full((STORED, STORED, 2), 128, np.uint8), 100)
 MOTION = np.float32([3.0, -4.0])
 
 
@@ -45,18 +46,10 @@ def truth(tmp_path):
     return tmp_path / "truth"
 
 
-def write(folder, view, codec="jpeg", parameters=None, **content):
-    ids = ["walk/a", "unknown/b"]
-    path = folder / "shards" / view / "00000.h5"
-    path.parent.mkdir(parents=True)
-    with ShardWriter(path, view=view, video_ids=ids, parameters=parameters or {}, codec=codec) as writer:
-        for video_id in ids:
-            writer.add(VideoRecord(video_id, STORED, STORED, SIZE, SIZE, 16.0, **content))
-        writer.finish()
-
-
-def write_pose(folder, keypoints):
-    write(folder, "pose", "keypoints", {"sigma": 1.5}, keypoints=keypoints)
+def write(folder, view, frames, **parameters):
+    path, codec = folder / "shards" / view / "00000.h5", "keypoints" if view == "pose" else "jpeg"
+    videos = dict.fromkeys(["walk/a", "unknown/b"], frames)
+    write_shard(path, view, codec, videos, (STORED, STORED), 16.0, parameters=parameters)
 
 
 def persons(joints):
@@ -73,7 +66,7 @@ def test_pose(tmp_path, truth):
     far[:4, 1] += 0.3 * torso(standing())
     far[16] += 100  # not visible in the truth: does not count
     nobody = np.zeros((0, 17, 3), np.float32)
-    write_pose(tmp_path, [persons(near), persons(far), nobody, persons(standing())])
+    write(tmp_path, "pose", [persons(near), persons(far), nobody, persons(standing())])
     figures = score(tmp_path / "shards", truth)["pose"]
     assert figures["videos"] == 1
     assert figures["detection rate"] == 0.75
@@ -83,14 +76,14 @@ def test_pose(tmp_path, truth):
 def test_the_best_of_several_persons_counts(tmp_path, truth):
     both = np.concatenate([persons(standing() + 50), persons(standing())])
     both[0, :, 2] = 0.3
-    write_pose(tmp_path, [both] * FRAMES)
+    write(tmp_path, "pose", [both] * FRAMES)
     assert score(tmp_path / "shards", truth)["pose"]["PCK@0.2"] == 1
 
 
 def test_mask(tmp_path, truth):
     mask = np.zeros((STORED, STORED, 1), np.uint8)
     mask[20:60, 30:40] = 255  # half of the person
-    write(tmp_path, "mask", frames=[encode(mask, 100)] * FRAMES)
+    write(tmp_path, "mask", [encode(mask, 100)] * FRAMES)
     assert score(tmp_path / "shards", truth)["mask"]["IoU"] == pytest.approx(0.5)
 
 
@@ -98,8 +91,7 @@ def test_flow(tmp_path, truth):
     true = np.zeros((SIZE, SIZE, 2), np.float32)
     true[40:120, 60:100] = MOTION
     perfect = encode(flow_to_bytes(rescale_flow(true, (STORED, STORED)), 4), 100)
-    still = encode(np.full((STORED, STORED, 2), 128, np.uint8), 100)
-    write(tmp_path, "flow", parameters={"bound": 4}, frames=[perfect, still, still, still])
+    write(tmp_path, "flow", [perfect, STILL, STILL, STILL], bound=4)
     figures = score(tmp_path / "shards", truth)["flow"]
     # On the person the true motion is 2.5 px at the stored size, found in one of the two frames.
     assert figures["end-point error on the person"] == pytest.approx(1.25, abs=0.05)
@@ -109,12 +101,10 @@ def test_flow(tmp_path, truth):
 
 
 def test_command_prints_a_table_and_writes_json(tmp_path, truth, capsys):
-    write_pose(tmp_path, [persons(standing())] * FRAMES)
+    write(tmp_path, "pose", [persons(standing())] * FRAMES)
     out = tmp_path / "score.json"
-    assert (
-        main(["score", "--shards", str(tmp_path / "shards"), "--truth", str(truth), "--output", str(out)])
-        == 0
-    )
+    arguments = ["--shards", str(tmp_path / "shards"), "--truth", str(truth), "--output", str(out)]
+    assert main(["score", *arguments]) == 0
     figures = json.loads(out.read_text())
     assert figures["pose"]["PCK@0.2"] == 1
     printed = capsys.readouterr().out
@@ -123,13 +113,13 @@ def test_command_prints_a_table_and_writes_json(tmp_path, truth, capsys):
 
 
 def test_no_truth_is_explained(tmp_path):
-    write_pose(tmp_path, [persons(standing())] * FRAMES)
+    write(tmp_path, "pose", [persons(standing())] * FRAMES)
     with pytest.raises(CoConError, match="truth"):
         score(tmp_path / "shards", tmp_path / "elsewhere")
 
 
 def test_truth_of_another_rendering_is_explained(tmp_path, truth):
-    write_pose(tmp_path, [persons(standing())] * (FRAMES - 1))
+    write(tmp_path, "pose", [persons(standing())] * (FRAMES - 1))
     with pytest.raises(CoConError, match="rendered again"):
         score(tmp_path / "shards", truth)
 
@@ -160,10 +150,9 @@ def test_a_hostile_truth_is_a_sentence(tmp_path, truth, name, value):
         arrays = {key: file[key] for key in file.files} | {name: value}
     np.savez(path, **{key: array for key, array in arrays.items() if array is not None})
     if name.startswith("joints"):
-        write_pose(tmp_path, [persons(standing())] * FRAMES)
+        write(tmp_path, "pose", [persons(standing())] * FRAMES)
     else:
-        still = encode(np.full((STORED, STORED, 2), 128, np.uint8), 100)
-        write(tmp_path, "flow", parameters={"bound": 4}, frames=[still] * FRAMES)
+        write(tmp_path, "flow", [STILL] * FRAMES, bound=4)
     with pytest.raises(CoConError, match=r"a\.npz is not a file of the truth") as error:
         score(tmp_path / "shards", truth)
     assert "render the videos again" in error.value.hint
@@ -172,15 +161,14 @@ def test_a_hostile_truth_is_a_sentence(tmp_path, truth, name, value):
 @pytest.mark.parametrize("content", [b"", b"text", b"PK\x05\x06" + bytes(18)])
 def test_a_truth_that_is_no_npz_is_a_sentence(tmp_path, truth, content):
     (truth / "walk" / "a.npz").write_bytes(content)
-    write_pose(tmp_path, [persons(standing())] * FRAMES)
+    write(tmp_path, "pose", [persons(standing())] * FRAMES)
     with pytest.raises(CoConError, match=r"a\.npz is not a file of the truth"):
         score(tmp_path / "shards", truth)
 
 
 @pytest.mark.parametrize("parameters", [{}, {"bound": "x"}, {"bound": 0}])
 def test_flow_without_its_bound_is_a_sentence(tmp_path, truth, parameters):
-    still = encode(np.full((STORED, STORED, 2), 128, np.uint8), 100)
-    write(tmp_path, "flow", parameters=parameters, frames=[still] * FRAMES)
+    write(tmp_path, "flow", [STILL] * FRAMES, **parameters)
     with pytest.raises(CoConError, match="does not record the bound of its flow"):
         score(tmp_path / "shards", truth)
 
@@ -192,10 +180,10 @@ def test_some_frames_are_compared_with_their_own_truth(tmp_path, truth):
     arrays["flow_index"][0], arrays["flow"][0] = 1, 640
     np.savez(truth / "walk" / "a.npz", **arrays)
     found = [persons(joints) for joints in arrays["joints"][::2]]
-    write(tmp_path, "pose", "keypoints", {"sigma": 1.5, "fps": 16}, keypoints=found)
+    write(tmp_path, "pose", found, fps=16)
     flow = rescale_flow(arrays["flow"][1] / np.float32(64), (STORED, STORED))
     frames = [encode(flow_to_bytes(each, 4), 100) for each in (0 * flow, flow)]
-    write(tmp_path, "flow", parameters={"bound": 4, "fps": 16}, frames=frames)
+    write(tmp_path, "flow", frames, bound=4, fps=16)
     figures = score(tmp_path / "shards", truth)
     assert figures["pose"]["PCK@0.2"] == 1
     assert figures["flow"]["end-point error on the person"] < 0.05

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 from cocon.errors import CoConError
-from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
+from tests.shards.written import write_shard
 from view_extractors.scoring.score import OTHER_SIDE, match, score
 from view_extractors.scoring.truth import torso
 
@@ -42,12 +42,14 @@ def write_truth(folder, **changes):
     np.savez_compressed(folder / "truth" / "pair.npz", **arrays)
 
 
-def scored(folder, view, codec="jpeg", **content):
-    path = folder / "shards" / view / "00000.h5"
-    path.parent.mkdir(parents=True, exist_ok=True)
-    with ShardWriter(path, view=view, video_ids=["pair"], parameters={"sigma": 1.5}, codec=codec) as writer:
-        writer.add(VideoRecord("pair", STORED, STORED, SIZE, SIZE, 16.0, **content))
-        writer.finish()
+@pytest.fixture(autouse=True)
+def truth(tmp_path):
+    write_truth(tmp_path)
+
+
+def scored(folder, view, frames, ids=("pair",)):
+    path, codec = folder / "shards" / view / "00000.h5", "keypoints" if view == "pose" else "jpeg"
+    write_shard(path, view, codec, dict.fromkeys(ids, frames), (STORED, STORED))
     return score(folder / "shards", folder / "truth")
 
 
@@ -55,12 +57,11 @@ def scored_poses(folder, *persons):
     """Figures when these persons are found in every frame."""
     found = np.ones((len(persons), 17, 3), np.float32)
     found[:, :, :2] = (np.reshape(persons, (-1, 17, 2)) + 0.5) / SIZE
-    (figures,) = scored(folder, "pose", "keypoints", keypoints=[found] * FRAMES).values()
+    (figures,) = scored(folder, "pose", [found] * FRAMES).values()
     return figures
 
 
 def test_everybody_found_in_any_order(tmp_path):
-    write_truth(tmp_path)
     figures = scored_poses(tmp_path, RIGHT, LEFT)
     assert (figures["videos"], figures["frames"], figures["persons"]) == (1, FRAMES, 2 * FRAMES)
     assert figures["persons found"] == figures["persons found, the smaller"] == 1
@@ -69,7 +70,6 @@ def test_everybody_found_in_any_order(tmp_path):
 
 
 def test_one_of_two_found_is_half_and_the_smaller_is_lost(tmp_path):
-    write_truth(tmp_path)
     figures = scored_poses(tmp_path, LEFT)
     assert figures["persons found"] == 0.5
     assert figures["persons found, the smaller"] == 0
@@ -78,13 +78,11 @@ def test_one_of_two_found_is_half_and_the_smaller_is_lost(tmp_path):
 
 
 def test_nobody_found(tmp_path):
-    write_truth(tmp_path)
     figures = scored_poses(tmp_path)
     assert {figures[name] for name in figures if name.startswith(("PCK", "persons found"))} == {0}
 
 
 def test_found_beyond_the_true_persons_is_false(tmp_path):
-    write_truth(tmp_path)
     figures = scored_poses(tmp_path, LEFT, RIGHT, LEFT + 1, standing(80))
     assert figures["persons found"] == 1
     assert figures["false persons per frame"] == 2
@@ -117,7 +115,6 @@ def test_a_person_with_few_joints_in_sight_does_not_count(tmp_path):
 
 
 def test_exchanged_sides_are_found_but_wrong(tmp_path):
-    write_truth(tmp_path)
     figures = scored_poses(tmp_path, LEFT[OTHER_SIDE], RIGHT[OTHER_SIDE])
     assert figures["persons found"] == 1
     assert figures["PCK@0.2"] == pytest.approx(5 / 17)  # the face lies in one point
@@ -135,11 +132,10 @@ def test_the_nearest_two_are_matched_first():
 
 
 def test_masks(tmp_path):
-    write_truth(tmp_path)
     mask = np.zeros((STORED, STORED, 1), np.uint8)
     mask[10:50, 10:30] = 255  # all of the first
     mask[10:20, 50:70] = 255  # a third of the second
-    (figures,) = scored(tmp_path, "mask", frames=[encode(mask, 100)] * FRAMES).values()
+    (figures,) = scored(tmp_path, "mask", [encode(mask, 100)] * FRAMES).values()
     assert figures["IoU"] == pytest.approx((800 + 200) / (800 + 600))
     assert figures["persons covered"] == pytest.approx((1 + 1 / 3) / 2)
     assert figures["persons covered, the smaller"] == pytest.approx(1 / 3)
@@ -147,21 +143,11 @@ def test_masks(tmp_path):
 
 
 def test_one_person_and_several_stand_apart(tmp_path):
-    write_truth(tmp_path)
     found = np.ones((1, 17, 3), np.float32)
     found[0, :, :2] = (LEFT + 0.5) / SIZE
     alone = {"joints": np.stack([LEFT] * FRAMES), "joints_visible": np.ones((FRAMES, 17), bool)}
     np.savez(tmp_path / "truth" / "alone.npz", **alone)
-    path = tmp_path / "shards" / "pose" / "00000.h5"
-    path.parent.mkdir(parents=True)
-    ids = ["alone", "pair"]
-    with ShardWriter(
-        path, view="pose", video_ids=ids, parameters={"sigma": 1.5}, codec="keypoints"
-    ) as writer:
-        for video_id in ids:
-            writer.add(VideoRecord(video_id, STORED, STORED, SIZE, SIZE, 16.0, keypoints=[found] * FRAMES))
-        writer.finish()
-    figures = score(tmp_path / "shards", tmp_path / "truth")
+    figures = scored(tmp_path, "pose", [found] * FRAMES, ["alone", "pair"])
     assert set(figures) == {"pose", "pose, several persons"}
     assert figures["pose"] == {"videos": 1, "frames": FRAMES, "detection rate": 1, "PCK@0.2": 1}
     assert figures["pose, several persons"]["persons found"] == 0.5
@@ -186,4 +172,4 @@ def test_a_hostile_truth_is_a_sentence(tmp_path, name, value):
 def test_hostile_masks_are_a_sentence(tmp_path):
     write_truth(tmp_path, persons_packed=np.zeros((FRAMES, 3, SIZE, SIZE // 8), np.uint8))
     with pytest.raises(CoConError, match=r"pair\.npz is not a file of the truth"):
-        scored(tmp_path, "mask", frames=[encode(np.zeros((STORED, STORED, 1), np.uint8), 100)] * FRAMES)
+        scored(tmp_path, "mask", [encode(np.zeros((STORED, STORED, 1), np.uint8), 100)] * FRAMES)

@@ -1,0 +1,64 @@
+"""A network without weights and its two views; videos that cannot be decoded."""
+
+from __future__ import annotations
+
+import threading
+
+import numpy as np
+import pytest
+
+from cocon.config.schema import MaskExtraction, PoseExtraction
+from view_extractors.base import Extractor, SharedNetwork
+
+
+class Mean(SharedNetwork):
+    """Counts what it does; its result is the mean of a frame and the one before it."""
+
+    weights = "none"
+    created = started = seen = 0
+
+    def __init__(self, options, resources):
+        Mean.created += 1
+
+    def start(self):
+        Mean.started += 1
+        self.before = []
+
+    def infer(self, frames):
+        Mean.seen += len(frames)
+        means = [float(frame.mean()) for frame in frames]
+        pairs = zip((self.before or means[:1]) + means, means, strict=False)
+        self.before = means[-1:]
+        return [sum(pair) / 2 for pair in pairs]
+
+
+class MeanMask(Extractor):
+    view, backend, section, network = "mask", "mean", MaskExtraction, Mean
+
+    def process(self, batch):
+        return list(batch)
+
+    def store(self, result):
+        return self.encode(np.full((*self.stored_size, 1), result, np.uint8))
+
+
+class MeanPose(Extractor):
+    view, backend, section, network, codec = "pose", "mean", PoseExtraction, Mean, "keypoints"
+
+    def process(self, batch):
+        return [np.full((2, 17, 3), mean / 255, np.float32) for mean in batch]
+
+
+@pytest.fixture
+def no_thread_is_left():
+    before = threading.active_count()
+    yield
+    assert threading.active_count() <= before  # one of another test may have been ending
+
+
+@pytest.fixture
+def bad_videos(tmp_path, moving, write_video):
+    cut = write_video(tmp_path / "cut.mkv", moving(40, 96, 128))
+    cut.write_bytes(cut.read_bytes()[: cut.stat().st_size * 7 // 10])
+    (tmp_path / "text.mp4").write_text("no video")
+    return {"cut": cut, "text": tmp_path / "text.mp4", "gone": tmp_path / "gone.mp4"}
