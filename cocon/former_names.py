@@ -59,6 +59,8 @@ MODULES = {
     "cocon.shards.file_state": "cocon.shards.format",
     "cocon.shards.heatmaps": "cocon.shards.codecs",
     "cocon.shards.sparse": "cocon.shards.assemble",
+    "cocon.shards.spool": "cocon.shards.assemble",
+    "cocon.shards.tables": "cocon.shards.reader",
     "cocon.shards.verify": "cocon.shards.reader",
     "cocon.tables": "cocon.text.tables",
     "cocon.terminal": "cocon.text.terminal",
@@ -78,7 +80,10 @@ MODULES = {
     "view_extractors.pipeline.inputs": "view_extractors.arguments",
     "view_extractors.pipeline.overview": "view_extractors.cli",
     "view_extractors.pipeline.rendered": "view_extractors.pipeline.estimate",
+    "view_extractors.pipeline.threads": "view_extractors.pipeline.stages",
+    "view_extractors.pipeline.work_item": "view_extractors.pipeline.stages",
     "view_extractors.run": "view_extractors.pipeline.run",
+    "view_extractors.scoring.several": "view_extractors.scoring.score",
 }
 """Of modules, for ``import``."""
 

@@ -143,7 +143,7 @@ def decode_into(frames: Sequence[bytes | memoryview], out_THWC: np.ndarray) -> N
         raise ValueError(f"a picture of size {(height, width, channels)}, not {out_THWC.shape[1:]}")
     if len(heads) > 1:
         raise ValueError("its frames differ in size or quality")
-    from cocon.shards.kernels import decode_dct, integrate
+    from cocon.shards.kernels import integrate
 
     # Frame by frame, so that what one step writes is still in the cache when the next one reads it.
     if kind == _KINDS["delta"]:
@@ -152,8 +152,7 @@ def decode_into(frames: Sequence[bytes | memoryview], out_THWC: np.ndarray) -> N
     elif channels != 3:
         raise ValueError(f"a picture of dct has 3 channels, not {channels}")
     else:
-        for data, out_HWC in zip(frames, out_THWC, strict=True):
-            decode_dct(_coefficients(data, height, width), dct.scales(quality), out_HWC)
+        _decode_dct(frames, quality, out_THWC)
 
 
 def _header(data: bytes | memoryview) -> tuple[int, ...]:
@@ -163,19 +162,23 @@ def _header(data: bytes | memoryview) -> tuple[int, ...]:
     return _HEADER.unpack_from(data)
 
 
-def _coefficients(data: bytes | memoryview, height: int, width: int) -> np.ndarray:
-    """Of a frame of ``dct``, ``int16`` (8, 8, blocks); raises ValueError for damaged data."""
-    luma, chroma = dct.blocks_of(height, width)
+def _decode_dct(frames: Sequence[bytes | memoryview], quality: int, out_THW3: np.ndarray) -> None:
+    """Raises ValueError for damaged data."""
+    from cocon.shards.kernels import decode_dct
+
+    luma, chroma = dct.blocks_of(*out_THW3.shape[1:3])
     size, begin = 64 * (luma + 2 * chroma), _HEADER.size + 4
-    end = begin + int.from_bytes(data[_HEADER.size : begin], "little") * _WIDE.itemsize
-    if end > len(data):
+    ends = [begin + int.from_bytes(data[_HEADER.size : begin], "little") * _WIDE.itemsize for data in frames]
+    if any(end > len(data) for data, end in zip(frames, ends, strict=True)):
         raise ValueError("the frame is truncated")
-    wide = np.frombuffer(data[begin:end], _WIDE)
+    wide = np.frombuffer(b"".join([data[begin:end] for data, end in zip(frames, ends, strict=True)]), _WIDE)
     if len(wide) and wide["index"].max() >= size:
         raise ValueError("a coefficient lies outside of the frame")
-    values = np.frombuffer(_unpack(data, end, size), np.int8).astype(np.int16)
-    values[wide["index"]] = wide["value"]
-    return values.reshape(8, 8, -1)
+    index, value, last = wide["index"].astype(np.int64), wide["value"].astype(np.int16), 0
+    for data, end, out_HW3 in zip(frames, ends, out_THW3, strict=True):
+        first, last = last, last + (end - begin) // _WIDE.itemsize
+        low_N = np.frombuffer(_unpack(data, end, size), np.int8)
+        decode_dct(low_N, first, last, index, value, dct.scales(quality), out_HW3)
 
 
 def _decode_jpeg(data: bytes | memoryview, channels: int) -> np.ndarray:

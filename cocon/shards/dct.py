@@ -40,10 +40,10 @@ def quantisation(quality: int) -> np.ndarray:
 
 @cache
 def scales(quality: int) -> np.ndarray:
-    """The decoder's scale per coefficient: the steps times the norm of the cosines; (2, 8, 8)."""
+    """The decoder's scale per coefficient: the steps times the norm of the cosines; (2, 64)."""
     norm_8 = np.full(8, 0.5)
     norm_8[[0, 4]] = math.sqrt(1 / 8)  # frequency 4 has cos(pi / 4) in it
-    return (quantisation(quality).reshape(2, 8, 8) * np.outer(norm_8, norm_8)).astype(np.float32)
+    return (quantisation(quality) * np.outer(norm_8, norm_8).reshape(-1)).astype(np.float32)
 
 
 @cache
