@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import argparse
 
-from cocon.commands.arguments import add_views_of_split
-from cocon.commands.ensemble import parse_inputs
+from cocon.commands.arguments import add_views_of_split, call, parse_inputs
 from cocon.text.terminal import say
 
 
@@ -18,13 +17,7 @@ def run(args: argparse.Namespace) -> None:
     """Write the figures of each view and print them."""
     from cocon.evaluation.run import evaluate_likeness
 
-    found = evaluate_likeness(
-        args.manifest,
-        parse_inputs(args.features, "--features"),
-        split=args.split,
-        seed=args.seed,
-        output=args.output,
-    )
+    found = call(evaluate_likeness, args, features=parse_inputs(args.features, "--features"))
     for view, of_view in found.items():
         if of_view.share is None or of_view.chance is None:
             say(f"{view}: no two test videos of one class can be compared")

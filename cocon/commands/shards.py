@@ -8,11 +8,13 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict
 from pathlib import Path
-from typing import Any
 
 from cocon.errors import ShardError
 from cocon.files import output_file
 from cocon.registry.views import VIEWS
+from cocon.shards import Shard, VideoInfo, nobody
+from cocon.shards.header import DamagedShardError
+from cocon.shards.reader import verify
 from cocon.text.terminal import printable, say
 
 _EXAMPLES = """examples:
@@ -109,8 +111,6 @@ def first_video(paths: Iterable[Path]) -> str:
     Raises:
         ShardError: there is none.
     """
-    from cocon.shards import Shard
-
     for path in paths:
         for video, row in Shard(path).videos.items():
             if row.usable:
@@ -120,9 +120,6 @@ def first_video(paths: Iterable[Path]) -> str:
 
 def verify_all(paths: Sequence[Path]) -> None:
     """Print a line per shard and a summary; raises ShardError if one is bad or cannot be read."""
-    from cocon.shards.header import DamagedShardError
-    from cocon.shards.reader import verify
-
     bad = unread = 0
     for path in paths:
         try:
@@ -149,13 +146,13 @@ def verify_all(paths: Sequence[Path]) -> None:
     say(f"{len(paths)} shards, all whole")
 
 
-def _count(rows: Sequence[Any]) -> str:
+def _count(rows: Sequence[VideoInfo]) -> str:
     statuses = Counter(row.status for row in rows)
     parts = [f"{statuses[name]} {name}" for name in ("ok", "repaired", "skipped") if statuses[name]]
     return f"{len(rows)} videos ({', '.join(parts) or 'none'})"
 
 
-def _sources(rows: Sequence[Any]) -> str:
+def _sources(rows: Sequence[VideoInfo]) -> str:
     known = [row.source for row in rows if row.source.known]
     if not known:
         return "files that it does not describe"
@@ -165,8 +162,6 @@ def _sources(rows: Sequence[Any]) -> str:
 
 def info(paths: Sequence[Path], *, as_json: bool) -> None:
     """Describe shards."""
-    from cocon.shards import Shard, nobody
-
     documents = []
     for path in paths:
         shard = Shard(path)
@@ -186,16 +181,13 @@ def info(paths: Sequence[Path], *, as_json: bool) -> None:
             continue
         say(printable(path))
         say(f"  view        {shard.view}, coded as {shard.codec}\n  videos      {_count(rows)}")
-        say(
-            f"  format      version {shard.version}"
-            f"{', frames without checksums' if shard.version == 2 else ''}"
-        )
+        unchecked = ", frames without checksums" if shard.version == 2 else ""
+        say(f"  format      version {shard.version}{unchecked}")
         say(f"  made from   {_sources(rows)}")
         if (share := nobody.share(rows)) is not None:
             say(f"  persons     {nobody.sentence(shard.view, share)}")
-        say(
-            f"  frames      {frames:,}, {size / max(frames, 1):,.0f} bytes each\n  size        {size:,} bytes"
-        )
+        say(f"  frames      {frames:,}, {size / max(frames, 1):,.0f} bytes each")
+        say(f"  size        {size:,} bytes")
         for key, value in sorted(shard.parameters.items()):
             say(f"  {printable(key):<11} {printable(value if isinstance(value, str) else json.dumps(value))}")
         for row in rows:
@@ -207,11 +199,9 @@ def info(paths: Sequence[Path], *, as_json: bool) -> None:
 
 def status(paths: Sequence[Path]) -> None:
     """Print a line per video: length, size and status in every view."""
-    from cocon.shards import Shard
-
     shards = [Shard(path) for path in paths]
     views = [view for view in VIEWS if any(shard.view == view for shard in shards)]
-    table: dict[str, dict[str, Any]] = {}
+    table: dict[str, dict[str, VideoInfo]] = {}
     for shard in shards:
         for row in shard.videos.values():
             table.setdefault(row.id, {})[shard.view] = row
