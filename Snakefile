@@ -69,7 +69,6 @@ rule all:
 
 
 include: "workflow/rules/targets.smk"
-include: "workflow/rules/videos.smk"
 include: "workflow/rules/extraction.smk"
 include: "workflow/rules/encoders.smk"
 include: "workflow/rules/evaluation.smk"

@@ -50,7 +50,6 @@ def roles_of(name: str, settings: Dataset) -> tuple[Roles, list[Video]]:
         official = source(settings.kind).official
         if (extent := official.extent) is None:
             raise
-        splits = settings.splits
         train, test = official.typical_split
         roles = Roles(
             videos=extent.videos,
@@ -60,7 +59,7 @@ def roles_of(name: str, settings: Dataset) -> tuple[Roles, list[Video]]:
             test=test,
             classes=official.classes,
             source=extent.source,
-            splits=splits,
+            splits=settings.splits,
         )
         return roles, []
     splits, pretrained_on = evaluated_splits(settings, videos), pretraining_splits(settings, videos)

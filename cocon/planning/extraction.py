@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import json
 import subprocess
 import sys
@@ -18,10 +17,11 @@ from cocon.datasets.list_checks import without_file
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import source
 from cocon.errors import CoConError
+from cocon.files import write_csv
 from cocon.machine.host import environment_for_others
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.video.times import share_kept
-from cocon.workflow.extraction import passes
+from cocon.workflow.extraction import backend_of, passes
 
 
 @dataclass(frozen=True)
@@ -60,7 +60,6 @@ def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> Ex
     dataset, recipe = config.datasets[name], config.recipe_of(config.owner_of_shards(name))
     extraction = recipe.extraction
     views: dict[str, ViewCost] = {}
-    interpreters: dict[str, Path] = dict(config.interpreters.items())
     frames, assumed = 0, dict[str, None]()
     missing = {video.id for video in without_file(videos)}
     present = [video for video in videos if video.id not in missing]
@@ -69,13 +68,10 @@ def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> Ex
     with tempfile.TemporaryDirectory() as folder:
         amount = _amount(dataset, videos, present, Path(folder), extraction.fps)
         for together in passes(recipe, config.views):
-            backend = getattr(getattr(extraction, together[0]), "backend", "")
-            python = str(interpreters.get(backend, sys.executable))
-            settings = [
-                argument
-                for view in together
-                for argument in ("--settings", view, dump_settings(getattr(extraction, view)))
-            ]
+            python = str(config.interpreters.get(backend_of(recipe, together[0]), sys.executable))
+            settings = []
+            for view in together:
+                settings += ["--settings", view, dump_settings(getattr(extraction, view))]
             command = [python, "-m", "view_extractors", "estimate", *together, *settings, *amount]
             found = _ask([*command, "--fps", str(extraction.fps), "--json", "--device", device], Path(folder))
             frames = round(found["frames"] * len(videos) / len(present)) if present else found["frames"]
@@ -93,10 +89,7 @@ def _amount(
     """Arguments of the tool: the amount of data, and the sample to measure with."""
     if present:
         table = folder / "present.csv"
-        with table.open("w", newline="", encoding="utf-8", errors="surrogateescape") as handle:
-            writer = csv.writer(handle)
-            writer.writerow(("id", "path"))
-            writer.writerows((video.id, video.path.absolute()) for video in present)
+        write_csv(table, ({"id": v.id, "path": v.path.absolute()} for v in present), ["id", "path"])
         return ["--manifest", str(table)]
     if isinstance(dataset, DemoDataset):
         size = f"{dataset.size}x{dataset.size}"

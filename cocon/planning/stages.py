@@ -12,21 +12,21 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from cocon.config.keys_read import running_settings
-from cocon.config.schema import Config, Finetune, Linear, PretrainingJob, Recipe, Stage
+from cocon.config.schema import Config, Finetune, Linear, Recipe, Stage
 from cocon.data.sampling import eval_windows
 from cocon.errors import ConfigError
 from cocon.planning.amount import Roles
 from cocon.planning.extraction import ExtractionCosts
 from cocon.planning.rates import Rate, Rates
 from cocon.registry.pretrainings import RANDOM, STAGE1
-from cocon.registry.protocols import PROTOCOLS
-from cocon.workflow.evaluated import Evaluated
+from cocon.registry.protocols import FEATURES, PROTOCOLS
+from cocon.workflow.evaluated import Cell, cells_of, with_starts
 from cocon.workflow.extraction import passes
-from cocon.workflow.paths import ENSEMBLE
+from cocon.workflow.paths import ENSEMBLE, Paths
 
 _FLOAT = 4
 #: arrays of features per video, see cocon.evaluation.features
-_FEATURES = 3
+_ARRAYS = 3
 #: of Adam's state to the weights, the weights included
 _STATE = 3
 
@@ -104,9 +104,15 @@ class Plan:
         return self.config.recipe_of(self.dataset)
 
     @cached_property
-    def evaluated(self) -> Evaluated:
-        """The jobs of the evaluation."""
-        return Evaluated(self.config, self.dataset, self.roles.splits)
+    def cells(self) -> list[Cell]:
+        """The metrics of the evaluation."""
+        return cells_of(Paths(self.config), self.dataset, self.roles.splits)
+
+    @cached_property
+    def runs(self) -> Counter[str]:
+        """By pretraining, how often encoders are made here, with those that a stage 2 starts from."""
+        evaluated = [] if self.encoders_from else [(cell.run, cell.pretraining) for cell in self.cells]
+        return Counter(pretraining for _, pretraining in with_starts(Paths(self.config), evaluated))
 
     @property
     def windows(self) -> int:
@@ -122,9 +128,7 @@ class Plan:
     @property
     def trainings(self) -> int:
         """How often each kind of encoder is pretrained: once, or once for every split."""
-        if self.encoders_from:
-            return 1
-        return max(len(runs) for runs in self.evaluated.encoder_runs.values())
+        return max(self.runs.values(), default=1)
 
     def stages(self) -> list[list[PlannedJobs]]:
         """Extraction, stage 1, stage 2 and evaluation; each waits for the one before.
@@ -132,10 +136,11 @@ class Plan:
         Encoders that are pretrained on another data set, and shards of another one, belong to its plan.
         """
         own_shards = self.config.owner_of_shards(self.dataset) == self.dataset
+        views = self.config.views_of(self.dataset)
         stages = [
             self._extraction() if own_shards else (),
-            () if self.encoders_from else self._stage1(),
-            () if self.encoders_from else self._stage2(),
+            [self._pretraining(STAGE1, [view]) for view in views if STAGE1 in self.runs],
+            [self._pretraining(name, views) for name in sorted(self.runs) if name not in (RANDOM, STAGE1)],
             self._features(),
             self._protocols(),
         ]
@@ -157,32 +162,14 @@ class Plan:
                 costs.frames * sum(cost.bytes for cost in found),
             )
 
-    def _stage1(self) -> Iterator[PlannedJobs]:
-        trainings = len(self.evaluated.encoder_runs.get(STAGE1, ()))
-        for view in self.config.views_of(self.dataset) if trainings else ():
-            rate, job = self.rates.alone[view], self.config.jobs.pretrain_stage1
-            yield self._pretraining(f"stage1 {view}", STAGE1, STAGE1, trainings, rate, [view], job)
-
-    def _stage2(self) -> Iterator[PlannedJobs]:
-        views, job = self.config.views_of(self.dataset), self.config.jobs.pretrain_stage2
-        for name, runs in sorted(self.evaluated.encoder_runs.items()):
-            if name not in (RANDOM, STAGE1):
-                rate = self.rates.together
-                yield self._pretraining(f"stage2 {name}", "stage2", name, len(runs), rate, views, job)
-
-    def _pretraining(
-        self,
-        name: str,
-        stage: str,
-        preset: str,
-        trainings: int,
-        rate: Rate,
-        views: list[str],
-        job: PretrainingJob,
-    ) -> PlannedJobs:
+    def _pretraining(self, preset: str, views: list[str]) -> PlannedJobs:
         """Trainings of one kind; a validation clip costs a third of a training clip, the forward pass."""
-        settings = self.recipe.pretraining
-        section = settings.stage1 if stage == STAGE1 else settings.stage2
+        if preset == STAGE1:
+            stage, name, rate = STAGE1, views[0], self.rates.alone[views[0]]
+        else:
+            stage, name, rate = "stage2", preset, self.rates.together
+        settings, trainings = self.recipe.pretraining, self.runs[preset]
+        section, job = getattr(settings, stage), getattr(self.config.jobs, f"pretrain_{stage}")
         held_out, videos = settings.validation_fraction, self.roles.pretrained
         steps = _steps(round(videos * (1 - held_out)), section, job.processes)
         clips = settings.whole_epochs(stage, preset, steps) * videos * (1 - held_out + held_out / 3)
@@ -190,7 +177,7 @@ class Plan:
         kept = int(running_settings(job, settings).get("keep_checkpoints", job.keep_checkpoints))
         weights = _FLOAT * sum(self.rates.parameters[view] for view in views)
         return PlannedJobs(
-            name,
+            f"{stage} {name}",
             f"pretrain_{stage}",
             trainings,
             # Processes of a node without GPUs share its threads.
@@ -201,9 +188,9 @@ class Plan:
         )
 
     def _features(self) -> Iterator[PlannedJobs]:
-        videos, evaluated = self.roles.labelled, self.evaluated
+        videos = self.roles.labelled
+        runs = len({(c.run, c.pretraining) for c in self.cells if self._reads_features(c.protocol)})
         for view in self.config.views_of(self.dataset):
-            runs = sum(len(evaluated.feature_runs(name)) for name in {c.pretraining for c in evaluated.cells})
             if runs:
                 yield PlannedJobs(
                     f"features {view}",
@@ -212,19 +199,22 @@ class Plan:
                     videos * self.windows * self._seconds(self.rates.evaluated[view]),
                     self.config.jobs.features.threads_with(self._gpu),
                     self._gpu,
-                    runs * videos * _FEATURES * self.recipe.network.features * _FLOAT,
+                    runs * videos * _ARRAYS * self.recipe.network.features * _FLOAT,
                 )
 
     def _protocols(self) -> Iterator[PlannedJobs]:
-        for (protocol, view), count in Counter((c.protocol, c.view) for c in self.evaluated.cells).items():
+        for (protocol, view), count in Counter((c.protocol, c.view) for c in self.cells).items():
             if view == ENSEMBLE:
                 continue
-            if self.evaluated.on_features(protocol):
+            if self._reads_features(protocol):
                 yield PlannedJobs(
                     f"{protocol} {view}", "evaluate_features", count, self._on_features(protocol), 1, 0
                 )
             else:
                 yield self._on_frames(protocol, view, count)
+
+    def _reads_features(self, protocol: str) -> bool:
+        return PROTOCOLS[self.recipe.evaluation.kind(protocol)].reads == FEATURES
 
     def _on_features(self, protocol: str) -> float:
         """Seconds of a protocol that reads features; the linear probe may need fewer iterations."""

@@ -6,13 +6,11 @@ Targets, records and plans use this module, so that they have the same jobs.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from cocon.config.schema import Config, Network
+from cocon.config.schema import Config
 from cocon.evaluation.paper import NETWORKS, Setting, wanted
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
-from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.workflow.paths import ENSEMBLE, Paths
 
 
@@ -58,70 +56,20 @@ def with_starts(paths: Paths, encoders: Iterable[tuple[str, str]]) -> list[tuple
     return list(found)
 
 
-@dataclass(frozen=True)
-class Evaluated:
-    """The jobs of ``eval_<data set>``.
-
-    Attributes:
-        config: the configuration.
-        dataset: the data set.
-        splits: that it is evaluated on.
-    """
-
-    config: Config
-    dataset: str
-    splits: tuple[str, ...]
-
-    @property
-    def paths(self) -> Paths:
-        """Where results lie."""
-        return Paths(self.config)
-
-    @property
-    def cells(self) -> list[Cell]:
-        """Its metrics."""
-        return cells_of(self.paths, self.dataset, self.splits)
-
-    def kind(self, protocol: str) -> str:
-        """The built-in protocol that one of the recipe is, or is like."""
-        return self.config.recipe_of(self.dataset).evaluation.kind(protocol)
-
-    def on_features(self, protocol: str) -> bool:
-        """Whether a protocol reads features."""
-        return PROTOCOLS[self.kind(protocol)].reads == FEATURES
-
-    def feature_runs(self, pretraining: str) -> list[str]:
-        """The runs whose encoders by a pretraining make features, of every view."""
-        cells = self.cells
-        found = (c.run for c in cells if c.pretraining == pretraining and self.on_features(c.protocol))
-        return list(dict.fromkeys(found))
-
-    @property
-    def encoder_runs(self) -> dict[str, list[str]]:
-        """By pretraining the runs of the encoders that it needs, with those that a stage 2 starts from."""
-        found: dict[str, list[str]] = {}
-        for run, pretraining in with_starts(self.paths, ((c.run, c.pretraining) for c in self.cells)):
-            found.setdefault(pretraining, []).append(run)
-        return found
-
-
 def setting_of(config: Config, dataset: str) -> Setting:
     """What a published figure must have in common with a result to be compared with it."""
     source = config.trained_on(dataset)
     network = config.recipe_of(source).network.of("rgb")
+    # Nothing else of a network counts where its layers already are those of no published figure.
+    shape = network.model_dump(include={"encoder", "width", "features"}) if network.layers in NETWORKS else {}
     return Setting(
         kind=config.datasets[dataset].kind,
         pretrained_on=config.datasets[source].kind,
         layers=network.layers,
         pixels=config.recipe_of(dataset).clip.crop.get("rgb", 1),
         views=len(config.views_of(source)),
-        **_shape(network),
+        **shape,
     )
-
-
-def _shape(network: Network) -> dict[str, Any]:
-    """What else of a network counts: nothing where its layers already are those of no published figure."""
-    return network.model_dump(include={"encoder", "width", "features"}) if network.layers in NETWORKS else {}
 
 
 def cells_of_paper(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:

@@ -1,4 +1,4 @@
-"""Jobs that extract views and score them: which views together, and with which Python."""
+"""Jobs from videos to shards: they render, download and list videos, extract views and score them."""
 
 from __future__ import annotations
 
@@ -8,11 +8,79 @@ from typing import Any
 
 from cocon.config.config_files import merged
 from cocon.config.schema import Config, Recipe
+from cocon.datasets.splits import ANY
 from cocon.registry.backends import backend_named
 from cocon.versions import STAGES, extraction_version
-from cocon.workflow.lists import as_text, said_by_shard
-from cocon.workflow.project import Job, Project, as_json, changed_keys, given
-from cocon.workflow.videos import rendered
+from cocon.workflow.lists import as_text, identity_of_table, said_by_shard
+from cocon.workflow.paths import split_of_suffix
+from cocon.workflow.project import Job, Project, as_json, changed_keys, chosen_keys, given
+
+_SOURCE = {"videos", "lists", "archives", "from_archives"}
+_RENDERED = {"train_subjects", "test_subjects", "validation_subjects", "takes", "frames", "size", "seed"}
+_RENDERED |= {"truth_flow_every"}
+
+
+def render(project: Project, dataset: str) -> Job:
+    """The videos of a demo."""
+    section, file = project.config.datasets[dataset], str(project.lists.videos(dataset)[0].path)
+    depends = {"version": STAGES["render"], "datasets": chosen_keys(section, _RENDERED)}
+    options = given(settings=changed_keys(section))
+    return Job((f"{dataset}/rendered",), {}, depends, options, f"videos of {dataset}", file=file)
+
+
+def render_pairs(project: Project, dataset: str) -> Job:
+    """The videos with two persons in a frame, of a demo."""
+    section, table = project.config.datasets[dataset], project.paths.pairs(dataset)
+    depends = {"version": STAGES["pairs"], "datasets": chosen_keys(section, {"seed"})}
+    options = given(settings=changed_keys(section), root=os.path.dirname(table))
+    return Job((f"{dataset}/pairs",), {}, depends, options, f"pairs of {dataset}", file=table)
+
+
+def rendered(project: Project, dataset: str, shard: str = "") -> list[str]:
+    """The videos of a demo, or of one of its shards. Other videos are made by no job."""
+    if not project.config.datasets[dataset].rendered:
+        return []
+    shards = project.lists.shards(dataset)
+    chosen = [shards[int(shard)]] if shard else shards
+    return [str(video.path) for videos in chosen for video in videos]
+
+
+def get(project: Project, dataset: str) -> Job:
+    """The videos of a public data set: where they come from, and where they go."""
+    section = project.config.datasets[dataset]
+    depends = {"version": STAGES["get"], "datasets": chosen_keys(section, _SOURCE)}
+    path = f"{project.paths.dataset(dataset)}/received.json"
+    return project.job(path, f"videos of {dataset}", {}, depends, settings=changed_keys(section))
+
+
+def index(project: Project, dataset: str, suffix: str = "") -> Job:
+    """The table of a data set's videos, or the part of it for a split."""
+    split = split_of_suffix(suffix)
+    return _table(project, project.paths.manifest(dataset, suffix), dataset, split, labels=split != ANY)
+
+
+def index_for_pretraining(project: Project, dataset: str, suffix: str = "") -> Job:
+    """The same without the labels of test videos; it depends on labels only where they choose encoders."""
+    split, path = split_of_suffix(suffix), project.paths.training_videos(dataset, suffix)
+    job = _table(project, path, dataset, split, labels=False, for_pretraining=bool(split))
+    if project.config.recipe_of(dataset).pretraining.reads_labels:
+        job.depends["labels"] = project.lists.training_labels(dataset, split)
+    return job
+
+
+def _table(project: Project, path: str, dataset: str, split: str, *, labels: bool, **options: Any) -> Job:
+    """A table of videos, limited to a split or not."""
+    return project.job(
+        path,
+        f"table of {dataset}",
+        {"videos": rendered(project, dataset)},
+        {"version": STAGES["index"], "videos": project.lists.table(dataset, labels=labels, split=split)},
+        lambda: {"videos": identity_of_table(path, labels=labels, split=split)},
+        settings=changed_keys(project.config.datasets[dataset]),
+        expect=as_text(project.lists.table(dataset, labels=True)),
+        split=split,
+        **options,
+    )
 
 
 def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
@@ -80,15 +148,10 @@ def backend_of(recipe: Recipe, view: str) -> str:
 def passes(recipe: Recipe, views: Sequence[str]) -> list[tuple[str, ...]]:
     """The views that a job extracts together: mask and pose, if their backends share a network."""
     together = ("pose", "mask")
-    if set(together) <= set(views) and _share_a_network(recipe, together):
+    pose, mask = (_network(recipe, view) if view in views else None for view in together)
+    if pose is not None and pose == mask:  # the same network, with equal settings
         return [*((view,) for view in views if view not in together), together]
     return [(view,) for view in views]
-
-
-def _share_a_network(recipe: Recipe, views: Sequence[str]) -> bool:
-    """Whether one pass of a network gives several views: the same network, with equal settings."""
-    first, *others = (_network(recipe, view) for view in views)
-    return first is not None and all(other == first for other in others)
 
 
 def _network(recipe: Recipe, view: str) -> tuple[str, Any] | None:

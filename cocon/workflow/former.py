@@ -16,6 +16,7 @@ from cocon.config.config_files import merged
 from cocon.config.defaults import FILE, keep_release, release_of
 from cocon.config.schema import Evaluation
 from cocon.registry.views import VIEWS
+from cocon.shards.writer import remember
 from cocon.workflow.records import FOLDER, Records, write_record
 
 #: what the notes leave out of the settings of a view, since it was the first default
@@ -39,8 +40,6 @@ def take_over(records: Records, dataset: str, metadata: Path) -> None:
         for output, (settings, end, written) in _noted(metadata, folder).items():
             path = records.path(os.path.relpath(output, records.root))
             write_record(path, {"at": end, "files": [output], "with": settings}, written)
-        from cocon.shards.writer import remember  # not at the top: it takes as long as all others
-
         for shard in folder.glob("shards/*/*.h5"):
             if not shard.with_name(f".{shard.stem}.last").exists():
                 remember(shard)
@@ -52,11 +51,8 @@ def _noted(metadata: Path, folder: Path) -> dict[str, tuple[dict[str, Any], int,
     found = {}
     for path, output, note in _notes(metadata):
         if Path(output).is_relative_to(folder):
-            found[output] = (
-                _settings(output, note.get("params") or ()),
-                int(note["endtime"]),
-                path.stat().st_mtime,
-            )
+            settings = _settings(output, note.get("params") or ())
+            found[output] = settings, int(note["endtime"]), path.stat().st_mtime
     for output, (settings, end, noted) in list(found.items()):
         # 0.1.0 extracted mask and pose one by one.
         other = output.replace("/shards/mask/", "/shards/pose/")
@@ -91,8 +87,7 @@ def _settings(output: str, params: Iterable[str]) -> dict[str, Any]:
 
 
 def _by_section(settings: Mapping[str, Any], document: Mapping[str, Any]) -> dict[str, Any]:
-    known: dict[str, Any] = {}
-    known |= {key: settings[key] for key in ("clip", "network", "pretraining") if key in settings}
+    known = {key: settings[key] for key in ("clip", "network", "pretraining") if key in settings}
     if evaluation := {key: value for key, value in settings.items() if key in Evaluation.model_fields}:
         known["evaluation"] = evaluation
     more = {key: document[key] for key in ("seed", "split", "processes", "kind") if known and key in document}

@@ -10,7 +10,7 @@ import contextlib
 import gc
 import hashlib
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -56,9 +56,7 @@ class VideoLists:
         self.shards = cache(self._shards)
         self.members = cache(self._members)
         self.table = cache(self._table)
-        self.training_labels = cache(self._training_labels)
         self.splits = cache(self._splits)
-        self.compared_splits = cache(self._compared_splits)
         self.splits_independent = cache(self._splits_independent)
         self.seen = cache(self._seen)
         self.check_labels = cache(self._check_labels)
@@ -97,22 +95,19 @@ class VideoLists:
         Videos that stayed behind, or are somebody else's, are left to the targets that need them.
         """
         with contextlib.suppress(OSError):
-            for path, then, now in self._changes(
-                dataset, self._states
-            ):  # not the kept ones: they change here
+            for path, then, now in self._changes(dataset):
                 if now.size == then.size:
                     os.utime(path, ns=(then.modified, then.modified))
+        self._files.cache_clear()
 
-    def _changes(
-        self, dataset: str, states: Callable[[str], Mapping[str, FileState] | None]
-    ) -> Iterator[tuple[Path, FileState, FileState]]:
+    def _changes(self, dataset: str) -> Iterator[tuple[Path, FileState, FileState]]:
         """The files whose state is not the one in the written table, with that and the present one."""
         if not tracked(self.config.datasets[dataset]):
             return
         with contextlib.suppress(CoConError, OSError):
             table = read_manifest(self.config.results / dataset / "manifest.csv")
             known = {video.id: video.source for video in table}
-            files = states(dataset) or {}
+            files = self._files(dataset) or {}
             for video in self.videos(dataset):
                 now, then = files[video.id], known.get(video.id, FileState())
                 if then.known and not now.same_state(then):
@@ -120,8 +115,7 @@ class VideoLists:
 
     def changed_files(self, dataset: str) -> str:
         """Which videos have another size or time than in the written table, in words; empty: none."""
-        found = self._changes(dataset, self._files)
-        changes = [f"{path} {_difference(then, now)}" for path, then, now in found]
+        changes = [f"{path} {_difference(then, now)}" for path, then, now in self._changes(dataset)]
         more = [f"and {len(changes) - _NAMED:,} more"] if len(changes) > _NAMED else []
         return ", ".join(changes[:_NAMED] + more)
 
@@ -133,7 +127,7 @@ class VideoLists:
         """The splits that a data set is evaluated on."""
         return evaluated_splits(self.config.datasets[dataset], self.videos(dataset))
 
-    def _compared_splits(self, ablation: str) -> tuple[str, ...]:
+    def compared_splits(self, ablation: str) -> tuple[str, ...]:
         """The splits of an ablation: those of its section, or all that its data set is evaluated on.
 
         Raises:
@@ -164,7 +158,7 @@ class VideoLists:
         """
         return table_of(self.videos(dataset), self._files(dataset), labels=labels, split=split)
 
-    def _training_labels(self, dataset: str, split: str) -> str:
+    def training_labels(self, dataset: str, split: str) -> str:
         """Identifies the labels that choose encoders: those of training videos that are tested nowhere."""
         return _digest(
             f"{video.id}\t{video.label}"
@@ -313,8 +307,5 @@ def as_text(identity: Identity) -> str:
 
 def _digest(lines: Iterable[str]) -> str:
     """16 hexadecimal digits that identify some lines."""
-    digest = hashlib.sha256()
-    for line in lines:
-        digest.update(line.encode("utf-8", "surrogateescape"))
-        digest.update(b"\n")
-    return digest.hexdigest()[:16]
+    text = "".join(f"{line}\n" for line in lines)
+    return hashlib.sha256(text.encode("utf-8", "surrogateescape")).hexdigest()[:16]

@@ -44,29 +44,23 @@ class Records:
         """The settings that a result was made with and that are others now, in words; none if it is up to
         date, or was never made."""
         then = merged(*(read(self.path(result)).get("with", {}) for result in job.results))
-        there = bool(job.file and os.path.exists(job.file)) or any(
-            (self.root / r).exists() for r in job.results
-        )
+        there = os.path.exists(job.file) or any((self.root / result).exists() for result in job.results)
         unknown = there and (not then or ("videos" in job.depends and "videos" not in then))
         if unknown or (touch and there):
             then = job.depends if touch else merged(job.said(), then) or job.depends
             self.write(job.results, then)
         found = differences(then, job.depends, self._usual(job.dataset)) if then else {}
-        videos = next(
-            (in_words(key, *values) for key, values in found.items() if key.startswith("videos.")), ""
-        )
+        videos = [key for key in found if key.startswith("videos.")]
         settings = [key for key in found if not key.startswith(("videos.", "version"))]
-        return [*([videos] if videos else []), *(in_words(key, *found[key]) for key in settings)]
+        return [in_words(key, *found[key]) for key in videos[:1] + settings]
 
     def command(self, job: Job, files: Iterable[str]) -> str:
         """The shell command that writes the record of a result once its files are there."""
         text = json.dumps({"files": list(files), "with": job.depends}, sort_keys=True, ensure_ascii=False)
-        paths = [shlex.quote(str(self.path(result))) for result in job.results]
-        folders = " ".join(
-            dict.fromkeys(shlex.quote(str(self.path(result).parent)) for result in job.results)
-        )
+        paths = [str(self.path(result)) for result in job.results]
+        folders = shlex.join(dict.fromkeys(map(os.path.dirname, paths)))
         record = f"'{{\"at\": '$(date +%s)', '{shlex.quote(text[1:])}"
-        return f"mkdir -p {folders} && printf '%s\\n' {record} | tee {' '.join(paths)} > /dev/null"
+        return f"mkdir -p {folders} && printf '%s\\n' {record} | tee {shlex.join(paths)} > /dev/null"
 
     def restore_times(self, dataset: str) -> bool:
         """Give results the times at which they were made, if copying has changed them (``cp -r``, ``scp``).

@@ -150,6 +150,14 @@ def test_encoders_for_every_split_are_trained_and_read_once_for_each() -> None:
     assert "pretrainings" not in tables(document_of(plan(config()), 8))
 
 
+def test_features_are_made_for_protocols_that_read_them() -> None:
+    evaluation = {"protocols": ["linear", "finetune"], "pretrainings": ["random", "cocon"]}
+    recipes = {"r": {"evaluation": evaluation | {"finetune_pretrainings": ["cmc"]}}}
+    settings = Config.model_validate(config().model_dump() | {"recipes": recipes})
+    found = jobs(replace(plan(settings), roles=replace(ROLES, splits=("1", "2"))))
+    assert found["features rgb"].count == 1 + 2, "random once, cocon for each split, cmc never"
+
+
 def test_folds_are_planned_with_their_pretrainings(tmp_path: Path) -> None:
     (tmp_path / "t.csv").write_text("video,label\n" + "".join(f"{n}.mp4,{'ab'[n % 2]}\n" for n in range(12)))
     files = {"videos": str(tmp_path), "table": str(tmp_path / "t.csv")}

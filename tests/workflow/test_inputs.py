@@ -13,7 +13,7 @@ from cocon.config.schema import Config, RgbExtraction
 from cocon.errors import CoConError
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.training.pretrain_job import PretrainSettings
-from cocon.workflow import encoders, evaluation, videos
+from cocon.workflow import encoders, evaluation, extraction
 from cocon.workflow.extraction import environment, python, settings_of_extraction
 from cocon.workflow.paths import Paths
 from cocon.workflow.project import Project
@@ -41,9 +41,9 @@ def mine(tmp_path: Path) -> Callable[..., Config]:
 
 def test_only_rendered_videos_are_made_by_a_job(mine: Callable[..., Config]) -> None:
     found = Project(mine())
-    assert videos.rendered(found, "mine") == []
-    everything = videos.rendered(found, "demo")
-    shards = [videos.rendered(found, "demo", f"{number:05d}") for number in range(2)]
+    assert extraction.rendered(found, "mine") == []
+    everything = extraction.rendered(found, "demo")
+    shards = [extraction.rendered(found, "demo", f"{number:05d}") for number in range(2)]
     assert everything == [*shards[0], *shards[1]]
     assert all(shards)
 

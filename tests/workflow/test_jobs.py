@@ -14,7 +14,7 @@ from cocon.config.keys_read import running_settings, shown_in_report
 from cocon.config.schema import Config, Recipe
 from cocon.errors import CoConError
 from cocon.training.pretrain_job import PretrainSettings
-from cocon.workflow import encoders, extraction, videos
+from cocon.workflow import encoders, extraction
 from cocon.workflow.ignored import moved_keys
 from cocon.workflow.lists import VideoLists
 from cocon.workflow.paths import Paths
@@ -309,7 +309,7 @@ def test_labels_of_training_videos_count_where_they_choose_the_encoders(
     found = []
     for text in ((folder / "t.csv").read_text(), (folder / "t.csv").read_text().replace(old, new)):
         (folder / "t.csv").write_text(text)
-        found.append(videos.index_for_pretraining(Project(settings), "mine").depends)
+        found.append(extraction.index_for_pretraining(Project(settings), "mine").depends)
     assert (found[0] != found[1]) == again
 
 

@@ -13,8 +13,7 @@ rule relations:
     conda:
         beside_snakemake
     resources:
-        mem_mb=growing(4000),
-        runtime=growing(10),
+        **growing(mem_mb=4000, runtime=10),
     params:
         **options_and_record(ablations.relations),
         features=by_view,
@@ -38,8 +37,7 @@ rule neighbours:
     conda:
         beside_snakemake
     resources:
-        mem_mb=growing(4000),
-        runtime=growing(10),
+        **growing(mem_mb=4000, runtime=10),
     params:
         **options_and_record(ablations.neighbours),
         features=by_view,
@@ -63,9 +61,8 @@ rule frame_size:
     conda:
         beside_snakemake
     resources:
+        **growing(mem_mb=2000, runtime=10),
         disk_mb=DISK_MB,
-        mem_mb=growing(2000),
-        runtime=growing(10),
     params:
         **options_and_record(ablations.frame_size),
         shards=folder_of_shards,
@@ -96,8 +93,7 @@ rule compare:
     conda:
         beside_snakemake
     resources:
-        mem_mb=growing(4000),
-        runtime=growing(60),
+        **growing(mem_mb=4000, runtime=60),
     params:
         **options_and_record(ablations.compare),
     message:
@@ -126,8 +122,7 @@ rule curves:
     conda:
         beside_snakemake
     resources:
-        mem_mb=growing(1000),
-        runtime=growing(10),
+        **growing(mem_mb=1000, runtime=10),
     params:
         **options_and_record(ablations.curves),
     message:

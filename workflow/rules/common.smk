@@ -26,7 +26,7 @@ from cocon.machine.storage import keep_bucket, why_no_room
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS
 from cocon.registry.protocols import FEATURES, FRAMES
 from cocon.text.terminal import printable
-from cocon.workflow import ablations, encoders, evaluation, extraction, ignored, tables, videos
+from cocon.workflow import ablations, encoders, evaluation, extraction, ignored, tables
 from cocon.workflow import wildcards as values
 from cocon.workflow.former import take_over
 from cocon.workflow.project import Project
@@ -154,9 +154,15 @@ def of(function, **given):
     return of_wildcards
 
 
+@functools.cache
+def jobs_of(function, **given):
+    """The same for a function that returns a job: inputs, options and record share one, which is built once."""
+    return of(functools.cache(function), **given)
+
+
 def inputs(function, **given):
     """The files that the job of a function of cocon.workflow reads, by name."""
-    job_of = of(function, **given)
+    job_of = jobs_of(function, **given)
 
     def of_wildcards(wildcards):
         job = job_of(wildcards)
@@ -167,7 +173,7 @@ def inputs(function, **given):
 
 def options_and_record(function, **given):
     """The options of that job's command, and the command that notes what its result was made with."""
-    job_of = of(function, **given)
+    job_of = jobs_of(function, **given)
     return dict(
         options=lambda wildcards: job_of(wildcards).options,
         record=lambda wildcards, output: RECORDS.command(job_of(wildcards), output),
@@ -181,9 +187,13 @@ def stored(paths):
     return storage(paths) if isinstance(paths, str) else [storage(path) for path in paths]
 
 
-def growing(value):
-    """Twice, three times the value (or what a function says) when a job is repeated; a plain run repeats none."""
-    return lambda wildcards, attempt: attempt * (value(wildcards) if callable(value) else value)
+def growing(**resources):
+    """Twice, three times each value (or what a function says) when a job is repeated; a plain run repeats none."""
+
+    def by_attempt(value):
+        return lambda wildcards, attempt: attempt * (value(wildcards) if callable(value) else value)
+
+    return {name: by_attempt(value) for name, value in resources.items()}
 
 
 def beside_snakemake(wildcards):
@@ -201,7 +211,7 @@ def resources_of_training(job):
         mpi=CALLS_SRUN,
         slurm_extra=of(GPUS.slurm_options, nodes=job.nodes, per_node=job.gpus),
         disk_mb=DISK_MB,
-        mem_mb=growing(of(GPUS.memory_mb, job=job, count=job.gpus)),
+        **growing(mem_mb=of(GPUS.memory_mb, job=job, count=job.gpus)),
         runtime=job.runtime_minutes,
     )
 

@@ -13,8 +13,7 @@ rule initialise:
     conda:
         beside_snakemake
     resources:
-        mem_mb=growing(2000),
-        runtime=growing(10),
+        **growing(mem_mb=2000, runtime=10),
     params:
         **options_and_record(encoders.initialise),
         folder=folder_of_output,
@@ -104,8 +103,8 @@ rule encoder:
     conda:
         beside_snakemake
     resources:
+        **growing(runtime=10),
         mem_mb=500,
-        runtime=growing(10),
         disk_mb=DISK_MB,
     message:
         "The encoder of {wildcards.view} by {wildcards.pretraining}"
@@ -126,8 +125,7 @@ rule export:
     conda:
         beside_snakemake
     resources:
-        mem_mb=growing(4000),
-        runtime=growing(10),
+        **growing(mem_mb=4000, runtime=10),
     params:
         **options_and_record(encoders.export),
         more=options_of_export,

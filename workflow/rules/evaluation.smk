@@ -16,10 +16,9 @@ rule features:
         beside_snakemake
     threads: of(GPUS.threads, job=JOBS.features)
     resources:
+        **growing(mem_mb=of(GPUS.memory_mb, job=JOBS.features), runtime=JOBS.features.runtime_minutes),
         gpu=of(GPUS.of_job),
         disk_mb=DISK_MB,
-        mem_mb=growing(of(GPUS.memory_mb, job=JOBS.features)),
-        runtime=growing(JOBS.features.runtime_minutes),
     params:
         **options_and_record(evaluation.features),
         shards=folder_of_shards,
@@ -46,8 +45,7 @@ rule evaluate_features:
     conda:
         beside_snakemake
     resources:
-        mem_mb=growing(4000),
-        runtime=growing(60),
+        **growing(mem_mb=4000, runtime=60),
     params:
         **options_and_record(evaluation.evaluate_features),
     message:
@@ -74,11 +72,11 @@ rule finetune:
         beside_snakemake
     threads: of(GPUS.threads, job=JOBS.finetune)
     resources:
+        **growing(mem_mb=of(GPUS.memory_mb, job=JOBS.finetune)),
         gpu=of(GPUS.of_job),
         mpi=CALLS_SRUN,
         slurm_extra=of(GPUS.slurm_options, nodes=1, per_node=1),
         disk_mb=DISK_MB,
-        mem_mb=growing(of(GPUS.memory_mb, job=JOBS.finetune)),
         runtime=JOBS.finetune.runtime_minutes,
     params:
         **options_and_record(evaluation.finetune),
@@ -106,8 +104,7 @@ rule ensemble:
     conda:
         beside_snakemake
     resources:
-        mem_mb=growing(4000),
-        runtime=growing(60),
+        **growing(mem_mb=4000, runtime=60),
     params:
         **options_and_record(evaluation.ensemble),
         inputs=by_view,

@@ -1,3 +1,129 @@
+# From official lists, a table or a renderer to the manifest of a data set, and on to its shards.
+
+# Every clip is declared, and outputs have wildcards or none: further rendered data sets have rules of their
+# own.
+for name, suffix in values.rendering(CONFIG).items():
+
+    rule:
+        name:
+            f"render{suffix}"
+        input:
+            unpack(inputs(extraction.render, dataset=name)),
+        output:
+            videos=checked(extraction.rendered)(PROJECT, name),
+        log:
+            f"{RESULTS}/{name}/logs/render.log",
+        benchmark:
+            f"{RESULTS}/{name}/benchmarks/render.tsv"
+        conda:
+            beside_snakemake
+        threads: JOBS.render.threads
+        resources:
+            **growing(mem_mb=JOBS.render.memory_mb, runtime=JOBS.render.runtime_minutes),
+        params:
+            **options_and_record(extraction.render, dataset=name),
+        message:
+            "Rendering the videos of the embedded demo"
+        shell:
+            "cocon render {params.options:q} --processes {threads} > {log:q} 2>&1 && {params.record}"
+
+    # Two persons in a frame: only the comparison of backends needs them.
+    rule:
+        name:
+            f"render_pairs{suffix}"
+        input:
+            unpack(inputs(extraction.render_pairs, dataset=name)),
+        output:
+            table=PATHS.pairs(name),
+        log:
+            f"{RESULTS}/{name}/logs/render_pairs.log",
+        benchmark:
+            f"{RESULTS}/{name}/benchmarks/render_pairs.tsv"
+        conda:
+            beside_snakemake
+        threads: JOBS.render.threads
+        resources:
+            **growing(mem_mb=JOBS.render.memory_mb, runtime=JOBS.render.runtime_minutes),
+        params:
+            **options_and_record(extraction.render_pairs, dataset=name),
+        message:
+            "Rendering videos with two persons in a frame"
+        shell:
+            "cocon render --persons 2 {params.options:q} --processes {threads} > {log:q} 2>&1 && {params.record}"
+
+
+# Only the targets get_<data set> need its output: a run never starts a download by itself.
+rule get:
+    input:
+        unpack(inputs(extraction.get)),
+    output:
+        f"{RESULTS}/{{dataset}}/received.json",
+    log:
+        f"{RESULTS}/{{dataset}}/logs/get.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/get.tsv"
+    wildcard_constraints:
+        dataset=values.any_of(values.published(CONFIG)),
+    localrule: True
+    conda:
+        beside_snakemake
+    resources:
+        mem_mb=2000,
+    params:
+        **options_and_record(extraction.get),
+    message:
+        "Getting the archives and videos of a public data set"
+    shell:
+        "cocon data get {wildcards.dataset:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
+        " && {params.record}"
+
+
+# Of one split, or of all: a change of one split of your own table does not affect the results of the others.
+rule index:
+    input:
+        unpack(inputs(extraction.index)),
+    output:
+        PATHS.manifest(suffix="{suffix}"),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/index{{suffix}}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/index{{suffix}}.tsv"
+    conda:
+        beside_snakemake
+    resources:
+        **growing(mem_mb=2000, runtime=10),
+    params:
+        **options_and_record(extraction.index),
+    message:
+        "Listing the videos of {wildcards.dataset}"
+    shell:
+        "cocon index {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"
+
+
+# The same table for pretraining. It changes with labels only where they choose the encoders (best_by: probe): a
+# corrected label trains nothing again. (The probe during pretraining reads labels, for the curves; they are those
+# of the time of training.)
+rule index_for_pretraining:
+    input:
+        unpack(inputs(extraction.index_for_pretraining)),
+    output:
+        PATHS.training_videos(suffix="{suffix}"),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/index_for_pretraining{{suffix}}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/index_for_pretraining{{suffix}}.tsv"
+    conda:
+        beside_snakemake
+    resources:
+        **growing(mem_mb=2000, runtime=10),
+    params:
+        **options_and_record(extraction.index_for_pretraining),
+    message:
+        "Listing the videos of {wildcards.dataset} for pretraining"
+    shell:
+        "cocon index {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"
+
+
 # From videos to HDF5 shards, one job per view and shard.
 #
 # Each job lists the videos of its shard by itself, and refuses if they are not those of the plan.
@@ -23,8 +149,7 @@ rule extract:
         of(extraction.environment)
     threads: of(GPUS.threads_of_extraction)
     resources:
-        mem_mb=growing(of(GPUS.memory_mb_of_extraction)),
-        runtime=growing(JOBS.extract.runtime_minutes),
+        **growing(mem_mb=of(GPUS.memory_mb_of_extraction), runtime=JOBS.extract.runtime_minutes),
         gpu=of(GPUS.of_extraction),
     params:
         **options_and_record(extraction.extract),
@@ -58,8 +183,7 @@ rule extract_persons:
         of(extraction.environment)
     threads: of(GPUS.threads_of_extraction)
     resources:
-        mem_mb=growing(of(GPUS.memory_mb_of_extraction)),
-        runtime=growing(JOBS.extract.runtime_minutes),
+        **growing(mem_mb=of(GPUS.memory_mb_of_extraction), runtime=JOBS.extract.runtime_minutes),
         gpu=of(GPUS.of_extraction),
     params:
         **options_and_record(extraction.extract),
@@ -90,9 +214,8 @@ rule score_shards:
     conda:
         beside_snakemake
     resources:
+        **growing(mem_mb=4000, runtime=60),
         disk_mb=DISK_MB,
-        mem_mb=growing(4000),
-        runtime=growing(60),
     params:
         **options_and_record(extraction.score_shards),
         shards=folder_of_shards,
@@ -117,9 +240,8 @@ rule score_backends:
     conda:
         beside_snakemake
     resources:
+        **growing(mem_mb=8000, runtime=240),
         gpu=of(GPUS.of_job),
-        mem_mb=growing(8000),
-        runtime=growing(240),
     params:
         **options_and_record(extraction.score_backends),
     message:

@@ -19,8 +19,7 @@ rule summary:
     conda:
         beside_snakemake
     resources:
-        mem_mb=growing(2000),
-        runtime=growing(10),
+        **growing(mem_mb=2000, runtime=10),
     params:
         **options_and_record(tables.summary),
     message:
@@ -43,8 +42,7 @@ rule paper_cells:
     conda:
         beside_snakemake
     resources:
-        mem_mb=growing(2000),
-        runtime=growing(10),
+        **growing(mem_mb=2000, runtime=10),
     params:
         **options_and_record(tables.paper_cells),
     message:
@@ -67,8 +65,7 @@ rule reproduce_paper:
     conda:
         beside_snakemake
     resources:
-        mem_mb=growing(2000),
-        runtime=growing(10),
+        **growing(mem_mb=2000, runtime=10),
     params:
         **options_and_record(tables.reproduce_paper),
     message:
@@ -95,9 +92,8 @@ rule page:
     conda:
         beside_snakemake
     resources:
+        **growing(mem_mb=4000, runtime=60),
         disk_mb=DISK_MB,
-        mem_mb=growing(4000),
-        runtime=growing(60),
     params:
         **options_and_record(tables.page),
         results=folder_of_output,
