@@ -13,18 +13,13 @@ from cocon.errors import CoConError
 from cocon.planning import extraction
 from cocon.planning.extraction import measure_extraction
 from cocon.workflow.extraction import passes
+from tests.workflow.conftest import DEMO, MINE, config_with
 
 
-def config(**changes: Any) -> Config:
-    document = {
-        "datasets": {
-            "mine": {"kind": "folder", "recipe": "r", "shards": 1, "videos": "v", "table": "t"},
-            "demo": {"kind": "demo", "recipe": "r", "shards": 1, "frames": 40, "size": 160},
-            "ucf": {"kind": "ucf101", "recipe": "r", "shards": 1, "videos": "v", "lists": "l"},
-        },
-        "recipes": {"r": {}},
-    }
-    return Config.model_validate(document | changes)
+def config(extraction: Any = None, **keys: Any) -> Config:
+    ucf = {"kind": "ucf101", "recipe": "r", "shards": 1, "videos": "v", "lists": "l"}
+    datasets = {"mine": MINE, "demo": DEMO | {"frames": 40, "size": 160}, "ucf": ucf}
+    return config_with({"extraction": extraction or {}}, datasets=datasets, **keys)
 
 
 @pytest.fixture
@@ -55,7 +50,7 @@ def videos(folder: Path, present: int) -> list[Video]:
 
 def test_one_pass_where_the_rules_have_one() -> None:
     assert passes(config().recipe_of("mine"), config().views) == [("rgb",), ("flow",), ("pose", "mask")]
-    apart = config(recipes={"r": {"extraction": {"mask": {"backend": "torchvision"}}}})
+    apart = config({"mask": {"backend": "torchvision"}})
     assert passes(apart.recipe_of("mine"), apart.views) == [("rgb",), ("flow",), ("mask",), ("pose",)]
 
 
@@ -80,16 +75,13 @@ def test_without_videos_the_published_or_rendered_numbers_serve(asked, tmp_path:
 
 def test_the_frames_that_a_project_stores_are_counted(asked, tmp_path: Path) -> None:
     kept = config()
-    kept.keep_recipe("demo", config(recipes={"r": {"extraction": {"fps": 8}}}).recipes["r"])
+    kept.keep_recipe("demo", config({"fps": 8}).recipes["r"])
     measure_extraction(kept, "demo", videos(tmp_path, present=0))
     assert [asked[0][asked[0].index(option) + 1] for option in ("--frames", "--fps")] == ["200", "8.0"]
 
 
 def test_each_backend_is_measured_by_its_own_interpreter(asked) -> None:
-    own = config(
-        interpreters={"mmpose": "/other/python"},
-        recipes={"r": {"extraction": {"pose": {"backend": "mmpose"}}}},
-    )
+    own = config({"pose": {"backend": "mmpose"}}, interpreters={"mmpose": "/other/python"})
     measure_extraction(own, "ucf", [])
     assert [command[0] for command in asked if "pose" in command[:6]] == ["/other/python"]
     settings = [command[command.index("pose", 5) + 1] for command in asked if "pose" in command[:5]]

@@ -2,7 +2,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -14,14 +13,9 @@ from cocon.planning.extraction import ExtractionCosts, ViewCost
 from cocon.planning.rates import Rate, Rates
 from cocon.planning.report import document_of, tables
 from cocon.planning.stages import Plan, PlannedJobs, hours
+from tests.workflow.conftest import MINE, VIEWS, config_with
 
-VIEWS = ("rgb", "flow", "mask", "pose")
 ROLES = Roles(1000, 800, 1000, 700, 200, 10, "a test")
-
-
-def config(**changes: Any) -> Config:
-    mine = {"kind": "folder", "recipe": "r", "shards": 5, "videos": "videos", "table": "t", **changes}
-    return Config.model_validate({"datasets": {"mine": mine}, "recipes": {"r": {}}})
 
 
 def plan(settings: Config, gpus: int = 0, gpu_tflops: float | None = None) -> Plan:
@@ -39,7 +33,7 @@ def jobs(plan: Plan) -> dict[str, PlannedJobs]:
 
 
 def test_what_jobs_cost() -> None:
-    found = jobs(plan(config()))
+    found = jobs(plan(config_with(mine={"shards": 5})))
     rgb, persons = found["extract rgb"], found["extract pose mask"]
     assert (rgb.count, rgb.seconds, rgb.bytes) == (5, pytest.approx(240), 12e6)
     assert (persons.count, persons.seconds, persons.bytes) == (5, pytest.approx(480), 24e6)
@@ -54,8 +48,7 @@ def test_what_jobs_cost() -> None:
 def test_protocols_cost_what_their_settings_say() -> None:
     own = {"brief": {"like": "finetune", "epochs": 3}, "rough": {"like": "linear", "max_iterations": 10}}
     evaluation = {"protocols": ["finetune_memdpc", "linear_sgd", "brief", "rough"], "own": own}
-    document = config().model_dump() | {"recipes": {"r": {"evaluation": evaluation}}}
-    found = jobs(plan(Config.model_validate(document)))
+    found = jobs(plan(config_with({"evaluation": evaluation})))
     assert found["finetune_memdpc rgb"].seconds == pytest.approx(500 * 700 + 10 * 200 * 0.25)
     assert found["linear_sgd rgb"].seconds == pytest.approx(100 * 700 * 0.25 + 200 * 0.25)
     assert found["brief rgb"].seconds == pytest.approx(3 * 700 + 200 * 0.25)
@@ -63,17 +56,17 @@ def test_protocols_cost_what_their_settings_say() -> None:
 
 
 def test_counted_operations_stand_in_for_a_gpu_that_is_not_here() -> None:
-    found = jobs(plan(config(), gpus=2, gpu_tflops=10))
+    found = jobs(plan(config_with(), gpus=2, gpu_tflops=10))
     assert found["stage1 flow"].seconds == pytest.approx(0.1 * 100 * (720 + 80 / 3))
     on_gpus = {each.row for each in found.values() if each.gpus}
     assert on_gpus == {"pretrain_stage1", "pretrain_stage2", "features", "finetune"}
-    on_cpu = config().model_copy(update={"device": "cpu"})
+    on_cpu = config_with(device="cpu")
     assert not any(each.gpus for each in jobs(plan(on_cpu, gpus=2, gpu_tflops=10)).values())
 
 
 def test_several_processes_share_the_clips_of_a_training() -> None:
     several = {"pretrain_stage2": {"nodes": 2, "gpus": 4, "threads": 8}}
-    settings = Config.model_validate({**config().model_dump(), "jobs": several})
+    settings = Config.model_validate({**config_with().model_dump(), "jobs": several})
     stage2 = jobs(plan(settings, gpus=8))["stage2 cocon"]
     assert (stage2.gpus, stage2.threads) == (8, 16)
     assert stage2.seconds == pytest.approx(3 * 60 * (720 + 80 / 3) / 8)
@@ -83,18 +76,12 @@ def test_several_processes_share_the_clips_of_a_training() -> None:
 
 
 def test_what_another_data_set_has_is_not_planned_twice() -> None:
-    mine = {"kind": "folder", "recipe": "r", "shards": 5, "videos": "videos", "table": "t"}
-
     def rows(**keys: str) -> tuple[set[str], str]:
-        document = {"datasets": {"mine": mine | keys, "other": mine}, "recipes": {"r": {}}}
-        found = plan(Config.model_validate(document))
+        found = plan(config_with(datasets={"mine": MINE | keys, "other": MINE}))
         return {each.row.split()[0] for each in jobs(found).values()}, tables(document_of(found, 8))
 
-    evaluation, trainings = (
-        {"features", "evaluate_features", "finetune"},
-        {"pretrain_stage1", "pretrain_stage2"},
-    )
-    assert rows(shards_of="other")[0] == evaluation | trainings
+    evaluation = {"features", "evaluate_features", "finetune"}
+    assert rows(shards_of="other")[0] == evaluation | {"pretrain_stage1", "pretrain_stage2"}
     without, text = rows(pretrain_on="other")
     assert without == evaluation | {"extract"}
     assert "other, which has a plan of its own" in text
@@ -110,16 +97,16 @@ def test_a_stage_takes_as_long_as_its_work_or_its_longest_job() -> None:
 
 
 def test_the_document_adds_up() -> None:
-    document = document_of(plan(config(), gpus=4, gpu_tflops=10), cores=16)
+    document = document_of(plan(config_with(mine={"shards": 5}), gpus=4, gpu_tflops=10), cores=16)
     for key in ("jobs", "bytes", "core_hours", "gpu_hours"):
         assert document[key] == pytest.approx(sum(stage[key] for stage in document["stages"]))
     assert document["critical_hours"] <= document["hours"]
-    more = document_of(plan(config(), gpus=8, gpu_tflops=10), cores=64)
+    more = document_of(plan(config_with(mine={"shards": 5}), gpus=8, gpu_tflops=10), cores=64)
     assert more["hours"] < document["hours"]
     path = [part["step"] for part in document["critical_path"]]
     assert path == ["extract pose mask", "stage1 rgb", "stage2 cocon", "features rgb", "finetune rgb"]
     assert "NOT MEASURED: a GPU keeps up 10 x 10^12" in tables(document)
-    assert "NOT MEASURED" not in tables(document_of(plan(config()), 16))
+    assert "NOT MEASURED" not in tables(document_of(plan(config_with()), 16))
 
 
 def test_numbers_of_videos() -> None:
@@ -137,8 +124,8 @@ def test_numbers_of_videos() -> None:
 
 
 def test_encoders_for_every_split_are_trained_and_read_once_for_each() -> None:
-    several = replace(plan(config()), roles=replace(ROLES, splits=("1", "2", "3")))
-    once, found = jobs(plan(config())), jobs(several)
+    several = replace(plan(config_with()), roles=replace(ROLES, splits=("1", "2", "3")))
+    once, found = jobs(plan(config_with())), jobs(several)
     for name in ("stage1 flow", "stage2 cocon"):
         assert found[name].count == 3 * once[name].count
         assert found[name].bytes == 3 * once[name].bytes
@@ -147,13 +134,12 @@ def test_encoders_for_every_split_are_trained_and_read_once_for_each() -> None:
     # random encoders are the same for all splits
     assert found["features rgb"].count == 3 * (once["features rgb"].count - 1) + 1
     assert "3 pretrainings" in tables(document_of(several, 8))
-    assert "pretrainings" not in tables(document_of(plan(config()), 8))
+    assert "pretrainings" not in tables(document_of(plan(config_with()), 8))
 
 
 def test_features_are_made_for_protocols_that_read_them() -> None:
     evaluation = {"protocols": ["linear", "finetune"], "pretrainings": ["random", "cocon"]}
-    recipes = {"r": {"evaluation": evaluation | {"finetune_pretrainings": ["cmc"]}}}
-    settings = Config.model_validate(config().model_dump() | {"recipes": recipes})
+    settings = config_with({"evaluation": evaluation | {"finetune_pretrainings": ["cmc"]}})
     found = jobs(replace(plan(settings), roles=replace(ROLES, splits=("1", "2"))))
     assert found["features rgb"].count == 1 + 2, "random once, cocon for each split, cmc never"
 
@@ -162,7 +148,7 @@ def test_folds_are_planned_with_their_pretrainings(tmp_path: Path) -> None:
     (tmp_path / "t.csv").write_text("video,label\n" + "".join(f"{n}.mp4,{'ab'[n % 2]}\n" for n in range(12)))
     files = {"videos": str(tmp_path), "table": str(tmp_path / "t.csv")}
     for pretrain_split, trainings, pretrained in (("each", 4, 9), ("all", 1, 12)):
-        settings = config(**files, folds=4, pretrain_split=pretrain_split)
+        settings = config_with(mine=files | {"folds": 4, "pretrain_split": pretrain_split})
         roles, _ = roles_of("mine", settings.datasets["mine"])
         assert (roles.splits, roles.pretrained) == (("1", "2", "3", "4"), pretrained)
         assert (roles.train, roles.test) == (9, 3)
@@ -177,7 +163,7 @@ def test_before_the_lists_are_there_a_public_data_set_has_its_published_numbers(
     )
     assert roles_of("k", known.datasets["k"]) == (expected, [])
     with pytest.raises(DatasetError):
-        roles_of("mine", config(table=str(tmp_path / "none.csv")).datasets["mine"])
+        roles_of("mine", config_with(mine={"table": tmp_path / "none.csv"}).datasets["mine"])
 
 
 def test_steps_of_the_optimiser_are_whole_epochs_of_the_videos_there_are() -> None:
@@ -188,13 +174,12 @@ def test_steps_of_the_optimiser_are_whole_epochs_of_the_videos_there_are() -> No
         "protocols": ["linear", "finetune"],
         "finetune": {"steps": 100},
     }
-    document = {**config().model_dump(), "recipes": {"r": {"pretraining": steps, "evaluation": evaluation}}}
-    found = jobs(plan(Config.model_validate(document)))
+    recipe = {"pretraining": steps, "evaluation": evaluation}
+    found = jobs(plan(config_with(recipe)))
     epoch = 720 + 80 / 3
     assert found["stage1 flow"].seconds == pytest.approx(23 * epoch)  # 1000 / 45
     assert found["stage2 cocon"].seconds == pytest.approx(3 * 22 * epoch)  # 500 / 23
     assert found["stage2 cmc"].seconds == pytest.approx(3 * (22 + 44) * epoch)
     assert found["finetune rgb"].seconds == pytest.approx(3 * 700 + 200 * 0.25)  # 43 batches
-    document["jobs"] = {"pretrain_stage2": {"gpus": 8}}
-    several = jobs(plan(Config.model_validate(document), gpus=8))
+    several = jobs(plan(config_with(recipe, jobs={"pretrain_stage2": {"gpus": 8}}), gpus=8))
     assert several["stage2 cocon"].seconds == pytest.approx(3 * 167 * epoch / 8)  # 500 / 3

@@ -1,17 +1,64 @@
 from __future__ import annotations
 
+import base64
+import os
 import re
+import shutil
 import subprocess
-from collections.abc import Callable, Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
 
+from cocon.config.config_files import merged
+from cocon.config.schema import Config
 from tests import warm
 
 REPOSITORY = Path(__file__).parent.parent.parent
+VIEWS = ("rgb", "flow", "mask", "pose")
+DEMO = {"kind": "demo", "recipe": "r", "shards": 1}
+MINE = {"kind": "folder", "recipe": "r", "shards": 1, "videos": "videos", "table": "table.csv"}
+#: a recipe for data sets of two or three videos
+FEW_VIDEOS: dict[str, Any] = {
+    "pretraining": {"stage1": {"batch_size": 1}, "stage2": {"batch_size": 1}, "validation_fraction": 0}
+}
+LONG_AGO = 1_600_000_000
+
+
+def document_with(recipe: Any = None, mine: Any = None, **keys: Any) -> dict[str, Any]:
+    """A configuration: its recipe `r`, keys of its data set `mine`, and keys of the top level."""
+    return {"datasets": {"mine": MINE | (mine or {})}, "recipes": {"r": recipe or {}}, **keys}
+
+
+def config_with(recipe: Any = None, mine: Any = None, **keys: Any) -> Config:
+    return Config.model_validate(document_with(recipe, mine, **keys))
+
+
+def with_keys(document: dict[str, Any], values: Mapping[str, Any]) -> dict[str, Any]:
+    """A configuration with other values, by dotted key."""
+    for path, value in values.items():
+        for key in reversed(path.split(".")):
+            value = {key: value}
+        document = merged(document, value)
+    return document
+
+
+def write_video(folder: Path, name: str, content: bytes = b"video", time: int = LONG_AGO) -> None:
+    path = folder / "videos" / f"{name}.mp4"
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(content)
+    os.utime(path, (time, time))
+
+
+def write_table(folder: Path, rows: Iterable[str], columns: str = "label,split") -> None:
+    """The table of `mine`, of rows like `a,x,train`, and for each a video that is always the same."""
+    lines = [f"video,{columns}"]
+    for row in rows:
+        write_video(folder, row.partition(",")[0])
+        lines.append(row.replace(",", ".mp4,", 1))
+    (folder / "table.csv").write_text("\n".join(lines) + "\n")
 
 
 class Workflow:
@@ -28,26 +75,32 @@ class Workflow:
         base = [str(warm.folder() / "snakemake"), "--snakefile", snakefile, "--directory", str(self.folder)]
         return [*base, "--cores", "2", "--nocolor", *arguments]
 
-    def _ended(self, *arguments: str) -> tuple[int, str]:
-        """Exit status and output of the command."""
-        command = self.command(*arguments)
-        result = subprocess.run(command, cwd=self.folder, capture_output=True, text=True, timeout=900)
-        return result.returncode, result.stdout + result.stderr
-
     def run(self, *arguments: str) -> str:
         """Standard output and error of a run that must succeed."""
         return self.fail(*arguments, status=0)
 
     def fail(self, *arguments: str, status: int = 1) -> str:
         """Standard output and error of a run that must end with ``status``."""
-        ended, output = self._ended(*arguments)
-        assert ended == status, output[-6000:]
+        command = self.command(*arguments)
+        result = subprocess.run(command, cwd=self.folder, capture_output=True, text=True, timeout=900)
+        output = result.stdout + result.stderr
+        assert result.returncode == status, output[-6000:]
         return output
 
     def plan(self, *arguments: str) -> dict[str, int]:
         """Number of jobs by rule in a dry run."""
         output = self.run("--dry-run", *arguments)
         return {} if "Nothing to be done" in output else jobs_in(output)
+
+    def shown(self, *arguments: str) -> str:
+        """The output of a dry run, with the shell commands."""
+        return self.run("--dry-run", "--printshellcmds", *arguments)
+
+    def lose(self, file: Path) -> None:
+        """Remove a result and Snakemake's record of it."""
+        name = base64.b64encode(bytes(file.relative_to(self.folder))).decode()
+        (self.folder / ".snakemake" / "metadata" / name).unlink(missing_ok=True)
+        shutil.rmtree(file) if file.is_dir() else file.unlink()
 
     def finish(self, *targets: str) -> None:
         """Make the project look finished to Snakemake: every file is there, with the records of its job."""
@@ -76,12 +129,13 @@ def jobs_in(output: str) -> dict[str, int]:
     return found
 
 
-@pytest.fixture(scope="session")
-def new_workflow() -> Callable[[Path], Workflow]:
-    """Makes a workflow that runs in the given folder."""
-    return Workflow
+@pytest.fixture
+def workflow(tmp_path: Path) -> Workflow:
+    return Workflow(tmp_path)
 
 
 @pytest.fixture
-def workflow(new_workflow: Callable[[Path], Workflow], tmp_path: Path) -> Workflow:
-    return new_workflow(tmp_path)
+def two_videos(workflow: Workflow) -> Workflow:
+    """A workflow in which `mine` has one video to train on and one to test."""
+    write_table(workflow.folder, ["a,x,train", "b,x,test"])
+    return workflow

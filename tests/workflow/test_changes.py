@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import base64
-import copy
 import os
 import shutil
 import subprocess
 import sys
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, Literal, get_args, get_origin
 
@@ -21,86 +19,56 @@ from cocon.config.schema import Config, Recipe
 from cocon.config.schema import Jobs as JobSettings
 from cocon.workflow import encoders, evaluation, extraction, tables
 from cocon.workflow.project import Project
-from tests.workflow.conftest import Workflow
+from tests.workflow.conftest import (
+    LONG_AGO,
+    VIEWS,
+    Workflow,
+    document_with,
+    with_keys,
+    write_table,
+    write_video,
+)
 
-VIEWS = ("rgb", "flow", "mask", "pose")
 PRETRAININGS = ("random", "stage1", "cocon")
 FINETUNED = ("random", "cocon")
 TARGET = "eval_mine"
-LONG_AGO = 1_600_000_000
-
-DOCUMENT: dict[str, Any] = {
-    "datasets": {
-        "mine": {"kind": "folder", "recipe": "r", "shards": 2, "videos": "videos", "table": "table.csv"}
-    },
-    "recipes": {"r": {}},
-}
-
-
-def video_files(folder: Path) -> list[tuple[str, str, str]]:
-    """Enough videos for batches of 34: id, label and role."""
-    rows = [(f"{label}{n}", label, "test" if n > 19 else "train") for label in "ab" for n in range(22)]
-    (folder / "videos").mkdir()
-    for name, _, _ in rows:
-        write_video(folder, name)
-    return rows
-
-
-def write_video(folder: Path, name: str, content: bytes = b"video", time: int = LONG_AGO) -> None:
-    path = folder / "videos" / f"{name}.mp4"
-    path.write_bytes(content)
-    os.utime(path, (time, time))
-
-
-def write_table(folder: Path, rows: Iterable[tuple[str, ...]]) -> None:
-    lines = [f"{name}.mp4,{','.join(rest)}" for name, *rest in rows]
-    (folder / "table.csv").write_text("\n".join(["video,label,split", *lines]) + "\n")
+DOCUMENT = document_with(mine={"shards": 2})
+#: enough videos for batches of 34
+ROWS = [f"{label}{n},{label},{'test' if n > 19 else 'train'}" for label in "ab" for n in range(22)]
 
 
 class Finished(Workflow):
-    """A finished project, and what it was finished with."""
+    """A finished project, whose configuration, videos and table a test may change."""
 
     def restore(self) -> None:
         self.configure(DOCUMENT)
-        shutil.rmtree(self.folder / "videos")
-        self.rows = video_files(self.folder)
-        write_table(self.folder, self.rows)
+        shutil.rmtree(self.folder / "videos", ignore_errors=True)
+        write_table(self.folder, ROWS)
 
-    def after(self, document: dict[str, Any]) -> dict[str, int]:
-        """The plan with another configuration."""
-        self.configure(document)
-        try:
-            return self.plan(TARGET)
-        finally:
-            self.configure(DOCUMENT)
+    def after(self, keys: dict[str, Any]) -> dict[str, int]:
+        """The plan with other values of some keys."""
+        self.configure(with_keys(DOCUMENT, keys))
+        return self.plan(TARGET)
 
 
 @pytest.fixture(scope="module")
-def project(tmp_path_factory: pytest.TempPathFactory) -> Finished:
+def finished(tmp_path_factory: pytest.TempPathFactory) -> Finished:
     project = Finished(tmp_path_factory.mktemp("project"))
-    project.configure(DOCUMENT)
-    project.rows = video_files(project.folder)
-    write_table(project.folder, project.rows)
+    project.restore()
     project.finish(TARGET)
     return project
 
 
 @pytest.fixture
-def changed(project: Finished) -> Iterator[Finished]:
-    """The project, whose videos and table a test may change."""
-    yield project
-    project.restore()
+def project(finished: Finished) -> Finished:
+    finished.restore()
+    return finished
 
 
-def with_key(path: str, value: Any, document: dict[str, Any] = DOCUMENT) -> dict[str, Any]:
-    """The configuration with another value of one key."""
-    document = copy.deepcopy(document)
-    section = document
-    *parents, key = path.split(".")
-    for name in parents:
-        section = section.setdefault(name, {})
-    section[key] = value
-    return document
+@pytest.fixture
+def copied(project: Finished, tmp_path: Path) -> Finished:
+    """A copy, whose results a test may change as well."""
+    return Finished(shutil.copytree(project.folder, tmp_path / "copy", symlinks=True))
 
 
 # ------------------------------------------------------------------ what follows from what
@@ -154,7 +122,6 @@ def extracted(*views: str, shards: int = 2) -> dict[str, int]:
 
 
 TABLES = {"index": 1, "index_for_pretraining": 1}
-EVERYTHING = follows(VIEWS, VIEWS)
 PERSONS = follows(["mask", "pose"], more=extracted("mask", "pose"))
 TRAINED = follows(stage1=VIEWS)
 NOTHING: dict[str, int] = {}
@@ -291,16 +258,17 @@ def _literals(annotation: Any) -> list[Any]:
     return [value for part in get_args(annotation) for value in _literals(part)]
 
 
-def leaves(section: BaseModel, prefix: str = "") -> Iterator[tuple[str, Any, Any]]:
-    """Path, annotation and default of every key below a section."""
+def other_values(section: BaseModel, prefix: str = "") -> Iterator[tuple[str, Any]]:
+    """The path of every key below a section, and another value for it."""
     for name, field in type(section).model_fields.items():
         value, path = getattr(section, name), f"{prefix}{field.alias or name}"
         if isinstance(value, BaseModel):
-            yield from leaves(value, f"{path}.")
+            yield from other_values(value, f"{path}.")
         elif isinstance(value, dict) and value:
-            yield from ((f"{path}.{key}", type(part), part) for key, part in value.items())
-        else:
-            yield path, field.annotation, value
+            for key, part in value.items():
+                yield f"{path}.{key}", another_value(f"{path}.{key}", type(part), part)
+        elif path != "network.weights":  # they need other keys of the network
+            yield path, another_value(path, field.annotation, value)
 
 
 OF = {
@@ -312,24 +280,12 @@ OF = {
     "pretraining": of_pretraining,
     "evaluation": of_evaluation,
 }
-RECIPE_KEYS = [
-    (path, another_value(path, annotation, default))
-    for path, annotation, default in leaves(Recipe())
-    if path != "network.weights"  # they need other keys of the network
-]
-JOB_KEYS = [
-    (path, another_value(path, annotation, default)) for path, annotation, default in leaves(JobSettings())
-]
-
-
-EXPECTED = {
-    **{f"recipes.r.{path}": OF[path.partition(".")[0]](path.partition(".")[2]) for path, _ in RECIPE_KEYS},
-    **{f"jobs.{path}": of_jobs(path) for path, _ in JOB_KEYS},
-}
-KEYS = {
-    **{f"recipes.r.{path}": value for path, value in RECIPE_KEYS},
-    **{f"jobs.{path}": value for path, value in JOB_KEYS},
-}
+RECIPE_KEYS = dict(other_values(Recipe()))
+JOB_KEYS = dict(other_values(JobSettings()))
+KEYS = {f"recipes.r.{path}": value for path, value in RECIPE_KEYS.items()}
+KEYS |= {f"jobs.{path}": value for path, value in JOB_KEYS.items()}
+EXPECTED = {f"recipes.r.{path}": OF[path.partition(".")[0]](path.partition(".")[2]) for path in RECIPE_KEYS}
+EXPECTED |= {f"jobs.{path}": of_jobs(path) for path in JOB_KEYS}
 IDLE = [path for path, plan in EXPECTED.items() if not plan]
 ACTIVE = [path for path, plan in EXPECTED.items() if plan]
 
@@ -342,12 +298,8 @@ UNITS = {"epochs": ("epochs", "warmup_epochs"), "steps": ("steps", "warmup_steps
 def test_keys_without_effect_plan_nothing(project: Finished, other: str) -> None:
     """All of them at once: how jobs run, and what belongs to a backend or a protocol not in use."""
     assert set(RUNNING) <= {path.rpartition(".")[2] for path in IDLE}
-    document = DOCUMENT
-    for path in IDLE:
-        if path.rpartition(".")[2] in UNITS[other]:
-            continue
-        document = with_key(path, KEYS[path], document)
-    assert project.after(document) == NOTHING
+    keys = {path: KEYS[path] for path in IDLE if path.rpartition(".")[2] not in UNITS[other]}
+    assert project.after(keys) == NOTHING
 
 
 def keys_by_plan() -> list[dict[str, Any]]:
@@ -355,162 +307,97 @@ def keys_by_plan() -> list[dict[str, Any]]:
     groups: dict[str, dict[str, Any]] = {}
     for path in ACTIVE:
         section, _, key = path.rpartition(".")
-        alone = (
-            path
-            if key in (*UNITS["steps"], *VIEWS, "encoder", "backend", "nodes", "gpus") or "_flip" in key
-            else ""
-        )
-        groups.setdefault(f"{section}{alone}{sorted(EXPECTED[path].items())}", {})[path] = KEYS[path]
+        alone = key in (*UNITS["steps"], *VIEWS, "encoder", "backend", "nodes", "gpus") or "_flip" in key
+        group = path if alone else f"{section}{sorted(EXPECTED[path].items())}"
+        groups.setdefault(group, {})[path] = KEYS[path]
     return list(groups.values())
 
 
 @pytest.mark.parametrize("keys", keys_by_plan(), ids=lambda keys: " ".join(keys)[:80])
 def test_keys_plan_their_stage_and_what_follows(project: Finished, keys: dict[str, Any]) -> None:
-    document = DOCUMENT
-    for path, value in keys.items():
-        document = with_key(path, value, document)
-    assert project.after(document) == EXPECTED[next(iter(keys))]
+    assert project.after(keys) == EXPECTED[next(iter(keys))]
 
 
 def test_each_key_by_itself_changes_a_result(project: Finished, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(project.folder)
     usual = depends(DOCUMENT)
-    assert [path for path in ACTIVE if depends(with_key(path, KEYS[path])) == usual] == []
+    assert [path for path in ACTIVE if depends(with_keys(DOCUMENT, {path: KEYS[path]})) == usual] == []
 
 
-def depends(document: dict[str, Any]) -> list[Any]:
+def depends(document: dict[str, Any], presets: Iterable[str] = ("cocon",)) -> list[Any]:
     """What a result of each kind depends on."""
-    config = Config.model_validate(document)
-    project = Project(config)
-    found = [
-        tables.summary(project, "mine"),
-        tables.page(project, "mine"),
-        encoders.pretrain_stage2(project, "mine", "", "cocon"),
-    ]
+    project = Project(Config.model_validate(document))
+    run = (project, "mine", "")
+    found = [tables.summary(project, "mine"), tables.page(project, "mine")]
+    found += [encoders.pretrain_stage2(*run, preset) for preset in presets]
     for view in VIEWS:
         found += [
             extraction.extract(project, "mine", "00000", view),
-            encoders.initialise(project, "mine", "", view),
+            encoders.initialise(*run, view),
+            encoders.pretrain_stage1(*run, view),
+            evaluation.features(*run, "cocon", view),
+            evaluation.evaluate_features(*run, "cocon", view, "linear", "1"),
+            evaluation.evaluate_features(*run, "cocon", view, "retrieval", "1"),
+            evaluation.finetune(*run, "cocon", view, "finetune", "1"),
         ]
-        found += [
-            encoders.pretrain_stage1(project, "mine", "", view),
-            evaluation.features(project, "mine", "", "cocon", view),
-        ]
-        found += [evaluation.finetune(project, "mine", "", "cocon", view, "finetune", "1")]
-        found += [
-            evaluation.evaluate_features(project, "mine", "", "cocon", view, name, "1")
-            for name in ("linear", "retrieval")
-        ]
-    found += [
-        evaluation.ensemble(project, "mine", "", "cocon", name, "1")
-        for name in ("linear", "retrieval", "finetune")
-    ]
+    found += [evaluation.ensemble(*run, "cocon", name, "1") for name in ("linear", "retrieval", "finetune")]
     return [job.depends for job in found]
 
 
 # ---------------------------------------------------------------------- the list of videos
 
 
-def one_shard(*views: str) -> dict[str, int]:
-    """What a change of one video plans: its shard of every view, the tables, and all trainings."""
-    return extracted(*views, shards=1)
-
-
-def add_video(project: Finished) -> None:
-    write_video(project.folder, "a99")
-    write_table(project.folder, [*project.rows, ("a99", "a", "train")])
-
-
-def remove_video(project: Finished) -> None:
-    write_table(project.folder, project.rows[1:])
-
-
-def move_to_the_test_videos(project: Finished) -> None:
-    write_table(project.folder, [(*project.rows[0][:2], "test"), *project.rows[1:]])
-
-
-def relabel(project: Finished) -> None:
-    write_table(project.folder, [(project.rows[0][0], "b", "train"), *project.rows[1:]])
-
-
-def relabel_and_add(project: Finished) -> None:
-    write_video(project.folder, "a99")
-    rows = [(project.rows[0][0], "b", "train"), *project.rows[1:]]
-    write_table(project.folder, [*rows, ("a99", "a", "train")])
-
-
-def replace_by_a_newer_file(project: Finished) -> None:
-    write_video(project.folder, "a0", time=LONG_AGO + 1000)
-
-
-def replace_by_an_older_file(project: Finished) -> None:
-    write_video(project.folder, "a0", time=LONG_AGO - 1000)
-
-
-def date_a_file_in_the_future(project: Finished) -> None:
-    write_video(project.folder, "a0", time=2_130_000_000)
-
-
-def replace_by_a_longer_file_of_the_same_time(project: Finished) -> None:
-    write_video(project.folder, "a0", content=b"another video")
-
-
-def touch_the_table(project: Finished) -> None:
-    (project.folder / "table.csv").touch()
-
-
-def reorder_the_table(project: Finished) -> None:
-    write_table(project.folder, project.rows[::-1])
-
-
-TRAINING_AGAIN = follows(VIEWS)
+#: what a change of one video plans: its shard of every view, the tables, and all trainings
+ONE_VIDEO = follows(VIEWS, more=TABLES | extracted(*VIEWS, shards=1))
 EVALUATED_AGAIN = follows(features=True, linear=True, retrieval=True, finetune=True)
+ADDED, RELABELLED = "a99,a,train", "a0,b,train"
 
 
 @pytest.mark.parametrize(
-    ("change", "plan"),
+    ("rows", "plan"),
     [
-        (add_video, follows(VIEWS, more={**TABLES, **one_shard(*VIEWS)})),
-        (remove_video, follows(VIEWS, more={**TABLES, **one_shard(*VIEWS)})),
-        (replace_by_a_newer_file, follows(VIEWS, more={**TABLES, **one_shard(*VIEWS)})),
-        (replace_by_an_older_file, follows(VIEWS, more={**TABLES, **one_shard(*VIEWS)})),
-        (replace_by_a_longer_file_of_the_same_time, follows(VIEWS, more={**TABLES, **one_shard(*VIEWS)})),
-        (date_a_file_in_the_future, follows(VIEWS, more={**TABLES, **one_shard(*VIEWS)})),
-        (relabel_and_add, follows(VIEWS, more={**TABLES, **one_shard(*VIEWS)})),
-        (move_to_the_test_videos, TRAINING_AGAIN | EVALUATED_AGAIN | TABLES),
-        (relabel, EVALUATED_AGAIN | {"index": 1}),
-        (touch_the_table, NOTHING),
-        (reorder_the_table, NOTHING),
+        pytest.param([*ROWS, ADDED], ONE_VIDEO, id="added"),
+        pytest.param(ROWS[1:], ONE_VIDEO, id="removed"),
+        pytest.param([RELABELLED, *ROWS[1:], ADDED], ONE_VIDEO, id="relabelled and added"),
+        pytest.param(["a0,a,test", *ROWS[1:]], follows(VIEWS) | EVALUATED_AGAIN | TABLES, id="now tested"),
+        pytest.param([RELABELLED, *ROWS[1:]], EVALUATED_AGAIN | {"index": 1}, id="relabelled"),
+        pytest.param(ROWS, NOTHING, id="written again"),
+        pytest.param(ROWS[::-1], NOTHING, id="reordered"),
     ],
 )
-def test_a_change_of_the_videos(
-    changed: Finished, change: Callable[[Finished], None], plan: dict[str, int]
-) -> None:
-    change(changed)
-    assert changed.plan(TARGET) == plan
+def test_a_change_of_the_table(project: Finished, rows: list[str], plan: dict[str, int]) -> None:
+    write_table(project.folder, rows)
+    assert project.plan(TARGET) == plan
 
 
-def test_videos_that_moved_to_another_folder_are_the_same(changed: Finished) -> None:
-    shutil.copytree(changed.folder / "videos", changed.folder / "elsewhere", copy_function=shutil.copy2)
-    assert changed.after(with_key("datasets.mine.videos", "elsewhere")) == NOTHING
-    os.utime(changed.folder / "elsewhere" / "a0.mp4")
-    plan = changed.after(with_key("datasets.mine.videos", "elsewhere"))
-    assert plan == follows(VIEWS, more={**TABLES, **one_shard(*VIEWS)})
+@pytest.mark.parametrize(
+    "file",
+    [{"time": LONG_AGO + 1000}, {"time": LONG_AGO - 1000}, {"time": 2_130_000_000}, {"content": b"longer"}],
+    ids=["newer", "older", "of the future", "longer, of the same time"],
+)
+def test_a_video_is_replaced(project: Finished, file: dict[str, Any]) -> None:
+    write_video(project.folder, "a0", **file)
+    assert project.plan(TARGET) == ONE_VIDEO
 
 
-def test_the_plan_says_why_and_a_change_back_repeats_nothing(changed: Finished) -> None:
-    add_video(changed)
-    changed.configure(with_key("recipes.r.extraction.flow.bound", 4))
-    said = changed.run("-n", TARGET)
+def test_videos_that_moved_to_another_folder_are_the_same(project: Finished) -> None:
+    shutil.copytree(project.folder / "videos", project.folder / "elsewhere", copy_function=shutil.copy2)
+    assert project.after({"datasets.mine.videos": "elsewhere"}) == NOTHING
+    os.utime(project.folder / "elsewhere" / "a0.mp4")
+    assert project.plan(TARGET) == ONE_VIDEO
+
+
+def test_the_plan_says_why_and_a_change_back_repeats_nothing(project: Finished) -> None:
+    write_table(project.folder, [*ROWS, ADDED])
+    project.configure(with_keys(DOCUMENT, {"recipes.r.extraction.flow.bound": 4}))
+    said = project.run("-n", TARGET)
     assert "flow of mine: extraction.flow.bound 20.0 → 4.0" in said
     assert "table of mine: 44 videos → 45" in said
-    changed.restore()
-    assert changed.plan(TARGET) == NOTHING
+    project.restore()
+    assert project.plan(TARGET) == NOTHING
 
 
-def test_the_plan_names_the_files_that_changed(project: Finished, tmp_path: Path) -> None:
-    copied = Workflow(tmp_path / "copy")
-    shutil.copytree(project.folder, copied.folder, symlinks=True)
+def test_the_plan_names_the_files_that_changed(copied: Finished) -> None:
     copied.run("--force", "results/mine/manifest.csv")
     write_video(copied.folder, "a0", content=b"another video")
     for name in ("a1", "b1", "b2", "b3"):
@@ -522,14 +409,12 @@ def test_the_plan_names_the_files_that_changed(project: Finished, tmp_path: Path
     assert f"changed: files of mine: {named}" in said
 
 
-def test_several_changes_at_once_are_one_run(changed: Finished) -> None:
-    relabel(changed)
-    add_video(changed)
-    document = with_key("recipes.r.pretraining.stage2.learning_rate", 0.01)
-    document = with_key("recipes.r.extraction.flow.bound", 10, document)
+def test_several_changes_at_once_are_one_run(project: Finished) -> None:
+    write_table(project.folder, [RELABELLED, *ROWS[1:], ADDED])
+    keys = {"recipes.r.pretraining.stage2.learning_rate": 0.01, "recipes.r.extraction.flow.bound": 10}
     more = {**TABLES, **extracted("rgb", "mask", shards=1)}
     more["extract"] += 2  # flow of both shards
-    assert changed.after(document) == follows(VIEWS, more=more)
+    assert project.after(keys) == follows(VIEWS, more=more)
 
 
 # ------------------------------------------------------------------- everything else
@@ -552,37 +437,24 @@ def test_several_changes_at_once_are_one_run(changed: Finished) -> None:
     ],
 )
 def test_keys_outside_of_recipes(project: Finished, path: str, value: Any, plan: dict[str, int]) -> None:
-    assert project.after(with_key(path, value)) == plan
+    assert project.after({path: value}) == plan
 
 
 def test_a_configuration_that_cannot_be_trained_is_an_error_of_a_finished_project(project: Finished) -> None:
-    project.configure(with_key("jobs.pretrain_stage1.gpus", 8))
-    try:
-        for target in (TARGET, "pretrain_mine"):
-            assert "do not fill one batch" in project.fail("-n", target)
-    finally:
-        project.configure(DOCUMENT)
+    project.configure(with_keys(DOCUMENT, {"jobs.pretrain_stage1.gpus": 8}))
+    for target in (TARGET, "pretrain_mine"):
+        assert "do not fill one batch" in project.fail("-n", target)
 
 
 def test_a_protocol_more_evaluates_only_that(project: Finished) -> None:
-    plan = project.after(
-        with_key("recipes.r.evaluation.protocols", ["linear", "retrieval", "finetune", "linear_sgd"])
-    )
-    assert plan == {"finetune": 8, "ensemble": 2, "summary": 1, "page": 1, TARGET: 1}
+    keys = {"recipes.r.evaluation.protocols": ["linear", "retrieval", "finetune", "linear_sgd"]}
+    assert project.after(keys) == {"finetune": 8, "ensemble": 2} | follows(summary=True)
 
 
 def test_a_pretraining_more_trains_only_that(project: Finished) -> None:
-    plan = project.after(with_key("recipes.r.evaluation.pretrainings", [*PRETRAININGS, "cmc"]))
-    assert plan == {
-        "pretrain_stage2": 1,
-        "encoder": 4,
-        "features": 4,
-        "evaluate_features": 4 + 4,
-        "ensemble": 2,
-        "summary": 1,
-        "page": 1,
-        TARGET: 1,
-    }
+    plan = project.after({"recipes.r.evaluation.pretrainings": [*PRETRAININGS, "cmc"]})
+    more = {"pretrain_stage2": 1, "encoder": 4, "features": 4, "evaluate_features": 4 + 4, "ensemble": 2}
+    assert plan == more | follows(summary=True)
 
 
 # ------------------------------------------------------- jobs that failed in between
@@ -599,17 +471,12 @@ def test_a_pretraining_more_trains_only_that(project: Finished) -> None:
     ],
 )
 def test_what_was_planned_stays_planned_when_a_job_fails(
-    project: Finished, tmp_path: Path, path: str, value: Any, lost: str
+    copied: Finished, path: str, value: Any, lost: str
 ) -> None:
     """Snakemake removes the outputs of a failed job and their records; what follows is still there."""
-    copied = Workflow(tmp_path / "copy")
-    shutil.copytree(project.folder, copied.folder, symlinks=True)
-    copied.configure(with_key(path, value))
-    planned = copied.plan(TARGET)
+    planned = copied.after({path: value})
     gone = list((copied.folder / "results" / "mine").glob(lost))
     assert gone
     for file in gone:
-        name = str(file.relative_to(copied.folder)).encode()
-        (copied.folder / ".snakemake" / "metadata" / base64.b64encode(name).decode()).unlink(missing_ok=True)
-        shutil.rmtree(file) if file.is_dir() else file.unlink()
+        copied.lose(file)
     assert copied.plan(TARGET) == planned

@@ -18,6 +18,7 @@ from cocon.datasets.manifest import read_manifest
 from cocon.shards import ShardSet
 from cocon.shards.reader import verify
 from tests import tiny
+from tests.workflow.conftest import Workflow, with_keys
 
 pytestmark = pytest.mark.e2e
 
@@ -35,9 +36,9 @@ DOCUMENT = {"datasets": {"demo": tiny.DEMO}, "recipes": {"tiny": RECIPE}}
 
 
 @pytest.fixture(scope="module")
-def finished(new_workflow, tmp_path_factory: pytest.TempPathFactory):
+def finished(tmp_path_factory: pytest.TempPathFactory):
     """A run that was killed in the middle of extraction and then asked for again."""
-    workflow = new_workflow(tmp_path_factory.mktemp("run"))
+    workflow = Workflow(tmp_path_factory.mktemp("run"))
     workflow.configure(DOCUMENT)
     kill_during_extraction(workflow)
     output = workflow.run("eval_demo")
@@ -122,9 +123,7 @@ def test_a_touched_video_redoes_its_shards_and_what_follows(finished) -> None:
 
 
 def test_another_learning_rate_extracts_nothing(finished) -> None:
-    stage2 = RECIPE["pretraining"]["stage2"] | {"learning_rate": 0.01}
-    recipe = RECIPE | {"pretraining": RECIPE["pretraining"] | {"stage2": stage2}}
-    finished.configure(DOCUMENT | {"recipes": {"tiny": recipe}})
+    finished.configure(with_keys(DOCUMENT, {"recipes.tiny.pretraining.stage2.learning_rate": 0.01}))
     plan = finished.plan("eval_demo")
     finished.configure(DOCUMENT)
     assert plan["pretrain_stage2"] == 1
@@ -133,8 +132,7 @@ def test_another_learning_rate_extracts_nothing(finished) -> None:
 
 
 def test_other_flow_parameters_redo_flow_and_no_other_view(finished) -> None:
-    extraction = RECIPE["extraction"] | {"flow": RECIPE["extraction"]["flow"] | {"bound": 10}}
-    finished.configure(DOCUMENT | {"recipes": {"tiny": RECIPE | {"extraction": extraction}}})
+    finished.configure(with_keys(DOCUMENT, {"recipes.tiny.extraction.flow.bound": 10}))
     plan = finished.plan("eval_demo")
     finished.configure(DOCUMENT)
     assert plan["extract"] == 2, "flow of two shards"

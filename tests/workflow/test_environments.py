@@ -10,25 +10,19 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.workflow.conftest import REPOSITORY, jobs_in
+from tests.workflow.conftest import REPOSITORY, document_with, jobs_in, write_table
 
 OWN = {"raft": "torchvision", "torchvision": "torchvision", "mmpose": "mmpose", "detectron2": "detectron2"}
 
 
 @pytest.fixture
-def configured(workflow, tmp_path: Path):
+def configured(two_videos):
     """A function that configures a data set of two videos, with backends by view."""
-    (tmp_path / "table.csv").write_text("video,label,split\na.mp4,x,train\nb.mp4,x,test\n")
-    (tmp_path / "videos").mkdir()
-    for name in "ab":
-        (tmp_path / "videos" / f"{name}.mp4").touch()
 
     def configure(backends: dict[str, str], **config: Any):
-        mine = {"kind": "folder", "recipe": "r", "shards": 1, "videos": "videos", "table": "table.csv"}
         extraction = {view: {"backend": backend} for view, backend in backends.items()}
-        recipes = {"r": {"extraction": extraction}}
-        workflow.configure({"datasets": {"mine": mine}, "recipes": recipes, **config})
-        return workflow
+        two_videos.configure(document_with({"extraction": extraction}, **config))
+        return two_videos
 
     return configure
 
@@ -56,12 +50,8 @@ def conda(tmp_path: Path, monkeypatch) -> None:
 
 def pythons(output: str) -> dict[str, str]:
     """The Python that extracts each view, from the commands of a dry run."""
-    return dict(
-        reversed(found)
-        for found in re.findall(
-            r"PYTHONPATH=\S+ (?:cocon lease \S+ \d+ -- )?(.+) -m view_extractors (\w+)", output
-        )
-    )
+    found = re.findall(r"PYTHONPATH=\S+ (?:cocon lease \S+ \d+ -- )?(.+) -m view_extractors (\w+)", output)
+    return {view: python for python, view in found}
 
 
 def test_a_backend_can_live_in_another_environment(configured):
@@ -69,8 +59,7 @@ def test_a_backend_can_live_in_another_environment(configured):
         {"mask": "detectron2", "pose": "mmpose", "flow": "raft"},
         interpreters={"mmpose": "/opt/my env/bin/python", "detectron2": "venvs/d2/bin/python"},
     )
-    output = workflow.run("extract_mine", "--dry-run", "--printshellcmds")
-    assert pythons(output) == {
+    assert pythons(workflow.shown("extract_mine")) == {
         "rgb": "python",
         "flow": "python",
         "mask": "venvs/d2/bin/python",
@@ -83,8 +72,7 @@ def test_a_backend_can_live_in_another_environment(configured):
     [({}, "movenet"), ({"mask": "blazepose", "pose": "blazepose"}, "blazepose")],
 )
 def test_one_pass_has_one_interpreter(configured, backends, named):
-    workflow = configured(backends, interpreters={named: "/opt/b/bin/python"})
-    output = workflow.run("extract_mine", "--dry-run", "--printshellcmds")
+    output = configured(backends, interpreters={named: "/opt/b/bin/python"}).shown("extract_mine")
     assert pythons(output) == {"rgb": "python", "flow": "python", "pose": "/opt/b/bin/python"}
 
 
@@ -125,13 +113,8 @@ def test_a_backend_has_its_conda_environment(configured, conda, repository: Path
 
 def test_all_else_runs_beside_snakemake(configured, conda, tmp_path: Path):
     """An environment whose Python no command starts would be made for nothing."""
-    workflow = configured({})
-    names = [f"{number:03d}.mp4" for number in range(100)]
-    for name in names:
-        (tmp_path / "videos" / name).touch()
-    rows = [f"{name},{'xy'[i % 2]},{'train' if i > 20 else 'test'}" for i, name in enumerate(names)]
-    (tmp_path / "table.csv").write_text("\n".join(["video,label,split", *rows, ""]))
-    output = workflow.run("eval_mine", "--dry-run", "--printshellcmds", "--sdm", "conda")
+    write_table(tmp_path, [f"{n},{'xy'[n % 2]},{'train' if n > 20 else 'test'}" for n in range(100)])
+    output = configured({}).shown("eval_mine", "--sdm", "conda")
     assert "Conda environment" not in output
     assert jobs_in(output).keys() >= {"extract", "extract_persons", "pretrain_stage2", "finetune", "page"}
     assert set(pythons(output).values()) == {"python"}
@@ -146,10 +129,8 @@ def test_only_commands_that_use_an_environment_name_one(repository: Path):
                 continue
             environment = re.search(r"^ *conda:\n *(.+)$", text, re.M)
             assert environment, text
-            starts_python = "python=of(" in text
-            assert environment[1] == (
-                "of(extraction.environment)" if starts_python else "beside_snakemake"
-            ), text
+            expected = "of(extraction.environment)" if "python=of(" in text else "beside_snakemake"
+            assert environment[1] == expected, text
             rules += 1
     assert rules > 20
 

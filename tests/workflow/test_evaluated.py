@@ -6,20 +6,14 @@ from typing import Any
 
 import pytest
 
-from cocon.config.schema import Config
 from cocon.workflow.evaluated import cells_of, with_starts
 from cocon.workflow.paths import Paths
-
-MINE = {"kind": "folder", "recipe": "r", "shards": 1, "videos": ".", "table": "t.csv"}
+from tests.workflow.conftest import MINE, config_with
 
 
 def paths_of(evaluation: Any, **keys: Any) -> Paths:
-    document = {
-        "views": ["rgb", "flow"],
-        "datasets": {"mine": MINE | keys, "other": MINE},
-        "recipes": {"r": {"evaluation": evaluation}},
-    }
-    return Paths(Config.model_validate(document))
+    datasets = {"mine": MINE | keys, "other": MINE}
+    return Paths(config_with({"evaluation": evaluation}, views=["rgb", "flow"], datasets=datasets))
 
 
 def test_a_cell_for_each_encoder_view_protocol_and_split() -> None:
@@ -35,7 +29,7 @@ def test_a_cell_for_each_encoder_view_protocol_and_split() -> None:
 
 
 def test_a_single_view_has_no_ensemble() -> None:
-    one = paths_of({"protocols": ["linear"]}).config.model_copy(update={"views": ("rgb",)})
+    one = config_with({"evaluation": {"protocols": ["linear"]}}, views=["rgb"])
     assert {cell.view for cell in cells_of(Paths(one), "mine", ["1"])} == {"rgb"}
 
 

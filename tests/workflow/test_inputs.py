@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -17,29 +16,23 @@ from cocon.workflow import encoders, evaluation, extraction
 from cocon.workflow.extraction import environment, python, settings_of_extraction
 from cocon.workflow.paths import Paths
 from cocon.workflow.project import Project
-
-DEMO = {"kind": "demo", "recipe": "r", "shards": 2, "frames": 20, "train_subjects": 8, "test_subjects": 1}
-
-
-@pytest.fixture
-def mine(tmp_path: Path) -> Callable[..., Config]:
-    """A configuration with a data set of two splits with encoders of their own."""
-    rows = [f"{n}.mp4,{'xy'[n % 2]},{'train,test' if n < 4 else 'test,train'}" for n in range(8)]
-    (tmp_path / "t.csv").write_text("\n".join(["video,label,split_1,split_2", *rows]))
-    for n in range(8):
-        (tmp_path / f"{n}.mp4").touch()
-
-    def configured(recipe: Any = None, **keys: Any) -> Config:
-        section = {"kind": "folder", "recipe": "r", "shards": 2, "videos": tmp_path, **keys}
-        section |= {"table": tmp_path / "t.csv"}
-        datasets = {"mine": section, "demo": DEMO}
-        document = {"views": ["rgb", "flow"], "datasets": datasets, "recipes": {"r": recipe or {}}}
-        return Config.model_validate(document)
-
-    return configured
+from tests.workflow.conftest import DEMO, FEW_VIDEOS, MINE, config_with, write_table
 
 
-def test_only_rendered_videos_are_made_by_a_job(mine: Callable[..., Config]) -> None:
+@pytest.fixture(autouse=True)
+def two_splits(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """`mine` has two splits with encoders of their own."""
+    monkeypatch.chdir(tmp_path)
+    rows = [f"{n},{'xy'[n % 2]},{'train,test' if n < 4 else 'test,train'}" for n in range(8)]
+    write_table(tmp_path, rows, "label,split_1,split_2")
+
+
+def mine(recipe: Any = None, **keys: Any) -> Config:
+    datasets = {"mine": MINE | {"shards": 2, **keys}, "demo": DEMO | {"shards": 2}}
+    return config_with(recipe, views=["rgb", "flow"], datasets=datasets)
+
+
+def test_only_rendered_videos_are_made_by_a_job() -> None:
     found = Project(mine())
     assert extraction.rendered(found, "mine") == []
     everything = extraction.rendered(found, "demo")
@@ -48,10 +41,8 @@ def test_only_rendered_videos_are_made_by_a_job(mine: Callable[..., Config]) -> 
     assert all(shards)
 
 
-def test_tables_are_of_a_split_where_splits_stand_apart(mine: Callable[..., Config]) -> None:
-    batches = {"pretraining": {"validation_fraction": 0}}
-    batches["pretraining"] |= {stage: {"batch_size": 2} for stage in ("stage1", "stage2")}
-    found = Project(mine(batches))
+def test_tables_are_of_a_split_where_splits_stand_apart() -> None:
+    found = Project(mine(FEW_VIDEOS))
     assert found.manifest("mine") == "results/mine/manifest_any.csv"
     assert found.manifest("mine", "2") == "results/mine/manifest_split2.csv"
     job = encoders.pretrain_stage1(found, "mine", "split2/", "rgb")
@@ -59,7 +50,7 @@ def test_tables_are_of_a_split_where_splits_stand_apart(mine: Callable[..., Conf
     assert found.manifest("demo", "1") == "results/demo/manifest.csv"
 
 
-def test_too_few_videos_for_a_batch_are_an_error_of_the_plan(mine: Callable[..., Config]) -> None:
+def test_too_few_videos_for_a_batch_are_an_error_of_the_plan() -> None:
     project = Project(mine({"pretraining": {"stage1": {"batch_size": 64}}}))
     with pytest.raises(CoConError, match="data set 'mine'"):
         encoders.pretrain_stage1(project, "mine", "", "rgb")
@@ -67,7 +58,7 @@ def test_too_few_videos_for_a_batch_are_an_error_of_the_plan(mine: Callable[...,
         encoders.target(project, "mine")
 
 
-def test_an_ensemble_is_of_scores_or_of_joined_features(mine: Callable[..., Config]) -> None:
+def test_an_ensemble_is_of_scores_or_of_joined_features() -> None:
     found = Project(mine({"evaluation": {"own": {"near": {"like": "retrieval"}}}}))
     where = ("mine", "split2/", "cocon")
     folder = "results/mine/split2"
@@ -89,35 +80,31 @@ def test_an_ensemble_is_of_scores_or_of_joined_features(mine: Callable[..., Conf
     ],
 )
 def test_a_model_card_waits_for_accuracies_that_there_are(
-    mine: Callable[..., Config], keys: Any, pretraining: str, has_summary: bool
+    keys: Any, pretraining: str, has_summary: bool
 ) -> None:
     found = encoders.export(Project(mine(**keys)), "mine", pretraining).inputs["summary"]
     assert found == ["results/mine/summary.json"] * has_summary
 
 
-def test_random_encoders_are_exported_with_their_shards(mine: Callable[..., Config]) -> None:
+def test_random_encoders_are_exported_with_their_shards() -> None:
     found = Project(mine())
     assert encoders.export(found, "mine", "cocon").inputs["shards"] == []
     assert encoders.export(found, "mine", "random").inputs["shards"] == found.paths.all_shards("mine")
     assert len(found.paths.all_shards("mine")) == 4
 
 
-def test_a_report_compares_a_demo_with_the_truth(mine: Callable[..., Config]) -> None:
+def test_a_report_compares_a_demo_with_the_truth() -> None:
     config = mine()
     assert Paths(config).truth_figures("mine") == []
     assert Paths(config).truth_figures("demo") == ["results/demo/scores.json"]
     alone = config.model_copy(update={"views": ("rgb",)})
     assert Paths(alone).truth_figures("demo") == []
-    document = config.model_dump(exclude_unset=True)
-    document["datasets"]["demo"]["compare_backends"] = True
-    assert Paths(Config.model_validate(document)).truth_figures("demo") == [
-        "results/demo/scores.json",
-        "results/demo/backends.json",
-    ]
+    compared = Paths(config_with(datasets={"demo": DEMO | {"compare_backends": True}}))
+    assert compared.truth_figures("demo") == ["results/demo/scores.json", "results/demo/backends.json"]
 
 
 @pytest.mark.parametrize("rgb", [{}, {"codec": "dct"}, {"codec": "jpeg", "short_side": 200}])
-def test_an_extraction_gets_the_section_of_the_recipe(mine: Callable[..., Config], rgb: Any) -> None:
+def test_an_extraction_gets_the_section_of_the_recipe(rgb: Any) -> None:
     """Whatever documents leave out for the sake of older results."""
     config = mine({"extraction": {"rgb": rgb}})
     settings = settings_of_extraction(config, "mine", "rgb")
@@ -134,25 +121,20 @@ def test_an_extraction_gets_the_section_of_the_recipe(mine: Callable[..., Config
         {"tf32": False},
     ],
 )
-def test_a_training_computes_as_the_recipe_says(mine: Callable[..., Config], keys: Any) -> None:
+def test_a_training_computes_as_the_recipe_says(keys: Any) -> None:
     """Also where a value is left out of documents, because it was the default once."""
     config = mine({"pretraining": keys, "evaluation": {"finetune": keys, "protocols": ["finetune"]}})
     project = Project(config)
-    trained, tuned = (
-        json.loads(job.options[job.options.index("--settings") + 1])
-        for job in (
-            encoders.pretrain_stage1(project, "demo", "", "rgb"),
-            evaluation.finetune(project, "mine", "", "random", "rgb", "finetune", "1"),
-        )
-    )
+    trained = encoders.pretrain_stage1(project, "demo", "", "rgb").options
+    tuned = evaluation.finetune(project, "mine", "", "random", "rgb", "finetune", "1").options
     for found in (
-        PretrainSettings.model_validate(trained).pretraining,
-        FinetuneSettings.model_validate(tuned).finetune,
+        PretrainSettings.model_validate_json(trained[trained.index("--settings") + 1]).pretraining,
+        FinetuneSettings.model_validate_json(tuned[tuned.index("--settings") + 1]).finetune,
     ):
         assert {key: getattr(found, key) for key in keys} == keys
 
 
-def test_the_python_and_the_environment_of_a_backend(mine: Callable[..., Config]) -> None:
+def test_the_python_and_the_environment_of_a_backend() -> None:
     config = mine({"extraction": {"flow": {"backend": "raft"}, "pose": {"backend": "mmpose"}}})
     config = config.model_copy(update={"interpreters": {"mmpose": "/opt/python"}})
     views = ("rgb", "flow", "pose")

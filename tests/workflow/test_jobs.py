@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +10,7 @@ import pytest
 from cocon.config import keys_read
 from cocon.config.differences import defaults_of
 from cocon.config.keys_read import running_settings, shown_in_report
-from cocon.config.schema import Config, Recipe
+from cocon.config.schema import Recipe
 from cocon.errors import CoConError
 from cocon.training.pretrain_job import PretrainSettings
 from cocon.workflow import encoders, extraction
@@ -19,8 +18,7 @@ from cocon.workflow.ignored import moved_keys
 from cocon.workflow.lists import VideoLists
 from cocon.workflow.paths import Paths
 from cocon.workflow.project import Project
-
-VIEWS = ("rgb", "flow", "mask", "pose")
+from tests.workflow.conftest import DEMO, MINE, VIEWS, config_with, write_table, write_video
 
 
 def chosen(document: Any, *, prefix: str = "") -> Any:
@@ -111,18 +109,16 @@ def test_a_single_view_reads_what_it_discriminates_instances_with() -> None:
         assert set(pretraining(preset="nce", loss=LOSS, views=views)["loss"]) == {"contrast_temperature"}
 
 
-def test_what_predicts_nothing_trains_for_the_epochs_of_both_stages() -> None:
-    keys = {"stage1": {"epochs": 7, "batch_size": 3}, "stage2": {"epochs": 5}}
-    assert pretraining(preset="cmc", **keys) == {"stage1": {"epochs": 7}, "stage2": {"epochs": 5}}
-    assert pretraining(preset="cocon", **keys) == {"stage2": {"epochs": 5}}
+@pytest.mark.parametrize("unit", ["epochs", "steps"])
+def test_what_predicts_nothing_trains_as_long_as_both_stages(unit: str) -> None:
+    keys = {"stage1": {unit: 70, "batch_size": 3}, "stage2": {unit: 50}}
+    assert pretraining(preset="cmc", **keys) == {"stage1": {unit: 70}, "stage2": {unit: 50}}
+    assert pretraining(preset="cocon", **keys) == {"stage2": {unit: 50}}
     assert pretraining(stage="stage1", preset="cpc", views=["rgb"], **keys) == {"stage1": keys["stage1"]}
 
 
 def test_steps_stand_in_a_document_in_place_of_epochs() -> None:
     keys = {"stage1": {"steps": 70, "batch_size": 3}, "stage2": {"steps": 50}}
-    assert pretraining(preset="cmc", **keys) == {"stage1": {"steps": 70}, "stage2": {"steps": 50}}
-    assert pretraining(preset="cocon", **keys) == {"stage2": {"steps": 50}}
-    assert pretraining(stage="stage1", preset="cpc", views=["rgb"], **keys) == {"stage1": keys["stage1"]}
     recipe = Recipe.model_validate({"pretraining": keys})
     for preset in ("cmc", "cocon"):
         document = keys_read.pretraining_settings(recipe, "stage2", preset, VIEWS)
@@ -150,28 +146,10 @@ def test_views_read_their_own_augmentation(views: list[str], keys: dict[str, Any
 
 def test_normalisation_over_processes_counts_where_there_are_several() -> None:
     recipe, several = {"pretraining": {"sync_batch_norm": True}}, {"pretrain_stage1": {"nodes": 2, "gpus": 2}}
-    document = {"datasets": {"demo": {"kind": "demo", "recipe": "r", "shards": 1}}, "recipes": {"r": recipe}}
-    projects = (Project(Config.model_validate(document | {"jobs": jobs})) for jobs in ({}, several))
+    projects = (Project(config_with(recipe, datasets={"demo": DEMO}, jobs=jobs)) for jobs in ({}, several))
     alone, together = (encoders.pretrain_stage1(project, "demo", "", "rgb").depends for project in projects)
     assert ("sync_batch_norm" in alone["pretraining"], alone["processes"]) == (False, 1)
     assert (together["pretraining"]["sync_batch_norm"], together["processes"]) == (True, 4)
-
-
-@pytest.mark.parametrize("views", [["rgb"], ["rgb", "flow"], ["pose", "flow"]])
-def test_what_is_left_out_gives_the_same_networks_and_clips(views: list[str]) -> None:
-    """A command that gets the document runs as one that gets the whole recipe."""
-    recipe = Recipe.model_validate(
-        {
-            "clip": {"stride": 2, "crop": {"rgb": 96, "flow": 112, "mask": 64, "pose": 48}},
-            "network": {"width": 32, "layers": [1, 1, 1, 1], "views": {"rgb": {"layers": [3, 4, 6, 3]}}},
-        }
-    )
-    document = keys_read.pretraining_settings(recipe, "stage2", "cocon", views)
-    settings = PretrainSettings.model_validate(document)
-    for view in views:
-        assert settings.network.of(view) == recipe.network.of(view)
-        assert dict(settings.clip.crop)[view] == dict(recipe.clip.crop)[view]
-    assert settings.clip.stride == 2
 
 
 def test_a_table_by_view_counts_as_if_all_views_were_named() -> None:
@@ -183,11 +161,11 @@ def test_a_table_by_view_counts_as_if_all_views_were_named() -> None:
         )
     )
     for views in (["rgb"], ["flow"], list(VIEWS)):
-        for document in (
-            lambda recipe, views=views: keys_read.pretraining_settings(recipe, "stage2", "cocon", views),
-            lambda recipe, views=views: shown_in_report(recipe, views),
-        ):
-            assert document(part) == document(whole)
+        of_part, of_whole = (
+            keys_read.pretraining_settings(r, "stage2", "cocon", views) for r in (part, whole)
+        )
+        assert of_part == of_whole
+        assert shown_in_report(part, views) == shown_in_report(whole, views)
     assert chosen(keys_read.clip_settings(part.clip, ["flow", "mask"])) == {}
     assert chosen(keys_read.clip_settings(part.clip, ["rgb"])) == {"clip": {"crop": {"rgb": 64}}}
 
@@ -199,20 +177,27 @@ MIXED = {
 }
 
 
-@pytest.mark.parametrize("views", [["rgb"], ["mask"], ["flow"], ["rgb", "flow"], list(VIEWS)])
+@pytest.mark.parametrize("views", [["rgb"], ["mask"], ["flow"], ["rgb", "flow"], ["pose", "flow"], VIEWS])
 @pytest.mark.parametrize(
     "network",
     [
         MIXED,
+        {"width": 32, "layers": [1, 1, 1, 1], "views": {"rgb": {"layers": [3, 4, 6, 3]}}},
         {"encoder": "s3d", "width": 32},
         {"encoder": "s3d", "views": {"flow": {"encoder": "resnet2d3d"}}},
     ],
 )
-def test_documents_of_other_encoders_give_the_same_networks(views: list[str], network: Any) -> None:
-    recipe = Recipe.model_validate({"network": network})
-    document = keys_read.pretraining_settings(recipe, "stage2", "cocon", views)
-    settings = PretrainSettings.model_validate(document)
-    assert [settings.network.of(view) for view in views] == [recipe.network.of(view) for view in views]
+def test_what_is_left_out_gives_the_same_networks_and_clips(views: list[str], network: Any) -> None:
+    """A command that gets the document runs as one that gets the whole recipe."""
+    clip = {"stride": 2, "crop": {"rgb": 96, "flow": 112, "mask": 64, "pose": 48}}
+    recipe = Recipe.model_validate({"clip": clip, "network": network})
+    settings = PretrainSettings.model_validate(
+        keys_read.pretraining_settings(recipe, "stage2", "cocon", views)
+    )
+    for view in views:
+        assert settings.network.of(view) == recipe.network.of(view)
+        assert dict(settings.clip.crop)[view] == dict(recipe.clip.crop)[view]
+    assert settings.clip.stride == 2
 
 
 def test_the_document_of_a_view_has_the_keys_that_its_encoder_reads() -> None:
@@ -245,87 +230,64 @@ def test_maps_that_were_pooled_otherwise_are_trained_again(
     assert keys_read.pooling(learning, preset, ["rgb"]) == {}
 
 
-def config(folder: Path, **changes: Any) -> Config:
-    mine = {"kind": "folder", "recipe": "r", "shards": 2, "videos": folder / "v"}
-    mine |= {"table": folder / "t.csv"}
-    document = {"datasets": {"mine": mine | changes.pop("mine", {})}, "recipes": {"r": {}}}
-    return Config.model_validate(document | changes)
-
-
 @pytest.fixture
-def folder(tmp_path: Path) -> Path:
-    (tmp_path / "v").mkdir()
-    for name in "abcd":
-        (tmp_path / "v" / f"{name}.mp4").write_bytes(b"video")
-        os.utime(tmp_path / "v" / f"{name}.mp4", (1e9, 1e9))
-    rows = [
-        f"{name}.mp4,x,{role}" for name, role in zip("abcd", ["train", "train", "test", "test"], strict=True)
-    ]
-    (tmp_path / "t.csv").write_text("\n".join(["video,label,split", *rows]))
+def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """The working folder, with four videos of `mine`."""
+    monkeypatch.chdir(tmp_path)
+    write_table(tmp_path, ["a,x,train", "b,x,train", "c,x,test", "d,x,test"])
     return tmp_path
 
 
-def identities(config: Config) -> list[Any]:
-    lists = VideoLists(config)
+def relabel(video: str) -> None:
+    table = Path("table.csv")
+    table.write_text(table.read_text().replace(f"{video}.mp4,x,", f"{video}.mp4,y,"))
+
+
+def identities(**keys: Any) -> list[Any]:
+    lists = VideoLists(config_with(mine={"shards": 2, **keys}))
     return [*(lists.members("mine", shard) for shard in range(2)), lists.table("mine", labels=True)]
 
 
 def test_videos_are_known_by_their_files(folder: Path) -> None:
-    before = identities(config(folder))
-    assert before == identities(config(folder))
-    os.utime(folder / "v" / "a.mp4", (5e8, 5e8))
-    after = identities(config(folder))
-    assert [old == new for old, new in zip(before, after, strict=True)].count(False) == 2, (
-        "a shard, the table"
-    )
-    untracked = identities(config(folder, mine={"track_videos": False}))
-    os.utime(folder / "v" / "a.mp4", (6e8, 6e8))
-    assert untracked == identities(config(folder, mine={"track_videos": False}))
+    before, untracked = identities(), identities(track_videos=False)
+    assert before == identities()
+    write_video(folder, "a", time=500_000_000)
+    assert sum(old != new for old, new in zip(before, identities(), strict=True)) == 2, "a shard, the table"
+    assert untracked == identities(track_videos=False)
 
 
-def test_labels_belong_to_one_of_two_tables(folder: Path) -> None:
-    lists = [VideoLists(config(folder))]
-    lists[0].videos("mine")
-    text = (folder / "t.csv").read_text()
-    (folder / "t.csv").write_text(text.replace("a.mp4,x,", "a.mp4,y,"))
-    lists.append(VideoLists(config(folder)))
-    with_labels, without = ([each.table("mine", labels=labels) for each in lists] for labels in (True, False))
-    assert with_labels[0] != with_labels[1]
-    assert without[0] == without[1]
+@pytest.mark.parametrize("labels", [True, False])
+def test_labels_belong_to_one_of_two_tables(folder: Path, labels: bool) -> None:
+    before = VideoLists(config_with()).table("mine", labels=labels)
+    relabel("a")
+    assert (VideoLists(config_with()).table("mine", labels=labels) != before) == labels
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "best_by", "again"),
-    [
-        ("a.mp4,x,", "a.mp4,y,", "validation_loss", False),
-        ("a.mp4,x,", "a.mp4,y,", "probe", True),
-        ("c.mp4,x,", "c.mp4,y,", "probe", False),
-    ],
+    ("video", "best_by", "again"),
+    [("a", "validation_loss", False), ("a", "probe", True), ("c", "probe", False)],
 )
 def test_labels_of_training_videos_count_where_they_choose_the_encoders(
-    folder: Path, old: str, new: str, best_by: str, again: bool
+    folder: Path, video: str, best_by: str, again: bool
 ) -> None:
-    settings = config(folder, recipes={"r": {"pretraining": {"result": "best", "best_by": best_by}}})
-    found = []
-    for text in ((folder / "t.csv").read_text(), (folder / "t.csv").read_text().replace(old, new)):
-        (folder / "t.csv").write_text(text)
-        found.append(extraction.index_for_pretraining(Project(settings), "mine").depends)
-    assert (found[0] != found[1]) == again
+    settings = config_with({"pretraining": {"result": "best", "best_by": best_by}})
+    before = extraction.index_for_pretraining(Project(settings), "mine").depends
+    relabel(video)
+    assert (extraction.index_for_pretraining(Project(settings), "mine").depends != before) == again
 
 
 def test_labels_that_choose_are_those_of_each_pretraining(folder: Path) -> None:
     """One for each split reads labels of its own training videos, one for all of what is tested nowhere."""
-    header = "video,label,split_1,split_2"
-    rows = ["a.mp4,x,train,test", "b.mp4,x,test,train", "c.mp4,x,train,train", "d.mp4,x,train,train"]
-    (folder / "t.csv").write_text("\n".join([header, *rows]))
+    rows = ["a,x,train,test", "b,x,test,train", "c,x,train,train", "d,x,train,train"]
+    write_table(folder, rows, "label,split_1,split_2")
 
     def labels(pretrain_split: str) -> list[str]:
-        chosen = config(folder, mine={"pretrain_split": pretrain_split})
+        chosen = config_with(mine={"pretrain_split": pretrain_split})
         splits = ("1", "2") if pretrain_split == "each" else (pretrain_split,)
         return [VideoLists(chosen).training_labels("mine", split) for split in splits]
 
     before = {name: labels(name) for name in ("each", "all", "common", "1")}
-    (folder / "t.csv").write_text("\n".join([header, rows[0].replace("x", "y"), *rows[1:]]))
+    relabel("a")
     changed = {
         name: [one != other for one, other in zip(before[name], labels(name), strict=True)] for name in before
     }
@@ -336,35 +298,34 @@ def test_labels_that_choose_are_those_of_each_pretraining(folder: Path) -> None:
 def test_labels_to_choose_by_are_looked_for_before_anything_runs(folder: Path) -> None:
     keys = {"result": "best", "best_by": "probe", "validation_fraction": 0}
     keys |= {"stage1": {"batch_size": 2}, "stage2": {"batch_size": 2}}
-    settings = config(folder, recipes={"r": {"pretraining": keys}})
+    settings = config_with({"pretraining": keys})
     with pytest.raises(CoConError, match="data set 'mine': best_by: probe needs labelled training videos"):
         VideoLists(settings).check_batches("mine")
-    rows = [f"{name}.mp4,{label},train,{name}" for name, label in zip("abcd", "xyxy", strict=True)]
-    (folder / "t.csv").write_text("\n".join(["video,label,split,group", *rows]))
+    write_table(folder, ["a,x,train,a", "b,y,train,b", "c,x,train,c", "d,y,train,d"], "label,split,group")
     VideoLists(settings).check_batches("mine")
 
 
 def test_errors_name_the_data_set(folder: Path) -> None:
-    (folder / "t.csv").unlink()
+    (folder / "table.csv").unlink()
     with pytest.raises(CoConError, match="data set 'mine': "):
-        VideoLists(config(folder)).videos("mine")
+        VideoLists(config_with()).videos("mine")
 
 
 def test_a_shard_made_in_one_pass_depends_on_both_views(folder: Path) -> None:
-    project = Project(config(folder))
-    assert set(extraction.extract(project, "mine", "00001", "flow").depends["extraction"]) == {"fps", "flow"}
-    assert set(extraction.extract(project, "mine", "00001").depends["extraction"]) == {"fps", "mask", "pose"}
+    project = Project(config_with())
+    assert set(extraction.extract(project, "mine", "00000", "flow").depends["extraction"]) == {"fps", "flow"}
+    assert set(extraction.extract(project, "mine", "00000").depends["extraction"]) == {"fps", "mask", "pose"}
 
 
-def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was(folder: Path) -> None:
+def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was() -> None:
     old = {"pretraining": {"workers": 3, "loggers": ["wandb"]}, "extraction": {"max_failed_fraction": 0.5}}
     old["evaluation"] = {"finetune": {"workers": 1}, "own": {"mine": {"like": "linear_sgd", "workers": 2}}}
-    document = config(folder, recipes={"r": old}, jobs={"pretrain_stage1": {"workers": 5}})
+    document = config_with(old, jobs={"pretrain_stage1": {"workers": 5}})
     section = document.recipes["r"].pretraining
     assert running_settings(document.jobs.pretrain_stage1, section) == {"workers": 5, "loggers": ["wandb"]}
     assert running_settings(document.jobs.pretrain_stage2, section) == {"workers": 3, "loggers": ["wandb"]}
     assert document.max_failed_fraction("mine") == 0.5
-    assert config(folder, jobs={"extract": {"max_failed_fraction": 0.1}}).max_failed_fraction("mine") == 0.1
+    assert config_with(jobs={"extract": {"max_failed_fraction": 0.1}}).max_failed_fraction("mine") == 0.1
     assert list(moved_keys(document)) == [
         "recipes.r.extraction.max_failed_fraction is now jobs.extract.max_failed_fraction",
         "recipes.r.pretraining.loggers is now under jobs.pretrain_stage1 and jobs.pretrain_stage2",
@@ -372,18 +333,16 @@ def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was(folder: Path) -> 
         "recipes.r.evaluation.finetune.workers is now under jobs.finetune",
         "recipes.r.evaluation.mine.workers is now under jobs.finetune",
     ]
-    assert list(moved_keys(config(folder))) == []
+    assert list(moved_keys(config_with())) == []
 
 
 def test_a_job_that_is_given_in_part_keeps_the_rest_of_its_defaults() -> None:
-    jobs = Config.model_validate(
-        {"datasets": {}, "recipes": {}, "jobs": {"pretrain_stage2": {"gpus": 2}}}
-    ).jobs
+    jobs = config_with(jobs={"pretrain_stage2": {"gpus": 2}}).jobs
     assert (jobs.pretrain_stage2.threads_with(0), jobs.pretrain_stage2.memory_with(0)) == (2, 8000)
 
 
-def test_paths(folder: Path) -> None:
-    paths = Paths(config(folder, seed=5))
+def test_paths() -> None:
+    paths = Paths(config_with(mine={"shards": 2}, seed=5))
     assert paths.shard() == "results/{dataset}/shards/{view}/{shard}.h5"
     assert paths.shards("mine", "rgb") == [f"results/mine/shards/rgb/0000{n}.h5" for n in (0, 1)]
     assert (paths.run_of(5), paths.run_of(6)) == ("", "seed6/")
@@ -394,7 +353,7 @@ def test_paths(folder: Path) -> None:
 
 def test_the_parameters_of_a_filter_count_where_it_is_used(folder: Path) -> None:
     def document(**pose: Any) -> Any:
-        settings = config(folder, recipes={"r": {"extraction": {"pose": pose}}})
+        settings = config_with({"extraction": {"pose": pose}})
         found = extraction.extract(Project(settings), "mine", "00000").depends["extraction"]
         return chosen({"extraction": found}).get("extraction", {}).get("pose", {})
 
@@ -403,8 +362,8 @@ def test_the_parameters_of_a_filter_count_where_it_is_used(folder: Path) -> None
     assert document(smoothing="one_euro", one_euro={"beta": 5})["one_euro"] == {"beta": 5.0}
 
 
-def test_a_split_or_a_seed_has_a_folder_of_its_own(folder: Path) -> None:
-    paths = Paths(config(folder, mine={"splits": ["2", "1", "3"]}))
+def test_a_split_or_a_seed_has_a_folder_of_its_own() -> None:
+    paths = Paths(config_with(mine={"splits": ["2", "1", "3"]}))
     runs = [paths.run_for("mine", "cocon", split) for split in ("2", "1", "3")]
     assert runs == ["", "split1/", "split3/"], "the first one lies where encoders always do"
     assert [paths.pretrained_on("mine", run) for run in [*runs, "seed7/"]] == ["2", "1", "3", "2"]
@@ -419,23 +378,21 @@ def test_a_split_or_a_seed_has_a_folder_of_its_own(folder: Path) -> None:
     assert paths.start("mine", both, "cocon") == paths.encoders("mine", both, "stage1", VIEWS)
     assert paths.start("mine", both, "cmc") == paths.encoders("mine", "seed7/", "random", VIEWS)
     assert [paths.run_for("mine", "cocon", split, seed=0) for split in "23"] == ["", "split3/"]
-    together = Paths(config(folder, mine={"pretrain_split": "common"}))
+    together = Paths(config_with(mine={"pretrain_split": "common"}))
     assert {together.run_for("mine", "cocon", split) for split in "123"} == {""}
     assert together.pretrained_on("mine", "seed7/") == "common"
 
 
 def test_the_encoders_of_another_data_set_may_have_seen_the_same_videos(folder: Path) -> None:
-    (folder / "t.csv").write_text("video,label,split_1,split_2\na.mp4,x,train,test\nb.mp4,x,test,train\n")
-    mine: dict[str, Any] = {"kind": "folder", "recipe": "r", "shards": 2, "videos": str(folder / "v")}
-    mine |= {"table": str(folder / "t.csv")}
+    write_table(folder, ["a,x,train,test", "b,x,test,train"], "label,split_1,split_2")
     datasets = {
-        "mine": mine,
-        "whole": mine | {"pretrain_split": "all"},
-        "same": mine | {"shards_of": "mine", "pretrain_on": "mine"},
-        "other": mine | {"pretrain_on": "mine"},
-        "elsewhere": mine | {"pretrain_on": "mine", "videos": str(folder)},
+        "mine": MINE,
+        "whole": MINE | {"pretrain_split": "all"},
+        "same": MINE | {"shards_of": "mine", "pretrain_on": "mine"},
+        "other": MINE | {"pretrain_on": "mine"},
+        "elsewhere": MINE | {"pretrain_on": "mine", "videos": str(folder)},
     }
-    lists = VideoLists(Config.model_validate({"datasets": datasets, "recipes": {"r": {}}}))
+    lists = VideoLists(config_with(datasets=datasets))
     assert lists.seen("mine") == {}
     assert lists.seen("whole") == {"1": (1, 1), "2": (1, 1)}
     assert lists.seen("same") == {"2": (1, 1)}, "it has the encoders of split 1"

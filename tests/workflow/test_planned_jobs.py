@@ -2,91 +2,66 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections import Counter
-from pathlib import Path
+from dataclasses import replace
+from itertools import chain
 
 import pytest
 
 from cocon.config.load import load_config
 from cocon.planning.amount import roles_of
-from cocon.planning.extraction import ExtractionCosts, ViewCost
-from cocon.planning.rates import Rate, Rates
-from cocon.planning.stages import Plan
+from tests.planning.test_stages import plan
+from tests.workflow.conftest import DEMO, FEW_VIDEOS, VIEWS, document_with, write_table
 
 LONG = {
     *("extract", "extract_persons", "pretrain_stage1", "pretrain_stage2"),
     *("features", "evaluate_features", "finetune"),
 }
+OWN = {"protocols": ["linear_sgd", "mine", "finetune_coclr"], "own": {"mine": {"like": "linear"}}}
 
 
 @pytest.mark.parametrize(
-    ("views", "evaluation"),
+    ("views", "keys", "evaluation"),
     [
-        (["rgb", "flow", "mask", "pose"], {}),
-        (["rgb"], {"protocols": ["finetune", "linear"], "finetune_pretrainings": ["cmc"]}),
+        (list(VIEWS), {}, {}),
+        (["rgb"], {}, {"protocols": ["finetune", "linear"], "finetune_pretrainings": ["cmc"]}),
+        (["rgb", "flow"], {}, OWN),
+        (["rgb", "flow"], {"folds": 3}, {}),
+        (["rgb", "flow"], {"folds": 3, "pretrain_split": "all"}, {"protocols": ["finetune"]}),
         (
             ["rgb", "flow"],
-            {"protocols": ["linear_sgd", "mine", "finetune_coclr"], "own": {"mine": {"like": "linear"}}},
+            {"folds": 2, "splits": ["2"]},
+            {"pretrainings": ["random"], "protocols": ["linear"]},
         ),
     ],
 )
-def test_as_many_jobs_as_the_workflow_has(workflow, tmp_path: Path, views: list[str], evaluation) -> None:
-    (tmp_path / "table.csv").write_text("video,label,split\na.mp4,x,train\nb.mp4,x,test\n")
-    compare(workflow, tmp_path, views, evaluation)
+def test_as_many_jobs_as_the_workflow_has(two_videos, views: list[str], keys, evaluation) -> None:
+    if "folds" in keys:
+        write_table(two_videos.folder, [f"{name},x" for name in "abcdef"], "label")
+    recipe = FEW_VIDEOS | {"evaluation": evaluation}
+    two_videos.configure(document_with(recipe, {"shards": 3, **keys}, views=views))
+    compare(two_videos, "mine")
 
 
-@pytest.mark.parametrize(
-    ("keys", "evaluation"),
-    [
-        ({"folds": 3}, {}),
-        ({"folds": 3, "pretrain_split": "all"}, {"protocols": ["finetune"]}),
-        ({"folds": 2, "splits": ["2"]}, {"pretrainings": ["random"], "protocols": ["linear"]}),
-    ],
-)
-def test_as_many_jobs_for_several_splits(workflow, tmp_path: Path, keys, evaluation) -> None:
-    rows = [f"{name}.mp4,x" for name in "abcdef"]
-    (tmp_path / "table.csv").write_text("\n".join(["video,label", *rows]))
-    compare(workflow, tmp_path, ["rgb", "flow"], evaluation, **keys)
-
-
-def test_as_many_jobs_for_the_validation_people_of_a_demo(workflow, tmp_path: Path) -> None:
-    demo = {"kind": "demo", "recipe": "r", "shards": 2, "root": "d", "validation_subjects": 2}
+def test_as_many_jobs_for_the_validation_people_of_a_demo(workflow) -> None:
+    demo = DEMO | {"shards": 2, "root": "d", "validation_subjects": 2}
     chosen = demo | {"shards_of": "large", "pretrain_on": "large", "evaluate_on": "validation"}
-    recipes = {"r": {"evaluation": {"protocols": ["linear"]}}}
-    views = ["rgb", "flow"]
-    workflow.configure({"views": views, "datasets": {"large": demo, "mine": chosen}, "recipes": recipes})
+    recipe = {"evaluation": {"protocols": ["linear"]}}
+    workflow.configure(document_with(recipe, views=["rgb", "flow"], datasets={"large": demo, "mine": chosen}))
     # What belongs to the other data set is there, as its own plan counts it.
-    planned = long(workflow.plan("eval_mine", "eval_large"))
-    assert jobs_of(tmp_path, views, "mine") + jobs_of(tmp_path, views, "large") == planned
+    compare(workflow, "mine", "large")
 
 
-def long(planned: dict[str, int]) -> dict[str, int]:
-    """Without rules whose jobs take seconds."""
-    return {rule: count for rule, count in planned.items() if rule in LONG}
-
-
-def compare(workflow, tmp_path: Path, views: list[str], evaluation, **keys) -> None:
-    for name in "abcdef":
-        (tmp_path / f"{name}.mp4").touch()
-    mine = {"kind": "folder", "recipe": "r", "shards": 3, "videos": ".", "table": "table.csv", **keys}
-    stages = {"stage1": {"batch_size": 1}, "stage2": {"batch_size": 1}}
-    recipes = {"r": {"evaluation": evaluation, "pretraining": {"validation_fraction": 0, **stages}}}
-    workflow.configure({"views": views, "datasets": {"mine": mine}, "recipes": recipes})
-    planned = long(workflow.plan("eval_mine"))
-    assert jobs_of(tmp_path, views, "mine", videos=tmp_path, table=tmp_path / "table.csv") == planned
-
-
-def jobs_of(tmp_path: Path, views: list[str], name: str, **folders: Path) -> Counter[str]:
-    """Jobs by rule as ``cocon plan`` counts them."""
-    config = load_config(tmp_path / "config.yaml")
-    roles, _ = roles_of(name, config.datasets[name].model_copy(update=folders))
-    rate = Rate(1.0, 1e9, "cpu", 1)
-    rates = Rates(dict.fromkeys(views, rate), dict.fromkeys(views, rate), rate, 1, 1, dict.fromkeys(views, 1))
-    costs = ExtractionCosts(dict.fromkeys(views, ViewCost(1.0, 1.0, False)), 240, ())
+def compare(workflow, *datasets: str) -> None:
+    """The jobs that ``cocon plan`` counts are Snakemake's, without rules whose jobs take seconds."""
+    config = load_config(workflow.folder / "config.yaml")
+    costs = replace(plan(config).extraction, frames=240)  # most videos are shorter than a clip
     found: Counter[str] = Counter()
-    for jobs in (
-        jobs for stage in Plan(config, name, roles, costs, rates, 0, None).stages() for jobs in stage
-    ):
-        several = jobs.row.startswith("extract ") and len(jobs.row.split()) > 2
-        found["extract_persons" if several else jobs.row.split()[0]] += jobs.count
-    return found
+    for name in datasets:
+        with contextlib.chdir(workflow.folder):
+            roles, _ = roles_of(name, config.datasets[name])
+        for jobs in chain(*replace(plan(config), dataset=name, roles=roles, extraction=costs).stages()):
+            found["extract_persons" if jobs.row == "extract pose mask" else jobs.row.split()[0]] += jobs.count
+    planned = workflow.plan(*(f"eval_{name}" for name in datasets))
+    assert found == {rule: count for rule, count in planned.items() if rule in LONG}

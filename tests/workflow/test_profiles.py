@@ -9,6 +9,8 @@ from typing import Any
 import pytest
 import yaml
 
+from tests.workflow.conftest import DEMO, document_with
+
 
 @pytest.fixture
 def slurm(repository: Path) -> dict[str, Any]:
@@ -44,17 +46,14 @@ def test_rules_have_the_same_names_in_every_configuration(workflow) -> None:
     """A profile can name each of them; only targets, which run no command, are named by the user."""
     plans = []
     for name in ("mine", "other"):
-        demo = {"kind": "demo", "recipe": "r", "shards": 1, "compare_backends": True}
         public = {"kind": "hmdb51", "recipe": "r", "shards": 1, "videos": "v", "lists": "l"}
-        workflow.configure(
-            {
-                "views": ["rgb", "flow"],
-                "jobs": {"pretrain_stage2": {"probe_every": 5}},
-                "datasets": {name: demo, f"{name}_public": public},
-                "recipes": {"r": {}},
-                "ablations": {name: {"dataset": name, "seeds": 1, "pretrainings": ["cocon"]}},
-            }
+        document = document_with(
+            views=["rgb", "flow"],
+            jobs={"pretrain_stage2": {"probe_every": 5}},
+            datasets={name: DEMO | {"compare_backends": True}, f"{name}_public": public},
+            ablations={name: {"dataset": name, "seeds": 1, "pretrainings": ["cocon"]}},
         )
+        workflow.configure(document)
         targets = [f"{verb}_{name}" for verb in ("eval", "ablation", "score", "export")]
         targets += [f"get_{name}_public"]
         plan = workflow.plan(*targets)

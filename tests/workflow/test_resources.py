@@ -4,16 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from cocon.config.schema import Config
 from cocon.workflow.resources import Gpus
-
-MINE = {"kind": "folder", "recipe": "r", "shards": 1, "videos": ".", "table": "t.csv"}
+from tests.workflow.conftest import config_with
 
 
 def gpus(device: str, here: int, cluster: bool) -> Gpus:
     recipe = {"extraction": {"flow": {"backend": "raft"}, "pose": {"backend": "movenet"}}}
-    document = {"device": device, "datasets": {"mine": MINE}, "recipes": {"r": recipe}}
-    return Gpus(Config.model_validate(document), here, lambda: cluster)
+    return Gpus(config_with(recipe, device=device), here, lambda: cluster)
 
 
 @pytest.mark.parametrize(

@@ -2,103 +2,81 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
 
-from tests.workflow.conftest import Workflow
-from tests.workflow.test_changes import write_video
+from tests.workflow.conftest import Workflow, document_with, jobs_in, write_table
 
-SECTION = {"kind": "folder", "recipe": "r", "shards": 2, "videos": "videos", "table": "table.csv"}
 RECIPE = {
     "pretraining": {"stage1": {"batch_size": 4}, "stage2": {"batch_size": 4}, "validation_fraction": 0},
     "evaluation": {"pretrainings": ["random", "cocon"], "finetune_pretrainings": ["cocon"]},
 }
 TARGET = "eval_mine"
-#: id, label, split_1, split_2, group
-Rows = list[tuple[str, str, str, str, str]]
-ROWS: Rows = [
-    (f"{label}{n}", label, *(("train", "test") if n < 8 else ("test", "train")), f"g{n}")
-    for label in "ab"
-    for n in range(16)
-]
+#: id, label and group
+VIDEOS = [f"{label}{n},{label},g{n}" for label in "ab" for n in range(16)]
+ROWS = [f"{video},{'train,test' if n % 16 < 8 else 'test,train'}" for n, video in enumerate(VIDEOS)]
+COLUMNS = "label,group,split_1,split_2"
 
 
 def document(**keys: Any) -> dict[str, Any]:
-    return {"views": ["rgb", "flow"], "datasets": {"mine": SECTION | keys}, "recipes": {"r": RECIPE}}
+    return document_with(RECIPE, {"shards": 2, **keys}, views=["rgb", "flow"])
 
 
-def write_table(folder: Path, rows: Iterable[tuple[str, ...]], header: str) -> None:
-    lines = [f"{name}.mp4,{','.join(rest)}" for name, *rest in rows]
-    (folder / "table.csv").write_text("\n".join([header, *lines]) + "\n")
+def prepared(folder: Path, **keys: Any) -> Workflow:
+    project = Workflow(folder)
+    write_table(folder, ROWS, COLUMNS)
+    project.configure(document(**keys))
+    return project
 
 
-def two_splits(folder: Path, rows: Rows) -> None:
-    write_table(folder, rows, "video,label,split_1,split_2,group")
+def after(project: Workflow, rows: list[str], columns: str = COLUMNS) -> dict[str, int]:
+    """The plan with another table."""
+    write_table(project.folder, rows, columns)
+    try:
+        return project.plan(TARGET)
+    finally:
+        write_table(project.folder, ROWS, COLUMNS)
 
 
-class Project(Workflow):
-    """Plans with and without changes."""
-
-    def prepare(self, **keys: Any) -> None:
-        (self.folder / "videos").mkdir()
-        for name, *_ in ROWS:
-            write_video(self.folder, name)
-        two_splits(self.folder, ROWS)
-        self.configure(document(**keys))
-
-    def after(self, rows: Rows, *targets: str) -> dict[str, int]:
-        two_splits(self.folder, rows)
-        try:
-            return self.plan(*(targets or (TARGET,)))
-        finally:
-            two_splits(self.folder, ROWS)
-
-
-def finished(folder: Path, **keys: Any) -> Project:
-    project = Project(folder)
-    project.prepare(**keys)
+@pytest.fixture(scope="module")
+def each(tmp_path_factory: pytest.TempPathFactory) -> Workflow:
+    """Finished; every split has encoders of its own, as by default."""
+    project = prepared(tmp_path_factory.mktemp("each"))
     project.finish(TARGET)
     return project
 
 
 @pytest.fixture(scope="module")
-def each(tmp_path_factory: pytest.TempPathFactory) -> Project:
-    """Finished; every split has encoders of its own, as by default."""
-    project = finished(tmp_path_factory.mktemp("each"))
-    return project
-
-
-@pytest.fixture(scope="module")
-def together(tmp_path_factory: pytest.TempPathFactory) -> Project:
+def together(tmp_path_factory: pytest.TempPathFactory) -> Workflow:
     """Finished; one pretraining on all videos."""
-    project = finished(tmp_path_factory.mktemp("all"), pretrain_split="all")
+    project = prepared(tmp_path_factory.mktemp("all"), pretrain_split="all")
+    project.finish(TARGET)
     return project
 
 
-def changed(number: int, **values: str) -> Rows:
+def changed(number: int, **values: str) -> list[str]:
     """The table with other values in one row."""
-    names = ("name", "label", "first", "second", "group")
-    row = dict(zip(names, ROWS[number], strict=True)) | values
-    return [*ROWS[:number], tuple(row.values()), *ROWS[number + 1 :]]  # type: ignore[list-item]
+    row = dict(zip(("name", "label", "group", "first", "second"), ROWS[number].split(","), strict=True))
+    return [*ROWS[:number], ",".join((row | values).values()), *ROWS[number + 1 :]]
 
 
 #: of one split: two views, and their ensemble, by linear probe and retrieval, and by fine-tuning
-RANDOM = {"evaluate_features": 2 + 2, "ensemble": 2}
 JUDGED = {"evaluate_features": 4 + 4, "finetune": 2, "ensemble": 5}
 TRAINED = {"pretrain_stage1": 2, "pretrain_stage2": 1, "encoder": 2}
 END = {"summary": 1, "page": 1, TARGET: 1}
+BOTH_JUDGED = {name: 2 * count for name, count in JUDGED.items()}
+ONE_SPLIT = {"index": 2, "index_for_pretraining": 1, **TRAINED, "features": 2, **JUDGED, **END}
 
 
 def test_every_split_has_encoders_of_its_own(tmp_path: Path) -> None:
-    project = Project(tmp_path)
-    project.prepare()
+    project = prepared(tmp_path)
     plan = project.plan(TARGET)
-    output = project.run("--dry-run", "--printshellcmds", "pretrain_mine")
-    once = project.plan("pretrain_mine", "--config", yaml_of(document(pretrain_split="all")))
+    output = project.shown("pretrain_mine")
+    datasets = yaml.safe_dump(document(pretrain_split="all")["datasets"], default_flow_style=True).strip()
+    once = project.plan("pretrain_mine", "--config", f"datasets={datasets}")
     twice = {name: 2 * count for name, count in {**JUDGED, **TRAINED}.items()}
     tables = {"index": 4, "index_for_pretraining": 2}  # of all, of either, and of any split
     shards, random = {"extract": 4}, {"initialise": 2}
@@ -114,16 +92,12 @@ def test_every_split_has_encoders_of_its_own(tmp_path: Path) -> None:
     assert once == {"extract": 4, "index_for_pretraining": 1, **TRAINED, "pretrain_mine": 1}
 
 
-def yaml_of(config: dict[str, Any]) -> str:
-    return f"datasets={yaml.safe_dump(config['datasets'], default_flow_style=True).strip()}"
-
-
-def test_encoders_of_all_videos_are_trained_once(together: Project) -> None:
+def test_encoders_of_all_videos_are_trained_once(together: Workflow) -> None:
     folder = together.folder / "results" / "mine"
     assert not list(folder.glob("split*"))
     assert {path.name for path in folder.glob("pretraining*.csv")} == {"pretraining_all.csv"}
     assert len(list(folder.glob("evaluation/cocon/rgb/linear_split?.json"))) == 2
-    shown = together.run("--dry-run", "--printshellcmds", "--forcerun", "summary", "--", TARGET)
+    shown = together.shown("--forcerun", "summary", "--", TARGET)
     assert '--seen \'{"1":[16,16],"2":[16,16]}\'' in shown
 
 
@@ -133,27 +107,15 @@ def test_encoders_of_all_videos_are_trained_once(together: Project) -> None:
         # in split 2, what was tested is not: nothing of split 1, and no pretraining
         (changed(0, second="none"), {"index": 2, **JUDGED, **END}),
         # in split 2, one to learn from is left out
-        (
-            changed(8, second="none"),
-            {"index": 2, "index_for_pretraining": 1, **TRAINED, "features": 2, **JUDGED, **END},
-        ),
-        # in no split any more: features of all encoders are of one video less
-        (
-            changed(0, first="", second=""),
-            {
-                "index": 4,
-                "index_for_pretraining": 1,  # it was a training video of split 1
-                **TRAINED,
-                **{name: 2 * count for name, count in JUDGED.items()},
-                "features": 6,
-                **END,
-            },
-        ),
-        (changed(0, label="b"), {"index": 3, **{name: 2 * n for name, n in JUDGED.items()}, **END}),
+        (changed(8, second="none"), ONE_SPLIT),
+        # in no split any more: features of all encoders are of one video less; split 1 had learned from it
+        (changed(0, first="", second=""), ONE_SPLIT | BOTH_JUDGED | {"index": 4, "features": 6}),
+        (ROWS[::-1], {}),
+        (changed(0, label="b"), {"index": 3, **BOTH_JUDGED, **END}),
     ],
 )
-def test_a_change_of_one_split(each: Project, rows: Rows, plan: dict[str, int]) -> None:
-    assert each.after(rows) == plan
+def test_a_change_of_one_split(each: Workflow, rows: list[str], plan: dict[str, int]) -> None:
+    assert after(each, rows) == plan
 
 
 @pytest.mark.parametrize(
@@ -161,84 +123,43 @@ def test_a_change_of_one_split(each: Project, rows: Rows, plan: dict[str, int]) 
     [
         (changed(0, second="none"), {"index": 2, **JUDGED, **END}),
         (changed(8, first="none"), {"index": 2, **JUDGED, **END}),
-        (changed(0, label="b"), {"index": 3, **{name: 2 * n for name, n in JUDGED.items()}, **END}),
+        (changed(0, label="b"), {"index": 3, **BOTH_JUDGED, **END}),
     ],
 )
 def test_encoders_of_all_videos_do_not_depend_on_splits(
-    together: Project, rows: Rows, plan: dict[str, int]
+    together: Workflow, rows: list[str], plan: dict[str, int]
 ) -> None:
-    assert together.after(rows) == plan
+    assert after(together, rows) == plan
 
 
-def third_split(project: Project) -> None:
-    rows = [(*row, "train" if number % 2 else "test") for number, row in enumerate(ROWS)]
-    write_table(project.folder, rows, "video,label,split_1,split_2,group,split_3")
-
-
-def sorted_otherwise(project: Project) -> None:
-    two_splits(project.folder, ROWS[::-1])
-
-
-@pytest.mark.parametrize(
-    ("change", "plan"),
-    [
-        (sorted_otherwise, {}),
-        (
-            third_split,
-            {
-                "index": 2,
-                "index_for_pretraining": 1,
-                **TRAINED,
-                "features": 2,
-                **JUDGED,
-                **END,
-            },
-        ),
-    ],
-)
-def test_one_split_more(each: Project, change: Callable[[Project], None], plan: dict[str, int]) -> None:
-    change(each)
-    try:
-        assert each.plan(TARGET) == plan
-    finally:
-        two_splits(each.folder, ROWS)
+def test_one_split_more(each: Workflow) -> None:
+    rows = [f"{row},{'train' if number % 2 else 'test'}" for number, row in enumerate(ROWS)]
+    assert after(each, rows, f"{COLUMNS},split_3") == ONE_SPLIT
 
 
 def test_folds(tmp_path: Path) -> None:
-    project = Project(tmp_path)
-    project.prepare()
-    write_table(tmp_path, [(name, label, group) for name, label, _, _, group in ROWS], "video,label,group")
-    project.configure(document(folds="leave_one_group_out"))
-    plan = project.plan(TARGET)
+    plan = after(prepared(tmp_path, folds="leave_one_group_out"), VIDEOS, "label,group")
     assert (plan["pretrain_stage2"], plan["finetune"], plan["features"]) == (16, 32, 2 + 32)
-    project.configure(document(folds=4, pretrain_split="all", splits=["1", "3"]))
-    plan = project.plan(TARGET)
+    plan = after(prepared(tmp_path, folds=4, pretrain_split="all", splits=["1", "3"]), VIDEOS, "label,group")
     assert (plan["pretrain_stage2"], plan["finetune"], plan["features"]) == (1, 4, 4)
 
 
 def test_one_video_for_pretraining_only_is_common_to_all_folds(tmp_path: Path) -> None:
-    project = Project(tmp_path)
-    project.prepare()
-    more = [(f"more{n}", "", "train", "") for n in range(4)]
-    for name, *_ in more:
-        write_video(tmp_path, name)
-    rows = [(name, label, "", group) for name, label, _, _, group in ROWS]
-    write_table(tmp_path, [*rows, *more], "video,label,split,group")
-    project.configure(document(folds=4, pretrain_split="common"))
-    plan = project.plan(TARGET)
-    shown = project.run("--dry-run", "--printshellcmds", TARGET)
-    assert plan["pretrain_stage2"] == 1
+    project = prepared(tmp_path, folds=4, pretrain_split="common")
+    rows = [f"{video}," for video in VIDEOS] + [f"more{n},,,train" for n in range(4)]
+    write_table(tmp_path, rows, "label,group,split")
+    shown = project.shown(TARGET)
+    assert jobs_in(shown)["pretrain_stage2"] == 1
     assert "--split common" in shown
     assert "--seen '{}'" in shown
 
 
 def test_an_ablation_is_of_all_splits_and_seeds(tmp_path: Path) -> None:
-    project = Project(tmp_path)
-    project.prepare()
+    project = prepared(tmp_path)
     few = {"dataset": "mine", "seeds": 2, "pretrainings": ["random", "cpc_sync", "cmc"]}
     project.configure(document() | {"ablations": {"few": few}})
-    plan = project.plan("ablation_few")
-    shown = project.run("--dry-run", "--printshellcmds", "ablation_few")
+    shown = project.shown("ablation_few")
+    plan = jobs_in(shown)
     project.configure(document() | {"ablations": {"few": few | {"splits": ["2"]}}})
     second = project.plan("ablation_few")
     project.configure(document(pretrain_split="all") | {"ablations": {"few": few}})
@@ -257,9 +178,7 @@ def test_an_ablation_is_of_all_splits_and_seeds(tmp_path: Path) -> None:
 
 
 def test_an_ablation_of_a_split_that_is_not_there(tmp_path: Path) -> None:
-    project = Project(tmp_path)
-    project.prepare()
+    project = prepared(tmp_path)
     few = {"dataset": "mine", "pretrainings": ["random"], "splits": ["3"]}
     project.configure(document() | {"ablations": {"few": few}})
-    with pytest.raises(AssertionError, match="mine is not evaluated on a split '3'"):
-        project.plan("ablation_few")
+    assert "mine is not evaluated on a split '3'" in project.fail("--dry-run", "ablation_few")
