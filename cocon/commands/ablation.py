@@ -27,23 +27,28 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--metrics", nargs="+", metavar="JSON", help="metrics files, with their scores next to them"
     )
     source.add_argument("--show", type=Path, metavar="ABLATION", help="print the tables of an ablation")
-    add = parser.add_argument
-    add("--relations", nargs="*", default=[], metavar="JSON", help="output of `cocon relations`")
-    add("--neighbours", nargs="*", default=[], metavar="JSON", help="output of `cocon neighbours`")
-    add("--sizes", nargs="*", default=[], metavar="JSON", help="output of `cocon sizes`, by split")
-    add(
+    parser.add_argument(
+        "--relations", nargs="*", default=[], metavar="JSON", help="output of `cocon relations`"
+    )
+    parser.add_argument(
+        "--neighbours", nargs="*", default=[], metavar="JSON", help="output of `cocon neighbours`"
+    )
+    parser.add_argument(
+        "--sizes", nargs="*", default=[], metavar="JSON", help="output of `cocon sizes`, by split"
+    )
+    parser.add_argument(
         "--manifest",
         type=Path,
         help="table of the videos, for their groups: the bootstrap resamples whole groups",
     )
-    add(
+    parser.add_argument(
         "--seen",
         default="{}",
         help="by split, the numbers of test videos seen in pretraining and of all test videos: JSON or a "
         "file",
     )
-    add("--output", type=output_file, help="the .json to write (with --metrics)")
-    add("--csv", type=output_file, help="the .csv to write (with --metrics)")
+    parser.add_argument("--output", type=output_file, help="the .json to write (with --metrics)")
+    parser.add_argument("--csv", type=output_file, help="the .csv to write (with --metrics)")
 
 
 def run(args: argparse.Namespace) -> None:

@@ -3,27 +3,17 @@
 from __future__ import annotations
 
 import argparse
-import inspect
-from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
-from cocon.errors import ConfigError
 from cocon.files import output_file
 
 if TYPE_CHECKING:
     from cocon.config.schema import Config
     from cocon.config.schema.training import Workers
 
-T = TypeVar("T")
 _CONFIG = Path("config.yaml")
 _SHARDS = "folder with one folder of shards per view"
-
-
-def call(function: Callable[..., T], args: argparse.Namespace, /, **given: object) -> T:
-    """Call a function or a class; every parameter that is not given gets the option of its name."""
-    names = inspect.signature(function).parameters
-    return function(**given, **{name: getattr(args, name) for name in names if name not in given})
 
 
 def add_shards(parser: argparse.ArgumentParser, *, required: bool = True, help: str = _SHARDS) -> None:
@@ -97,23 +87,6 @@ def add_views_of_split(parser: argparse.ArgumentParser) -> None:
     add("--split", required=True, help="split whose test videos are compared")
     add("--seed", type=int, default=0, help="seed of the encoders, noted in the output")
     add("--output", required=True, type=output_file, help=".json")
-
-
-def parse_inputs(pairs: list[str], option: str) -> dict[str, Path]:
-    """``["rgb=a.npz", ...]``, given as the value of ``option``, as a mapping.
-
-    Raises:
-        ConfigError: A pair has no ``=``, or a view is given twice.
-    """
-    inputs: dict[str, Path] = {}
-    for pair in pairs:
-        view, equals, path = pair.partition("=")
-        if not (view and equals and path):
-            raise ConfigError(f"{option}: '{pair}' is not of the form VIEW=FILE", "for instance rgb=rgb.npz")
-        if view in inputs:
-            raise ConfigError(f"{option}: the view {view} is given twice", "keep one of the two")
-        inputs[view] = Path(path)
-    return inputs
 
 
 def _positive(text: str) -> int:

@@ -8,7 +8,6 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from cocon.commands.arguments import call
 from cocon.config.load import parse_settings
 from cocon.evaluation.run import evaluate_features
 from cocon.evaluation.settings import EvaluateSettings
@@ -32,4 +31,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Write the row of metrics, and the scores next to it."""
     settings = parse_settings(args.settings, EvaluateSettings)
-    call(evaluate_features, args, settings=settings.of(args.protocol), bootstrap=settings.bootstrap)
+    evaluate_features(
+        args.protocol,
+        manifest=args.manifest,
+        features=args.features,
+        split=args.split,
+        name=args.name,
+        settings=settings.of(args.protocol),
+        bootstrap=settings.bootstrap,
+        seed=args.seed,
+        output=args.output,
+    )

@@ -10,7 +10,7 @@ import argparse
 import logging
 from pathlib import Path
 
-from cocon.commands.arguments import add_shards, call
+from cocon.commands.arguments import add_shards
 from cocon.export.config import POOLINGS
 from cocon.files import output_folder
 
@@ -48,5 +48,15 @@ def run(args: argparse.Namespace) -> None:
     """Write the folder."""
     from cocon.export.write import ExportJob, export
 
-    config = export(call(ExportJob, args, checkpoints=args.encoders, pooling=args.embedding))
+    job = ExportJob(
+        checkpoints=args.encoders,
+        output=args.output,
+        shards=args.shards,
+        shard_count=args.shard_count,
+        pooling=args.embedding,
+        dataset=args.dataset,
+        summary=args.summary,
+        licence=args.licence,
+    )
+    config = export(job)
     log.info("%s: %s, %s", args.output, config.pretraining, ", ".join(config.views))

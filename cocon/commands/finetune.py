@@ -9,7 +9,7 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from cocon.commands.arguments import add_device, add_shards, call
+from cocon.commands.arguments import add_device, add_shards
 from cocon.config.load import parse_settings
 from cocon.files import output_file, output_folder
 from cocon.registry.protocols import FRAMES, PROTOCOLS, described, that_read
@@ -44,6 +44,19 @@ def run(args: argparse.Namespace) -> None:
     from cocon.evaluation.settings import FinetuneSettings
     from cocon.training.devices import world
 
-    job = call(FinetuneJob, args, settings=parse_settings(args.settings, FinetuneSettings))
+    job = FinetuneJob(
+        manifest=args.manifest,
+        shards=args.shards,
+        shard_count=args.shard_count,
+        view=args.view,
+        checkpoint=args.checkpoint,
+        split=args.split,
+        output=args.output,
+        state=args.state,
+        settings=parse_settings(args.settings, FinetuneSettings),
+        seed=args.seed,
+        protocol=args.protocol,
+        name=args.name,
+    )
     with world(args.device, args.threads) as process:
         PROTOCOLS[args.protocol].load()(job, process.device)

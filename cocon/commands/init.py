@@ -11,11 +11,12 @@ from cocon.registry.views import VIEWS
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Arguments of ``cocon init``."""
-    add = parser.add_argument
-    add("--views", nargs="+", choices=tuple(VIEWS), required=True)
-    add("--output-dir", type=output_folder, required=True, help="folder for <view>.safetensors")
-    add("--settings", default="{}", help="JSON or a file: clip, network")
-    add("--seed", type=int, default=0)
+    parser.add_argument("--views", nargs="+", choices=tuple(VIEWS), required=True)
+    parser.add_argument(
+        "--output-dir", type=output_folder, required=True, help="folder for <view>.safetensors"
+    )
+    parser.add_argument("--settings", default="{}", help="JSON or a file: clip, network")
+    parser.add_argument("--seed", type=int, default=0)
 
 
 def run(args: argparse.Namespace) -> None:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import argparse
 
-from cocon.commands.arguments import add_views_of_split, call, parse_inputs
+from cocon.commands.arguments import add_views_of_split
+from cocon.commands.ensemble import parse_inputs
 from cocon.text.terminal import say
 
 
@@ -17,7 +18,13 @@ def run(args: argparse.Namespace) -> None:
     """Write the figures of each view and print them."""
     from cocon.evaluation.run import evaluate_likeness
 
-    found = call(evaluate_likeness, args, features=parse_inputs(args.features, "--features"))
+    found = evaluate_likeness(
+        args.manifest,
+        parse_inputs(args.features, "--features"),
+        split=args.split,
+        seed=args.seed,
+        output=args.output,
+    )
     for view, of_view in found.items():
         if of_view.share is None or of_view.chance is None:
             say(f"{view}: no two test videos of one class can be compared")

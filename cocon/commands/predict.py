@@ -8,7 +8,8 @@ from __future__ import annotations
 import argparse
 import logging
 
-from cocon.commands.arguments import add_inference, add_shards, call, parse_inputs
+from cocon.commands.arguments import add_inference, add_shards
+from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.files import output_file
@@ -38,9 +39,15 @@ def run(args: argparse.Namespace) -> None:
     from cocon.training.devices import world
 
     with world(args.device, args.threads) as process:
-        classifiers = parse_inputs(args.classifiers, "--classifiers")
-        weights = dict(parse_settings(args.settings, EnsembleSettings).ensemble.items())
-        found = call(predict, args, classifiers=classifiers, weights=weights, device=process.device)
+        found = predict(
+            parse_inputs(args.classifiers, "--classifiers"),
+            args.shards,
+            dict(parse_settings(args.settings, EnsembleSettings).ensemble.items()),
+            device=process.device,
+            batch_size=args.batch_size,
+            workers=args.workers,
+            shard_count=args.shard_count,
+        )
     write_predictions(args.output, found)
     if found.left_out:
         names = ", ".join(found.left_out[:5])

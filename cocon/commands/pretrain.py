@@ -10,7 +10,7 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from cocon.commands.arguments import add_device, add_shards, call
+from cocon.commands.arguments import add_device, add_shards
 from cocon.config.load import parse_settings
 from cocon.files import output_file, output_folder
 from cocon.registry.pretrainings import PRESETS
@@ -42,8 +42,22 @@ def run(args: argparse.Namespace) -> None:
     from cocon.training.pretrain import pretrain
     from cocon.training.pretrain_job import PretrainJob, PretrainSettings
 
-    settings = parse_settings(args.settings, PretrainSettings)
-    job = call(PretrainJob, args, output=args.output_dir, settings=settings)
+    job = PretrainJob(
+        manifest=args.manifest,
+        shards=args.shards,
+        shard_count=args.shard_count,
+        split=args.split,
+        views=args.views,
+        stage=args.stage,
+        preset=args.preset,
+        init=args.init,
+        output=args.output_dir,
+        log=args.log,
+        state=args.state,
+        settings=parse_settings(args.settings, PretrainSettings),
+        seed=args.seed,
+        resume=args.resume,
+    )
     job.check()
     with world(args.device, args.threads) as processes:
         pretrain(job, processes)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import argparse
 
-from cocon.commands.arguments import add_views_of_split, call, parse_inputs
+from cocon.commands.arguments import add_views_of_split
+from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
 from cocon.evaluation.settings import RelationsSettings
 from cocon.text.terminal import say
@@ -20,7 +21,12 @@ def run(args: argparse.Namespace) -> None:
     """Write the relations and print how many classes agree."""
     from cocon.evaluation.run import evaluate_relations
 
-    features = parse_inputs(args.features, "--features")
-    settings = parse_settings(args.settings, RelationsSettings).relations
-    found = call(evaluate_relations, args, features=features, settings=settings)
+    found = evaluate_relations(
+        args.manifest,
+        parse_inputs(args.features, "--features"),
+        split=args.split,
+        settings=parse_settings(args.settings, RelationsSettings).relations,
+        seed=args.seed,
+        output=args.output,
+    )
     say(f"{found.agreeing} of {len(found.classes)} classes agree ({found.chance:.1f} by chance)")
