@@ -106,6 +106,9 @@ VARIANTS = {
     "flips": Variant(False, 600, changes={"augmentation": FLIPS}),
     "muon": Variant(False, 450, changes={"augmentation": FLIPS, "optimiser": "muon"}),
     "earned": Variant(False, 600, "earned", {"augmentation": FLIPS, "loss": {"cooperation": 20}}),
+    "muon_earned": Variant(
+        False, 450, "earned", {"augmentation": FLIPS, "optimiser": "muon", "loss": {"cooperation": 20}}
+    ),
     "start": Variant(True, 0),
     "start_cmc": Variant(True, 200),
     "start_sync": Variant(True, 200, "sync", {"loss": {"cooperation": 10}}),

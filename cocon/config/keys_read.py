@@ -167,6 +167,7 @@ def shown_in_report(recipe: Recipe, views: Sequence[str]) -> Document:
         shown = merged(shown, own if name in evaluation.own else {name: part})
     if len(views) > 1:
         shown["ensemble"] = {view: w for view, w in evaluation.ensemble.items() if view in views}
+        shown["relations"] = values_of(evaluation.relations)
     crops = {view: size for view, size in recipe.clip.crop.items() if view in views}
     extraction = recipe.extraction.in_use(views)
     network = recipe.network.model_dump(mode="json", by_alias=True, exclude_defaults=True)

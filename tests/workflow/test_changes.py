@@ -196,7 +196,9 @@ def of_evaluation(path: str) -> dict[str, int]:
             return follows(summary=True) | {"ensemble": 2 * len(PRETRAININGS)}
         case "bootstrap":
             return follows(linear=True, retrieval=True, finetune=True)
-    return NOTHING  # protocols that are not used, relations that no ablation asks for
+        case "relations":
+            return {"page": 1, TARGET: 1}
+    return NOTHING  # protocols that are not used
 
 
 def of_jobs(path: str) -> dict[str, int]:
