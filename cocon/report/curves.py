@@ -91,7 +91,7 @@ def section(inputs: Inputs) -> CurvesSection:
     page = CurvesSection("curves", "Curves of training", "Curves")
     folder = inputs.pretrained
     stage1: dict[str, Lines] = {}
-    for path in sorted((folder / "stage1").glob("*.log.jsonl")):
+    for path in sorted((folder / "stage1").glob("[!.]*.log.jsonl")):
         with page.on_failure(f"The log {path} cannot be read"):
             _read_log(path, stage1, view=path.name.removesuffix(".log.jsonl"))
     stage1.pop("loss", None)  # a single term: the same as L_cpc

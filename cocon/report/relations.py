@@ -73,7 +73,7 @@ def section(inputs: Inputs) -> RelationsSection:
             "another there, and the views agree about none."
         )
     page.rows, page.tree = _rows(found), _tree(inputs, found)
-    for name in order_pretrainings({path.name for path in (inputs.results / "features").glob("*")}):
+    for name in order_pretrainings({path.name for path in (inputs.results / "features").glob("[!.]*")}):
         try:
             same = name == inputs.pretraining
             other = found if same else relate(split, _tables(inputs, name, page.views), settings)

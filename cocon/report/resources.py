@@ -99,7 +99,7 @@ def read_benchmarks(folder: Path) -> list[JobCost]:
     Snakemake writes ``-`` or ``NA`` where a job was too short to be measured; that counts as 0.
     """
     jobs = []
-    for path in sorted(folder.rglob("*.tsv")):
+    for path in sorted(folder.rglob("[!.]*.tsv")):
         parts = path.relative_to(folder).with_suffix("").parts
         try:
             with path.open(newline="", encoding="utf-8", errors="replace") as handle:
@@ -148,9 +148,9 @@ def _storage(inputs: Inputs) -> list[Storage]:
         videos = sum(row.usable for row in inputs.tables[view].values())
         entries.append(Storage(f"shards, {view}", len(sizes), sum(sizes), sum(sizes) / max(1, videos)))
     for name, pattern in (
-        ("checkpoints", "pretrain/*/*.safetensors"),
-        ("features", "features/*/*.h5"),
-        ("scores", "evaluation/**/*.npz"),
+        ("checkpoints", "pretrain/*/[!.]*.safetensors"),
+        ("features", "features/*/[!.]*.h5"),
+        ("scores", "evaluation/**/[!.]*.npz"),
     ):
         paths = (path for folder in folders(inputs.results) for path in folder.glob(pattern))
         sizes = [path.stat().st_size for path in paths]

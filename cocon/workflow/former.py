@@ -40,7 +40,7 @@ def take_over(records: Records, dataset: str, metadata: Path) -> None:
         for output, (settings, end, written) in _noted(metadata, folder).items():
             path = records.path(os.path.relpath(output, records.root))
             write_record(path, {"at": end, "files": [output], "with": settings}, written)
-        for shard in folder.glob("shards/*/*.h5"):
+        for shard in folder.glob("shards/*/[!.]*.h5"):
             if not shard.with_name(f".{shard.stem}.last").exists():
                 remember(shard)
         (folder / FOLDER).mkdir(exist_ok=True)

@@ -684,3 +684,11 @@ def test_damaged_scores_are_a_sentence(results: Path, inputs: Inputs, tmp_path: 
     (tmp_path / name).write_bytes(content[: len(content) // 2])
     page = confusion.section(dataclasses.replace(inputs, results=tmp_path))
     assert any("linear_split1.npz is not a file of scores" in sentence for sentence in page.missing)
+
+
+def test_what_macos_puts_beside_files_is_passed_over(results: Path, inputs: Inputs, tmp_path: Path) -> None:
+    copied = dataclasses.replace(inputs, results=shutil.copytree(results, tmp_path / "copy"))
+    before = resources.section(copied), relations.section(copied).missing
+    for path in list(copied.results.rglob("*")):
+        path.with_name(f"._{path.name}").write_bytes(b"\0\5\x16\7\xff")
+    assert (resources.section(copied), relations.section(copied).missing) == before
