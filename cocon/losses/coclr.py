@@ -7,25 +7,16 @@ momentum encoder: Wang et al. 2020, "Cross-batch memory for embedding learning",
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 import torch
 from torch import Tensor
 
 from cocon.config.schema import Loss
-from cocon.losses.clip_vectors import ClipQueue, ClipVectors
-from cocon.losses.nce import batch_masks, multi_instance_loss
-from cocon.machine.distributed import gather_together
+from cocon.losses.clip_vectors import ClipVectors
+from cocon.losses.nce import batch_masks, multi_instance_loss, nce_term
 
 
-def coclr_loss(
-    h: Mapping[str, Tensor],
-    videos_B: Tensor,
-    queue: ClipQueue | None,
-    temperature: float,
-    nearest: int,
-) -> dict[str, tuple[Tensor, Tensor]]:
-    """The cross-entropy of a clip's similarity to its positives, per view.
+def coclr_term(clips: ClipVectors, loss: Loss) -> dict[str, tuple[Tensor, Tensor]]:
+    """The cross-entropy of a clip's similarity to its positives, per view; a term of kind ``CLIPS``.
 
     The candidates are the other clips of the batch of all processes, with gradient, and the clips of the
     queue, without. The positives of a clip are those of its video, and for every other view the ``nearest``
@@ -33,32 +24,18 @@ def coclr_loss(
     Without a queue this is L_nce.
 
     Args:
-        h: one vector per clip (B, D) by view, L2-normalised.
-        videos_B: ``int64``, equal for clips of one video; every video has two clips or more.
-        queue: clips of past batches; None: there are none.
-        temperature: tau, > 0.
-        nearest: K; 0: no mining from other views.
+        clips: every video has two or more; without ``mining`` other views find no positives.
+        loss: ``contrast_temperature`` is tau, ``nearest`` is K.
 
     Returns:
         By view the loss, a mean over this process's clips, and the fraction of clips whose nearest candidate
         is a positive (no gradient).
-
-    Raises:
-        ValueError: if the temperature is not positive.
     """
-    everyone = gather_together({"videos": videos_B} | {("h", view): h_BD for view, h_BD in h.items()})
-    all_h = {view: everyone["h", view] for view in h}
-    return _of_clips(ClipVectors(h, videos_B, all_h, everyone["videos"], queue), temperature, nearest)
-
-
-def _of_clips(clips: ClipVectors, temperature: float, nearest: int) -> dict[str, tuple[Tensor, Tensor]]:
     h, queue = clips.h, clips.queue
-    positive_BC, counted_BC = batch_masks(clips.videos_B, clips.videos_C)
     if queue is None:
-        return {
-            view: multi_instance_loss(h_BD, clips.everyone[view], positive_BC, counted_BC, temperature)
-            for view, h_BD in h.items()
-        }
+        return nce_term(clips, loss)
+    nearest = loss.nearest if clips.mining else 0
+    positive_BC, counted_BC = batch_masks(clips.videos_B, clips.videos_C)
     filled_Q, same_BQ = queue.filled(), clips.videos_B[:, None] == queue.videos_Q
     others_BQ = filled_Q & ~same_BQ
     counted = torch.cat([counted_BC, filled_Q.expand_as(same_BQ)], 1)
@@ -69,13 +46,9 @@ def _of_clips(clips: ClipVectors, temperature: float, nearest: int) -> dict[str,
         for other in found:
             if other != view:
                 positive_BQ |= found[other]
-        result[view] = multi_instance_loss(
-            h_BD,
-            torch.cat([clips.everyone[view], queue.of(view)]),
-            torch.cat([positive_BC, positive_BQ], 1),
-            counted,
-            temperature,
-        )
+        candidates = torch.cat([clips.everyone[view], queue.of(view)])
+        positive = torch.cat([positive_BC, positive_BQ], 1)
+        result[view] = multi_instance_loss(h_BD, candidates, positive, counted, loss.contrast_temperature)
     return result
 
 
@@ -85,9 +58,3 @@ def nearest_clips(h_BD: Tensor, queue_QD: Tensor, allowed_BQ: Tensor, nearest: i
     cosines_BQ = (h_BD @ queue_QD.t()).masked_fill(~allowed_BQ, -torch.inf)
     highest_BK, found_BK = cosines_BQ.topk(min(nearest, len(queue_QD)))
     return torch.zeros_like(allowed_BQ).scatter_(1, found_BK, highest_BK.isfinite())
-
-
-def coclr_term(clips: ClipVectors, loss: Loss) -> dict[str, tuple[Tensor, Tensor]]:
-    """L_coclr and its accuracy in every view, as a term of kind ``CLIPS``."""
-    nearest = loss.nearest if clips.mining else 0
-    return _of_clips(clips, loss.contrast_temperature, nearest)

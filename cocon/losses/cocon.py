@@ -136,11 +136,10 @@ class CoConLoss:
                     terms[f"accuracy/{view}"] = accuracy
             if self.queue is not None and keep:
                 self.queue.add(all_h, all_videos)
-        if self.of_pairs:
-            for a, b in combinations(outputs, 2):
-                for name in self.of_pairs:
-                    value = self._compute[name](everyone["instances", a], everyone["instances", b], self.loss)
-                    add(name, f"{a}-{b}", value)
+        for a, b in combinations(outputs, 2):
+            for name in self.of_pairs:
+                value = self._compute[name](everyone["instances", a], everyone["instances", b], self.loss)
+                add(name, f"{a}-{b}", value)
         values = torch.stack(parts)
         return LossTerms((values * constant(tuple(weights), values.device, values.dtype)).sum(), terms)
 

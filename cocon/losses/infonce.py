@@ -9,7 +9,7 @@ from __future__ import annotations
 from torch import Tensor
 
 from cocon.config.schema import Loss
-from cocon.losses.cross_entropy import matching_cross_entropy
+from cocon.losses.cpc import matching_cross_entropy
 from cocon.losses.instances import check_instances
 
 

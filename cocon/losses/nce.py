@@ -11,11 +11,11 @@ from torch import Tensor
 
 from cocon.config.schema import Loss
 from cocon.losses.clip_vectors import ClipVectors
-from cocon.machine.distributed import gather_together, rank_and_world_size
+from cocon.machine.distributed import rank_and_world_size
 
 
-def nce_loss(h_BD: Tensor, videos_B: Tensor, temperature: float) -> tuple[Tensor, Tensor]:
-    """Cross-entropy of each clip's similarity to the other clips of its video.
+def nce_term(clips: ClipVectors, loss: Loss) -> dict[str, tuple[Tensor, Tensor]]:
+    """Cross-entropy of each clip's similarity to the other clips of its video; a term of kind ``CLIPS``.
 
     - log(sum over positives p of exp(h_i . h_p / tau) / sum over j != i of exp(h_i . h_j / tau)), a mean
     over this process's clips; j runs over the clips of all processes, positives are those of the same
@@ -23,19 +23,17 @@ def nce_loss(h_BD: Tensor, videos_B: Tensor, temperature: float) -> tuple[Tensor
     ln((C - 1) / positives) of C clips.
 
     Args:
-        h_BD: one vector per clip, L2-normalised.
-        videos_B: ``int64``, equal for clips of one video; every video has two clips or more.
-        temperature: tau, > 0.
+        clips: every video has two or more.
+        loss: ``contrast_temperature`` is tau.
 
     Returns:
-        The loss, and the fraction of clips whose nearest candidate is a positive (no gradient).
-
-    Raises:
-        ValueError: if the temperature is not positive.
+        By view the loss, and the fraction of clips whose nearest candidate is a positive (no gradient).
     """
-    everyone = gather_together({"h": h_BD, "videos": videos_B})
-    masks = batch_masks(videos_B, everyone["videos"])
-    return multi_instance_loss(h_BD, everyone["h"], *masks, temperature)
+    masks = batch_masks(clips.videos_B, clips.videos_C)
+    return {
+        view: multi_instance_loss(h_BD, clips.everyone[view], *masks, loss.contrast_temperature)
+        for view, h_BD in clips.h.items()
+    }
 
 
 def batch_masks(videos_B: Tensor, videos_C: Tensor) -> tuple[Tensor, Tensor]:
@@ -62,23 +60,9 @@ def multi_instance_loss(
 
     Returns:
         The loss, and the fraction of queries whose highest counted score is a positive.
-
-    Raises:
-        ValueError: if the temperature is not positive.
     """
-    if temperature <= 0:
-        raise ValueError(f"the temperature must be positive, not {temperature}")
     scores_RC = (queries_RD @ candidates_CD.t() / temperature).masked_fill(~counted_RC, -torch.inf)
     positives_RC = scores_RC.masked_fill(~positive_RC, -torch.inf)
     hits_R = positive_RC.gather(1, scores_RC.argmax(1, keepdim=True))
     loss = (scores_RC.logsumexp(1) - positives_RC.logsumexp(1)).mean()
     return loss, hits_R.to(loss.dtype).mean()
-
-
-def nce_term(clips: ClipVectors, loss: Loss) -> dict[str, tuple[Tensor, Tensor]]:
-    """L_nce and its accuracy in every view, as a term of kind ``CLIPS``."""
-    masks = batch_masks(clips.videos_B, clips.videos_C)
-    return {
-        view: multi_instance_loss(h_BD, clips.everyone[view], *masks, loss.contrast_temperature)
-        for view, h_BD in clips.h.items()
-    }

@@ -14,8 +14,27 @@ from cocon.config.schema import Network
 from cocon.errors import ConfigError
 from cocon.models.conv_gru import ConvGRU
 from cocon.models.encoder import EncoderNetwork, build_encoder
-from cocon.models.predictor import Predictor
 from cocon.registry.views import VIEWS
+
+
+class Predictor(nn.Module):
+    """The predictor phi: from the state of the aggregator to the features of the next block.
+
+    Two 1x1 convolutions with a ReLU between them, written as linear layers on rows of locations.
+    """
+
+    def __init__(self, features: int) -> None:
+        super().__init__()
+        self.hidden = nn.Linear(features, features)
+        self.output = nn.Linear(features, features)
+        for layer in (self.hidden, self.output):
+            nn.init.orthogonal_(layer.weight)
+            nn.init.zeros_(layer.bias)
+
+    def forward(self, h_RD: Tensor) -> Tensor:
+        """State (R, D) to predicted features (R, D), L2-normalised over D."""
+        prediction: Tensor = self.output(F.relu(self.hidden(h_RD)))
+        return F.normalize(prediction, dim=1)
 
 
 class ViewNetwork(nn.Module):

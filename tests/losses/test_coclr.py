@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import math
+from typing import Any
 
 import pytest
 import torch
@@ -8,8 +9,8 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from cocon.config.schema import Loss
-from cocon.losses.clip_vectors import ClipQueue
-from cocon.losses.coclr import coclr_loss, nearest_clips
+from cocon.losses.clip_vectors import ClipQueue, ClipVectors
+from cocon.losses.coclr import coclr_term, nearest_clips
 from cocon.losses.cocon import CoConLoss
 from tests.losses.test_nce import dot
 
@@ -25,6 +26,11 @@ def queue_of(h: dict[str, Tensor], videos: list[int]) -> ClipQueue:
     queue = ClipQueue(VIEWS, FEATURES, SIZE).double()
     queue.add(h, torch.tensor(videos))
     return queue
+
+
+def coclr_loss(h: dict[str, Tensor], videos: Tensor, queue: ClipQueue, tau: float, nearest: int) -> Any:
+    clips = ClipVectors(h, videos, h, videos, queue, mining=nearest > 0)
+    return coclr_term(clips, Loss(contrast_temperature=tau, nearest=nearest or 1))
 
 
 def reference(

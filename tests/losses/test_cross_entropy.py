@@ -10,9 +10,8 @@ from torch import Tensor
 from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils._pytree import tree_leaves
 
-from cocon.losses import cross_entropy
-from cocon.losses.cpc import cpc_loss
-from cocon.losses.cross_entropy import matching_cross_entropy
+from cocon.losses import cpc
+from cocon.losses.cpc import cpc_loss, matching_cross_entropy
 
 
 def unit(rows: int, features: int, dtype: torch.dtype = torch.float64) -> Tensor:
@@ -37,7 +36,7 @@ def reference(queries: Tensor, candidates: Tensor, temperature: float, first: in
 @pytest.fixture(params=[1, 7, 10**6])
 def _slices(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """A row at a time, a row at a time because a row is longer, all at once."""
-    monkeypatch.setattr(cross_entropy, "SLICE", request.param)
+    monkeypatch.setattr(cpc, "SLICE", request.param)
 
 
 @pytest.mark.usefixtures("_slices")
@@ -116,7 +115,7 @@ def test_no_matrix_of_scores_at_the_size_of_several_gpus() -> None:
     p, z = (F.normalize(torch.randn(64, 3, 32, 4, 4), dim=2).requires_grad_() for _ in range(2))
     with Largest() as largest:
         cpc_loss(p, z, 0.005)[0].backward()
-    assert largest.elements <= cross_entropy.SLICE < 3072**2 / 8
+    assert largest.elements <= cpc.SLICE < 3072**2 / 8
     with Largest() as usual:
         F.cross_entropy(torch.randn(3072, 32) @ torch.randn(32, 3072), torch.arange(3072))
     assert usual.elements == 3072**2

@@ -8,9 +8,9 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from cocon.config.schema import Loss
-from cocon.losses.clip_vectors import clip_features
+from cocon.losses.clip_vectors import ClipVectors, clip_features
 from cocon.losses.cocon import CoConLoss
-from cocon.losses.nce import nce_loss
+from cocon.losses.nce import nce_term
 
 SETTINGS = Loss(contrast_temperature=0.3)
 VIDEOS = ["a", "b", "a", "b", "c", "c"]
@@ -74,6 +74,11 @@ def test_views_do_not_see_each_other_and_nothing_is_predicted() -> None:
     assert p.grad is None
 
 
+def nce_loss(h_BD: Tensor, videos_B: Tensor, temperature: float) -> tuple[Tensor, Tensor]:
+    clips = ClipVectors({"rgb": h_BD}, videos_B, {"rgb": h_BD}, videos_B)
+    return nce_term(clips, Loss(contrast_temperature=temperature))["rgb"]
+
+
 def test_closed_forms() -> None:
     """Five other clips, one of them of the video: chance when all are alike, nearly 0 when videos differ."""
     videos_B = torch.tensor([0, 0, 1, 1, 2, 2])
@@ -102,5 +107,5 @@ def test_every_clip_needs_another_of_its_video(videos: list[str]) -> None:
 
 
 def test_rejects_a_temperature_of_zero() -> None:
-    with pytest.raises(ValueError, match="positive"):
+    with pytest.raises(ValueError, match="greater than 0"):
         nce_loss(torch.ones(2, 1), torch.zeros(2), 0)

@@ -3,7 +3,7 @@ from __future__ import annotations
 import torch
 import torch.nn.functional as F
 
-from cocon.models.predictor import Predictor
+from cocon.models.network import Predictor
 
 
 def test_two_layers_then_unit_length() -> None:
