@@ -105,14 +105,12 @@ class Augmenter:
             draws = self._draw(len(x), x.shape[1], view, generator)
             drawn |= {(view, name): values for name, values in draws.items()}
         there = sent_together(drawn, device)
-        return {
-            view: self._apply(
-                x.to(device, non_blocking=True),
-                view,
-                {name: v for (of, name), v in there.items() if of == view},
-            )
-            for view, x in views.items()
-        }
+        result = {}
+        for view, x in views.items():
+            draws = {name: values for (of, name), values in there.items() if of == view}
+            x = x.to(device, non_blocking=True)
+            result[view] = way_on(x.device)(x, view, draws, self.clip)
+        return result
 
     def _draw(self, clips: int, frames: int, view: str, generator: torch.Generator) -> dict[str, Tensor]:
         """The random numbers for one view of a batch: a float32 per clip or frame and kind, on the CPU."""
@@ -141,9 +139,6 @@ class Augmenter:
                 if settings.hue:
                     draws["hue"] = spread(settings.hue)
         return {name: values.float() for name, values in draws.items()}
-
-    def _apply(self, x_u8_BTCHW: Tensor, view: str, draws: Mapping[str, Tensor]) -> Tensor:
-        return way_on(x_u8_BTCHW.device)(x_u8_BTCHW, view, draws, self.clip)
 
 
 def by_operations(x_u8_BTCHW: Tensor, view: str, draws: Mapping[str, Tensor], clip: Clip) -> Tensor:

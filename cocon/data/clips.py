@@ -155,7 +155,8 @@ class ClipDataset(Dataset[Clips]):
             part_THWC = scaled(crop.of(frames_FHWC)[rows], size)
             if VIEWS[view].content == "vectors" and (crop.height, crop.width) != (size, size):
                 part_THWC = rescale_vectors(part_THWC, view, crop, size)
-            views[view] = _to_tensor(part_THWC)
+            # The channels stay last in memory, as stored; collation keeps that.
+            views[view] = torch.from_numpy(np.ascontiguousarray(part_THWC)).permute(0, 3, 1, 2)
         return Clips(video_id, views)
 
     def _crop(
@@ -213,20 +214,9 @@ def read_windows(
     info = shards.videos[video_id]
     windows_WT = np.stack(eval_windows(info.frames, clip)[part])
     needed, rows = np.unique(windows_WT, return_inverse=True)
-    crops = five_crops if corners else _centre_only
     frames_FHWC = shards.read(video_id, needed)
-    parts = [
-        crop.of(frames_FHWC)[rows.reshape(windows_WT.shape)]
-        for crop in crops(info.height, info.width, crop_size(clip, view))
-    ]
+    sizes = info.height, info.width, crop_size(clip, view)
+    crops = five_crops(*sizes) if corners else [centre_crop(*sizes)]
+    parts = [crop.of(frames_FHWC)[rows.reshape(windows_WT.shape)] for crop in crops]
     windows_WTHWC = np.concatenate(parts) if corners else parts[0]
     return np.ascontiguousarray(windows_WTHWC.transpose(0, 1, 4, 2, 3))
-
-
-def _centre_only(height: int, width: int, size: int) -> list[Crop]:
-    return [centre_crop(height, width, size)]
-
-
-def _to_tensor(frames_THWC: np.ndarray) -> Tensor:
-    # The channels stay last in memory, as stored; collation keeps that.
-    return torch.from_numpy(np.ascontiguousarray(frames_THWC)).permute(0, 3, 1, 2)

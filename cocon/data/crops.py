@@ -110,7 +110,5 @@ def content_map(frames_THWC: np.ndarray, view: str) -> np.ndarray:
 
 def best_crop(frames_THWC: np.ndarray, view: str, crops: list[Crop]) -> Crop:
     """The crop with the most content per pixel (the first among equals): for views that are mostly empty."""
-    if len(crops) == 1:
-        return crops[0]
     content_1HW = content_map(frames_THWC, view)[None]
     return crops[int(np.argmax([crop.of(content_1HW).mean() for crop in crops]))]

@@ -9,6 +9,7 @@ import math
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Generic, TypeVar
 
@@ -59,6 +60,7 @@ def steps_per_epoch(videos: int, batch_size: int, *, accumulate: int = 1, size: 
     return math.ceil(batches_per_epoch(videos, batch_size, size) / accumulate)
 
 
+@dataclass
 class EpochBatches(Sampler[list[Key]]):
     """Batches of keys for :class:`~cocon.data.clips.ClipDataset`, a new random order in every epoch.
 
@@ -85,29 +87,27 @@ class EpochBatches(Sampler[list[Key]]):
         DatasetError: when there are too few videos for one batch.
     """
 
-    def __init__(
-        self, videos: int, batch_size: int, *, seed: int, rank: int = 0, size: int = 1, per_video: int = 1
-    ) -> None:
-        self._videos = videos
-        self._batch_size = batch_size
-        self._seed = seed
-        self._rank = rank
-        self._size = size
-        self._per_video = per_video
-        self.epoch = 0
-        self.first = 0
-        self.steps = batches_per_epoch(videos, batch_size, size)
+    videos: int
+    batch_size: int
+    seed: int
+    rank: int = 0
+    size: int = 1
+    per_video: int = 1
+
+    def __post_init__(self) -> None:
+        self.epoch = self.first = 0
+        self.steps = batches_per_epoch(self.videos, self.batch_size, self.size)
 
     def __len__(self) -> int:
         return self.steps - self.first
 
     def __iter__(self) -> Iterator[list[Key]]:
-        pass_, part = divmod(self.epoch, self._per_video)
-        order = np.random.default_rng([self._seed, pass_]).permutation(self._videos).tolist()
-        share = self._batch_size // self._per_video
+        pass_, part = divmod(self.epoch, self.per_video)
+        order = np.random.default_rng([self.seed, pass_]).permutation(self.videos).tolist()
+        share = self.batch_size // self.per_video
         for step in range(part * self.steps + self.first, (part + 1) * self.steps):
-            begin = (step * self._size + self._rank) * share
-            yield _keys(self.epoch, order[begin : begin + share], self._per_video)
+            begin = (step * self.size + self.rank) * share
+            yield _keys(self.epoch, order[begin : begin + share], self.per_video)
 
 
 def shares(videos: int, size: int) -> bool:
@@ -168,7 +168,7 @@ class Loader(Generic[ItemT]):
         self._loader: DataLoader[Any] = DataLoader(
             _Careful(dataset),
             **chosen,
-            collate_fn=_Collate(collate),
+            collate_fn=functools.partial(_collated, collate),
             num_workers=workers,
             persistent_workers=workers > 0 and batches is not None and not once,
             prefetch_factor=_PREFETCHED if workers else None,
@@ -185,8 +185,8 @@ class Loader(Generic[ItemT]):
         """
         with workers_watched():
             for batch in self._loader:
-                if isinstance(batch, _Failure):
-                    raise batch.error
+                if isinstance(batch, CoConError):
+                    raise batch
                 yield batch
 
 
@@ -227,7 +227,8 @@ def number_of_workers(
         WorkerError: what as many workers as are wanted load in advance does not fit into the free space of
             /dev/shm, and fewer will not do.
     """
-    workers = _automatic(device) if wanted == "auto" else wanted
+    automatic = min(torch.get_num_threads() - 1, MOST_WORKERS) if device.type == "cuda" else 0
+    workers = automatic if wanted == "auto" else wanted
     if not workers or not _SHARED_MEMORY.is_dir():
         return workers
     each = item_bytes * _PREFETCHED * int(os.environ.get("LOCAL_WORLD_SIZE", "1"))
@@ -244,10 +245,6 @@ def number_of_workers(
     fitting = int(free // each)
     log.warning("%s; %d are used. A container can have more (docker run --shm-size=8g)", message, fitting)
     return fitting
-
-
-def _automatic(device: torch.device) -> int:
-    return min(torch.get_num_threads() - 1, MOST_WORKERS) if device.type == "cuda" else 0
 
 
 def clip_bytes(clip: Clip, views: Iterable[str]) -> int:
@@ -267,15 +264,8 @@ def _begin(level: int, number: int) -> None:
     log.debug("worker %d is process %d", number, os.getpid())
 
 
-class _Failure:
-    """Stands for a batch that failed to load; PyTorch would turn the error's message into a traceback."""
-
-    def __init__(self, error: CoConError) -> None:
-        self.error = error
-
-
 class _Careful(Dataset[Any]):
-    """A data set that returns its errors."""
+    """A data set that returns its errors; PyTorch would turn their messages into tracebacks."""
 
     def __init__(self, dataset: Dataset[Any]) -> None:
         self.dataset = dataset
@@ -287,33 +277,26 @@ class _Careful(Dataset[Any]):
         try:
             return self.dataset[key]
         except CoConError as error:
-            return _Failure(error)
+            return error
 
 
-class _Collate:
-    """Collates, unless an item failed, and moves the result into shared memory.
+def _collated(collate: Callable[[Any], Any], items: Any) -> Any:
+    """Collate, unless an item failed, and move the result into shared memory.
 
     PyTorch would move it in a thread whose errors are lost, and the run would hang.
     """
-
-    def __init__(self, collate: Callable[[Any], Any]) -> None:
-        self.collate = collate
-
-    def __call__(self, items: Any) -> Any:
-        for item in items if isinstance(items, list) else [items]:
-            if isinstance(item, _Failure):
-                return item
-        batch = self.collate(items)
-        return batch if get_worker_info() is None else _shared(batch)
+    for item in items if isinstance(items, list) else [items]:
+        if isinstance(item, CoConError):
+            return item
+    batch = collate(items)
+    if get_worker_info() is not None:
+        _share(batch)
+    return batch
 
 
-def _shared(value: Any) -> Any:
-    if isinstance(value, Tensor):
-        return value if value.is_shared() else value.share_memory_()
-    if isinstance(value, dict):
-        return {key: _shared(item) for key, item in value.items()}
-    if isinstance(value, tuple) and hasattr(value, "_fields"):
-        return type(value)(*map(_shared, value))
-    if isinstance(value, (list, tuple)):
-        return type(value)(map(_shared, value))
-    return value
+def _share(value: Any) -> None:
+    if isinstance(value, Tensor) and not value.is_shared():
+        value.share_memory_()
+    elif isinstance(value, dict | list | tuple):
+        for item in value.values() if isinstance(value, dict) else value:
+            _share(item)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from cocon.config.schema import Pretraining
 from cocon.datasets.manifest import TEST, Video
@@ -82,9 +82,9 @@ class BestEpochVideos:
         queries: ids whose neighbours are looked for, each among all videos of other groups.
     """
 
-    labels: dict[str, int] = field(default_factory=dict)
-    groups: dict[str, int] = field(default_factory=dict)
-    queries: list[str] = field(default_factory=list)
+    labels: dict[str, int]
+    groups: dict[str, int]
+    queries: list[str]
 
 
 def choosing_videos(videos: Sequence[Video], selection: Selection, count: int, seed: int) -> BestEpochVideos:
@@ -113,16 +113,16 @@ def choosing_videos(videos: Sequence[Video], selection: Selection, count: int, s
     for name in chosen:
         groups_of.setdefault(labelled[name].label, set()).add(group_of(labelled[name]))
     found = {name for name in chosen if len(groups_of[labelled[name].label]) > 1}
+    groups = sorted(set().union(*groups_of.values()))
     if len(groups_of) < 2 or not found:
-        groups = len(set().union(*groups_of.values()))
         raise DatasetError(
             "best_by: probe needs labelled training videos of two classes or more, and a class with videos "
             f"of two groups; there are {len(chosen)} labelled ones, of {len(groups_of)} classes and "
-            f"{groups} groups (videos that are tested in any split do not count)",
+            f"{len(groups)} groups (videos that are tested in any split do not count)",
             "set pretraining.best_by to validation_loss, or result to last, or label training videos",
         )
     class_numbers = {label: number for number, label in enumerate(sorted(groups_of))}
-    group_numbers = {name: number for number, name in enumerate(sorted(set().union(*groups_of.values())))}
+    group_numbers = {name: number for number, name in enumerate(groups)}
     return BestEpochVideos(
         {name: class_numbers[labelled[name].label] for name in chosen},
         {name: group_numbers[group_of(labelled[name])] for name in chosen},
