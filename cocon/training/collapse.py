@@ -37,10 +37,8 @@ def terms_at_chance(
     """
     outputs = {}
     for view, network in networks.items():
-        features, side = (
-            network.settings.features,
-            network.settings.entry.locations(crop_size(clips.clip, view)),
-        )
+        features = network.settings.features
+        side = network.settings.entry.locations(crop_size(clips.clip, view))
         z_BNDSS = torch.full((batch_size, clips.clip.blocks, features, side, side), features**-0.5)
         z_BNDSS = z_BNDSS.to(next(network.parameters()).device)
         outputs[view] = z_BNDSS, z_BNDSS[:, -clips.clip.predicted_blocks :]
@@ -60,16 +58,13 @@ def likeness(networks: Mapping[str, ViewNetwork], clips: ClipDataset, batch_size
     videos = scattered(clips.video_ids, "alike")[:_VIDEOS]
     places = {video: place * clips.per_video for place, video in enumerate(clips.video_ids)}
     numbers = [places[video] for video in videos]
+    device = next(next(iter(networks.values())).parameters()).device
     row: Row = {}
-    for view, (_, h_ND) in encoded(networks, clips, numbers, batch_size, _device(networks), amp).items():
+    for view, (_, h_ND) in encoded(networks, clips, batch_size, device, amp, numbers).items():
         count, unit_ND = len(videos), F.normalize(h_ND.double(), dim=1)
         pairs = count * (count - 1)
         row[f"alike/{view}"] = (unit_ND.sum(0).square().sum().item() - count) / pairs if pairs else 0.0
     return row
-
-
-def _device(networks: Mapping[str, ViewNetwork]) -> torch.device:
-    return next(next(iter(networks.values())).parameters()).device
 
 
 def findings(preset: str, row: Row) -> list[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from dataclasses import KW_ONLY, dataclass
 
 from cocon.errors import CoConError
 from cocon.machine.host_to_device import PendingCopy
@@ -15,13 +16,14 @@ class TrainingDivergedError(CoConError):
     """The loss or gradient is not finite."""
 
 
+@dataclass(frozen=True)
 class StepValues:
     """Loss, other scalars and gradient norm of a step: means over its batches and over all processes.
 
     Reading them at once would leave a GPU idle. They are read while the next step runs. That step may compute
     with non-finite weights, but this step is read before anything is written, so none of it is kept.
 
-    Args:
+    Attributes:
         names: of the values.
         means: the values, equal in all processes, so that all stop or none.
         video_ids: the videos of this process in the step.
@@ -31,20 +33,14 @@ class StepValues:
         section: of the settings, for the hint.
     """
 
-    def __init__(
-        self,
-        names: Sequence[str],
-        means: PendingCopy,
-        video_ids: Sequence[str],
-        world: World,
-        *,
-        scaled: bool,
-        place: str,
-        section: str,
-    ) -> None:
-        self._names, self._means = names, means
-        self._video_ids, self._world, self._scaled = video_ids, world, scaled
-        self._place, self._section = place, section
+    names: Sequence[str]
+    means: PendingCopy
+    video_ids: Sequence[str]
+    world: World
+    _: KW_ONLY
+    scaled: bool
+    place: str
+    section: str
 
     def read(self) -> dict[str, float]:
         """The values by name; with a scaled loss the gradient norm of a skipped step is 0.
@@ -55,20 +51,20 @@ class StepValues:
             TrainingDivergedError: loss or gradient are not finite; the message lists the step's videos of all
                 processes.
         """
-        means = dict(zip(self._names, self._means.read(), strict=True))
+        means = dict(zip(self.names, self.means.read(), strict=True))
         if not math.isfinite(means["loss"]):
             what = "loss"
         elif math.isfinite(means["gradient_norm"]):
             return means
-        elif self._scaled:
+        elif self.scaled:
             return means | {"gradient_norm": 0.0}
         else:
             what = "gradient"
-        videos = [name for part in self._world.gather(list(self._video_ids)) for name in part]
+        videos = [name for part in self.world.gather(list(self.video_ids)) for name in part]
         terms = ", ".join(f"{name} {value:.4g}" for name, value in means.items())
         raise TrainingDivergedError(
-            f"the {what} is not finite in {self._place} ({terms}); videos of the batch: {', '.join(videos)}",
-            f"lower the learning_rate of {self._section}, turn amp off, or look at these videos",
+            f"the {what} is not finite in {self.place} ({terms}); videos of the batch: {', '.join(videos)}",
+            f"lower the learning_rate of {self.section}, turn amp off, or look at these videos",
         )
 
 

@@ -60,39 +60,24 @@ class Stopwatch:
         return seconds
 
 
-class Timing:
-    """Times an epoch: waiting for data and computing.
+def timing_row(seconds: dict[str, float], clips: int, device: torch.device) -> Row:
+    """Seconds of an epoch, the share of waiting, clips per second, and the peak of memory so far in MiB.
 
-    Args:
-        seconds: times of a part of the epoch that was done earlier.
+    On a GPU the peak counts tensors, on a CPU the whole process.
     """
-
-    def __init__(self, seconds: dict[str, float] | None = None) -> None:
-        self.seconds = {"data": 0.0, "compute": 0.0} | (seconds or {})
-
-    def add(self, data: float, compute: float) -> None:
-        """Add the seconds of one step."""
-        self.seconds["data"] += data
-        self.seconds["compute"] += compute
-
-    def row(self, clips: int, device: torch.device) -> Row:
-        """Seconds, the share of waiting, clips per second, and the peak of memory so far in MiB.
-
-        On a GPU the peak counts tensors, on a CPU the whole process.
-        """
-        data, compute = self.seconds["data"], self.seconds["compute"]
-        total = max(data + compute, 1e-9)
-        if device.type == "cuda":
-            peak = torch.cuda.max_memory_allocated(device) / 2**20
-        else:
-            peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / _RSS_PER_MIB
-        return {
-            "data_seconds": data,
-            "compute_seconds": compute,
-            "data_share": data / total,
-            "clips_per_second": clips / total,
-            "peak_memory_mb": peak,
-        }
+    data, compute = seconds["data"], seconds["compute"]
+    total = max(data + compute, 1e-9)
+    if device.type == "cuda":
+        peak = torch.cuda.max_memory_allocated(device) / 2**20
+    else:
+        peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / _RSS_PER_MIB
+    return {
+        "data_seconds": data,
+        "compute_seconds": compute,
+        "data_share": data / total,
+        "clips_per_second": clips / total,
+        "peak_memory_mb": peak,
+    }
 
 
 class Reporter:

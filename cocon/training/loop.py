@@ -7,6 +7,8 @@ A subclass defines the loss of a batch (:meth:`Loop.loss_of`) and what is measur
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import asdict
+from itertools import islice
 from pathlib import Path
 from time import perf_counter
 from typing import Any, Literal, NoReturn
@@ -23,14 +25,16 @@ from cocon.training.context import RunContext
 from cocon.training.devices import Vote
 from cocon.training.divergence import StepValues, check_validation
 from cocon.training.interrupt import StopRequest, TrainingInterruptedError, stop_requests
-from cocon.training.log import Averages, Row, Stopwatch, Timing
-from cocon.training.saving import BestEpoch, Checkpoints
+from cocon.training.log import Averages, Row, Stopwatch, timing_row
 from cocon.training.schedule import Schedule
+from cocon.training.state import BestEpoch
 from cocon.training.step import BatchT, Optimisation
 from cocon.training.switches import Switches
 
 _LOG_SECONDS = 1.0  # between two rows about single steps
 _STARVED = 0.3  # share of an epoch spent waiting for data that is worth a warning
+#: least seconds between the checkpoints of two epochs: writing one takes as long as an epoch of few videos
+_APART = 60.0
 
 
 class Loop(Optimisation[BatchT]):
@@ -84,7 +88,6 @@ class Loop(Optimisation[BatchT]):
         self.epochs, self.batch_size = schedule.epochs, batch_size
         self.state, self.reporter, self.loggers = context.state, context.reporter, context.loggers
         self.best = BestEpoch(self.state, keep_best or "first", keep=keep_best is not None and world.leads)
-        self.checkpoints = Checkpoints(context, settings, self.best)
         self.order = EpochBatches(
             videos, batch_size, seed=self.seed, rank=world.rank, size=world.size, per_video=per_video
         )
@@ -92,9 +95,9 @@ class Loop(Optimisation[BatchT]):
         self.loader = self.load(clips, self.order, self.workers)
 
         self.averages = Averages()
-        self.timing = Timing()
+        self.seconds = {"data": 0.0, "compute": 0.0}
         self.rows: list[Row] = []
-        self._logged_at = perf_counter()
+        self._logged_at = self._saved_at = perf_counter()
         self._unread: tuple[StepValues, Row, Row] | None = None
 
     def measure_start(self) -> Row:
@@ -139,14 +142,14 @@ class Loop(Optimisation[BatchT]):
             self.reporter.say(f"{self.workers} processes load data")
         self._restore(resume)
         self.loggers.begin(self.rows, self._global_step())
-        self.checkpoints.start_clock()
+        self._saved_at = perf_counter()
         try:
             with workers_watched(), stop_requests() as stop:
                 self._begin()
                 while self.epoch < self.epochs:
                     self._train_epoch(stop)
                     self._end_epoch()
-                    if self.checkpoints.due_after(self.epoch, self.epochs):
+                    if self._due_after_epoch():
                         self._save()
         finally:
             self.loggers.close()
@@ -164,17 +167,18 @@ class Loop(Optimisation[BatchT]):
             rate = self.optimiser.param_groups[0]["lr"]
             self._read_step()  # the previous one, while a GPU computes this one
             compute = watch.lap()
-            self.timing.add(data, compute)
+            self.seconds["data"] += data
+            self.seconds["compute"] += compute
             times = {"learning_rate": rate, "data_seconds": data, "compute_seconds": compute}
             self._unread = values, {"step": self._global_step()}, times
-            asked = self.world.vote(bool(stop), self.checkpoints.due_within_epoch())
+            asked = self.world.vote(bool(stop), self._due_within_epoch())
             if not asked.known:
                 asked, vote = vote, asked
             self._act(asked, stop)
             watch.start()
         began = perf_counter()
         self._read_step()
-        self.timing.add(0.0, perf_counter() - began)
+        self.seconds["compute"] += perf_counter() - began
         self._act(vote, stop)
 
     def _act(self, vote: Vote, stop: StopRequest) -> None:
@@ -197,13 +201,8 @@ class Loop(Optimisation[BatchT]):
                 self.loggers.step(place | means | times)
 
     def _windows(self) -> Iterator[list[BatchT]]:
-        window: list[BatchT] = []
-        for batch in self.loader:
-            window.append(batch)
-            if len(window) == self.accumulate:
-                yield window
-                window = []
-        if window:
+        batches = iter(self.loader)
+        while window := list(islice(batches, self.accumulate)):
             yield window
 
     # ------------------------------------------------------------------------ around the loop
@@ -222,7 +221,9 @@ class Loop(Optimisation[BatchT]):
         row: Row = {"epoch": self.epoch + 1, "step": (self.epoch + 1) * self.steps}
         row |= self.averages.means()
         row["learning_rate"] = self.optimiser.param_groups[0]["lr"]
-        timing = self.timing.row(self.order.steps * self.batch_size * self.world.size, self.world.device)
+        timing = timing_row(
+            self.seconds, self.order.steps * self.batch_size * self.world.size, self.world.device
+        )
         row |= timing | self.evaluate()
         if "validation/loss" in row:
             check_validation(row, self.section)
@@ -236,7 +237,7 @@ class Loop(Optimisation[BatchT]):
             )
         self.epoch, self.step = self.epoch + 1, 0
         self.averages = Averages()
-        self.timing = Timing()
+        self.seconds = {"data": 0.0, "compute": 0.0}
 
     def load_best(self) -> int:
         """Load the best weights into the module; returns their epoch."""
@@ -257,27 +258,56 @@ class Loop(Optimisation[BatchT]):
 
     # --------------------------------------------------------------------------------- the state
 
+    def _due_within_epoch(self) -> bool:
+        """Whether ``checkpoint_minutes`` have passed."""
+        minutes = self.settings.checkpoint_minutes
+        return bool(minutes) and perf_counter() - self._saved_at > 60 * minutes
+
+    def _due_after_epoch(self) -> bool:
+        """Whether to write a checkpoint now; always after the last epoch, for later steps of the caller."""
+        on_time = self.epoch % self.settings.checkpoint_every == 0
+        return self.epoch == self.epochs or (on_time and perf_counter() - self._saved_at >= _APART)
+
     def _save(self) -> None:
+        """Write a checkpoint, in the leading process."""
         self._read_step()  # so that only finite values are written
-        self.checkpoints.save(self._content, self._global_step())
+        self._saved_at = perf_counter()
+        if self.world.leads:
+            self.best.write()  # first: a checkpoint refers to this best state
+            self.state.save(self._content(), self._global_step())
 
     def _content(self) -> dict[str, Any]:
         return {
             "module": self.module.state_dict(),
             "optimiser": self.optimiser.state_dict(),
-            "switches": self.switches.document(),
+            "switches": asdict(self.switches),
             "scaler": self.scaler.state_dict(),
             "schedule": self.schedule.state_dict(),
             "epoch": self.epoch,
             "step": self.step,
             "sums": self.averages.sums,
-            "seconds": self.timing.seconds,
+            "seconds": self.seconds,
             "rows": self.rows,
             "best": self.best.figure,
         }
 
+    def _newest(self) -> Path | None:
+        """The checkpoint to resume from; if there is none, unfinished runs with other settings are reported.
+
+        Raises:
+            CheckpointError: in all processes, when there are checkpoints, but none is usable.
+        """
+        self.world.of_leader(self.state.adopt)
+        path, say = self.world.of_leader(self.state.newest), self.reporter.say
+        if path is None and self.world.leads:
+            for folder, changes in self.state.relatives():
+                say(f"starting at epoch 1; the unfinished run {folder} is another one (theirs -> ours):")
+                for change in changes:
+                    say(f"    {change}")
+        return path
+
     def _restore(self, resume: Path | None) -> None:
-        path = self.checkpoints.to_resume(resume)
+        path = resume or self._newest()
         if path is None:
             return
         stored = self.state.load(path)
@@ -289,9 +319,9 @@ class Loop(Optimisation[BatchT]):
             self.schedule.load_state_dict(stored["schedule"])
             self.epoch, self.step = stored["epoch"], stored["step"]
             self.averages = Averages(stored["sums"], self.step)
-            self.timing, self.rows = Timing(stored["seconds"]), stored["rows"]
+            self.seconds, self.rows = self.seconds | stored["seconds"], stored["rows"]
             self.best.figure = stored["best"]
-            theirs = Switches.restored(stored.get("switches", self.switches.document()))
+            theirs = Switches(**stored.get("switches", asdict(self.switches)))
         self.reporter.say(f"resuming after epoch {self.epoch}, step {self.step}, from {path}")
         if theirs != self.switches:
             self.reporter.warn(

@@ -142,13 +142,11 @@ def read_tensors(path: Path, hint: str, *, only_metadata: bool = False) -> tuple
 
 
 def _checksum(text: str, tensors: Mapping[str, Tensor]) -> str:
-    return checksum(
-        text,
-        (
-            (name, str(x.dtype), x.shape, x.contiguous().reshape(-1).view(torch.uint8).numpy())
-            for name, x in sorted(tensors.items())
-        ),
+    parts = (
+        (name, str(x.dtype), x.shape, x.contiguous().reshape(-1).view(torch.uint8).numpy())
+        for name, x in sorted(tensors.items())
     )
+    return checksum(text, parts)
 
 
 def _document(path: Path, text: str, kind: str) -> dict[str, Any]:
@@ -211,22 +209,15 @@ def built_with(
     Raises:
         CheckpointError: when the weights have other names, shapes or types than those of the module.
     """
+    mismatch = f"{path} does not match the network it describes"
     fewest = encoder_class(network.encoder).fewest_weights(network)
     if fewest > sum(tensor.numel() for tensor in tensors.values()):
-        raise CheckpointError(
-            f"{path} does not match the network it describes: it has too few weights", AGAIN
-        )
+        raise CheckpointError(f"{mismatch}: it has too few weights", AGAIN)
     model = build()
-    own = model.state_dict()
-    wrong = own.keys() ^ tensors.keys() | {
-        name
-        for name in own.keys() & tensors.keys()
-        if own[name].shape != tensors[name].shape or own[name].dtype != tensors[name].dtype
-    }
-    if wrong:
-        raise CheckpointError(
-            f"{path} does not match the network it describes: {_some(sorted(wrong))}", AGAIN
-        )
+    ours = {(name, x.shape, x.dtype) for name, x in model.state_dict().items()}
+    theirs = {(name, x.shape, x.dtype) for name, x in tensors.items()}
+    if wrong := {name for name, _, _ in ours ^ theirs}:
+        raise CheckpointError(f"{mismatch}: {_some(sorted(wrong))}", AGAIN)
     model.load_state_dict(dict(tensors))
     return model
 

@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from dataclasses import asdict, replace
 from typing import Any
 
+import torch
+
 from cocon.config.differences import defaults_of
 from cocon.config.keys_read import pooling, pretraining_settings
 from cocon.data.clips import ClipDataset
@@ -29,8 +31,9 @@ from cocon.training.loggers import Loggers, Run
 from cocon.training.network_file import changed_normalisation, check_weights
 from cocon.training.pretrain_job import PretrainJob
 from cocon.training.probe import GroupProbe, Probe, choose_videos
-from cocon.training.provenance import hardware
+from cocon.training.provenance import processor
 from cocon.training.state import RunState
+from cocon.training.switches import Switches
 from cocon.training.trainer import Trainer
 from cocon.versions import STAGES
 
@@ -43,11 +46,6 @@ def pretrain(job: PretrainJob, world: World) -> None:
             manifest, too few videos, a non-finite loss, another process on the same run, and after a stop
             signal.
     """
-    with contextlib.ExitStack() as stack:
-        _pretrain(job, world, stack)
-
-
-def _pretrain(job: PretrainJob, world: World, stack: contextlib.ExitStack) -> None:
     job.check()
     job = replace(job, views=canonical_order(job.views))  # so that the order of --views changes nothing
     settings, stage = job.settings.pretraining, job.stage_settings
@@ -61,7 +59,10 @@ def _pretrain(job: PretrainJob, world: World, stack: contextlib.ExitStack) -> No
         membership.check(shard_set, videos)
     extraction = {view: common_parameters(shard_set.shards) for view, shard_set in shards.items()}
     selection = select_videos(videos, job.split, shards, settings.validation_fraction, job.seed)
-    _report_selection(selection, reporter)
+    held_out = f", {len(selection.validation)} held out for validation" if selection.validation else ""
+    reporter.say(f"{len(selection.train)} videos{held_out}")
+    for reason, count in selection.left_out.items():
+        reporter.say(f"{count} training videos left out: {reason}")
     _check_sizes(job, shards, selection)
     epochs, steps = job.length(len(selection.train), world.size)
     reporter.say(f"{epochs} epochs of {steps} steps")
@@ -71,50 +72,62 @@ def _pretrain(job: PretrainJob, world: World, stack: contextlib.ExitStack) -> No
     networks, start = _networks(job)
     description = _description(job, shards, selection, choosing, world)
     state = RunState(job.state, description, settings.keep_checkpoints, defaults_of())
-    world.of_leader(lambda: stack.enter_context(state.locked()))
     run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
 
-    context = RunContext(world, job.seed, state, reporter, Loggers(run, settings.loggers))
-    trainer = Trainer(
-        context,
-        networks,
-        _clips(job, shards, selection.train, augmented=True),
-        _clips(job, shards, selection.validation, augmented=False) if selection.validation else None,
-        stage=stage,
-        epochs=epochs,
-        settings=settings,
-        preset=job.loss_preset,
-        probe=_probe(job, videos, shards, selection, reporter),
-        choice=GroupProbe(choosing, shards, job.settings.clip, stage.batch_size) if choosing else None,
-    )
-    rows = trainer.fit(job.resume)
-    if world.leads:
-        epoch = trainer.load_best() if settings.result == "best" else epochs
-        chosen = {"chosen_by": CHOSEN_BY[settings.best_by]} if settings.result == "best" else {}
-        for view, network in networks.items():
-            check_weights(f"the encoder of the view {view}", network.state_dict())
-        for view, network in networks.items():
-            path = job.output / f"{view}.safetensors"
-            data = state.description["data"]
-            extra = {
-                "epoch": epoch,
-                "epochs": epochs,
-                **chosen,
-                **start,
-                "seed": job.seed,
-                "config_hash": state.key,
-                "training_videos": data["training_videos"],
-                "data_fingerprint": data[view]["content"],
-                "extraction": extraction[view],
-                "hardware": hardware(world.device, world.size, trainer.switches),
-            }
-            save_encoder(path, network, view, job.settings.clip, job.pretraining, **extra)
-        rows[-1]["findings"] = findings(job.loss_preset, rows[-1])
-        for finding in rows[-1]["findings"]:
-            reporter.warn(finding)
-        write_log(job.log, rows)
-        state.remove()
-    world.wait()
+    with contextlib.ExitStack() as stack:
+        world.of_leader(lambda: stack.enter_context(state.locked()))
+        trainer = Trainer(
+            RunContext(world, job.seed, state, reporter, Loggers(run, settings.loggers)),
+            networks,
+            _clips(job, shards, selection.train, augmented=True),
+            _clips(job, shards, selection.validation, augmented=False) if selection.validation else None,
+            stage=stage,
+            epochs=epochs,
+            settings=settings,
+            preset=job.loss_preset,
+            probe=_probe(job, videos, shards, selection, reporter),
+            choice=GroupProbe(choosing, shards, job.settings.clip, stage.batch_size) if choosing else None,
+        )
+        trainer.fit(job.resume)
+        if world.leads:
+            _write(job, trainer, start, extraction)
+            state.remove()
+        world.wait()
+
+
+def _write(job: PretrainJob, trainer: Trainer, start: dict[str, Any], extraction: dict[str, Any]) -> None:
+    """Write the encoders, with metadata on their start and their view's extraction, and the log."""
+    settings, data, last = job.settings.pretraining, trainer.state.description["data"], trainer.rows[-1]
+    extra = start | {
+        "epoch": trainer.epochs,
+        "epochs": trainer.epochs,
+        "seed": job.seed,
+        "config_hash": trainer.state.key,
+        "training_videos": data["training_videos"],
+        "hardware": hardware(trainer.world.device, trainer.world.size, trainer.switches),
+    }
+    if settings.result == "best":
+        extra |= {"epoch": trainer.load_best(), "chosen_by": CHOSEN_BY[settings.best_by]}
+    for view, network in trainer.networks.items():
+        check_weights(f"the encoder of the view {view}", network.state_dict())
+    for view, network in trainer.networks.items():
+        path = job.output / f"{view}.safetensors"
+        own = {"data_fingerprint": data[view]["content"], "extraction": extraction[view]}
+        save_encoder(path, network, view, job.settings.clip, job.pretraining, **extra, **own)
+    last["findings"] = findings(job.loss_preset, last)
+    for finding in last["findings"]:
+        trainer.reporter.warn(finding)
+    write_log(job.log, trainer.rows)
+
+
+def hardware(device: torch.device, processes: int, switches: Switches) -> str:
+    """The hardware of a training: kind of device, number of processes, and precision if not plain float32."""
+    if device.type == "cuda":
+        name = torch.cuda.get_device_name(device)
+    else:
+        name = f"{processor()}, {torch.get_num_threads()} threads"
+    text = name if processes == 1 else f"{processes} x {name}"
+    return text if switches == Switches() else f"{text} ({switches})"
 
 
 def _networks(job: PretrainJob) -> tuple[dict[str, ViewNetwork], dict[str, Any]]:
@@ -155,15 +168,6 @@ def _check_sizes(job: PretrainJob, shards: dict[str, ShardSet], selection: Selec
         size, infos = crop_size(job.settings.clip, view), shard_set.videos
         for video in (*selection.validation, *(() if scaled else selection.train)):
             centre_crop(infos[video].height, infos[video].width, size)
-
-
-def _report_selection(selection: Selection, reporter: Reporter) -> None:
-    text = f"{len(selection.train)} videos"
-    if selection.validation:
-        text += f", {len(selection.validation)} held out for validation"
-    reporter.say(text)
-    for reason, count in selection.left_out.items():
-        reporter.say(f"{count} training videos left out: {reason}")
 
 
 def _probe(

@@ -57,13 +57,13 @@ def choose_videos(videos: Sequence[Video], selection: Selection, count: int, see
     """
     usable = {*selection.train, *selection.validation}
     labelled = [video for video in videos if video.id in usable and video.label]
-    groups = scattered({group_of(video) for video in labelled}, f"probe {seed}")
-    held_out = {group_of(video) for video in labelled if video.id in set(selection.validation)}
+    group = {video.id: group_of(video) for video in labelled}
+    groups = scattered(set(group.values()), f"probe {seed}")
+    held_out = {group[name] for name in selection.validation if name in group}
     testing = held_out or set(groups[: len(groups) // _TEST_SHARE or 1])
     classes = {label: number for number, label in enumerate(sorted({video.label for video in labelled}))}
     label_of = {video.id: classes[video.label] for video in labelled}
     ids = scattered(label_of, f"probe {seed}")
-    group = {video.id: group_of(video) for video in labelled}
     test = [name for name in ids if group[name] in testing][: max(1, count // _TEST_SHARE)]
     train = [name for name in ids if group[name] not in testing][: count - len(test)]
     if len(classes) < 2 or not train or not test:
@@ -86,7 +86,7 @@ class Probe:
 
     def __init__(self, videos: ProbeVideos, shards: dict[str, ShardSet], clip: Clip, batch_size: int) -> None:
         labels = {**videos.train, **videos.test}
-        self._features = MiddleClips(shards, list(labels), clip, batch_size)
+        self._clips, self._batch_size = ClipDataset(shards, list(labels), clip, None), batch_size
         self._labels_N = torch.tensor(list(labels.values()))
         self._pairs = Pairs.of(list(labels.values()), [videos.groups[name] for name in labels])
         self._train = len(videos.train)
@@ -112,7 +112,7 @@ class Probe:
         row: dict[str, float | None] = {}
         labels_N, train = self._labels_N, self._train
         means: dict[str, np.ndarray] = {}
-        for view, (x_ND, h_ND) in self._features(networks, device, amp).items():
+        for view, (x_ND, h_ND) in encoded(networks, self._clips, self._batch_size, device, amp).items():
             arguments = x_ND[:train], labels_N[:train], x_ND[train:], labels_N[train:]
             row[f"linear/{view}"] = ridge_accuracy(*arguments)
             row[f"knn/{view}"] = knn_accuracy(*arguments)
@@ -142,7 +142,7 @@ class GroupProbe:
         self, videos: BestEpochVideos, shards: dict[str, ShardSet], clip: Clip, batch_size: int
     ) -> None:
         ids = list(videos.labels)
-        self._features = MiddleClips(shards, ids, clip, batch_size)
+        self._clips, self._batch_size = ClipDataset(shards, ids, clip, None), batch_size
         self._labels_N = torch.tensor(list(videos.labels.values()))
         self._groups_N = torch.tensor([videos.groups[name] for name in ids])
         places = {name: place for place, name in enumerate(ids)}
@@ -155,60 +155,36 @@ class GroupProbe:
             Accuracies: ``group_knn/<view>`` per view, and their mean ``group_knn/mean``.
         """
         arguments = self._labels_N, self._groups_N, self._queries_Q
-        right = {
-            view: group_knn(x_ND, *arguments)
-            for view, (x_ND, _) in self._features(networks, device, amp).items()
-        }
+        features = encoded(networks, self._clips, self._batch_size, device, amp)
+        right = {view: group_knn(x_ND, *arguments) for view, (x_ND, _) in features.items()}
         count = len(self._queries_Q)
         row: Row = {f"{GROUP_KNN}/{view}": number / count for view, number in right.items()}
         return row | {f"{GROUP_KNN}/mean": sum(right.values()) / (count * len(right))}
-
-
-class MiddleClips:
-    """The middle clip of every video, and its features.
-
-    Args:
-        shards: the frames by view.
-        video_ids: N videos.
-        clip: what a clip is.
-        batch_size: clips at once.
-    """
-
-    def __init__(
-        self, shards: dict[str, ShardSet], video_ids: list[str], clip: Clip, batch_size: int
-    ) -> None:
-        self._clips = ClipDataset(shards, video_ids, clip, None)
-        self._batch_size = batch_size
-
-    def __call__(
-        self, networks: Mapping[str, ViewNetwork], device: torch.device, amp: str
-    ) -> dict[str, tuple[Tensor, Tensor]]:
-        """See :func:`encoded`."""
-        return encoded(networks, self._clips, range(len(self._clips)), self._batch_size, device, amp)
 
 
 @torch.no_grad()
 def encoded(
     networks: Mapping[str, ViewNetwork],
     clips: ClipDataset,
-    numbers: Sequence[int],
     batch_size: int,
     device: torch.device,
     amp: str,
+    numbers: Sequence[int] = (),
 ) -> dict[str, tuple[Tensor, Tensor]]:
     """Encode N clips by networks, which are put into evaluation mode.
 
     Args:
         networks: by view.
         clips: a data set.
-        numbers: of its clips, those to encode.
         batch_size: clips at once.
         device: where to compute.
         amp: precision.
+        numbers: of the clips, those to encode; by default all.
 
     Returns:
         By view, on the CPU: features averaged over blocks and locations (N, D), mean instance (N, D).
     """
+    numbers = numbers or range(len(clips))
     parts: dict[str, list[tuple[Tensor, Tensor]]] = {view: [] for view in networks}
     for network in networks.values():
         network.eval()
@@ -238,8 +214,7 @@ def ridge_accuracy(x_ND: Tensor, labels_N: Tensor, x_MD: Tensor, labels_M: Tenso
     gram = a_ND.t() @ a_ND + _RIDGE * len(a_ND) * torch.eye(a_ND.shape[1], dtype=torch.float64)
     weights_DC = torch.linalg.solve(gram, a_ND.t() @ (y_NC - y_NC.mean(0)))
     predicted_M = (b_MD @ weights_DC + y_NC.mean(0)).argmax(1)
-    result: float = (predicted_M == labels_M).double().mean().item()
-    return result
+    return float((predicted_M == labels_M).double().mean())
 
 
 def knn_accuracy(x_ND: Tensor, labels_N: Tensor, x_MD: Tensor, labels_M: Tensor) -> float:

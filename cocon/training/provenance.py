@@ -9,14 +9,8 @@ import subprocess
 from functools import cache
 from importlib import metadata
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from cocon.versions import __version__
-
-if TYPE_CHECKING:
-    import torch
-
-    from cocon.training.switches import Switches
 
 _PACKAGES = ("torch", "numpy")
 
@@ -26,20 +20,6 @@ def provenance() -> dict[str, str]:
     """Versions of Python and of the packages that compute, and the git revision ("" if there is none)."""
     versions = {name: metadata.version(name) for name in _PACKAGES}
     return {"python": platform.python_version(), "cocon": __version__, **versions, "git": revision()}
-
-
-def hardware(device: torch.device, processes: int, switches: Switches) -> str:
-    """Describe the hardware of a training: kind of device, number of processes, and precision if not plain
-    float32.
-    """
-    import torch  # not at the top: reports read versions without it
-
-    if device.type == "cuda":
-        name = torch.cuda.get_device_name(device)
-    else:
-        name = f"{processor()}, {torch.get_num_threads()} threads"
-    text = name if processes == 1 else f"{processes} x {name}"
-    return text if switches == type(switches)() else f"{text} ({switches})"
 
 
 def processor() -> str:

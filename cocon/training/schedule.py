@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from dataclasses import KW_ONLY, dataclass
 from typing import Any, Literal
 
 from cocon.errors import ConfigError
@@ -13,6 +14,7 @@ _STEP = 0.1
 _IMPROVEMENT = 1e-4  # least relative improvement on the best loss
 
 
+@dataclass
 class Schedule:
     """Learning rate of every step: a linear warm-up, then one of four schedules.
 
@@ -33,35 +35,26 @@ class Schedule:
         patience: of ``plateau``, epochs.
 
     Raises:
-        ConfigError: when the learning rate is infinite or not above 0, or the warm-up is longer than the
-            training.
+        ConfigError: when the warm-up is longer than the training.
     """
 
-    def __init__(
-        self,
-        kind: Kind,
-        learning_rate: float,
-        epochs: int,
-        *,
-        minimum: float = 0.0,
-        warmup_epochs: float = 0.0,
-        milestones: Sequence[float] = (),
-        factor: float = 0.1,
-        patience: int = 10,
-    ) -> None:
-        if not (math.isfinite(learning_rate) and learning_rate > 0):
+    kind: Kind
+    learning_rate: float
+    epochs: int
+    _: KW_ONLY
+    minimum: float = 0.0
+    warmup_epochs: float = 0.0
+    milestones: Sequence[float] = ()
+    factor: float = 0.1
+    patience: int = 10
+
+    def __post_init__(self) -> None:
+        if self.warmup_epochs > self.epochs:
             raise ConfigError(
-                f"a learning rate of {learning_rate:g} cannot be trained with", "give a number above 0"
-            )
-        if not warmup_epochs <= epochs:
-            raise ConfigError(
-                f"a warm-up of {warmup_epochs:g} epochs does not fit into {epochs} epochs",
+                f"a warm-up of {self.warmup_epochs:g} epochs does not fit into {self.epochs} epochs",
                 "lower warmup_epochs or warmup_steps",
             )
-        self.kind, self.learning_rate, self.epochs = kind, learning_rate, epochs
-        self.minimum = min(minimum, learning_rate)
-        self.warmup_epochs, self.milestones = warmup_epochs, tuple(milestones)
-        self.factor, self.patience = factor, patience
+        self.minimum = min(self.minimum, self.learning_rate)
         self.drops = 0
         self.best = math.inf
         self.waited = 0

@@ -6,7 +6,7 @@ import contextlib
 import functools
 import logging
 import platform
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from typing import Any, Literal
 
 import torch
@@ -69,15 +69,6 @@ class Switches:
             pinned=gpu and settings.pin_memory,
             compiled=settings.compile,
         )
-
-    @classmethod
-    def restored(cls, document: Any) -> Switches:
-        """The switches stored in a checkpoint by :meth:`document`."""
-        return cls(**document)
-
-    def document(self) -> dict[str, Any]:
-        """The switches as a JSON-like document, for a checkpoint."""
-        return asdict(self)
 
     def __str__(self) -> str:
         parts = {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Literal
 
@@ -92,14 +92,19 @@ class Trainer(Loop[Clips]):
         self.networks, self.pretraining, self.clip, self.train = networks, settings, train.clip, train
         batch_bytes = stage.batch_size * clip_bytes(self.clip, networks)
         workers = number_of_workers(settings.workers, world.device, batch_bytes)
-        queue = _queue(networks, settings, preset)
+        features = next(iter(networks.values())).settings.features
+        queue = ClipQueue(networks, features, settings.loss.queue) if PRESETS[preset].queues else None
         module: nn.Module = ViewNetworks(networks, self.clip.predicted_blocks, queue).to(world.device)
         if settings.sync_batch_norm and world.size > 1:
             module = synchronised(module, world.device)
         for network in networks.values():
             Switches.of(settings, world.device).apply(network, world.device)
-        if world.size > 1 and not PRESETS[preset].predicts:
-            _freeze_predictions(networks)
+            if world.size > 1 and not PRESETS[preset].predicts:
+                # Aggregator and predictor get no gradient; DDP would wait for it.
+                network.aggregator.requires_grad_(False)
+                network.predictor.requires_grad_(False)
+        # The accuracy of a probe takes few values, so ties occur; then the later epoch wins.
+        of_equal: Literal["first", "last"] = "first" if choice is None else "last"
         steps = steps_per_epoch(len(train), stage.batch_size, accumulate=stage.accumulate, size=world.size)
         super().__init__(
             context,
@@ -121,7 +126,7 @@ class Trainer(Loop[Clips]):
             accumulate=stage.accumulate,
             workers=workers,
             per_video=train.per_video,
-            keep_best=_which_of_equal(choice) if settings.result == "best" else None,
+            keep_best=of_equal if settings.result == "best" else None,
         )
         self.loss = CoConLoss(settings.loss, preset, queue)
         self.augment = Augmenter(settings.augmentation, self.clip)
@@ -172,11 +177,8 @@ class Trainer(Loop[Clips]):
         last = self.epoch + 1 == self.epochs
         if last:
             row |= terms_at_chance(self.loss, self.networks, self.train, self.batch_size)
-            row |= (
-                likeness(self.networks, self.train, self.batch_size, self.switches.amp)
-                if self.world.leads
-                else {}
-            )
+            if self.world.leads:
+                row |= likeness(self.networks, self.train, self.batch_size, self.switches.amp)
         if self.choice and self.world.leads and (last or (self.epoch + 1) % self.chooses_every == 0):
             row |= self.choice(self.networks, self.world.device, self.switches.amp)
         return row
@@ -219,23 +221,3 @@ class Trainer(Loop[Clips]):
         for names, values_of_batch in late:
             averages.add(dict(zip(names, values_of_batch.read(), strict=True)))
         return self.world.mean(averages.means())
-
-
-def _which_of_equal(choice: GroupProbe | None) -> Literal["first", "last"]:
-    """Tie rule: the accuracy of a probe takes few values, so ties occur; then the later epoch wins."""
-    return "first" if choice is None else "last"
-
-
-def _queue(networks: Mapping[str, ViewNetwork], settings: Pretraining, preset: str) -> ClipQueue | None:
-    """The queue of past batches of a preset."""
-    if not PRESETS[preset].queues:
-        return None
-    features = next(iter(networks.values())).settings.features
-    return ClipQueue(networks, features, settings.loss.queue)
-
-
-def _freeze_predictions(networks: Mapping[str, ViewNetwork]) -> None:
-    """Freeze aggregator and predictor, which get no gradient; DDP would wait for it."""
-    for network in networks.values():
-        network.aggregator.requires_grad_(False)
-        network.predictor.requires_grad_(False)

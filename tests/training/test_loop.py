@@ -12,7 +12,7 @@ from torch.utils.data import Dataset
 
 from cocon.config.schema import Training
 from cocon.training import loop as module
-from cocon.training import saving, switches
+from cocon.training import switches
 from cocon.training.context import RunContext
 from cocon.training.devices import World
 from cocon.training.divergence import StepValues, TrainingDivergedError
@@ -86,7 +86,7 @@ def fit(tmp_path: Path) -> Any:
 @pytest.fixture
 def short_epochs_are_saved(monkeypatch: pytest.MonkeyPatch) -> None:
     """A checkpoint after every epoch, as if each took a minute."""
-    monkeypatch.setattr(saving, "_APART", 0.0)
+    monkeypatch.setattr(module, "_APART", 0.0)
 
 
 def numbers(rows: list[Row]) -> list[Row]:
@@ -136,7 +136,7 @@ def _gradient(weight: Tensor, batch: Points) -> Tensor:
 @pytest.mark.parametrize("accumulate", [1, 2])
 def test_resumed_at_any_step_is_uninterrupted(fit: Any, monkeypatch: Any, accumulate: int) -> None:
     """A checkpoint after every step, and the run dies without a word after each of them in turn."""
-    monkeypatch.setattr(saving, "perf_counter", iter(range(0, 10**9, 3600)).__next__)
+    monkeypatch.setattr(module, "perf_counter", iter(range(0, 10**9, 3600)).__next__)
     whole = fit(accumulate=accumulate)
     rows = whole.fit()
     steps = whole.steps * 3
@@ -200,7 +200,7 @@ def test_a_checkpoint_of_other_switches_is_resumed_and_the_log_says_so(
     fit: Any, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, changed: dict[str, Any]
 ) -> None:
     """A run is the same on another device; here its settings are told by hand what another would choose."""
-    monkeypatch.setattr(saving, "_APART", 0.0)
+    monkeypatch.setattr(module, "_APART", 0.0)
     monkeypatch.setattr(switches, "_has_bf16", lambda device: True)
     fit(epochs=2).fit()
     resumed = fit(epochs=3, **changed)
@@ -248,7 +248,7 @@ def test_a_step_is_read_when_the_next_one_is_under_way(fit: Any, monkeypatch: An
         return values
 
     def noted(values: StepValues) -> dict[str, float]:
-        course.append(("read", int(values._place.split()[-1])))
+        course.append(("read", int(values.place.split()[-1])))
         return read(values)
 
     def measured() -> Row:
@@ -268,7 +268,7 @@ def test_the_step_that_diverged_is_named_and_nothing_after_it_is_kept(
     fit: Any, monkeypatch: Any, step: int
 ) -> None:
     """Of 5 steps in an epoch, with a checkpoint after each; the next step may be under way by then."""
-    monkeypatch.setattr(saving, "perf_counter", iter(range(0, 10**9, 3600)).__next__)
+    monkeypatch.setattr(module, "perf_counter", iter(range(0, 10**9, 3600)).__next__)
     trainer = fit(keep_checkpoints=99)
     take_step, taken = trainer.train_step, list[list[str]]()
 
@@ -326,7 +326,7 @@ def test_short_epochs_share_a_checkpoint(
 ) -> None:
     """Two are a minute apart or more, and the last epoch always has one."""
     trainer = fit(epochs=5, checkpoint_every=every, checkpoint_minutes=0, keep_checkpoints=9)
-    monkeypatch.setattr(saving, "perf_counter", lambda: seconds * trainer.epoch)
+    monkeypatch.setattr(module, "perf_counter", lambda: seconds * trainer.epoch)
     trainer.fit()
     steps = sorted(int(path.stem.removeprefix("step_")) for path in trainer.state.folder.glob("step_*"))
     assert steps == [epoch * trainer.steps for epoch in saved]
@@ -344,7 +344,7 @@ def test_of_equal_epochs_one_is_the_best_also_when_resumed(
     def made() -> Fit:
         trainer: Fit = fit(epochs=5, keep_best=of_equal)
         trainer.evaluate = lambda: {"validation/loss": FIGURES[trainer.epoch]}  # type: ignore[method-assign]
-        monkeypatch.setattr(saving, "perf_counter", lambda: 40 * trainer.epoch)
+        monkeypatch.setattr(module, "perf_counter", lambda: 40 * trainer.epoch)
         return trainer
 
     whole = made()

@@ -19,7 +19,7 @@ from cocon.data import loader
 from cocon.datasets.manifest import read_manifest, write_manifest
 from cocon.errors import CheckpointError, CoConError, ConfigError, DatasetError, ShardError
 from cocon.models.network import ViewNetwork
-from cocon.training import probe, saving, state, switches, trainer
+from cocon.training import loop, probe, state, switches, trainer
 from cocon.training.checkpoint import load_encoder, read_info
 from cocon.training.devices import World, resolve_device
 from cocon.training.divergence import StepValues, TrainingDivergedError
@@ -41,7 +41,7 @@ MEASURED = {"data_seconds", "compute_seconds", "data_share", "clips_per_second",
 @pytest.fixture(autouse=True)
 def short_epochs_are_saved(monkeypatch: pytest.MonkeyPatch) -> None:
     """A checkpoint after every epoch, as if each took a minute."""
-    monkeypatch.setattr(saving, "_APART", 0.0)
+    monkeypatch.setattr(loop, "_APART", 0.0)
 
 
 def without_times(rows: list[Row]) -> list[Row]:
@@ -592,17 +592,6 @@ def test_random_initialisation_is_where_stage1_starts(job: Job, run: Run, settin
     start = initial_network("rgb", this.settings.network, 0)
     for (name, one), (_, other) in zip(trained.named_parameters(), start.named_parameters(), strict=True):
         torch.testing.assert_close(one, other, msg=name)
-
-
-def test_a_learning_rate_without_bounds_is_refused_before_the_first_step(
-    job: Job, run: Run, settings: Settings
-) -> None:
-    known = settings(stage1={"epochs": 1, "batch_size": 4})
-    stage = known.pretraining.stage1.model_copy(update={"learning_rate": math.inf})  # past the schema
-    pretraining = known.pretraining.model_copy(update={"stage1": stage})
-    with pytest.raises(ConfigError, match="a learning rate of inf"):
-        run(job(settings=known.model_copy(update={"pretraining": pretraining})))
-    assert not list(job().state.iterdir())
 
 
 def test_the_log_has_its_name_when_the_run_is_done(job: Job, run: Run) -> None:

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import platform
 from collections.abc import Iterator
+from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any
 
@@ -13,7 +14,7 @@ from cocon.config.keys_read import pretraining_settings, training_settings
 from cocon.config.schema import Finetune, Pretraining, Recipe, Training
 from cocon.errors import ConfigError
 from cocon.registry.views import VIEWS
-from cocon.training.provenance import hardware
+from cocon.training.pretrain import hardware
 from cocon.training.switches import Switches, _say_no_bf16, allow_compilations
 
 CPU, GPU = torch.device("cpu"), torch.device("cuda", 0)
@@ -69,7 +70,7 @@ def test_the_fast_ones_are_the_defaults_of_a_gpu_and_each_can_be_switched_off(
 ) -> None:
     chosen = Training.model_validate(settings)
     assert Switches.of(chosen, CPU) == Switches(**cpu)
-    assert Switches.of(chosen, GPU) == Switches(**{**FAST.document(), **gpu})
+    assert Switches.of(chosen, GPU) == replace(FAST, **gpu)
 
 
 @pytest.mark.parametrize(("capability", "amp"), [((7, 5), "off"), ((8, 0), "bf16"), ((12, 0), "bf16")])
