@@ -12,7 +12,7 @@ from typing import Any, Literal
 import torch
 from torch import nn
 
-from cocon.config.schema import Training
+from cocon.config.schema import Pretraining, Training
 from cocon.errors import ConfigError
 
 log = logging.getLogger(__name__)
@@ -61,11 +61,12 @@ class Switches:
                 "turn one of the two off",
             )
         layout = settings.channels_last_3d
+        muon = isinstance(settings, Pretraining) and settings.optimiser == "muon"  # has no fused kernel
         return cls(
             amp=amp,
             tf32=gpu and settings.tf32,
             channels_last_3d=gpu if layout is None else layout,
-            fused=gpu and settings.fused_optimiser,
+            fused=gpu and settings.fused_optimiser and not muon,
             pinned=gpu and settings.pin_memory,
             compiled=settings.compile,
         )

@@ -73,6 +73,12 @@ def test_the_fast_ones_are_the_defaults_of_a_gpu_and_each_can_be_switched_off(
     assert Switches.of(chosen, GPU) == replace(FAST, **gpu)
 
 
+@pytest.mark.usefixtures("card")
+def test_muon_is_not_reported_as_fused() -> None:
+    assert Switches.of(Pretraining(optimiser="adam"), GPU) == FAST
+    assert Switches.of(Pretraining(optimiser="muon"), GPU) == replace(FAST, fused=False)
+
+
 @pytest.mark.parametrize(("capability", "amp"), [((7, 5), "off"), ((8, 0), "bf16"), ((12, 0), "bf16")])
 def test_bf16_where_the_card_has_it(card: Any, capability: tuple[int, int], amp: str) -> None:
     card(capability)
