@@ -35,9 +35,10 @@ def test_going_on_in_the_middle() -> None:
     assert len(batches) == 3
 
 
-def test_processes_share_the_batch_of_one() -> None:
-    one = list(EpochBatches(26, 6, seed=1))
-    ranks = [list(EpochBatches(26, 2, seed=1, rank=rank, size=3)) for rank in range(3)]
+@pytest.mark.parametrize("clips", [1, 2])
+def test_processes_share_the_batch_of_one_by_whole_videos(clips: int) -> None:
+    one = list(EpochBatches(26, 6 * clips, seed=1, per_video=clips))
+    ranks = [EpochBatches(26, 2 * clips, seed=1, rank=rank, size=3, per_video=clips) for rank in range(3)]
     assert [[key for part in parts for key in part] for parts in zip(*ranks, strict=True)] == one
 
 
@@ -86,12 +87,6 @@ def test_several_clips_of_a_video_are_as_many_clips_and_steps(per_video: int) ->
     whole = list(several)
     several.first = 2
     assert list(several) == whole[2:]
-
-
-def test_processes_share_whole_videos() -> None:
-    one = list(EpochBatches(26, 12, seed=1, per_video=2))
-    ranks = [list(EpochBatches(26, 4, seed=1, rank=rank, size=3, per_video=2)) for rank in range(3)]
-    assert [[key for part in parts for key in part] for parts in zip(*ranks, strict=True)] == one
 
 
 def test_fixed_batches_of_several_clips() -> None:

@@ -16,16 +16,9 @@ BYTES = 6 * 24 * 32 * 3  # of one video below
 
 def reads(cache: FrameCache, video_id: str, indices: list[int]) -> tuple[np.ndarray, list[list[int]]]:
     """The frames that the cache hands out, and which it decoded for that."""
-    decoded = []
-    original = ShardSet.read
-
-    def spy(self: ShardSet, name: str, numbers: np.ndarray) -> np.ndarray:
-        decoded.append(list(numbers))
-        return original(self, name, numbers)
-
-    with patch.object(ShardSet, "read", spy):
+    with patch.object(ShardSet, "read", autospec=True, side_effect=ShardSet.read) as spy:
         frames, rows = cache.read("rgb", video_id, np.array(indices))
-    return frames[rows], decoded
+    return frames[rows], [list(call.args[2]) for call in spy.call_args_list]
 
 
 def test_a_video_is_decoded_once(make_shards: Callable[..., ShardSet]) -> None:

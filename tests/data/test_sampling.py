@@ -69,11 +69,5 @@ def test_windows_cover_the_video_with_half_overlap(length: int, clip: Clip) -> N
 
 
 def test_number_of_windows() -> None:
-    assert [len(eval_windows(length, Clip(stride=1))) for length in (40, 41, 48, 60, 61, 80)] == [
-        1,
-        2,
-        2,
-        2,
-        3,
-        3,
-    ]
+    expected = {40: 1, 41: 2, 48: 2, 60: 2, 61: 3, 80: 3}
+    assert {length: len(eval_windows(length, Clip(stride=1))) for length in expected} == expected

@@ -5,21 +5,20 @@ from typing import Any
 
 import pytest
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
 from cocon.config.schema import Loss
 from cocon.losses.clip_vectors import ClipQueue, ClipVectors
 from cocon.losses.coclr import coclr_term, nearest_clips
 from cocon.losses.cocon import CoConLoss
-from tests.losses.test_nce import dot
+from tests.losses.vectors import dot, outputs, unit
 
 VIEWS = ("rgb", "flow", "mask")
 SIZE, FEATURES = 9, 4
 
 
 def vectors(count: int) -> dict[str, Tensor]:
-    return {view: F.normalize(torch.randn(count, FEATURES, dtype=torch.float64), dim=1) for view in VIEWS}
+    return {view: unit(count, FEATURES) for view in VIEWS}
 
 
 def queue_of(h: dict[str, Tensor], videos: list[int]) -> ClipQueue:
@@ -74,15 +73,8 @@ def test_equals_the_slow_reference(nearest: int, filled: int) -> None:
         assert found[view][0].item() == pytest.approx(expected, rel=1e-12)
 
 
-def outputs() -> dict[str, tuple[Tensor, Tensor]]:
-    def unit(blocks: int) -> Tensor:
-        return F.normalize(torch.randn(4, blocks, FEATURES, 2, 2, dtype=torch.float64), dim=2)
-
-    return {view: (unit(3), unit(1)) for view in VIEWS}
-
-
 def test_without_a_past_it_is_nce() -> None:
-    batch, videos = outputs(), ["a", "a", "b", "b"]
+    batch, videos = outputs(*VIEWS, batch=4, features=FEATURES), ["a", "a", "b", "b"]
     settings = Loss(contrast_temperature=0.3)
     nce = CoConLoss(settings, "nce")(batch, videos).terms
     for queue in (None, ClipQueue(VIEWS, FEATURES, SIZE).double()):
@@ -130,7 +122,7 @@ def test_the_queue_keeps_the_newest_and_checkpoints_hold_it() -> None:
 
 def test_clips_join_the_queue_after_their_step_and_not_in_validation() -> None:
     queue = ClipQueue(VIEWS, FEATURES, SIZE).double()
-    loss, batch = CoConLoss(Loss(), "coclr", queue), outputs()
+    loss, batch = CoConLoss(Loss(), "coclr", queue), outputs(*VIEWS, batch=4, features=FEATURES)
     loss(batch, ["a", "a", "b", "b"], keep=False)
     assert not queue.filled().any()
     for z, _ in batch.values():
@@ -139,7 +131,7 @@ def test_clips_join_the_queue_after_their_step_and_not_in_validation() -> None:
     assert queue.filled().sum() == 4
     total.backward()  # the queue has changed since
     before = queue.of("rgb").clone()
-    loss(outputs(), ["c", "c", "a", "a"])
+    loss(outputs(*VIEWS, batch=4, features=FEATURES), ["c", "c", "a", "a"])
     assert torch.equal(queue.of("rgb")[4:8], before[:4])
     assert queue.videos_Q[2] == queue.videos_Q[4], "a video has the same number in every batch"
 

@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 import math
-from itertools import combinations
+from itertools import combinations, product
 
 import pytest
 import torch
@@ -12,25 +12,11 @@ from cocon.config.schema import Loss
 from cocon.errors import ConfigError
 from cocon.losses.cocon import CoConLoss
 from cocon.losses.cpc import cpc_loss
-from cocon.losses.infonce import infonce_loss
-from cocon.losses.instances import instance_features
-from cocon.losses.sim import sim_loss
-from cocon.losses.sync import sync_loss
 from cocon.registry.pretrainings import PRESETS, TERMS
+from tests.losses.vectors import dot, instances, outputs
 
 SETTINGS = Loss(temperature=0.1, cooperation=7.0, similarity=0.5)
 VIDEOS = ["a", "a"]
-
-
-def outputs(*views: str, batch: int = 2) -> dict[str, tuple[Tensor, Tensor]]:
-    def unit(blocks: int) -> Tensor:
-        return F.normalize(torch.randn(batch, blocks, 6, 2, 2, dtype=torch.float64), dim=2)
-
-    return {view: (unit(5), unit(2)) for view in views}
-
-
-def dot(a: list[float], b: list[float]) -> float:
-    return math.fsum(x * y for x, y in zip(a, b, strict=True))
 
 
 def nce(anchors: list[list[float]], others: list[list[float]], temperature: float) -> float:
@@ -43,25 +29,8 @@ def nce(anchors: list[list[float]], others: list[list[float]], temperature: floa
 
 
 def rows(x_BPDSS: Tensor) -> list[list[float]]:
-    batch, blocks, _, height, width = x_BPDSS.shape
-    return [
-        x_BPDSS[b, k, :, i, j].tolist()
-        for b in range(batch)
-        for k in range(blocks)
-        for i in range(height)
-        for j in range(width)
-    ]
-
-
-def instances(z_BNDSS: Tensor) -> list[list[float]]:
-    """2 x 2 locations are averaged, then every block has unit length."""
-    found = []
-    for clip in z_BNDSS.tolist():
-        for block in clip:
-            mean = [(m[0][0] + m[0][1] + m[1][0] + m[1][1]) / 4 for m in block]
-            length = math.sqrt(dot(mean, mean))
-            found.append([value / length for value in mean])
-    return found
+    batch, blocks, _, height, width = map(range, x_BPDSS.shape)
+    return [x_BPDSS[b, k, :, i, j].tolist() for b, k, i, j in product(batch, blocks, height, width)]
 
 
 def reference(batch: dict[str, tuple[Tensor, Tensor]], settings: Loss, preset: str) -> float:
@@ -69,7 +38,7 @@ def reference(batch: dict[str, tuple[Tensor, Tensor]], settings: Loss, preset: s
     total = 0.0
     if preset in ("cpc", "cpc_sync", "cpc_sim", "cocon", "cocon_nce"):
         total += sum(nce(rows(p), rows(z[:, 3:]), settings.temperature) for z, p in batch.values())
-    h = {view: instances(z) for view, (z, _) in batch.items()}
+    h = {view: instances(z.flatten(0, 1)) for view, (z, _) in batch.items()}
     for a, b in combinations(h.values(), 2):
         every = [(i, j) for i in range(len(a)) for j in range(len(a))]
         contrast = 0.5 * sum(nce(*pair, settings.contrast_temperature) for pair in ((a, b), (b, a)))
@@ -183,23 +152,6 @@ def test_one_view_has_no_pair_terms(preset: str) -> None:
     assert list(result.terms) == ["cpc/pose", "accuracy/pose"]
     z, p = batch["pose"]
     assert result.total.item() == pytest.approx(cpc_loss(p, z[:, 3:], 0.1)[0].item())
-
-
-def test_kind_of_sync_is_taken_from_the_settings() -> None:
-    batch = outputs("rgb", "flow")
-    h = [instance_features(z) for z, _ in batch.values()]
-    squared = CoConLoss(Loss(sync="squared"), "cpc_sync")(batch).terms["sync/rgb-flow"]
-    assert squared.item() == pytest.approx(sync_loss(h[0], h[1], "squared").item())
-
-
-def test_kind_of_similarity_is_taken_from_the_settings() -> None:
-    batch = outputs("rgb", "flow")
-    h = [instance_features(z) for z, _ in batch.values()]
-    for settings, expected in (
-        (Loss(sim="infonce", contrast_temperature=0.2), infonce_loss(*h, 0.2)),
-        (Loss(margin=0.5), sim_loss(*h, 0.5)),
-    ):
-        assert CoConLoss(settings, "cpc_sim")(batch).terms["sim/rgb-flow"].item() == expected.item()
 
 
 def test_cmc_compares_views_and_predicts_nothing() -> None:

@@ -8,12 +8,9 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from cocon.losses.cpc import cpc_loss
+from tests.losses.vectors import unit
 
 SHAPE = (2, 3, 4, 2, 2)
-
-
-def unit(*shape: int) -> Tensor:
-    return F.normalize(torch.randn(*shape, dtype=torch.float64), dim=2)
 
 
 def reference(p: Tensor, z: Tensor, temperature: float) -> tuple[float, float]:
@@ -87,5 +84,5 @@ def test_rejects_shapes_that_differ() -> None:
 
 
 def test_rejects_a_temperature_of_zero() -> None:
-    with pytest.raises(ValueError, match="temperature"):
+    with pytest.raises(ValueError, match="temperature must be positive"):
         cpc_loss(unit(*SHAPE), unit(*SHAPE), 0)

@@ -12,20 +12,14 @@ from torch.utils._pytree import tree_leaves
 
 from cocon.losses import cpc
 from cocon.losses.cpc import cpc_loss, matching_cross_entropy
-
-
-def unit(rows: int, features: int, dtype: torch.dtype = torch.float64) -> Tensor:
-    return F.normalize(torch.randn(rows, features, dtype=dtype), dim=1)
+from tests.losses.vectors import dot, unit
 
 
 def reference(queries: Tensor, candidates: Tensor, temperature: float, first: int) -> tuple[float, float]:
     """One query and one candidate at a time."""
     losses, hits = [], 0
     for i, query in enumerate(queries.tolist()):
-        scores = [
-            sum(a * b for a, b in zip(query, other, strict=True)) / temperature
-            for other in candidates.tolist()
-        ]
+        scores = [dot(query, other) / temperature for other in candidates.tolist()]
         highest = max(scores)
         log_sum = highest + math.log(math.fsum(math.exp(score - highest) for score in scores))
         losses.append(log_sum - scores[first + i])
@@ -92,7 +86,7 @@ def test_inputs_are_not_changed() -> None:
 
 
 def test_large_scores_do_not_overflow_and_what_is_not_a_number_shows() -> None:
-    q = 1e4 * unit(4, 3, torch.float32)
+    q = 1e4 * unit(4, 3).float()
     assert torch.isfinite(matching_cross_entropy(q, q.roll(1, 0), 0.005)[0])
     q[2, 1] = torch.nan
     assert torch.isnan(matching_cross_entropy(q, q, 0.005)[0])
@@ -119,8 +113,3 @@ def test_no_matrix_of_scores_at_the_size_of_several_gpus() -> None:
     with Largest() as usual:
         F.cross_entropy(torch.randn(3072, 32) @ torch.randn(32, 3072), torch.arange(3072))
     assert usual.elements == 3072**2
-
-
-def test_rejects_a_temperature_of_zero() -> None:
-    with pytest.raises(ValueError, match="temperature must be positive"):
-        matching_cross_entropy(unit(2, 3), unit(2, 3), 0)

@@ -4,14 +4,10 @@ import math
 
 import pytest
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
 from cocon.losses.infonce import infonce_loss
-
-
-def unit(*shape: int) -> Tensor:
-    return F.normalize(torch.randn(*shape, dtype=torch.float64), dim=1)
+from tests.losses.vectors import unit
 
 
 def reference(a: Tensor, b: Tensor, temperature: float) -> float:

@@ -1,44 +1,25 @@
 from __future__ import annotations
 
 import math
+from statistics import fmean
 
 import pytest
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
 from cocon.config.schema import Loss
 from cocon.losses.clip_vectors import ClipVectors, clip_features
 from cocon.losses.cocon import CoConLoss
 from cocon.losses.nce import nce_term
+from tests.losses.vectors import dot, instances, normalised, outputs
 
 SETTINGS = Loss(contrast_temperature=0.3)
 VIDEOS = ["a", "b", "a", "b", "c", "c"]
 
 
-def outputs(*views: str) -> dict[str, tuple[Tensor, Tensor]]:
-    def unit(blocks: int) -> Tensor:
-        return F.normalize(torch.randn(len(VIDEOS), blocks, 4, 2, 2, dtype=torch.float64), dim=2)
-
-    return {view: (unit(3), unit(1)) for view in views}
-
-
-def dot(a: list[float], b: list[float]) -> float:
-    return math.fsum(x * y for x, y in zip(a, b, strict=True))
-
-
-def unit(vector: list[float]) -> list[float]:
-    length = math.sqrt(dot(vector, vector))
-    return [value / length for value in vector]
-
-
 def clip_vectors(z_BNDSS: Tensor) -> list[list[float]]:
     """Blocks are averaged over 2 x 2 locations and get unit length; then clips over blocks, likewise."""
-    found = []
-    for clip in z_BNDSS.tolist():
-        blocks = [unit([(m[0][0] + m[0][1] + m[1][0] + m[1][1]) / 4 for m in block]) for block in clip]
-        found.append(unit([sum(values) / len(values) for values in zip(*blocks, strict=True)]))
-    return found
+    return [normalised([fmean(values) for values in zip(*instances(z), strict=True)]) for z in z_BNDSS]
 
 
 def reference(h: list[list[float]], videos: list[str], temperature: float) -> float:
@@ -53,7 +34,7 @@ def reference(h: list[list[float]], videos: list[str], temperature: float) -> fl
 
 def test_equals_the_slow_reference() -> None:
     torch.manual_seed(0)
-    batch = outputs("rgb", "flow", "mask")
+    batch = outputs("rgb", "flow", "mask", batch=6)
     result = CoConLoss(SETTINGS, "nce")(batch, VIDEOS)
     for view, (z, _) in batch.items():
         expected = reference(clip_vectors(z), VIDEOS, 0.3)
@@ -64,7 +45,7 @@ def test_equals_the_slow_reference() -> None:
 
 
 def test_views_do_not_see_each_other_and_nothing_is_predicted() -> None:
-    batch = outputs("rgb", "flow")
+    batch = outputs("rgb", "flow", batch=6)
     together = CoConLoss(SETTINGS, "nce")(batch, VIDEOS)
     alone = CoConLoss(SETTINGS, "nce")({"rgb": batch["rgb"]}, VIDEOS)
     assert alone.terms["nce/rgb"].item() == together.terms["nce/rgb"].item()
@@ -103,7 +84,7 @@ def test_a_clip_is_the_mean_of_its_blocks() -> None:
 @pytest.mark.parametrize("videos", [[], VIDEOS[:4], ["a", "a", "b", "b", "c", "d"]])
 def test_every_clip_needs_another_of_its_video(videos: list[str]) -> None:
     with pytest.raises(ValueError, match="two clips or more of each"):
-        CoConLoss(SETTINGS, "nce")(outputs("rgb"), videos)
+        CoConLoss(SETTINGS, "nce")(outputs("rgb", batch=6), videos)
 
 
 def test_rejects_a_temperature_of_zero() -> None:

@@ -2,14 +2,10 @@ from __future__ import annotations
 
 import pytest
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
 from cocon.losses.sim import sim_loss
-
-
-def unit(*shape: int) -> Tensor:
-    return F.normalize(torch.randn(*shape, dtype=torch.float64), dim=1)
+from tests.losses.vectors import unit
 
 
 def reference(a: Tensor, b: Tensor, margin: float = 1.0) -> float:

@@ -26,14 +26,18 @@ def assert_agree(block: nn.Module, reference: Callable[[Tensor], Tensor], x: Ten
     for parameter in block.parameters():
         if parameter.dim() == 1:
             nn.init.uniform_(parameter, 0.5, 1.5)
-    actual, expected = block(x), reference(x)
-    torch.testing.assert_close(actual, expected)
-    direction = torch.randn_like(actual)
-    inputs = (x, *block.parameters())
-    for ours, theirs in zip(
-        torch.autograd.grad(actual, inputs, direction),
-        torch.autograd.grad(expected, inputs, direction),
-        strict=True,
-    ):
-        torch.testing.assert_close(ours, theirs)
+    actual = block(x)
+    assert_same(actual, reference(x), (x, *block.parameters()))
     return actual
+
+
+def assert_same(ours: Tensor, theirs: Tensor, inputs: tuple[Tensor, ...]) -> None:
+    """Equal values, and equal gradients with respect to the inputs."""
+    torch.testing.assert_close(ours, theirs)
+    direction = torch.randn_like(theirs)
+    torch.testing.assert_close(*(torch.autograd.grad(y, inputs, direction) for y in (ours, theirs)))
+
+
+def assert_same_weights(ours: dict[str, Tensor], theirs: dict[str, Tensor]) -> None:
+    """The same names, and exactly the same values."""
+    torch.testing.assert_close(ours, theirs, rtol=0, atol=0)

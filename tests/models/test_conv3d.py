@@ -6,6 +6,7 @@ import torch.nn.functional as F
 
 from cocon.models.conv3d import Conv3x3x3, TapwiseConv
 from cocon.models.layers import TemporalConv
+from tests.models.agreement import assert_same
 
 SIZES = [(5, 6, 6), (3, 3, 3), (2, 2, 2), (2, 1, 1), (1, 1, 1), (1, 4, 7)]
 
@@ -16,16 +17,8 @@ def test_equals_the_library_convolution(size: tuple[int, int, int], stride: int)
     torch.manual_seed(0)
     conv = Conv3x3x3(3, 4, stride).double()
     x = torch.randn(2, 3, *size, dtype=torch.float64, requires_grad=True)
-    actual = conv(x)
     expected = F.conv3d(x, conv.weight, stride=stride, padding=1)
-    torch.testing.assert_close(actual, expected)
-    direction = torch.randn_like(expected)
-    for ours, theirs in zip(
-        torch.autograd.grad(actual, (x, conv.weight), direction),
-        torch.autograd.grad(expected, (x, conv.weight), direction),
-        strict=True,
-    ):
-        torch.testing.assert_close(ours, theirs)
+    assert_same(conv(x), expected, (x, conv.weight))
 
 
 @pytest.mark.parametrize("stride", [1, 2, 3])
@@ -37,18 +30,10 @@ def test_other_sizes_equal_the_library_convolution(
     torch.manual_seed(0)
     conv = TapwiseConv(3, 4, size, (stride, 1, 2)).double()
     x = torch.randn(2, 3, frames, 4, 5, dtype=torch.float64, requires_grad=True)
-    actual = conv(x)
     padding = tuple(taps // 2 for taps in size)
     expected = F.conv3d(x, conv.weight, stride=(stride, 1, 2), padding=padding)
     assert expected.shape[2:] == (-(-frames // stride), 4, 3)
-    torch.testing.assert_close(actual, expected)
-    direction = torch.randn_like(expected)
-    for ours, theirs in zip(
-        torch.autograd.grad(actual, (x, conv.weight), direction),
-        torch.autograd.grad(expected, (x, conv.weight), direction),
-        strict=True,
-    ):
-        torch.testing.assert_close(ours, theirs)
+    assert_same(conv(x), expected, (x, conv.weight))
 
 
 @pytest.mark.parametrize("stride", [1, 2])

@@ -53,6 +53,23 @@ def test_locations(name: str, sizes: dict[int, int]) -> None:
     assert {pixels: ENCODERS[name].locations(pixels) for pixels in sizes} == sizes
 
 
+@pytest.mark.parametrize(
+    ("name", "last", "steps"),
+    [
+        ("resnet2d3d", "stage4", {5: 2, 1: 1, 8: 2, 9: 3}),
+        ("r2plus1d_18", "stage4", {17: 3}),
+        ("s3d", "last", {17: 3}),
+    ],
+)
+def test_frames_become_fewer_steps_which_are_averaged(name: str, last: str, steps: dict[int, int]) -> None:
+    network, seen = build_encoder(3, SMALL[name]), []
+    network.get_submodule(last).register_forward_hook(lambda _, inputs, output: seen.append(output))
+    for frames, count in steps.items():
+        output = network(torch.randn(2, 3, frames, 32, 32))
+        assert seen[-1].shape[2] == count
+        torch.testing.assert_close(output, seen[-1].sum(2) / count)
+
+
 @every_encoder
 def test_the_output_may_be_negative_and_is_not_normalised(name: str) -> None:
     torch.manual_seed(0)

@@ -6,18 +6,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from cocon.models.layers import Conv7x7, PerFrame, StridedPointwise, TemporalConv, initialise
-
-
-def assert_same(ours: Tensor, theirs: Tensor, inputs: tuple[Tensor, ...]) -> None:
-    """Equal values, and equal gradients with respect to the inputs."""
-    torch.testing.assert_close(ours, theirs)
-    direction = torch.randn_like(theirs)
-    for mine, other in zip(
-        torch.autograd.grad(ours, inputs, direction),
-        torch.autograd.grad(theirs, inputs, direction),
-        strict=True,
-    ):
-        torch.testing.assert_close(mine, other)
+from tests.models.agreement import assert_same
 
 
 def block(channels: int, frames: int, pixels: int) -> Tensor:

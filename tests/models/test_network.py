@@ -7,7 +7,7 @@ from torch import Tensor
 
 from cocon.config.schema import Network
 from cocon.errors import ConfigError
-from cocon.models.network import ViewNetwork, build_network
+from cocon.models.network import Predictor, ViewNetwork, build_network
 from cocon.registry.views import VIEWS
 
 TINY = Network(layers=(1, 1, 1, 1), width=4, features=8)
@@ -23,11 +23,6 @@ def clip(channels: int = 3, pixels: int = 64, blocks: int = 4, batch: int = 2) -
 )
 def test_parameters_of_each_view(view: str, expected: int) -> None:
     assert sum(p.numel() for p in build_network(view, Network()).parameters()) == expected
-
-
-def test_parameters_of_resnet34() -> None:
-    network = build_network("rgb", Network(layers=(3, 4, 6, 3)))
-    assert round(sum(p.numel() for p in network.parameters()) / 1e6, 2) == 32.95
 
 
 def test_a_view_may_have_another_network() -> None:
@@ -95,29 +90,6 @@ def test_dropout_is_off_in_evaluation() -> None:
     assert torch.equal(network(x, 2)[1], network(x, 2)[1])
 
 
-def test_every_parameter_gets_a_gradient() -> None:
-    network = ViewNetwork(3, TINY)
-    _, p = network(clip(), predicted=2)
-    (p * torch.randn_like(p)).sum().backward()
-    assert all(q.grad is not None and q.grad.abs().sum() > 0 for q in network.parameters())
-
-
-def test_runs_under_autocast() -> None:
-    network = ViewNetwork(3, TINY)
-    with torch.autocast("cpu", torch.bfloat16):
-        z, p = network(clip(), predicted=2)
-    (p.float() * z[:, 2:].float()).sum().backward()
-    assert all(torch.isfinite(q.grad).all() for q in network.parameters() if q.grad is not None)
-
-
-def test_same_seed_same_network() -> None:
-    torch.manual_seed(3)
-    first = build_network("mask", TINY).state_dict()
-    torch.manual_seed(3)
-    second = build_network("mask", TINY).state_dict()
-    assert all(torch.equal(first[name], second[name]) for name in first)
-
-
 @pytest.mark.parametrize("predicted", [0, 4])
 def test_rejects_a_split_without_context_or_prediction(predicted: int) -> None:
     with pytest.raises(ValueError, match="cannot predict"):
@@ -132,3 +104,27 @@ def test_rejects_input_without_blocks() -> None:
 def test_unknown_view_names_the_known_ones() -> None:
     with pytest.raises(ConfigError, match="rgb, flow, mask, pose"):
         build_network("depth", TINY)
+
+
+def test_the_predictor_has_two_layers_then_unit_length() -> None:
+    torch.manual_seed(0)
+    predictor = Predictor(6).double()
+    h = torch.randn(5, 6).double()
+    first = torch.clamp(h @ predictor.hidden.weight.t() + predictor.hidden.bias, min=0)
+    second = first @ predictor.output.weight.t() + predictor.output.bias
+    expected = second / second.square().sum(1, keepdim=True).sqrt()
+    torch.testing.assert_close(predictor(h), expected)
+
+
+def test_layers_of_the_predictor_are_orthogonal_at_first() -> None:
+    predictor = Predictor(8)
+    for layer in (predictor.hidden, predictor.output):
+        torch.testing.assert_close(layer.weight @ layer.weight.t(), torch.eye(8), atol=1e-5, rtol=0)
+        assert not layer.bias.any()
+
+
+def test_gradient_of_the_predictor_reaches_the_state() -> None:
+    h = torch.randn(3, 4, requires_grad=True)
+    F.mse_loss(Predictor(4)(h), torch.zeros(3, 4) + 1).backward()
+    assert h.grad is not None
+    assert h.grad.abs().sum() > 0

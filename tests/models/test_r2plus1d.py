@@ -12,12 +12,8 @@ PUBLISHED, CLASSIFIER = 31_505_325, 400 * (512 + 1)
 """Parameters of torchvision's r2plus1d_18 for RGB and 400 classes, and those of its last layer."""
 
 
-def test_parameters_as_published() -> None:
-    assert parameters(R2plus1d18(3, width=64, features=512)) == PUBLISHED - CLASSIFIER
-
-
-@pytest.mark.parametrize("channels", [1, 2, 17])
-def test_channels_of_the_view_change_the_first_convolution_only(channels: int) -> None:
+@pytest.mark.parametrize("channels", [3, 1, 2, 17])
+def test_parameters_as_published_but_for_the_channels_of_the_view(channels: int) -> None:
     added = (channels - 3) * 49 * 45
     assert parameters(R2plus1d18(channels, width=64, features=512)) == PUBLISHED - CLASSIFIER + added
 
@@ -60,14 +56,6 @@ def test_a_block_equals_the_plain_one_in_values_and_gradients(
     x = torch.randn(2, 4, 5, 7, 6, dtype=torch.float64, requires_grad=True)
     actual = assert_agree(block, lambda x: reference(block, x, stride), x)
     assert (actual < 0).any() != final_relu
-
-
-def test_time_is_halved_three_times_then_averaged() -> None:
-    network, seen = R2plus1d18(1, width=2, features=4), []
-    network.stage4.register_forward_hook(lambda _, inputs, output: seen.append(output))
-    output = network(torch.randn(1, 1, 17, 16, 16))
-    assert seen[0].shape[2] == 3
-    torch.testing.assert_close(output, seen[0].sum(2) / 3)
 
 
 def test_width_sets_the_channels_of_the_stages() -> None:

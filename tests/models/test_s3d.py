@@ -12,12 +12,8 @@ PUBLISHED, CLASSIFIER = 8_320_048, 400 * (1024 + 1)
 """Parameters of torchvision's s3d for RGB and 400 classes, and those of its last layer."""
 
 
-def test_parameters_as_published() -> None:
-    assert parameters(S3d(3, width=64, features=1024)) == PUBLISHED - CLASSIFIER
-
-
-@pytest.mark.parametrize("channels", [1, 2, 17])
-def test_channels_of_the_view_change_the_first_convolution_only(channels: int) -> None:
+@pytest.mark.parametrize("channels", [3, 1, 2, 17])
+def test_parameters_as_published_but_for_the_channels_of_the_view(channels: int) -> None:
     added = (channels - 3) * 49 * 64
     assert parameters(S3d(channels, width=64, features=1024)) == PUBLISHED - CLASSIFIER + added
 
@@ -104,11 +100,3 @@ def test_sizes_on_the_way() -> None:
         "stage5": (2, 2, 2),
         "last": (2, 2, 2),
     }
-
-
-def test_time_is_averaged() -> None:
-    network, seen = S3d(1, width=4, features=8), []
-    network.last.register_forward_hook(lambda _, inputs, output: seen.append(output))
-    output = network(torch.randn(1, 1, 17, 32, 32))
-    assert seen[0].shape[2] == 3
-    torch.testing.assert_close(output, seen[0].sum(2) / 3)
