@@ -2,36 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import dataclasses
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 import pytest
 
-from cocon.datasets.manifest import Video, write_manifest
+from cocon.datasets.manifest import Video, read_manifest, write_manifest
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
-from cocon.training.devices import World, resolve_device
-from cocon.training.pretrain import pretrain
-from cocon.training.pretrain_job import PretrainJob, PretrainSettings
+from cocon.training.pretrain_job import PretrainJob
+from tests.training.small import Job, job_of
 
 SIZE, FRAMES = 36, 10
-SETTINGS: dict[str, Any] = {
-    "clip": {
-        "blocks": 4,
-        "frames_per_block": 2,
-        "stride": 1,
-        "predicted_blocks": 1,
-        "crop": {"rgb": 32, "mask": 32},
-    },
-    "network": {"layers": [1, 1, 1, 1], "width": 8, "features": 16, "dropout": 0.2},
-    "pretraining": {
-        "stage1": {"epochs": 3, "batch_size": 4},
-        "stage2": {"epochs": 2, "batch_size": 4},
-        "validation_fraction": 0,
-    },
-}
 
 
 def _blob(generator: np.random.Generator) -> np.ndarray:
@@ -68,44 +53,26 @@ def dataset(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-@pytest.fixture(scope="session")
-def settings() -> Callable[..., PretrainSettings]:
-    """The small settings, with other values for some keys of ``pretraining``."""
+@pytest.fixture
+def job(dataset: Path, tmp_path: Path) -> Job:
+    """`job_of` for these videos, in ``tmp_path``."""
+    return partial(job_of, dataset, tmp_path)
 
-    def make(**pretraining: Any) -> PretrainSettings:
-        merged = {**SETTINGS, "pretraining": {**SETTINGS["pretraining"], **pretraining}}
-        return PretrainSettings.model_validate(merged)
+
+@pytest.fixture
+def labelled(job: Job, tmp_path: Path) -> Job:
+    """A job whose videos have the number of their take as a label; of 8 people, who are groups."""
+    path = tmp_path / "labelled.csv"
+
+    def make(name: str = "out", relabel: Any = lambda video: video[-1], **changes: Any) -> PretrainJob:
+        videos = read_manifest(job().manifest)
+        write_manifest(path, [dataclasses.replace(video, label=relabel(video.id)) for video in videos])
+        return job(name, manifest=path, **changes)
 
     return make
 
 
 @pytest.fixture
-def job(
-    dataset: Path, tmp_path: Path, settings: Callable[..., PretrainSettings]
-) -> Callable[..., PretrainJob]:
-    """A job of stage 1 for rgb that writes to ``tmp_path``; any attribute can be given otherwise."""
-
-    def make(**changes: Any) -> PretrainJob:
-        arguments: dict[str, Any] = {
-            "manifest": dataset / "manifest.csv",
-            "shards": dataset / "shards",
-            "split": "1",
-            "views": ["rgb"],
-            "stage": "stage1",
-            "preset": None,
-            "init": None,
-            "output": tmp_path / "out",
-            "log": tmp_path / "out" / "log.jsonl",
-            "state": tmp_path / "state",
-            "settings": settings(),
-            "seed": 0,
-        }
-        return PretrainJob(**{**arguments, **changes})
-
-    return make
-
-
-@pytest.fixture
-def run() -> Callable[[PretrainJob], None]:
-    """Run a job in this process, on the CPU."""
-    return lambda job: pretrain(job, World(resolve_device("cpu")))
+def short_epochs_are_saved(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A checkpoint after every epoch, as if each took a minute."""
+    monkeypatch.setattr("cocon.training.loop._APART", 0.0)

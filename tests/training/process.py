@@ -1,6 +1,6 @@
 """What one process, or under torchrun's variables each of several, makes of the same batches.
 
-usage: python process.py DATASET OUTPUT BATCH SETTINGS
+usage: python process.py DATASET OUTPUT BATCH
 First steps of stage 2 with several losses (loss, terms, gradients and then the validation loss; batch norm
 uses its running statistics), then whole runs of stage 1: straight, stopped and resumed, and with a loss that
 is no number.
@@ -22,35 +22,29 @@ from cocon.data.clips import ClipDataset
 from cocon.data.network_input import to_network_input
 from cocon.registry.pretrainings import PRESETS
 from cocon.shards import ShardSet
-from cocon.training.context import RunContext
 from cocon.training.devices import World, world
 from cocon.training.divergence import StepValues, TrainingDivergedError
 from cocon.training.initialise import initial_network
 from cocon.training.interrupt import TrainingInterruptedError
-from cocon.training.log import Reporter, read_log
-from cocon.training.loggers import Loggers
-from cocon.training.pretrain import pretrain
 from cocon.training.pretrain_job import PretrainJob, PretrainSettings
 from cocon.training.state import RunState
 from cocon.training.trainer import Trainer
 from tests.counting import Collectives
+from tests.training.small import AS_ONE, job_of, run, settings, silent_context
 
 
 def first_steps(
-    dataset: Path, output: Path, batch: int, settings: PretrainSettings, here: World, preset: str
+    dataset: Path, output: Path, settings: PretrainSettings, here: World, preset: str
 ) -> dict[str, Any]:
     shards = {view: ShardSet.of_folder(dataset / "shards" / view) for view in ("rgb", "mask")}
     per_video = PRESETS[preset].clips
     clips = ClipDataset(shards, sorted(shards["rgb"].videos)[:12], settings.clip, None, per_video=per_video)
-    context = RunContext(
-        here, 0, RunState(output / "state", {}), Reporter("test", silent=True), Loggers(None)
-    )
     trainer = Trainer(
-        context,
+        silent_context(RunState(output / "state", {}), here),
         {view: initial_network(view, settings.network, 0) for view in shards},
         clips,
         clips,
-        stage=settings.pretraining.stage2.model_copy(update={"batch_size": batch}),
+        stage=settings.pretraining.stage2,
         epochs=1,
         settings=settings.pretraining,
         preset=preset,
@@ -84,23 +78,9 @@ def first_steps(
 
 def runs(dataset: Path, output: Path, settings: PretrainSettings, here: World) -> dict[str, Any]:
     def job(name: str) -> PretrainJob:
-        return PretrainJob(
-            manifest=dataset / "manifest.csv",
-            shards=dataset / "shards",
-            split="1",
-            views=["rgb"],
-            stage="stage1",
-            preset=None,
-            init=None,
-            output=output / name,
-            log=output / name / "log.jsonl",
-            state=output / "state" / name,
-            settings=settings,
-            seed=0,
-        )
+        return job_of(dataset, output, name, settings=settings, state=output / "state" / name)
 
-    pretrain(job("straight"), here)
-    rows = {"straight": read_log(job("straight").log)}
+    rows = {"straight": run(job("straight"), here)}
 
     take_step, compare = Trainer.train_step, Trainer.compare
     last = here.size - 1
@@ -112,11 +92,10 @@ def runs(dataset: Path, output: Path, settings: PretrainSettings, here: World) -
 
     with mock.patch.object(Trainer, "train_step", step):
         try:
-            pretrain(job("resumed"), here)
+            run(job("resumed"), here)
         except TrainingInterruptedError as error:
             rows["stopped"] = error.message
-    pretrain(job("resumed"), here)
-    rows["resumed"] = read_log(job("resumed").log)
+    rows["resumed"] = run(job("resumed"), here)
 
     def poisoned(self: Trainer, inputs: dict[str, Tensor], videos: list[str]) -> dict[str, Tensor]:
         values = compare(self, inputs, videos)
@@ -126,26 +105,22 @@ def runs(dataset: Path, output: Path, settings: PretrainSettings, here: World) -
 
     with mock.patch.object(Trainer, "compare", poisoned):
         try:
-            pretrain(job("diverged"), here)
+            run(job("diverged"), here)
         except TrainingDivergedError as error:
             rows["diverged"] = error.message
     return rows
 
 
-def main(dataset: Path, output: Path, batch: int, settings: PretrainSettings) -> None:
+def main(dataset: Path, output: Path, batch: int) -> None:
+    stage2 = {"epochs": 2, "batch_size": batch}
+    stage1 = stage2 | {"learning_rate": 1e-4, "accumulate": 2}
+    chosen = settings(**AS_ONE, validation_fraction=0.2, stage1=stage1, stage2=stage2)
     with world("cpu", threads=1) as here:
-        steps = {
-            preset: first_steps(dataset, output, batch, settings, here, preset)
-            for preset in ("cocon", "cmc", "nce", "coclr")
-        }
-        stage = settings.pretraining.stage1.model_copy(update={"batch_size": batch})
-        changed = settings.pretraining.model_copy(update={"stage1": stage})
-        whole = runs(
-            dataset, output / str(here.size), settings.model_copy(update={"pretraining": changed}), here
-        )
+        presets = ("cocon", "cmc", "nce", "coclr")
+        steps = {preset: first_steps(dataset, output, chosen, here, preset) for preset in presets}
+        whole = runs(dataset, output / str(here.size), chosen, here)
         torch.save({"steps": steps, "runs": whole}, output / f"{here.size}_{here.rank}.pt")
 
 
 if __name__ == "__main__":
-    settings = PretrainSettings.model_validate_json(sys.argv[4])
-    main(Path(sys.argv[1]), Path(sys.argv[2]), int(sys.argv[3]), settings)
+    main(Path(sys.argv[1]), Path(sys.argv[2]), int(sys.argv[3]))

@@ -3,6 +3,7 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import pytest
 import torch
@@ -17,6 +18,7 @@ from cocon.training.initialise import initial_network, write_initial_encoders
 from cocon.training.network_file import changed_normalisation
 from cocon.training.pretrain_job import InitSettings
 from tests.damage import flips, mutants, refused
+from tests.models.agreement import assert_same_weights
 
 NETWORK = Network(layers=(1, 1, 1, 1), width=8, features=16)
 CLIP = Clip(stride=2)
@@ -41,9 +43,7 @@ def test_round_trip(path: Path) -> None:
     model, info = load_encoder(path)
     assert (info.view, info.network, info.clip, info.pretraining) == ("flow", NETWORK, CLIP, "cocon")
     assert info.extra == {"epoch": 7, "seed": 3}
-    original = initial_network("flow", NETWORK, 3).state_dict()
-    assert model.state_dict().keys() == original.keys()
-    assert all(torch.equal(tensor, original[name]) for name, tensor in model.state_dict().items())
+    assert_same_weights(model.state_dict(), initial_network("flow", NETWORK, 3).state_dict())
 
 
 def test_the_expected_view_and_network_are_checked(path: Path) -> None:
@@ -54,22 +54,17 @@ def test_the_expected_view_and_network_are_checked(path: Path) -> None:
         load_encoder(path, network=NETWORK.model_copy(update={"features": 32}))
 
 
-def test_missing_file(tmp_path: Path) -> None:
-    with pytest.raises(CheckpointError, match="there is no checkpoint"):
-        read_info(tmp_path / "rgb.safetensors")
-
-
-def test_no_safetensors_file(tmp_path: Path) -> None:
-    path = tmp_path / "rgb.safetensors"
-    path.write_text("hello, I am a text")
-    with pytest.raises(CheckpointError, match="not a readable safetensors file"):
-        read_info(path)
-
-
-def test_file_of_another_program(tmp_path: Path) -> None:
-    path = tmp_path / "rgb.safetensors"
-    save_file({"a": torch.zeros(1)}, path)
-    with pytest.raises(CheckpointError, match="another program"):
+@pytest.mark.parametrize(
+    ("write", "message"),
+    [
+        (Path.unlink, "there is no checkpoint"),
+        (lambda path: path.write_text("hello, I am a text"), "not a readable safetensors file"),
+        (lambda path: save_file({"a": torch.zeros(1)}, path), "another program"),
+    ],
+)
+def test_something_else_in_its_place(path: Path, write: Any, message: str) -> None:
+    write(path)
+    with pytest.raises(CheckpointError, match=message):
         read_info(path)
 
 

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
-from pathlib import Path
-from typing import Any
+from types import SimpleNamespace
 
 import pytest
 import torch
@@ -16,21 +14,12 @@ from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss
 from cocon.training.collapse import findings, terms_at_chance
 from cocon.training.initialise import initial_network
-from cocon.training.log import read_log
+from tests.training.small import Job, run
 
 CLIP = Clip(blocks=8, predicted_blocks=3, crop={"rgb": 32, "mask": 64})
 NETWORKS = {
     v: initial_network(v, Network(layers=(1, 1, 1, 1), width=4, features=16), 0) for v in ("rgb", "mask")
 }
-
-
-class Clips:
-    """As many clips of a video as the loss needs."""
-
-    clip = CLIP
-
-    def __init__(self, per_video: int) -> None:
-        self.per_video = per_video
 
 
 @pytest.mark.parametrize(
@@ -43,8 +32,8 @@ class Clips:
     ],
 )
 def test_chance_is_that_of_equal_candidates(preset: str, expected: dict[str, float]) -> None:
-    clips = Clips(2 if preset == "nce" else 1)
-    found = terms_at_chance(CoConLoss(Loss(), preset), NETWORKS, clips, 4)  # type: ignore[arg-type]
+    clips = SimpleNamespace(clip=CLIP, per_video=2 if preset == "nce" else 1)
+    found = terms_at_chance(CoConLoss(Loss(), preset), NETWORKS, clips, 4)
     assert found == {f"chance/{name}": pytest.approx(value, abs=1e-5) for name, value in expected.items()}
 
 
@@ -52,7 +41,9 @@ def test_chance_with_a_queue_leaves_the_queue_as_it_is() -> None:
     queue = ClipQueue(NETWORKS, 16, 10)
     queue.add({view: F.normalize(torch.randn(6, 16), dim=1) for view in NETWORKS}, torch.arange(6))
     before = {name: value.clone() for name, value in queue.state_dict().items()}
-    found = terms_at_chance(CoConLoss(Loss(), "coclr", queue), NETWORKS, Clips(2), 4)  # type: ignore[arg-type]
+    found = terms_at_chance(
+        CoConLoss(Loss(), "coclr", queue), NETWORKS, SimpleNamespace(clip=CLIP, per_video=2), 4
+    )
     # of 3 clips in the batch and 6 in the queue, the other clip of the video and 5 mined ones are positives
     assert found["chance/coclr/rgb"] == pytest.approx(math.log(9 / 6), abs=1e-5)
     assert all(torch.equal(value, before[name]) for name, value in queue.state_dict().items())
@@ -68,25 +59,11 @@ def test_findings_name_the_term_and_the_views() -> None:
     assert findings("cmc_sync", row | {"cmc/rgb-flow": 3.0, "alike/pose": 0.5}) == []
 
 
-def test_a_training_that_teaches_nothing_says_so(
-    job: Callable[..., Any],
-    run: Callable[[Any], None],
-    settings: Callable[..., Any],
-    tmp_path: Path,
-    caplog: pytest.LogCaptureFixture,
-) -> None:
-    for view in ("rgb", "mask"):
-        run(job(views=[view], output=tmp_path / "stage1", log=tmp_path / f"{view}.jsonl"))
-    still = {"stage2": {"epochs": 1, "batch_size": 4, "learning_rate": 1e-12}}
-    this = job(
-        views=["rgb", "mask"],
-        stage="stage2",
-        preset="cmc",
-        init=tmp_path / "stage1",
-        settings=settings(**still),
-    )
-    run(this)
-    last = read_log(this.log)[-1]
+def test_a_training_that_teaches_nothing_says_so(job: Job, caplog: pytest.LogCaptureFixture) -> None:
+    views, still = ["rgb", "mask"], {"epochs": 1, "batch_size": 4, "learning_rate": 1e-12}
+    for view in views:
+        run(job("stage1", views=[view]))
+    last = run(job(views=views, stage="stage2", preset="cmc", init=job("stage1").output, stage2=still))[-1]
     assert -1 <= last["alike/rgb"] <= 1
     assert last["findings"] == findings("cmc", last) != []
     assert all(finding in caplog.text for finding in last["findings"])

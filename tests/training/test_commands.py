@@ -5,7 +5,6 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
-from typing import Any
 
 import pytest
 import torch
@@ -15,12 +14,13 @@ from cocon.cli import main
 from cocon.training.checkpoint import read_info
 from cocon.training.log import read_log
 from tests import warm
+from tests.training.small import settings
 
 ROOT = Path(__file__).parents[2]
 
 
 @pytest.fixture
-def arguments(dataset: Path, tmp_path: Path, settings: Any) -> list[str]:
+def arguments(dataset: Path, tmp_path: Path) -> list[str]:
     return [
         *("pretrain", "--manifest", f"{dataset}/manifest.csv", "--shards", f"{dataset}/shards"),
         *("--views", "rgb", "--stage", "stage1", "--device", "cpu", "--threads", "1"),
@@ -72,7 +72,7 @@ def test_shards_that_are_left_over_are_not_trained_on(
     assert capsys.readouterr().err.count("and ignored: 00001.h5") == 1
 
 
-def test_init(tmp_path: Path, settings: Any) -> None:
+def test_init(tmp_path: Path) -> None:
     document = settings().model_dump(mode="json", include={"clip", "network"})
     settings_ = ["--settings", json.dumps(document)]
     assert main(["init", "--views", "rgb", "mask", "--output-dir", str(tmp_path), *settings_]) == 0
@@ -85,9 +85,7 @@ def test_help_needs_no_torch() -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
-def test_a_killed_command_goes_on(
-    arguments: list[str], tmp_path: Path, settings: Any, number: signal.Signals
-) -> None:
+def test_a_killed_command_goes_on(arguments: list[str], tmp_path: Path, number: signal.Signals) -> None:
     longer = settings(stage1={"epochs": 15, "batch_size": 4})
     arguments[arguments.index("--settings") + 1] = longer.model_dump_json()
     command = [warm.folder() / "cocon", *arguments]

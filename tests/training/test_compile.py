@@ -17,11 +17,9 @@ from torch.nn.parallel import DistributedDataParallel
 from cocon.config.schema import Network
 from cocon.registry.views import VIEWS as ALL
 from cocon.training.context import RunContext
-from cocon.training.devices import World
-from cocon.training.log import Reporter
-from cocon.training.loggers import Loggers
 from cocon.training.loop import Loop
 from cocon.training.state import RunState
+from tests.training.small import silent_context
 from tests.training.test_host_waits import finetuning, pretraining
 
 VIEWS = ("rgb", "flow")
@@ -47,10 +45,7 @@ def made() -> int:
 
 @pytest.fixture
 def context(tmp_path: Path) -> RunContext:
-    reporter = Reporter("test", silent=True)
-    return RunContext(
-        World(torch.device("cpu")), 0, RunState(tmp_path / "state", {}), reporter, Loggers(None)
-    )
+    return silent_context(RunState(tmp_path, {}))
 
 
 def steps(trainer: Loop[Any], count: int = 2) -> list[float]:

@@ -21,12 +21,11 @@ from cocon.registry.views import VIEWS
 from cocon.training.context import RunContext
 from cocon.training.devices import World
 from cocon.training.initialise import initial_network
-from cocon.training.log import Reporter
-from cocon.training.loggers import Loggers
 from cocon.training.state import RunState
 from cocon.training.step import Optimisation
 from cocon.training.trainer import Trainer
 from tests.counting import META, Counting, let_meta_pass_for_a_gpu
+from tests.training.small import silent_context
 
 CLIP = Clip(blocks=4, frames_per_block=2, predicted_blocks=2, crop=dict.fromkeys(VIEWS, 32))
 NETWORK = Network(layers=(1, 1, 1, 1), width=8, features=16)
@@ -43,8 +42,7 @@ def gpu(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def context(tmp_path: Path) -> RunContext:
-    reporter = Reporter("test", silent=True)
-    return RunContext(World(META), 0, RunState(tmp_path / "state", {}), reporter, Loggers(None))
+    return silent_context(RunState(tmp_path, {}), World(META))
 
 
 def noise(view: str, count: int, seed: int = 0) -> torch.Tensor:

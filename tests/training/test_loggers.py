@@ -2,8 +2,9 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
-from types import ModuleType, SimpleNamespace
-from typing import Any, get_args
+from types import SimpleNamespace
+from typing import get_args
+from unittest.mock import ANY, Mock, call
 
 import pytest
 from tensorboard.backend.event_processing.event_accumulator import EventAccumulator
@@ -21,28 +22,6 @@ EPOCH = {"epoch": 1, "step": 4, "loss": 1.5}
 def run(tmp_path: Path) -> Run:
     rows = tmp_path / "state" / "log.jsonl"
     return Run("cocon rgb", "0123456789abcdef", tmp_path / "rgb.log.jsonl", rows, {"seed": 0})
-
-
-class Recorder(ModuleType):
-    """Stands for a package: notes every call of a function."""
-
-    def __init__(self, name: str, **answers: Any) -> None:
-        super().__init__(name)
-        self.calls: list[tuple[str, tuple[Any, ...], dict[str, Any]]] = []
-        self.answers = answers
-
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith("__"):
-            raise AttributeError(name)
-
-        def call(*args: Any, **kwargs: Any) -> Any:
-            self.calls.append((name, args, kwargs))
-            return self.answers.get(name, self)
-
-        return call
-
-    def names(self) -> list[str]:
-        return [name for name, _, _ in self.calls]
 
 
 def log_all(loggers: Loggers, step: int = 0) -> None:
@@ -128,14 +107,15 @@ def test_processes_that_do_not_lead_write_nothing(run: Run) -> None:
 
 
 def test_wandb(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    fake = Recorder("wandb")
+    fake = Mock()
     monkeypatch.setitem(sys.modules, "wandb", fake)
     log_all(Loggers(run, ["wandb"]))
-    assert fake.names() == ["init", "log", "log", "finish"]
-    start = fake.calls[0][2]
-    assert (start["id"], start["resume"], start["config"]) == (run.key, "allow", {"seed": 0})
-    assert fake.calls[1][1:] == (({"step/loss": 2.0},), {"step": 3})
-    assert fake.calls[2][1:] == (({"epoch": 1, "loss": 1.5},), {"step": 4})
+    assert fake.mock_calls == [
+        call.init(project="cocon", name=run.name, id=run.key, resume="allow", config={"seed": 0}, dir=ANY),
+        call.init().log({"step/loss": 2.0}, step=3),
+        call.init().log({"epoch": 1, "loss": 1.5}, step=4),
+        call.init().finish(),
+    ]
 
 
 @pytest.mark.parametrize("known", [False, True])
@@ -143,14 +123,13 @@ def test_mlflow_goes_on_with_the_run_of_the_same_key(
     run: Run, monkeypatch: pytest.MonkeyPatch, known: bool
 ) -> None:
     past = [SimpleNamespace(info=SimpleNamespace(run_id="7"))] if known else []
-    fake = Recorder("mlflow", search_runs=past)
+    fake = Mock(search_runs=Mock(return_value=past))
     monkeypatch.setitem(sys.modules, "mlflow", fake)
     log_all(Loggers(run, ["mlflow"]))
-    start = next(kwargs for name, _, kwargs in fake.calls if name == "start_run")
-    assert start == ({"run_id": "7"} if known else {"run_name": run.name, "tags": {"cocon_key": run.key}})
-    metrics = [(args, kwargs) for name, args, kwargs in fake.calls if name == "log_metrics"]
-    assert metrics == [(({"epoch": 1, "loss": 1.5},), {"step": 4})]
-    assert fake.names()[-1] == "end_run"
+    start = {"run_id": "7"} if known else {"run_name": run.name, "tags": {"cocon_key": run.key}}
+    fake.start_run.assert_called_once_with(**start)
+    fake.log_metrics.assert_called_once_with({"epoch": 1, "loss": 1.5}, step=4)
+    assert fake.mock_calls[-1] == call.end_run()
 
 
 @pytest.mark.s3

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
+from unittest.mock import DEFAULT, Mock
 
 import pytest
 import torch
@@ -13,14 +15,12 @@ from torch.utils.data import Dataset
 from cocon.config.schema import Training
 from cocon.training import loop as module
 from cocon.training import switches
-from cocon.training.context import RunContext
-from cocon.training.devices import World
 from cocon.training.divergence import StepValues, TrainingDivergedError
 from cocon.training.log import Reporter, Row
-from cocon.training.loggers import Loggers
 from cocon.training.loop import Loop
 from cocon.training.schedule import Schedule
 from cocon.training.state import RunState
+from tests.training.small import silent_context
 
 
 class Points(NamedTuple):
@@ -66,9 +66,8 @@ def fit(tmp_path: Path) -> Any:
         epochs, best = settings.pop("epochs", 3), settings.pop("keep_best", None)
         chosen = Training(**settings)
         state = RunState(tmp_path / "state", {"run": "test", "batch": batch}, keep=chosen.keep_checkpoints)
-        reporter = Reporter("test", silent=True)
         return Fit(
-            RunContext(World(torch.device("cpu")), 0, state, reporter, Loggers(None)),
+            silent_context(state),
             nn.Linear(3, 1, bias=False),
             Line(count),
             settings=chosen,
@@ -81,12 +80,6 @@ def fit(tmp_path: Path) -> Any:
         )
 
     return make
-
-
-@pytest.fixture
-def short_epochs_are_saved(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A checkpoint after every epoch, as if each took a minute."""
-    monkeypatch.setattr(module, "_APART", 0.0)
 
 
 def numbers(rows: list[Row]) -> list[Row]:
@@ -133,31 +126,28 @@ def _gradient(weight: Tensor, batch: Points) -> Tensor:
     return 2 * ((batch.x @ weight[0] - batch.y)[:, None] * batch.x).mean(0)
 
 
+def resumed_after_each_step(make: Callable[[], Fit], whole: Fit) -> Iterator[Fit]:
+    """Finished runs that died without a word, after each step of a whole one in turn."""
+    for dies in range(1, whole.steps * whole.epochs):
+        whole.state.remove()
+        trainer = make()
+        trainer.train_step = Mock(wraps=trainer.train_step, side_effect=[DEFAULT] * dies + [SystemExit])
+        with pytest.raises(SystemExit):
+            trainer.fit()
+        resumed = make()
+        resumed.fit()
+        yield resumed
+
+
 @pytest.mark.parametrize("accumulate", [1, 2])
 def test_resumed_at_any_step_is_uninterrupted(fit: Any, monkeypatch: Any, accumulate: int) -> None:
     """A checkpoint after every step, and the run dies without a word after each of them in turn."""
     monkeypatch.setattr(module, "perf_counter", iter(range(0, 10**9, 3600)).__next__)
     whole = fit(accumulate=accumulate)
     rows = whole.fit()
-    steps = whole.steps * 3
-    whole.state.remove()
-    for dies in range(1, steps):
-        trainer = fit(accumulate=accumulate)
-        take_step, taken = trainer.train_step, []
-
-        def step(window: Any, taken: list[int] = taken, take_step: Any = take_step, dies: int = dies) -> Any:
-            if len(taken) == dies:
-                raise SystemExit
-            taken.append(1)
-            return take_step(window)
-
-        trainer.train_step = step
-        with pytest.raises(SystemExit):
-            trainer.fit()
-        resumed = fit(accumulate=accumulate)
-        assert numbers(resumed.fit()) == numbers(rows)
+    for resumed in resumed_after_each_step(lambda: fit(accumulate=accumulate), whole):
+        assert numbers(resumed.rows) == numbers(rows)
         assert torch.equal(resumed.module.weight, whole.module.weight)
-        resumed.state.remove()
 
 
 @pytest.mark.usefixtures("short_epochs_are_saved")
@@ -244,8 +234,7 @@ def test_a_step_is_read_when_the_next_one_is_under_way(fit: Any, monkeypatch: An
 
     def launched(window: list[Points]) -> StepValues:
         course.append(("launched", trainer.step + 1))
-        values: StepValues = take_step(window)
-        return values
+        return take_step(window)
 
     def noted(values: StepValues) -> dict[str, float]:
         course.append(("read", int(values.place.split()[-1])))
@@ -253,8 +242,7 @@ def test_a_step_is_read_when_the_next_one_is_under_way(fit: Any, monkeypatch: An
 
     def measured() -> Row:
         course.append(("measured", trainer.step))
-        row: Row = evaluate()
-        return row
+        return evaluate()
 
     monkeypatch.setattr(StepValues, "read", noted)
     trainer.train_step, trainer.evaluate = launched, measured
@@ -276,8 +264,7 @@ def test_the_step_that_diverged_is_named_and_nothing_after_it_is_kept(
         taken.append([name for batch in window for name in batch.video_id])
         if len(taken) == step:
             window = [batch._replace(y=batch.y * torch.nan) for batch in window]
-        values: StepValues = take_step(window)
-        return values
+        return take_step(window)
 
     trainer.train_step = poisoned
     place = f"epoch {1 + (step - 1) // 5}, step {1 + (step - 1) % 5} "
@@ -350,25 +337,9 @@ def test_of_equal_epochs_one_is_the_best_also_when_resumed(
     whole = made()
     whole.fit()
     assert whole.load_best() == best
-    whole.state.remove()
-    for dies in range(1, whole.steps * 5):
-        trainer = made()
-        take_step, taken = trainer.train_step, []
-
-        def step(window: Any, taken: list[int] = taken, take_step: Any = take_step, dies: int = dies) -> Any:
-            if len(taken) == dies:
-                raise SystemExit
-            taken.append(1)
-            return take_step(window)
-
-        trainer.train_step = step  # type: ignore[method-assign]
-        with pytest.raises(SystemExit):
-            trainer.fit()
-        resumed = made()
-        resumed.fit()
+    for resumed in resumed_after_each_step(made, whole):
         assert resumed.load_best() == best
         assert torch.equal(resumed.module.weight, whole.module.weight)
-        resumed.state.remove()
 
 
 def test_an_epoch_that_was_not_measured_is_not_the_best(fit: Any) -> None:

@@ -8,12 +8,10 @@ from typing import Any
 import pytest
 import torch
 
-from cocon.training.context import RunContext
 from cocon.training.devices import World
-from cocon.training.log import Reporter
-from cocon.training.loggers import Loggers
 from cocon.training.state import RunState
 from cocon.training.switches import Switches
+from tests.training.small import silent_context
 from tests.training.test_host_waits import NETWORK, TRAINED, finetuning, pretraining
 
 pytestmark = [pytest.mark.gpu, pytest.mark.skipif(not torch.cuda.is_available(), reason="there is no GPU")]
@@ -22,10 +20,7 @@ EXACT = {"amp": "off", "tf32": False}
 
 @pytest.fixture
 def context(tmp_path: Path) -> Any:
-    state = RunState(tmp_path / "state", {})
-    return lambda device: RunContext(
-        World(torch.device(device)), 0, state, Reporter("test", silent=True), Loggers(None)
-    )
+    return lambda device: silent_context(RunState(tmp_path, {}), World(torch.device(device)))
 
 
 def losses(trainer: Any, steps: int = 2) -> list[float]:

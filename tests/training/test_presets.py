@@ -4,56 +4,40 @@ from __future__ import annotations
 
 import dataclasses
 import math
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 import torch
 
-from cocon.datasets.manifest import read_manifest, write_manifest
 from cocon.errors import ConfigError
 from cocon.registry.pretrainings import PRESETS, TERMS
 from cocon.training.divergence import StepValues
 from cocon.training.initialise import write_initial_encoders
 from cocon.training.log import read_log
-from cocon.training.pretrain_job import PretrainJob, PretrainSettings
+from cocon.training.pretrain_job import PretrainJob
 from cocon.training.trainer import Trainer
-from tests.training.test_pretrain import assert_same_result, interrupted_after
+from tests.training.small import Job, assert_resumes, assert_same_result, run, settings
 
-Run = Callable[[PretrainJob], None]
-Job = Callable[..., PretrainJob]
-Settings = Callable[..., PretrainSettings]
 VIEWS = ["rgb", "mask"]
 LOSS = {"temperature": 0.1, "queue": 24, "nearest": 2}
 
 
 @pytest.fixture
-def together(job: Job, settings: Settings, tmp_path: Path) -> Callable[..., PretrainJob]:
+def together(job: Job, tmp_path: Path) -> Job:
     """A job of stage 2 from random networks."""
 
-    def make(preset: str, name: str = "out", **pretraining: Any) -> PretrainJob:
-        chosen = settings(**{"loss": LOSS, **pretraining})
-        start = tmp_path / "random"
+    def make(preset: str, name: str = "out", **changes: Any) -> PretrainJob:
+        start, changes = tmp_path / "random", {"loss": LOSS} | changes
         if not start.exists():
-            write_initial_encoders(VIEWS, start, chosen, 0)
-        output = tmp_path / name
-        return job(
-            views=VIEWS,
-            stage="stage2",
-            preset=preset,
-            init=start,
-            settings=chosen,
-            output=output,
-            log=output / "log.jsonl",
-            state=tmp_path / f"{name}.state",
-        )
+            write_initial_encoders(VIEWS, start, settings(), 0)
+        return job(name, views=VIEWS, stage="stage2", preset=preset, init=start, **changes)
 
     return make
 
 
 @pytest.mark.parametrize("preset", PRESETS)
-def test_the_loss_of_every_preset_falls(together: Callable[..., PretrainJob], run: Run, preset: str) -> None:
+def test_the_loss_of_every_preset_falls(together: Job, preset: str) -> None:
     stage = {"batch_size": 4, "learning_rate": 3e-3}
     both = preset in ("cmc", "cmc_sync", "nce", "coclr")
     this = together(
@@ -63,8 +47,7 @@ def test_the_loss_of_every_preset_falls(together: Callable[..., PretrainJob], ru
         augmentation={"grey": 0, "hue": 0.05},
         checkpoint_every=100,
     )
-    run(this)
-    rows = read_log(this.log)
+    rows = run(this)
     assert [row["step"] for row in rows] == [4 * epoch for epoch in range(1, 9)]
     assert isinstance(rows[-1].pop("findings"), list)
     assert all(math.isfinite(value) for row in rows for value in row.values())
@@ -76,23 +59,15 @@ def test_the_loss_of_every_preset_falls(together: Callable[..., PretrainJob], ru
 
 @pytest.mark.parametrize("preset", ["nce", "coclr"])
 @pytest.mark.parametrize("steps", [2, 9, 13])
-def test_resumed_is_the_same_as_uninterrupted(
-    together: Callable[..., PretrainJob], run: Run, preset: str, steps: int
-) -> None:
+def test_resumed_is_the_same_as_uninterrupted(together: Job, preset: str, steps: int) -> None:
     """Three steps an epoch, three epochs before views find positives and two after; the queue is resumed."""
-    whole, this = (together(preset, name, validation_fraction=0.2) for name in ("whole", "stopped"))
-    run(whole)
-    with interrupted_after(steps):
-        run(this)
-    run(this)
-    assert_same_result(this, whole)
-    rows = read_log(whole.log)
+    rows = assert_resumes(together(preset, validation_fraction=0.2), steps)
     assert len(rows) == 3 + 2
     assert all(f"validation/{preset}/rgb" in row for row in rows)
 
 
 def test_coclr_asks_other_views_after_the_epochs_of_stage_1(
-    together: Callable[..., PretrainJob], run: Run, monkeypatch: pytest.MonkeyPatch
+    together: Job, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Until then it does what it would do with no neighbours at all."""
     seen: dict[str, list[float]] = {}
@@ -113,7 +88,7 @@ def test_coclr_asks_other_views_after_the_epochs_of_stage_1(
     assert seen["none"][first] > seen["some"][first]
 
 
-def test_an_odd_batch_does_not_hold_pairs(together: Callable[..., PretrainJob]) -> None:
+def test_an_odd_batch_does_not_hold_pairs(together: Job) -> None:
     this = together("nce", stage2={"epochs": 1, "batch_size": 5})
     with pytest.raises(ConfigError, match="2 clips of each video, which do not fill a batch of 5") as error:
         this.check()
@@ -121,9 +96,7 @@ def test_an_odd_batch_does_not_hold_pairs(together: Callable[..., PretrainJob]) 
     dataclasses.replace(this, preset="cmc").check()
 
 
-def test_every_video_is_seen_with_two_clips(
-    together: Callable[..., PretrainJob], run: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_every_video_is_seen_with_two_clips(together: Job, monkeypatch: pytest.MonkeyPatch) -> None:
     """As many clips and steps as with one clip per video; two epochs show every video once."""
     batches: list[list[str]] = []
     clips: list[torch.Tensor] = []
@@ -143,9 +116,7 @@ def test_every_video_is_seen_with_two_clips(
     assert not any(torch.equal(first, second) for x in clips for first, second in x.unflatten(0, (-1, 2)))
 
 
-def test_steps_are_whole_epochs_also_for_the_start_of_mining(
-    together: Callable[..., PretrainJob], run: Run
-) -> None:
+def test_steps_are_whole_epochs_also_for_the_start_of_mining(together: Job) -> None:
     """Four steps an epoch; stage 1 has three epochs, after which views find positives."""
     by_epochs = together("coclr", "epochs")
     by_steps = together(
@@ -157,12 +128,7 @@ def test_steps_are_whole_epochs_also_for_the_start_of_mining(
     assert len(read_log(by_steps.log)) == 3 + 2
 
 
-def test_every_view_has_a_part_in_the_choice(
-    together: Callable[..., PretrainJob], run: Run, tmp_path: Path
-) -> None:
+def test_every_view_has_a_part_in_the_choice(together: Job, labelled: Job) -> None:
     this = together("cmc", result="best", best_by="probe", stage1={"epochs": 1, "batch_size": 8})
-    videos = [dataclasses.replace(video, label=video.id[-1]) for video in read_manifest(this.manifest)]
-    write_manifest(tmp_path / "labelled.csv", videos)
-    run(dataclasses.replace(this, manifest=tmp_path / "labelled.csv"))
-    for row in read_log(this.log):
+    for row in run(dataclasses.replace(this, manifest=labelled().manifest)):
         assert row["group_knn/mean"] == pytest.approx((row["group_knn/rgb"] + row["group_knn/mask"]) / 2)

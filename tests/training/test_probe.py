@@ -19,15 +19,8 @@ from cocon.datasets.manifest import Video
 from cocon.losses.instances import instance_features
 from cocon.shards import ShardSet
 from cocon.training.log import Row
-from cocon.training.pretrain_job import PretrainSettings
-from cocon.training.probe import (
-    Probe,
-    ProbeVideos,
-    choose_videos,
-    group_knn,
-    knn_accuracy,
-    ridge_accuracy,
-)
+from cocon.training.probe import Probe, ProbeVideos, choose_videos, group_knn, knn_accuracy, ridge_accuracy
+from tests.training.small import settings
 
 
 def videos(groups: int, labelled: bool = True) -> list[Video]:
@@ -139,7 +132,7 @@ CHOSEN = ProbeVideos(
 
 
 @pytest.fixture
-def measure(dataset: Path, settings: Callable[..., PretrainSettings]) -> Callable[..., Row]:
+def measure(dataset: Path) -> Callable[..., Row]:
     """Probe networks that give one map (D, S, S) per video and block, by view."""
 
     def measure(**z_NBDSS: torch.Tensor) -> Row:
@@ -205,7 +198,7 @@ def test_a_collapse_shows(measure: Callable[..., Row]) -> None:
     assert (row["neighbours/rgb"], row["cosine_same/rgb"], row["cosine_other/rgb"]) == (0.5, 1, 1)
 
 
-def test_what_no_pair_says_is_left_out(dataset: Path, settings: Callable[..., PretrainSettings]) -> None:
+def test_what_no_pair_says_is_left_out(dataset: Path) -> None:
     few = ProbeVideos({"p0_0": 0}, {"p1_1": 1}, {"p0_0": "p0", "p1_1": "p1"})
     shards = {"rgb": ShardSet.of_folder(dataset / "shards" / "rgb")}
     networks: Any = {"rgb": Constructed(maps(torch.eye(2)))}

@@ -12,15 +12,14 @@ from typing import Any
 import pytest
 import torch
 
-PLAIN = {"rgb_flip": 0, "grey": 0, "brightness": 0, "contrast": 0, "saturation": 0, "hue": 0}
+from tests.training.small import MEASURED, without
+
 CLIPS = 4
-#: what is measured, or told, and so differs between runs
-TIMES = {"data_seconds", "compute_seconds", "data_share", "clips_per_second", "peak_memory_mb"}
 
 
-def start(dataset: Path, output: Path, batch: int, settings: str, **variables: str) -> subprocess.Popen[str]:
+def start(dataset: Path, output: Path, batch: int, **variables: str) -> subprocess.Popen[str]:
     script = Path(__file__).with_name("process.py")
-    command = [sys.executable, str(script), str(dataset), str(output), str(batch), settings]
+    command = [sys.executable, str(script), str(dataset), str(output), str(batch)]
     environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2]), "OMP_NUM_THREADS": "1"}
     return subprocess.Popen(command, env=environment | variables, text=True, stderr=subprocess.PIPE)
 
@@ -32,24 +31,13 @@ def free_port() -> int:
 
 
 @pytest.fixture(scope="module")
-def results(dataset: Path, tmp_path_factory: pytest.TempPathFactory, settings: Any) -> dict[str, Any]:
-    """What one process with batches of 4, and each of two with batches of 2, have come to.
-
-    Colours are not jittered and nothing is dropped out: those are drawn per process.
-    """
+def results(dataset: Path, tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
+    """What one process with batches of 4, and each of two with batches of 2, have come to."""
     folder = tmp_path_factory.mktemp("processes")
-    chosen = settings(
-        sync_batch_norm=True,
-        augmentation=PLAIN,
-        validation_fraction=0.2,
-        stage1={"epochs": 2, "learning_rate": 1e-4, "accumulate": 2},
-    )
-    chosen = chosen.model_copy(update={"network": chosen.network.model_copy(update={"dropout": 0.0})})
-    text = chosen.model_dump_json()
     group = {"WORLD_SIZE": "2", "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(free_port())}
-    processes = [start(dataset, folder, CLIPS, text)]
+    processes = [start(dataset, folder, CLIPS)]
     processes += [
-        start(dataset, folder, CLIPS // 2, text, RANK=str(r), LOCAL_RANK=str(r), **group) for r in range(2)
+        start(dataset, folder, CLIPS // 2, RANK=str(r), LOCAL_RANK=str(r), **group) for r in range(2)
     ]
     for process in processes:
         _, errors = process.communicate(timeout=300)
@@ -100,11 +88,7 @@ def test_stopped_and_resumed_is_straight(results: dict[str, Any], name: str) -> 
     found = results[name]["runs"]
     taken = 1 if name[0] == "1" else 2  # with others, their votes are read when the next step is under way
     assert f"in epoch 2 after step {taken} of" in found["stopped"]
-    rows = [
-        [{k: v for k, v in row.items() if k not in TIMES} for row in found[kind]]
-        for kind in ("straight", "resumed")
-    ]
-    assert rows[0] == rows[1]
+    assert without(MEASURED, found["straight"]) == without(MEASURED, found["resumed"])
 
 
 def test_a_loss_that_is_no_number_in_one_process_stops_all(results: dict[str, Any]) -> None:

@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 import torch
@@ -18,15 +19,17 @@ from tests.full_disk import files_up_to
 OURS = {"run": {"stage": "stage1"}, "pretraining": {"loss": {"temperature": 0.005}}, "data": {"rgb": "ab"}}
 
 
+@pytest.fixture
+def state(tmp_path: Path) -> RunState:
+    return RunState(tmp_path, OURS)
+
+
 def test_round_trip_and_the_newest_are_kept(tmp_path: Path) -> None:
     state = RunState(tmp_path, OURS, keep=2)
     assert state.newest() is None
     for step in (9, 10, 100):
         state.save({"weights": torch.full((3,), step), "rows": [{"loss": 0.5}]}, step)
-    assert [path.name for path in sorted(state.folder.iterdir())] == [
-        "step_000000010.pt",
-        "step_000000100.pt",
-    ]
+    assert sorted(os.listdir(state.folder)) == ["step_000000010.pt", "step_000000100.pt"]
     newest = state.newest()
     assert newest is not None
     content = state.load(newest)
@@ -85,9 +88,8 @@ def test_a_run_of_an_earlier_release_is_taken_over(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("damage", ["truncated", "flipped", "empty", "text"])
 def test_damage_is_noticed_and_set_aside(
-    tmp_path: Path, damage: str, caplog: pytest.LogCaptureFixture
+    state: RunState, damage: str, caplog: pytest.LogCaptureFixture
 ) -> None:
-    state = RunState(tmp_path, OURS)
     old = state.save({"weights": torch.zeros(1000)}, 1)
     new = state.save({"weights": torch.ones(1000)}, 2)
     content = bytearray(new.read_bytes())
@@ -100,8 +102,7 @@ def test_damage_is_noticed_and_set_aside(
     assert new.with_name(new.name + ".damaged").exists()
 
 
-def test_another_format(tmp_path: Path) -> None:
-    state = RunState(tmp_path, OURS)
+def test_another_format(state: RunState, tmp_path: Path) -> None:
     path = tmp_path / "x.pt"
     torch.save({"version": 1, "content": {}}, path)
     with pytest.raises(CheckpointError, match="another version of this program"):
@@ -148,8 +149,7 @@ with RunState(Path({str(tmp_path)!r}), {OURS!r}).locked():
             pass
 
 
-def test_a_full_disk_costs_nothing_that_was_saved(tmp_path: Path) -> None:
-    state = RunState(tmp_path, OURS)
+def test_a_full_disk_costs_nothing_that_was_saved(state: RunState) -> None:
     state.save({"weights": torch.zeros(10_000)}, 1)
     with files_up_to(10_000), pytest.raises(OSError, match=r"step_000000002\.pt"):
         state.save({"weights": torch.ones(10_000)}, 2)
@@ -168,8 +168,7 @@ def test_a_full_disk_costs_nothing_that_was_saved(tmp_path: Path) -> None:
         {"version": 2, "description": OURS, "content": [1]},
     ],
 )
-def test_another_object_in_place_of_a_checkpoint(tmp_path: Path, stored: object) -> None:
-    state = RunState(tmp_path, OURS)
+def test_another_object_in_place_of_a_checkpoint(state: RunState, tmp_path: Path, stored: object) -> None:
     path = state.save({}, 1)
     torch.save(stored, path)
     with pytest.raises(CheckpointError, match="cannot be read") as error:
@@ -192,8 +191,7 @@ def test_a_pickle_is_not_run(tmp_path: Path) -> None:
     assert not (tmp_path / "ran").exists()
 
 
-def test_a_flipped_bit_is_noticed_wherever_it_is(tmp_path: Path) -> None:
-    state = RunState(tmp_path, OURS)
+def test_a_flipped_bit_is_noticed_wherever_it_is(state: RunState) -> None:
     path = state.save({"weights": torch.arange(50.0), "epoch": 3}, 1)
     content = path.read_bytes()
 
@@ -205,15 +203,10 @@ def test_a_flipped_bit_is_noticed_wherever_it_is(tmp_path: Path) -> None:
 
 
 def test_a_checkpoint_that_may_not_be_read_is_not_set_aside(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    state: RunState, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    state = RunState(tmp_path, OURS)
     path = state.save({}, 1)
-
-    def denied(*_: object, **__: object) -> None:
-        raise PermissionError(13, "Permission denied")
-
-    monkeypatch.setattr(torch, "load", denied)
+    monkeypatch.setattr(torch, "load", Mock(side_effect=PermissionError(13, "Permission denied")))
     with pytest.raises(CheckpointError, match="cannot be read: Permission denied"):
         state.newest()
     assert path.exists()

@@ -10,37 +10,22 @@ import subprocess
 import sys
 import time
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from cocon.cli import main
 from cocon.datasets.manifest import read_manifest, write_manifest
 from cocon.training.log import Row, read_log
+from tests.training.small import AS_ONE, settings
 
-PLAIN = {"rgb_flip": 0, "grey": 0, "brightness": 0, "contrast": 0, "saturation": 0, "hue": 0}
 EPOCHS = 10
 
 
-@pytest.fixture
-def recipe(settings: Any) -> Any:
+def recipe(batch: int) -> str:
     """Settings for a batch size: nothing is drawn per process, and the one video that is held out counts."""
-
-    def make(batch: int) -> str:
-        stage = {"epochs": EPOCHS, "batch_size": batch, "learning_rate": 1e-5}
-        chosen = settings(
-            stage1=stage,
-            stage2=stage | {"epochs": 2},
-            sync_batch_norm=True,
-            augmentation=PLAIN,
-            validation_fraction=0.05,
-            result="best",
-        )
-        document = chosen.model_dump(mode="json")
-        document["network"]["dropout"] = 0
-        return json.dumps(document)
-
-    return make
+    stage = {"epochs": EPOCHS, "batch_size": batch, "learning_rate": 1e-5}
+    stages = {"stage1": stage, "stage2": stage | {"epochs": 2}}
+    return settings(**stages, **AS_ONE, validation_fraction=0.05, result="best").model_dump_json()
 
 
 @pytest.fixture
@@ -92,7 +77,7 @@ def assert_same_losses(one: list[Row], two: list[Row]) -> None:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="looks into /proc")
 def test_stopped_by_a_signal_to_one_process_and_gone_on_it_has_the_losses_of_one(
-    dataset: Path, manifest: Path, recipe: Any, tmp_path: Path
+    dataset: Path, manifest: Path, tmp_path: Path
 ) -> None:
     """Also the loss of the held-out video, of which there are fewer than processes."""
     two = tmp_path / "two"
@@ -116,7 +101,7 @@ def test_stopped_by_a_signal_to_one_process_and_gone_on_it_has_the_losses_of_one
 
 
 def test_stage_2_of_two_processes_has_the_losses_of_one(
-    dataset: Path, manifest: Path, recipe: Any, tmp_path: Path
+    dataset: Path, manifest: Path, tmp_path: Path
 ) -> None:
     shape = {key: value for key, value in json.loads(recipe(4)).items() if key != "pretraining"}
     views = ["--views", "rgb", "mask"]
@@ -129,7 +114,7 @@ def test_stage_2_of_two_processes_has_the_losses_of_one(
     assert_same_losses(*(read_log(tmp_path / name / "log.jsonl") for name in ("one", "two")))
 
 
-def test_one_message_for_a_mistake(dataset: Path, recipe: Any, tmp_path: Path) -> None:
+def test_one_message_for_a_mistake(dataset: Path, tmp_path: Path) -> None:
     process = launch(pretrain(recipe(4), dataset, tmp_path / "two"))
     errors = process.communicate(timeout=120)[1]
     assert process.returncode == 2
