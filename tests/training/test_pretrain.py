@@ -427,6 +427,15 @@ def test_random_initialisation_is_where_stage1_starts(job: Job) -> None:
         torch.testing.assert_close(one, other, msg=name)
 
 
+def test_a_learning_rate_without_bounds_is_refused_before_the_first_step(job: Job) -> None:
+    known = settings()
+    stage = known.pretraining.stage1.model_copy(update={"learning_rate": float("inf")})  # past the schema
+    pretraining = known.pretraining.model_copy(update={"stage1": stage})
+    with pytest.raises(ConfigError, match="a learning rate of inf"):
+        run(job(settings=known.model_copy(update={"pretraining": pretraining})))
+    assert not list(job().state.iterdir())
+
+
 def test_the_log_has_its_name_when_the_run_is_done(job: Job) -> None:
     interrupt(job(), 5)
     assert not job().log.exists()

@@ -6,7 +6,7 @@ import pytest
 import torch
 from torch.optim.lr_scheduler import ReduceLROnPlateau
 
-from cocon.config.schema import Finetune, Stage, Training
+from cocon.config.schema import Training
 from cocon.errors import ConfigError
 from cocon.training.schedule import Schedule
 
@@ -17,9 +17,8 @@ def rates(schedule: Schedule, epochs: int, steps: int) -> list[float]:
 
 @pytest.mark.parametrize("rate", [math.inf, math.nan, 0.0, -1.0])
 def test_a_learning_rate_that_is_none(rate: float) -> None:
-    for section in (Stage, Finetune):
-        with pytest.raises(ValueError, match="learning_rate"):
-            section(epochs=2, learning_rate=rate)
+    with pytest.raises(ConfigError, match="cannot be trained with"):
+        Schedule("constant", rate, 2)
 
 
 def test_constant() -> None:
