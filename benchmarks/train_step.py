@@ -35,11 +35,11 @@ from cocon.data.augmentation import Augmenter
 from cocon.data.clips import Clips
 from cocon.data.network_input import to_network_input
 from cocon.registry.views import VIEWS
-from cocon.training.context import RunContext
 from cocon.training.devices import World, keep_freed_memory
 from cocon.training.initialise import initial_network
 from cocon.training.log import Reporter
 from cocon.training.loggers import Loggers
+from cocon.training.loop import RunContext
 from cocon.training.state import RunState
 from cocon.training.trainer import Trainer
 

@@ -11,18 +11,19 @@ from torch import Tensor
 from torch.utils.data import Dataset, get_worker_info
 
 from cocon.config.schema import Augmentation, Clip
-from cocon.data.crops import (
+from cocon.data.sampling import (
     Crop,
     best_crop,
     centre_crop,
+    clip_frames,
     crop_at,
     crop_size,
+    eval_windows,
     five_crops,
     rescale_vectors,
     resized_crop_at,
     scaled,
 )
-from cocon.data.sampling import clip_frames, eval_windows
 from cocon.errors import ShardError
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet

@@ -21,7 +21,7 @@ from torch.utils.data import DataLoader, Dataset, Sampler, default_collate, defa
 from cocon.config.schema import Clip
 from cocon.config.schema.training import Workers
 from cocon.data.clips import Key
-from cocon.data.crops import crop_size
+from cocon.data.sampling import crop_size
 from cocon.errors import CoConError, DatasetError
 from cocon.registry.views import VIEWS
 from cocon.text import messages

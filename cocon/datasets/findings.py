@@ -22,7 +22,7 @@ from cocon.datasets.video_facts import MISSING, REPAIRED, SKIPPED
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
 from cocon.text.words import look_alike
-from cocon.video.times import share_kept
+from cocon.video.decoder import share_kept
 
 #: as many examples stand in a sentence
 _EXAMPLES = 3

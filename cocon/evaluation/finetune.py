@@ -19,8 +19,8 @@ from cocon.config.differences import defaults_of, flat
 from cocon.config.keys_read import clip_settings, training_settings
 from cocon.config.schema import Clip, Finetune
 from cocon.config.schema.training import Workers
-from cocon.data.crops import centre_crop, crop_size
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
+from cocon.data.sampling import centre_crop, crop_size
 from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.classifier_file import ClassifierInfo, save_classifier
 from cocon.evaluation.labelled_clips import LabelledClip, LabelledClips, augment_clips
@@ -36,11 +36,10 @@ from cocon.models.classifier import Classifier
 from cocon.shards import ShardSet, membership
 from cocon.shards.parameters import read_with
 from cocon.training.checkpoint import load_encoder
-from cocon.training.context import RunContext
 from cocon.training.devices import World
 from cocon.training.log import Reporter, write_log
 from cocon.training.loggers import Loggers, Run
-from cocon.training.loop import Loop
+from cocon.training.loop import Loop, RunContext
 from cocon.training.network_file import changed_normalisation
 from cocon.training.schedule import Schedule
 from cocon.training.seeds import derived_seed

@@ -14,9 +14,8 @@ from cocon.config.schema import Augmentation, Clip
 from cocon.data import colour
 from cocon.data.augmentation import by_operations, mirror_some, way_on
 from cocon.data.clips import FrameCache, Key
-from cocon.data.crops import crop_size, resized_crop_at, scaled
 from cocon.data.network_input import normalise
-from cocon.data.sampling import clip_frames
+from cocon.data.sampling import clip_frames, crop_size, resized_crop_at, scaled
 from cocon.machine.host_to_device import sent_together
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from cocon.data.crops import crop_size
+from cocon.data.sampling import crop_size
 from cocon.errors import CheckpointError, ConfigError, ShardError
 from cocon.evaluation.ensemble import VIEW as ENSEMBLE
 from cocon.evaluation.metrics import Result

@@ -20,7 +20,7 @@ from cocon.errors import CoConError
 from cocon.files import write_csv
 from cocon.machine.host import environment_for_others
 from cocon.renderer import FRAMES_PER_SECOND
-from cocon.video.times import share_kept
+from cocon.video.decoder import share_kept
 from cocon.workflow.extraction import backend_of, passes
 
 

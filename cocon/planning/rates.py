@@ -25,11 +25,11 @@ from cocon.evaluation.features import ARRAYS
 from cocon.evaluation.retrieval import KEPT_NEIGHBOURS, nearest
 from cocon.models.network import ViewNetwork
 from cocon.registry.views import VIEWS
-from cocon.training.context import RunContext
 from cocon.training.devices import World
 from cocon.training.initialise import initial_network
 from cocon.training.log import Reporter
 from cocon.training.loggers import Loggers
+from cocon.training.loop import RunContext
 from cocon.training.state import RunState
 from cocon.training.trainer import Trainer
 

@@ -14,7 +14,7 @@ import torch
 import torch.nn.functional as F
 
 from cocon.data.clips import ClipDataset
-from cocon.data.crops import crop_size
+from cocon.data.sampling import crop_size
 from cocon.data.training_videos import scattered
 from cocon.losses.cocon import CoConLoss
 from cocon.models.network import ViewNetwork

@@ -7,7 +7,7 @@ A subclass defines the loss of a batch (:meth:`Loop.loss_of`) and what is measur
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 from itertools import islice
 from pathlib import Path
 from time import perf_counter
@@ -21,20 +21,38 @@ from cocon.data.clips import Key
 from cocon.data.loader import EpochBatches, Loader, steps_per_epoch, workers_watched
 from cocon.errors import CheckpointError
 from cocon.files.checked import reading
-from cocon.training.context import RunContext
-from cocon.training.devices import Vote
-from cocon.training.divergence import StepValues, check_validation
+from cocon.training.devices import Vote, World
 from cocon.training.interrupt import StopRequest, TrainingInterruptedError, stop_requests
-from cocon.training.log import Averages, Row, Stopwatch, timing_row
+from cocon.training.log import Averages, Reporter, Row, Stopwatch, timing_row
+from cocon.training.loggers import Loggers
 from cocon.training.schedule import Schedule
-from cocon.training.state import BestEpoch
-from cocon.training.step import BatchT, Optimisation
+from cocon.training.state import BestEpoch, RunState
+from cocon.training.step import BatchT, Optimisation, StepValues, check_validation
 from cocon.training.switches import Switches
 
 _LOG_SECONDS = 1.0  # between two rows about single steps
 _STARVED = 0.3  # share of an epoch spent waiting for data that is worth a warning
 #: least seconds between the checkpoints of two epochs: writing one takes as long as an epoch of few videos
 _APART = 60.0
+
+
+@dataclass(frozen=True)
+class RunContext:
+    """The context of one training run. Each command creates it once; the loop uses it.
+
+    Attributes:
+        world: device and processes.
+        seed: seeds order, augmentation and dropout.
+        state: where checkpoints are kept.
+        reporter: where progress is printed.
+        loggers: where the curves go.
+    """
+
+    world: World
+    seed: int
+    state: RunState
+    reporter: Reporter
+    loggers: Loggers
 
 
 class Loop(Optimisation[BatchT]):

@@ -12,7 +12,7 @@ import torch
 from cocon.config.differences import defaults_of
 from cocon.config.keys_read import pooling, pretraining_settings
 from cocon.data.clips import ClipDataset
-from cocon.data.crops import centre_crop, crop_size
+from cocon.data.sampling import centre_crop, crop_size
 from cocon.data.training_videos import BestEpochVideos, Selection, choosing_videos, select_videos
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.files import fingerprint, sha256_of
@@ -23,11 +23,11 @@ from cocon.shards import ShardSet, membership
 from cocon.shards.parameters import common_parameters, read_with
 from cocon.training.checkpoint import CHOSEN_BY, load_encoder, save_encoder
 from cocon.training.collapse import findings
-from cocon.training.context import RunContext
 from cocon.training.devices import World
 from cocon.training.initialise import initial_network
 from cocon.training.log import Reporter, write_log
 from cocon.training.loggers import Loggers, Run
+from cocon.training.loop import RunContext
 from cocon.training.network_file import changed_normalisation, check_weights
 from cocon.training.pretrain_job import PretrainJob
 from cocon.training.probe import GroupProbe, Probe, choose_videos

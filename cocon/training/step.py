@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import contextlib
+import math
 from abc import ABC, abstractmethod
+from collections.abc import Sequence
+from dataclasses import KW_ONLY, dataclass
 from functools import reduce
 from typing import Any, Generic, Protocol, TypeVar
 
@@ -13,12 +16,87 @@ from torch.nn.parallel import DistributedDataParallel
 from torch.nn.utils import clip_grads_with_norm_, get_total_norm
 
 from cocon.config.schema import Training
+from cocon.errors import CoConError
 from cocon.machine.host_to_device import PendingCopy
 from cocon.training.devices import World, autocast
-from cocon.training.divergence import StepValues
+from cocon.training.log import Row
 from cocon.training.schedule import Schedule
 from cocon.training.seeds import derived_seed
 from cocon.training.switches import Switches
+
+
+class TrainingDivergedError(CoConError):
+    """The loss or gradient is not finite."""
+
+
+@dataclass(frozen=True)
+class StepValues:
+    """Loss, other scalars and gradient norm of a step: means over its batches and over all processes.
+
+    Reading them at once would leave a GPU idle. They are read while the next step runs. That step may compute
+    with non-finite weights, but this step is read before anything is written, so none of it is kept.
+
+    Attributes:
+        names: of the values.
+        means: the values, equal in all processes, so that all stop or none.
+        video_ids: the videos of this process in the step.
+        world: all processes.
+        scaled: whether the loss is scaled: a non-finite gradient then skips the step and lowers the scale.
+        place: epoch and step, for the message.
+        section: of the settings, for the hint.
+    """
+
+    names: Sequence[str]
+    means: PendingCopy
+    video_ids: Sequence[str]
+    world: World
+    _: KW_ONLY
+    scaled: bool
+    place: str
+    section: str
+
+    def read(self) -> dict[str, float]:
+        """The values by name; with a scaled loss the gradient norm of a skipped step is 0.
+
+        All processes must call this at the same point.
+
+        Raises:
+            TrainingDivergedError: loss or gradient are not finite; the message lists the step's videos of all
+                processes.
+        """
+        means = dict(zip(self.names, self.means.read(), strict=True))
+        if not math.isfinite(means["loss"]):
+            what = "loss"
+        elif math.isfinite(means["gradient_norm"]):
+            return means
+        elif self.scaled:
+            return means | {"gradient_norm": 0.0}
+        else:
+            what = "gradient"
+        videos = [name for part in self.world.gather(list(self.video_ids)) for name in part]
+        terms = ", ".join(f"{name} {value:.4g}" for name, value in means.items())
+        raise TrainingDivergedError(
+            f"the {what} is not finite in {self.place} ({terms}); videos of the batch: {', '.join(videos)}",
+            f"lower the learning_rate of {self.section}, turn amp off, or look at these videos",
+        )
+
+
+def check_validation(row: Row, section: str) -> None:
+    """Refuse an epoch whose validation loss is not finite.
+
+    Args:
+        row: of the epoch; the same in all processes.
+        section: of the settings, for the hint.
+
+    Raises:
+        TrainingDivergedError: when it is not.
+    """
+    if not math.isfinite(row["validation/loss"]):
+        raise TrainingDivergedError(
+            f"the validation loss is not finite after epoch {row['epoch']}, although the training loss "
+            f"is {row['loss']:.4g}",
+            f"lower the learning_rate of {section}, turn amp off, or look at the videos held out",
+        )
 
 
 class Batch(Protocol):

@@ -23,9 +23,8 @@ from cocon.machine.host_to_device import PendingCopy
 from cocon.models.network import ViewNetwork
 from cocon.registry.pretrainings import PRESETS
 from cocon.training.collapse import likeness, terms_at_chance
-from cocon.training.context import RunContext
 from cocon.training.log import GROUP_KNN, Averages, Row
-from cocon.training.loop import Loop
+from cocon.training.loop import Loop, RunContext
 from cocon.training.muon import Muon
 from cocon.training.probe import GroupProbe, Probe
 from cocon.training.schedule import Schedule

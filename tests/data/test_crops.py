@@ -3,7 +3,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from cocon.data.crops import (
+from cocon.data.sampling import (
     Crop,
     best_crop,
     centre_crop,

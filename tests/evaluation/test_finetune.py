@@ -24,10 +24,10 @@ from cocon.files import read_json
 from cocon.shards import ShardSet
 from cocon.training import state as state_module
 from cocon.training.checkpoint import load_encoder
-from cocon.training.divergence import StepValues, TrainingDivergedError
 from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.log import read_log
 from cocon.training.state import RunState
+from cocon.training.step import StepValues, TrainingDivergedError
 from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks
 
 

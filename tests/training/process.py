@@ -23,11 +23,11 @@ from cocon.data.network_input import to_network_input
 from cocon.registry.pretrainings import PRESETS
 from cocon.shards import ShardSet
 from cocon.training.devices import World, world
-from cocon.training.divergence import StepValues, TrainingDivergedError
 from cocon.training.initialise import initial_network
 from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.pretrain_job import PretrainJob, PretrainSettings
 from cocon.training.state import RunState
+from cocon.training.step import StepValues, TrainingDivergedError
 from cocon.training.trainer import Trainer
 from tests.counting import Collectives
 from tests.training.small import AS_ONE, job_of, run, settings, silent_context

@@ -13,15 +13,15 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
-from cocon.training.context import RunContext
 from cocon.training.devices import World
-from cocon.training.divergence import StepValues
 from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.log import Reporter, Row, read_log
 from cocon.training.loggers import Loggers
+from cocon.training.loop import RunContext
 from cocon.training.pretrain import pretrain
 from cocon.training.pretrain_job import PretrainJob, PretrainSettings
 from cocon.training.state import RunState
+from cocon.training.step import StepValues
 from cocon.training.trainer import Trainer
 from tests.models.agreement import assert_same_weights
 

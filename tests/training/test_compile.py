@@ -16,8 +16,7 @@ from torch.nn.parallel import DistributedDataParallel
 
 from cocon.config.schema import Network
 from cocon.registry.views import VIEWS as ALL
-from cocon.training.context import RunContext
-from cocon.training.loop import Loop
+from cocon.training.loop import Loop, RunContext
 from cocon.training.state import RunState
 from tests.training.small import silent_context
 from tests.training.test_host_waits import finetuning, pretraining

@@ -18,9 +18,9 @@ from cocon.evaluation.labelled_clips import LabelledClip
 from cocon.models.classifier import Classifier
 from cocon.registry.pretrainings import PRESETS
 from cocon.registry.views import VIEWS
-from cocon.training.context import RunContext
 from cocon.training.devices import World
 from cocon.training.initialise import initial_network
+from cocon.training.loop import RunContext
 from cocon.training.state import RunState
 from cocon.training.step import Optimisation
 from cocon.training.trainer import Trainer

@@ -15,11 +15,11 @@ from torch.utils.data import Dataset
 from cocon.config.schema import Training
 from cocon.training import loop as module
 from cocon.training import switches
-from cocon.training.divergence import StepValues, TrainingDivergedError
 from cocon.training.log import Reporter, Row
 from cocon.training.loop import Loop
 from cocon.training.schedule import Schedule
 from cocon.training.state import RunState
+from cocon.training.step import StepValues, TrainingDivergedError
 from tests.training.small import silent_context
 
 

@@ -19,9 +19,9 @@ from cocon.models.network import ViewNetwork
 from cocon.training import probe, state, switches, trainer
 from cocon.training.checkpoint import load_encoder, read_info
 from cocon.training.devices import World, resolve_device
-from cocon.training.divergence import TrainingDivergedError
 from cocon.training.initialise import initial_network
 from cocon.training.log import Row, read_log
+from cocon.training.step import TrainingDivergedError
 from cocon.training.trainer import Trainer
 from tests.training.small import (
     CLIP,

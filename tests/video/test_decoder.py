@@ -25,7 +25,7 @@ from benchmarks.video_files import (
 )
 from cocon.config.schema import RgbExtraction
 from cocon.video import VideoError, decode, open_video
-from cocon.video.times import Times
+from cocon.video.decoder import Times
 from view_extractors.base import Output, Resources
 from view_extractors.pipeline.run import extract
 from view_extractors.rgb.decode import Rgb

@@ -9,7 +9,7 @@ import pytest
 
 from cocon.export.extraction import Machine, extracted
 from cocon.shards import Shard
-from cocon.video.times import Times
+from cocon.video.decoder import Times
 from view_extractors.cli import main
 
 SMALL = "{short_side: 24}"

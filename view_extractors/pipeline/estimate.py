@@ -27,7 +27,7 @@ from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS
 from cocon.text.terminal import aligned, duration, say
 from cocon.video import VideoError, open_video
-from cocon.video.times import share_kept
+from cocon.video.decoder import share_kept
 from view_extractors.arguments import (
     add_fps,
     add_machine_arguments,

@@ -24,7 +24,7 @@ from cocon.shards import ShardWriter
 from cocon.shards.assemble import VideoSpool
 from cocon.shards.writer import MISSING
 from cocon.video import Instant, VideoError, VideoMissingError, open_video
-from cocon.video.times import share_kept
+from cocon.video.decoder import share_kept
 from view_extractors.base import Extractor, Resources, finished
 from view_extractors.pipeline.inference import FittingBatches, frames_at_once, network_key, on_gpu, work_of
 from view_extractors.pipeline.progress import Progress, Summary

@@ -15,7 +15,7 @@ import numpy as np
 
 from cocon.config.schema import OneEuroParameters
 from cocon.shards.tracks import pairs
-from cocon.video.times import USUAL_FPS
+from cocon.video.decoder import USUAL_FPS
 
 _LIKELY_FPS = (4.0, 130.0)
 LOST_SECONDS = 0.25

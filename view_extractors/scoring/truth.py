@@ -16,7 +16,7 @@ from cocon.errors import CoConError
 from cocon.files.checked import read_npz, reading
 from cocon.registry.views import COCO_KEYPOINTS
 from cocon.shards import ShardSet, VideoInfo
-from cocon.video.times import period_of
+from cocon.video.decoder import period_of
 
 Truth = dict[str, np.ndarray]
 
