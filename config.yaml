@@ -59,7 +59,7 @@ ablations:
 # The program reads the comments "default since": an older project keeps the value that it was made with (docs/reruns.md).
 recipes:
   # ---- For a few dozen to a few hundred videos, small enough for two cores: a pretraining takes about three minutes. How
-  # it was chosen: docs/method.md. CMC: contrast between views.
+  # it was chosen: docs/method.md. Contrast and cooperation between views.
   # Command:   snakemake --cores all eval_demo; or eval_<name> of your own data set, with `recipe: small`
   # Expected:  see the table in README.md
   small: &small
@@ -86,21 +86,26 @@ recipes:
     pretraining:
       # Steps, not epochs: 60 videos train for as long as 600.
       stage1: {steps: 100, batch_size: 8, learning_rate: 5.0e-3}
-      stage2: {steps: 500, batch_size: 8, learning_rate: 5.0e-3}
+      stage2:
+        steps: 350                # default since 0.4.0
+        batch_size: 8
+        learning_rate: 5.0e-3
+      optimiser: muon             # default since 0.4.0
       schedule: cosine
       warmup_steps: 40
       loss:
         temperature: 0.07
         queue: 160
         cooperation: 1            # default since 0.3.0; with 10 the views agree that all videos are alike
+        earned: 20                # default since 0.4.0; views cooperate as far as their contrast has learned
       augmentation:               # all views are mirrored; 0, and rgb_flip: 0, where left and right tell classes apart
         flow_flip: 0.5            # default since 0.3.0
         mask_flip: 0.5            # default since 0.3.0
         pose_flip: 0.5            # default since 0.3.0
       validation_fraction: 0.0    # there are too few videos to hold any out
     evaluation:
-      pretrainings: [random, cmc] # default since 0.3.0
-      # With finetune among them: finetune_pretrainings: [random, cmc]; finetune: {epochs: 5, batch_size: 8, dropout: 0.3}
+      pretrainings: [random, cmc_sync] # default since 0.4.0
+      # With finetune among them: finetune_pretrainings: [random, cmc_sync]; finetune: {epochs: 5, batch_size: 8, dropout: 0.3}
       protocols: [linear, retrieval]
       ensemble: {rgb: 1, flow: 1, mask: 1, pose: 1}
       ensemble_views: best        # default since 0.3.0; without views that drag the others, chosen on training videos
@@ -108,7 +113,7 @@ recipes:
         standardise: true         # default since 0.3.0; false: as in published figures
       relations: {neighbours: 3, shared: 2}
 
-  # ---- The choices of `small` at the paper's size of network and frames, for a thousand videos or more.
+  # ---- Contrast between views, at the paper's size of network and frames, for a thousand videos or more.
   # Command:   snakemake --cores all eval_<name> of your own data set, with `recipe: large`
   # Hardware:  one GPU; no run of ours
   large:

@@ -13,7 +13,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from benchmarks.recipes import ONLY_RGB_MIRRORED, SETS, print_rows
+from benchmarks.recipes import PLAIN, SETS, print_rows
 from cocon.config.config_files import PROGRAM
 from cocon.config.load import load_config
 from cocon.config.schema import Config
@@ -35,7 +35,7 @@ def features(config: Config, dataset: str, seed: int) -> dict[str, str]:
 
 def computed(results: Path, recipe: dict[str, object], datasets: list[str], seeds: int) -> Config:
     """Run the workflow as far as it has not run; returns its configuration."""
-    recipe = recipe | {"pretraining": ONLY_RGB_MIRRORED}
+    recipe = recipe | {"pretraining": PLAIN}
     own = results / "settings.json"
     write_json(own, {"results": str(results), "recipes": {"small": recipe, "demo": recipe}})
     config = load_config(PROGRAM / "config.yaml", SETS, own)

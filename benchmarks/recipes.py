@@ -10,7 +10,6 @@ kept: after a change of a variant, delete its folders.
 from __future__ import annotations
 
 import argparse
-import math
 import subprocess
 import sys
 from dataclasses import dataclass, field, replace
@@ -35,8 +34,6 @@ from cocon.evaluation.paired import Hits, compare, hits_of
 from cocon.evaluation.run import groups_in
 from cocon.evaluation.splits import labelled_split
 from cocon.files import write_json
-from cocon.losses.infonce import cmc_term
-from cocon.losses.sync import sync_term
 from cocon.registry.pretrainings import PAIRS, PRESETS, TERMS, PretrainingMethod, Term
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
@@ -78,12 +75,6 @@ def taught(a_MD: Tensor, b_MD: Tensor, loss: Loss) -> Tensor:
     return (lesson(a_MD.detach(), b_MD) + lesson(b_MD.detach(), a_MD)) / 2
 
 
-def earned(a_MD: Tensor, b_MD: Tensor, loss: Loss) -> Tensor:
-    """L_sync times what the contrast of the two views has learned: 0 at chance, 1 if it makes no error."""
-    learned = 1 - cmc_term(a_MD.detach(), b_MD.detach(), loss) / math.log(len(a_MD))
-    return learned.clamp_min(0) * sync_term(a_MD, b_MD, loss)
-
-
 @dataclass(frozen=True)
 class Variant:
     """A start, random or rendered, and so many steps of L_cmc and a cooperative term.
@@ -97,17 +88,21 @@ class Variant:
     changes: dict[str, Any] = field(default_factory=dict)
 
 
-#: what variants have unless they say otherwise; the recipe itself is the variant ``flips``
-ONLY_RGB_MIRRORED = {"augmentation": {f"{view}_flip": 0 for view in VIEWS if view != "rgb"}}
+#: what variants have unless they say otherwise
+PLAIN = {
+    "optimiser": "adam",
+    "stage2": {"steps": 500},
+    "loss": {"earned": 0},
+    "augmentation": {f"{view}_flip": 0 for view in VIEWS if view != "rgb"},
+}
 FLIPS = {f"{view}_flip": 0.5 for view in VIEWS}
 VARIANTS = {
     "cmc": Variant(False, 600),
     "random": Variant(False, 0),
     "flips": Variant(False, 600, changes={"augmentation": FLIPS}),
     "muon": Variant(False, 450, changes={"augmentation": FLIPS, "optimiser": "muon"}),
-    "earned": Variant(False, 600, "earned", {"augmentation": FLIPS, "loss": {"cooperation": 20}}),
-    "muon_earned": Variant(
-        False, 450, "earned", {"augmentation": FLIPS, "optimiser": "muon", "loss": {"cooperation": 20}}
+    "recipe": Variant(
+        False, 450, "sync", {"augmentation": FLIPS, "optimiser": "muon", "loss": {"earned": 20}}
     ),
     "start": Variant(True, 0),
     "start_cmc": Variant(True, 200),
@@ -153,7 +148,7 @@ class Trial:
             return replace(self, dataset=other).encoders(start, process)
         variant, recipe = VARIANTS[self.name], self.config.recipe_of(self.dataset)
         own = recipe.pretraining.model_dump(exclude_unset=True)
-        own = merged(own, ONLY_RGB_MIRRORED, {"stage2": {"steps": variant.steps or 1}}, variant.changes)
+        own = merged(own, PLAIN, {"stage2": {"steps": variant.steps or 1}}, variant.changes)
         settings = PretrainSettings(clip=recipe.clip, network=recipe.network, pretraining=own)
         if not variant.rendered:
             start = self.folder / "random"

@@ -16,7 +16,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from benchmarks.recipes import ONLY_RGB_MIRRORED, preset_of
+from benchmarks.recipes import PLAIN, preset_of
 from benchmarks.varied_clips import SIZE, make_varied
 from cocon.config.config_files import PROGRAM, merged
 from cocon.config.load import load_config
@@ -90,7 +90,7 @@ def main() -> None:
     write_manifest(folder / "manifest.csv", [Video(name, name, "", "", {"1": TRAIN}) for name in names])
     own = merged(
         recipe.pretraining.model_dump(exclude_unset=True),
-        ONLY_RGB_MIRRORED,
+        PLAIN,
         {"stage2": {"steps": args.steps}},
     )
     settings = PretrainSettings(clip=recipe.clip, network=recipe.network, pretraining=own)

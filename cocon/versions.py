@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from cocon.registry.backends import BACKENDS
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 
 STAGES: dict[str, int] = {
     "get": 1,

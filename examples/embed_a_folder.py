@@ -1,6 +1,6 @@
 """Embeds the videos of a folder, writes the embeddings, and shows which videos are alike.
 
-    python examples/embed_a_folder.py clips results/mine/export/cmc embeddings.npz
+    python examples/embed_a_folder.py clips results/mine/export/cmc_sync embeddings.npz
 
 The second argument is an exported encoder (docs/export.md); the third ends in .npz or .csv.
 """

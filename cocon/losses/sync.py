@@ -5,11 +5,13 @@ Source: Rai et al. 2021, arXiv 2104.14764; the equation is printed in US 2022/01
 
 from __future__ import annotations
 
+import math
 from typing import Literal
 
 from torch import Tensor
 
 from cocon.config.schema import Loss
+from cocon.losses.infonce import cmc_term
 from cocon.losses.instances import check_instances
 
 
@@ -36,5 +38,13 @@ def sync_loss(ha_MD: Tensor, hb_MD: Tensor, kind: Literal["l1", "squared"] = "l1
 
 
 def sync_term(ha_MD: Tensor, hb_MD: Tensor, loss: Loss) -> Tensor:
-    """L_sync as a term of kind ``PAIRS``."""
-    return sync_loss(ha_MD, hb_MD, loss.sync)
+    """L_sync as a term of kind ``PAIRS``.
+
+    With ``loss.earned`` it is multiplied by that, and by what the contrast of the two views has learned: 0 at
+    chance, 1 without an error. So views that make all instances equal, or show nothing, teach nothing.
+    """
+    value = sync_loss(ha_MD, hb_MD, loss.sync)
+    if not loss.earned:
+        return value
+    learned = 1 - cmc_term(ha_MD.detach(), hb_MD.detach(), loss) / math.log(len(ha_MD))
+    return loss.earned * (learned.clamp_min(0) * value)

@@ -74,6 +74,7 @@ TERMS: dict[str, Term] = {
         "distance of similarity matrices, per pair of views",
         PAIRS,
         weight=("cooperation",),
+        reads=("earned",),
         kinds={"l1": (), "squared": ()},
     ),
     "sim": Term(
@@ -148,6 +149,8 @@ class PretrainingMethod:
 _DPC = "Han et al. 2019, arXiv 1909.04656"
 _COCON = "Rai et al. 2021, arXiv 2104.14764"
 _CMC = "Tian et al. 2020, arXiv 1906.05849"
+#: L_sync as its paper has it
+_PLAIN = {"earned": 0.0}
 
 PRETRAININGS: dict[str, PretrainingMethod] = {
     RANDOM: PretrainingMethod(
@@ -171,6 +174,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "CoCon without L_sim",
         _COCON,
         terms=("cpc", "sync"),
+        fixed=_PLAIN,
     ),
     "cpc_sim": PretrainingMethod(
         "CPC + sim",
@@ -183,6 +187,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "the method of the paper",
         _COCON,
         terms=("cpc", "sync", "sim"),
+        fixed=_PLAIN,
     ),
     "cmc": PretrainingMethod(
         "CMC",
@@ -211,7 +216,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "CoCon with a cross-entropy between views in the place of the hinge, as in HOMAGE",
         "Rai et al. 2021, arXiv 2105.05226",
         terms=("cpc", "sync", "sim"),
-        fixed={"sim": "infonce"},
+        fixed={**_PLAIN, "sim": "infonce"},
     ),
     "coclr": PretrainingMethod(
         "CoCLR",

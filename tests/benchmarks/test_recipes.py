@@ -10,7 +10,7 @@ import torch
 import torch.nn.functional as F
 
 from benchmarks import rendered_start
-from benchmarks.recipes import BLOCKS, centred, earned, taught
+from benchmarks.recipes import BLOCKS, centred, taught
 from cocon.config.load import load_config
 from cocon.config.schema import Loss
 from cocon.losses.sync import sync_loss
@@ -30,13 +30,6 @@ def test_making_all_alike_wins_sync_and_neither_of_the_others() -> None:
     assert centred(apart, apart, Loss()) == pytest.approx(0, abs=1e-9)
     assert taught(*alike, Loss()) == pytest.approx(math.log(3 * BLOCKS))
     assert taught(apart, apart, Loss()) < 0.6 * math.log(3 * BLOCKS)
-
-
-def test_sync_is_earned_by_views_that_find_each_other() -> None:
-    a, b = views(10)
-    near = F.normalize(a + 0.2 * b, dim=1)
-    assert earned(a, b, Loss()) == 0 < sync_loss(a, b)
-    assert 0.9 < earned(a, near, Loss()) / sync_loss(a, near) < 1
 
 
 def test_rendered_joints_lie_on_the_rendered_mask(repository, tmp_path, monkeypatch) -> None:

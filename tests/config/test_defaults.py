@@ -51,7 +51,32 @@ def test_earlier_projects_keep_their_loss_and_ensembles(
         stored = [(each.extraction.fps, each.extraction.rgb.codec, each.clip.stride) for each in (old, new)]
         assert stored == [(0, "dct", 3), (10, "jpeg", 1)]
     found = [recipe.evaluation.pretrainings for recipe in (old, new)]
-    assert found == [("random", "cmc_sync"), ("random", "cmc")]
+    assert found == [("random", "cmc_sync"), ("random", "cmc" if recipe == "large" else "cmc_sync")]
+
+
+@pytest.mark.parametrize("recipe", ["small", "demo"])
+@pytest.mark.parametrize(
+    ("release", "expected"),
+    [
+        ("0.2.0", ("cmc_sync", 0, "adam", 500)),
+        ("0.3.0", ("cmc", 0, "adam", 500)),
+        ("0.4.0", ("cmc_sync", 20, "muon", 350)),
+    ],
+)
+def test_projects_keep_their_training(
+    repository: Path, tmp_path: Path, recipe: str, release: str, expected: tuple
+) -> None:
+    keep_release(tmp_path / "mine", release)
+    mine = tmp_path / "mine.yaml"
+    mine.write_text(json.dumps({"results": str(tmp_path), "datasets": {"mine": MINE | {"recipe": recipe}}}))
+    kept = load_config(repository / "config.yaml", mine).recipe_of("mine")
+    training = kept.pretraining
+    assert (
+        kept.evaluation.chosen,
+        training.loss.earned,
+        training.optimiser,
+        training.stage2.steps,
+    ) == expected
 
 
 def cooperation(folder: Path, below: str, recipe: str = "small", own: str = "", **link: str) -> float:

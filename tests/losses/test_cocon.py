@@ -209,3 +209,9 @@ def test_rejects_no_views_and_views_of_different_batches() -> None:
 def test_unknown_preset_names_the_known_ones() -> None:
     with pytest.raises(ConfigError, match="cpc_sync"):
         CoConLoss(SETTINGS, "cocoon")
+
+
+@pytest.mark.parametrize("preset", ["cocon", "cpc_sync", "cocon_nce"])
+def test_published_losses_are_the_same_with_earned(preset: str) -> None:
+    batch = outputs("rgb", "flow")
+    assert CoConLoss(Loss(earned=20), preset)(batch).total == CoConLoss(Loss(), preset)(batch).total

@@ -1,15 +1,16 @@
 from __future__ import annotations
 
+import math
+
 import pytest
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from cocon.losses.sync import sync_loss
-
-
-def unit(*shape: int) -> Tensor:
-    return F.normalize(torch.randn(*shape, dtype=torch.float64), dim=1)
+from cocon.config.schema import Loss
+from cocon.losses.infonce import infonce_loss
+from cocon.losses.sync import sync_loss, sync_term
+from tests.losses.vectors import unit
 
 
 def reference(a: Tensor, b: Tensor, kind: str) -> float:
@@ -77,3 +78,16 @@ def test_rejects_shapes_that_do_not_match_and_unknown_kinds() -> None:
         sync_loss(torch.zeros(3), torch.zeros(3))
     with pytest.raises(ValueError, match="'l1' or 'squared'"):
         sync_loss(unit(3, 4), unit(3, 4), "huber")  # type: ignore[arg-type]
+
+
+def test_it_is_earned_by_views_that_find_each_other() -> None:
+    """Their contrast gives the weight, and gets no gradient by it."""
+    torch.manual_seed(0)
+    a, other = unit(32, 8).requires_grad_(), unit(32, 8)
+    assert sync_term(a, other, Loss(earned=20)) == 0 < sync_term(a, other, Loss())
+    near = F.normalize(a.detach() + 0.5 * other, dim=1)
+    learned = 1 - infonce_loss(a, near, 0.07).item() / math.log(32)
+    assert 0.5 < learned < 1
+    values = sync_term(a, near, Loss(earned=20)), 20 * learned * sync_loss(a, near)
+    torch.testing.assert_close(*values)
+    torch.testing.assert_close(*(torch.autograd.grad(value, a) for value in values))

@@ -116,7 +116,7 @@ metrics = compare(Project(config), "d", "a").inputs["metrics"]
 assert any("/mine/" in path for path in metrics)
 assert Paths(config).start("d", "", "mine")[0].endswith("stage1/rgb.safetensors")
 loss = Loss(temperature=1, cooperation=2, contrast_temperature=3, margin=0.5)
-read = {"temperature": 1, "contrast_temperature": 3, "sync": "l1"}
+read = {"temperature": 1, "contrast_temperature": 3, "sync": "l1", "earned": 0}
 assert loss_settings(loss, "mine", ["rgb", "flow"]) == read
 assert CoConLoss(loss, "mine").of_pairs == ["cmc", "sync"]
 assert order_pretrainings({"mine", "cocon", "other"}) == ["cocon", "mine", "other"]

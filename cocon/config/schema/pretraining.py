@@ -28,6 +28,12 @@ class Loss(Section):
         "l1",
         description="distance of L_sync: absolute, as in the authors' code; squared, as in US 2022/0180101",
     )
+    earned: float = Field(
+        0.0,
+        ge=0,
+        description="cmc_sync: a further weight of L_sync, of which each pair of views gets as much as its "
+        "contrast has learned; 0: plain L_sync",
+    )
     sim: Literal["hinge", "infonce"] = Field(
         "hinge",
         description="kind of L_sim: a balanced hinge (Rai et al. 2021), or a cross-entropy between views "
