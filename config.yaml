@@ -65,6 +65,7 @@ recipes:
   small: &small
     extraction:
       fps: 10                     # default since 0.3.0; stored frames per second
+      brighten: true              # default since 0.4.0; dark frames are amplified
       rgb: &small_rgb
         short_side: 52            # stored px
         jpeg_quality: 92

@@ -205,6 +205,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
 recipes:  # by name; how the videos of a data set become views, encoders and accuracies
   r18_128:  # Everything with a number in it that turns videos into accuracies; the defaults are the paper's.
     extraction:  # How the views are made from videos; one sub-section per view.
+      brighten: false  # amplify dark frames, up to 16 times, before any view is made of them [true or false]
       # frames per second that are stored, the same ones in every view; flow is that to the next frame of the video. 0:
       # all [number ≥ 0]
       fps: 0.0
@@ -400,6 +401,9 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         similarity: 1.0  # alpha, weight of L_sim relative to L_sync (Rai et al. 2021) [number ≥ 0]
         # distance of L_sync: absolute, as in the authors' code; squared, as in US 2022/0180101 [l1 or squared]
         sync: l1
+        # cmc_sync: a further weight of L_sync, of which each pair of views gets as much as its contrast has learned; 0:
+        # plain L_sync [number ≥ 0]
+        earned: 0.0
         # kind of L_sim: a balanced hinge (Rai et al. 2021), or a cross-entropy between views (HOMAGE, Rai et al. 2021,
         # arXiv 2105.05226) [hinge or infonce]
         sim: hinge

@@ -152,6 +152,7 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
         help="settings of a view given with --also",
     )
     add_fps(parser)
+    parser.add_argument("--brighten", action="store_true", help="amplify dark frames, for all views")
     add_machine_arguments(parser)
 
 
@@ -178,6 +179,7 @@ def _extract(options: argparse.Namespace) -> None:
             checksums=videos.checksums,
             remember=options.remember,
             fps=options.fps,
+            brighten=options.brighten,
         )
 
 

@@ -69,6 +69,7 @@ FORMER: tuple[Former, ...] = (
     Former("0.2.0", "extraction.pose.movenet.score", 0.2),
     Former("0.2.0", "evaluation.pretrainings", ["random", "cmc_sync"], now=["random", "cmc_sync"]),
     Former("0.3.0", "evaluation.pretrainings", ["random", "cmc"], now=["random", "cmc_sync"]),
+    Former("0.3.0", "extraction.brighten", False, now=True),
     Former("0.3.0", "pretraining.loss.earned", 0.0, now=20.0),
     Former("0.3.0", "pretraining.optimiser", "adam", now="muon"),
     Former("0.3.0", "pretraining.stage2.steps", 500, now=350),

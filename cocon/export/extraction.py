@@ -139,6 +139,8 @@ def _run(python: str, manifest: Path, parameters: Mapping[str, Mapping[str, Any]
     command += ["--max-failed-fraction", "1", "--device", machine.device]
     if fps := parameters[first].get("fps"):
         command += ["--fps", str(fps)]
+    if parameters[first].get("brighten"):
+        command += ["--brighten"]
     if machine.threads is not None:
         command += ["--threads", str(machine.threads)]
     log.debug("running %s", shlex.join(command))

@@ -28,6 +28,10 @@ _ROUNDING = 0.002
 #: frames per second of a video that does not say
 USUAL_FPS = 25.0
 
+#: grey levels below which a frame is dark, and up to which it is amplified
+_DARK_MEAN, _DARK_HIGHLIGHTS, _MOST_GAIN = 56, 128, 16
+#: pixels along the shorter side that tell how bright a frame is
+_SAMPLES = 45
 #: px; a header can declare any size, and memory for one frame of it is allocated at once
 MAX_PIXELS = 8192 * 4352
 #: what a decoder checks (``err_detect``), where it is not the usual: MPEG-1 and 2 take the zeros behind a
@@ -118,6 +122,20 @@ class Instant(NamedTuple):
 
     frame: np.ndarray
     pair: tuple[np.ndarray, ...] = ()
+
+    def brightened(self) -> Instant:
+        """The same, amplified if the frame is dark: as a whole, and in its brightest twentieth.
+
+        The pair has the frame's gain: flow needs constant light.
+        """
+        step = max(1, min(self.frame.shape[:2]) // _SAMPLES)
+        values = np.sort(self.frame[::step, ::step], axis=None, kind="stable")
+        light = max(values.mean() / _DARK_MEAN, values[-len(values) // 20 :].mean() / _DARK_HIGHLIGHTS)
+        gain = 1 / max(light, 1 / _MOST_GAIN)
+        if gain <= 1:
+            return self
+        levels = np.rint(np.arange(256) * gain).clip(0, 255).astype(np.uint8)
+        return Instant(levels[self.frame], tuple(levels[frame] for frame in self.pair))
 
 
 @dataclass

@@ -99,6 +99,7 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
         },
         lambda: merged(*map(said_by_shard, paths)),
         fps=recipe.extraction.fps or None,
+        brighten=recipe.extraction.brighten,
         max_failed_fraction=config.max_failed_fraction(dataset),
         device=config.device,
         settings=settings_of_extraction(config, dataset, views[-1]),

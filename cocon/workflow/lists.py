@@ -279,10 +279,8 @@ def said_by_shard(path: Path | str) -> dict[str, Any]:
     shard = Shard(Path(path))
     files = {name: info.source for name, info in shard.videos.items()}
     videos = _identity(dict.fromkeys(shard.videos, ""), _if_known(files))
-    return {
-        "extraction": {"fps": shard.parameters.get("fps", 0), shard.view: shard.parameters},
-        "videos": videos,
-    }
+    decoding = {"fps": shard.parameters.get("fps", 0), "brighten": shard.parameters.get("brighten", False)}
+    return {"extraction": decoding | {shard.view: shard.parameters}, "videos": videos}
 
 
 def _if_known(files: Mapping[str, FileState]) -> Mapping[str, FileState] | None:

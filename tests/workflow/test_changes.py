@@ -133,7 +133,7 @@ def of_extraction(path: str) -> dict[str, int]:
     match path.split("."):
         case ["max_failed_fraction"]:
             return NOTHING
-        case ["fps"]:
+        case ["fps" | "brighten"]:
             return follows(VIEWS, more=extracted(*VIEWS))
         case ["rgb", _]:
             return follows(["rgb"], more=extracted("rgb"))

@@ -313,8 +313,17 @@ def test_errors_name_the_data_set(folder: Path) -> None:
 
 def test_a_shard_made_in_one_pass_depends_on_both_views(folder: Path) -> None:
     project = Project(config_with())
-    assert set(extraction.extract(project, "mine", "00000", "flow").depends["extraction"]) == {"fps", "flow"}
-    assert set(extraction.extract(project, "mine", "00000").depends["extraction"]) == {"fps", "mask", "pose"}
+    assert set(extraction.extract(project, "mine", "00000", "flow").depends["extraction"]) == {
+        "fps",
+        "brighten",
+        "flow",
+    }
+    assert set(extraction.extract(project, "mine", "00000").depends["extraction"]) == {
+        "fps",
+        "brighten",
+        "mask",
+        "pose",
+    }
 
 
 def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was() -> None:

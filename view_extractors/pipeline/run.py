@@ -37,6 +37,7 @@ def extract(
     checksums: Mapping[str, str] | None = None,
     remember: bool = False,
     fps: float = 0.0,
+    brighten: bool = False,
 ) -> Summary:
     """Write one shard per output; every video is decoded once for all of them.
 
@@ -62,6 +63,7 @@ def extract(
         remember: keep a hidden second name of each shard, for the next run, in case the shard is removed
             first.
         fps: frames per second that are stored, the same ones in every view; 0: all.
+        brighten: amplify dark frames, for all views.
 
     Returns:
         What was done in this call, and how long each stage took.
@@ -76,8 +78,9 @@ def extract(
     cv2.setNumThreads(resources.threads)
     wanted = []
     sources = {video_id: FileState.of(path) for video_id, path in videos.items()}
+    decoding = {key: value for key, value in (("fps", fps), ("brighten", brighten)) if value}
     for output in outputs:
-        if _up_to_date(output, sources, checksums or {}, fps):
+        if _up_to_date(output, sources, checksums or {}, decoding):
             progress.up_to_date(output.path)
         else:
             check_output(output.path)
@@ -95,7 +98,7 @@ def extract(
                 output.path,
                 view=output.extractor.view,
                 video_ids=list(sources),
-                parameters=_parameters(output, fps),
+                parameters=output.extractor.parameters | decoding,
                 codec=output.extractor.codec,
                 sources=sources,
                 remember=remember,
@@ -104,7 +107,7 @@ def extract(
             log.debug("%s: %d of %d videos to do", output.path, len(writer.pending), len(sources))
             writers[writer] = output.extractor
         if any(writer.pending for writer in writers):
-            stages = Stages(writers, resources, batch_size, progress, summary, was_there or {}, fps)
+            stages = Stages(writers, resources, batch_size, progress, summary, was_there or {}, fps, brighten)
             began = time.perf_counter()
             stages.run(videos)
             summary.seconds = time.perf_counter() - began
@@ -145,12 +148,8 @@ def _read(path: Path, expected: str, source: FileState) -> FileState:
     return source._replace(sha256=found)
 
 
-def _parameters(output: Output, fps: float) -> dict[str, Any]:
-    return output.extractor.parameters | ({"fps": fps} if fps else {})
-
-
 def _up_to_date(
-    output: Output, sources: Mapping[str, FileState], checksums: Mapping[str, str], fps: float
+    output: Output, sources: Mapping[str, FileState], checksums: Mapping[str, str], decoding: dict[str, Any]
 ) -> bool:
     try:
         written = output.path.stat().st_mtime_ns
@@ -158,7 +157,7 @@ def _up_to_date(
         shard = Shard(output.path)
     except (OSError, ShardError):
         return False
-    view, parameters = output.extractor.view, _parameters(output, fps)
+    view, parameters = output.extractor.view, output.extractor.parameters | decoding
     same = shard.view == view and essential(view, shard.parameters) == essential(view, parameters)
     if not same or [row.id for row in rows] != list(sources):
         return False

@@ -144,6 +144,7 @@ class Stages:
         summary: is filled.
         was_there: whether a video's file was there when the videos were listed, where that is known.
         fps: frames per second that are stored; 0: all.
+        brighten: amplify dark frames.
     """
 
     def __init__(
@@ -155,8 +156,9 @@ class Stages:
         summary: Summary,
         was_there: Mapping[str, bool],
         fps: float,
+        brighten: bool,
     ) -> None:
-        self._fps = fps
+        self._fps, self._brighten = fps, brighten
         self._writers = writers
         self._resources = resources
         self._progress = progress
@@ -235,7 +237,7 @@ class Stages:
             if batch:
                 room = max(1, _BATCH_BYTES // _bytes(batch))
                 batch += itertools.islice(instants, min(self._batch_size, room) - 1)
-            return batch
+            return [instant.brightened() for instant in batch] if self._brighten else batch
 
     def _infer(self, item: WorkItem, batch: Sequence[Instant]) -> list[list[Any]]:
         """The results of a batch, per writer of the item."""

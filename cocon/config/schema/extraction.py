@@ -48,6 +48,9 @@ class Extraction(Section):
 
     moved: ClassVar[frozenset[str]] = frozenset({"max_failed_fraction"})
 
+    brighten: bool = Field(
+        False, description="amplify dark frames, up to 16 times, before any view is made of them"
+    )
     fps: float = Field(
         0.0,
         ge=0,
@@ -65,4 +68,5 @@ class Extraction(Section):
 
     def in_use(self, views: Iterable[str]) -> dict[str, Any]:
         """What the shards of these views depend on, as a JSON document."""
-        return {"fps": self.fps, **{view: getattr(self, view).in_use() for view in views}}
+        of_views = {view: getattr(self, view).in_use() for view in views}
+        return {"fps": self.fps, "brighten": self.brighten, **of_views}
