@@ -316,12 +316,14 @@ class Loop(Optimisation[BatchT]):
             CheckpointError: in all processes, when there are checkpoints, but none is usable.
         """
         self.world.of_leader(self.state.adopt)
-        path, say = self.world.of_leader(self.state.newest), self.reporter.say
+        path = self.world.of_leader(self.state.newest)
         if path is None and self.world.leads:
             for folder, changes in self.state.relatives():
-                say(f"starting at epoch 1; the unfinished run {folder} is another one (theirs -> ours):")
+                self.reporter.say(
+                    f"starting at epoch 1; the unfinished run {folder} is another one (theirs -> ours):"
+                )
                 for change in changes:
-                    say(f"    {change}")
+                    self.reporter.say(f"    {change}")
         return path
 
     def _restore(self, resume: Path | None) -> None:
