@@ -21,11 +21,11 @@ from tests.training.small import AS_ONE, settings
 EPOCHS = 10
 
 
-def recipe(batch: int) -> str:
+def recipe(batch: int, **changes: object) -> str:
     """Settings for a batch size: nothing is drawn per process, and the one video that is held out counts."""
     stage = {"epochs": EPOCHS, "batch_size": batch, "learning_rate": 1e-5}
     stages = {"stage1": stage, "stage2": stage | {"epochs": 2}}
-    return settings(**stages, **AS_ONE, validation_fraction=0.05, result="best").model_dump_json()
+    return settings(**stages, **AS_ONE | changes, validation_fraction=0.05, result="best").model_dump_json()
 
 
 @pytest.fixture
@@ -100,16 +100,19 @@ def test_stopped_by_a_signal_to_one_process_and_gone_on_it_has_the_losses_of_one
     assert not list((two / ".state").iterdir())
 
 
+@pytest.mark.parametrize(
+    ("preset", "changes"), [("cocon", {}), ("cmc_sync", {"optimiser": "muon", "loss": {"earned": 20}})]
+)
 def test_stage_2_of_two_processes_has_the_losses_of_one(
-    dataset: Path, manifest: Path, tmp_path: Path
+    dataset: Path, manifest: Path, tmp_path: Path, preset: str, changes: dict[str, object]
 ) -> None:
     shape = {key: value for key, value in json.loads(recipe(4)).items() if key != "pretraining"}
     views = ["--views", "rgb", "mask"]
     start = ["--output-dir", f"{tmp_path}/random", "--settings", json.dumps(shape)]
     assert main(["init", *views, *start]) == 0
-    what = ["--stage", "stage2", "--preset", "cocon", *views, "--init", f"{tmp_path}/random"]
-    process = launch(pretrain(recipe(4), dataset, tmp_path / "two", *what))
-    assert main(pretrain(recipe(8), dataset, tmp_path / "one", *what)) == 0
+    what = ["--stage", "stage2", "--preset", preset, *views, "--init", f"{tmp_path}/random"]
+    process = launch(pretrain(recipe(4, **changes), dataset, tmp_path / "two", *what))
+    assert main(pretrain(recipe(8, **changes), dataset, tmp_path / "one", *what)) == 0
     finish(process)
     assert_same_losses(*(read_log(tmp_path / name / "log.jsonl") for name in ("one", "two")))
 
