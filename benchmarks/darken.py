@@ -3,8 +3,6 @@
 python -m benchmarks.darken
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

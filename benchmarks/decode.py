@@ -9,8 +9,6 @@ every frame that comes out is compared with those of the whole file. The last li
 ``ratio`` is our speed over that of ``cv2``, the lower of the two formats.
 """
 
-from __future__ import annotations
-
 import argparse
 import collections
 import contextlib

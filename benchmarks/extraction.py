@@ -12,8 +12,6 @@ behind its slowest stage, and in the last no core is left to hide anything. A se
 spoils the wall clock; the CPU time that running side by side adds is measured too.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -6,8 +6,6 @@ Runs the workflow up to the features with both, on the data sets of config/valid
 ensembles on the same videos. In brackets: the 95 % interval of the difference, over groups of videos.
 """
 
-from __future__ import annotations
-
 import argparse
 import subprocess
 import sys

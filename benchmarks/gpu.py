@@ -26,8 +26,6 @@ The smoke test, ``--device cpu --quick``, runs all rows in tiny sizes and in one
 nothing.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import platform

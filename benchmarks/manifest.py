@@ -3,8 +3,6 @@
 python benchmarks/manifest.py [--rows 300000]
 """
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 import time

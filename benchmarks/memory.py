@@ -8,8 +8,6 @@ piece by piece here, so that this process stays small too. The last line is one 
 peak at 10 minutes over that at 1 minute, ``decoder_ratio`` the same of decoding alone.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import subprocess

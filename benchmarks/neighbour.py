@@ -9,8 +9,6 @@ step would need on what it leaves. The last line is one JSON object; ``ratio`` i
 the neighbour over the fair one, 1 if nothing is lost.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

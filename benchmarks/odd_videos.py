@@ -4,8 +4,6 @@ The tests check every row, ``docs/decoding.md`` shows the same rows, and ``bench
 files to other decoders.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

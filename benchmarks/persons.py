@@ -18,8 +18,6 @@ one hides the other. There is no truth, so the figures only count:
 number of persons that the first pair finds over that of BlazePose, which follows one person.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import json

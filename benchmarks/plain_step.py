@@ -4,8 +4,6 @@
 the GRU is a 1x1 convolution per gate and step, and every pair of views computes its cosine matrices itself.
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import torch

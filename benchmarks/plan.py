@@ -9,8 +9,6 @@ resident memory are read at its end. Then the same with other numbers of shards.
 object; ``seconds`` is the median wall clock with the number of shards of config.yaml.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import json

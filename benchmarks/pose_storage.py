@@ -7,8 +7,6 @@ Holds the same poses in four ways - keypoints in a shard; keypoints in JSON, dra
 last line is one JSON object; ``ratio`` is the CPU time of the fastest other way over that of the shard.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import statistics

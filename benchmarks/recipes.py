@@ -7,8 +7,6 @@ its difference to the first variant; in brackets the 95 % interval over groups o
 kept: after a change of a variant, delete its folders.
 """
 
-from __future__ import annotations
-
 import argparse
 import subprocess
 import sys

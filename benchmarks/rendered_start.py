@@ -6,8 +6,6 @@ Writes results/start/encoders/<view>.safetensors in 40 minutes of one core, and 
 ``benchmarks.recipes`` measures them, and ``cocon pretrain --init`` starts from them.
 """
 
-from __future__ import annotations
-
 import argparse
 import logging
 from contextlib import ExitStack

@@ -6,8 +6,6 @@ The same files and pictures, one thread, taking turns; CPU milliseconds per pict
 object; ``ratio`` is the time of the fastest other runtimes for both networks over LiteRT's.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import time

@@ -17,8 +17,6 @@ clips/s of shards over those of the best other, and ``checks`` the part by which
 lengthen reading, with what zlib's CRC-32 would cost in their place.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import multiprocessing

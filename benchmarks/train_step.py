@@ -11,8 +11,6 @@ trainer.
 ``torch.compile`` is only measured without ``--quick``: it compiles for minutes.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import resource

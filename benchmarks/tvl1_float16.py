@@ -8,8 +8,6 @@ rendered pairs, error against the true flow, px. Real pairs are left out where C
 ../shared/data) is missing.
 """
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import numpy as np

@@ -4,8 +4,6 @@ One to three persons, who may leave the picture, near and far, in light and dark
 extractors spoil it, since the encoders will see extracted views. Sizes suit the recipe ``small``.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

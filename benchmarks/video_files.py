@@ -1,7 +1,5 @@
 """Makes videos, whole and broken, for the decoder's tests and benchmarks."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable, Sequence
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """``cocon <command>``: every rule of the workflow as a command that a person can type."""
 
-from __future__ import annotations
-
 import argparse
 import importlib
 import logging

@@ -1,7 +1,5 @@
 """Errors with a message for the user: the fault, and a hint what to do."""
 
-from __future__ import annotations
-
 
 class CoConError(Exception):
     """An error that a user can fix: a message on what is wrong, and a hint on what to do.

@@ -1,7 +1,5 @@
 """What had another name in an earlier release: it still works, with one line that names the successor."""
 
-from __future__ import annotations
-
 import sys
 import warnings
 from collections import OrderedDict

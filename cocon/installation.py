@@ -1,7 +1,5 @@
 """Maps packages to the extras of ``pyproject.toml``, with hints how to install them."""
 
-from __future__ import annotations
-
 import importlib.util
 import shlex
 from collections.abc import Iterator

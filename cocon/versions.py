@@ -4,8 +4,6 @@ Raise the version of a stage when the same settings give another result. Unfinis
 not continued. Finished results note their version and stay: nothing is computed again unasked.
 """
 
-from __future__ import annotations
-
 from cocon.registry.backends import BACKENDS
 
 __version__ = "0.4.0"

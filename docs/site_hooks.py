@@ -1,7 +1,5 @@
 """mkdocs: documents of the repository's root become pages, and links between them and docs/ are adapted."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from pathlib import Path

@@ -10,8 +10,6 @@ sets of ten, set 1 on a parking lot, set 2 on a lawn. The videos must be named
 - sets.csv: in split 1, set 1 trains and set 2 tests; in split 2 the other way round.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import sys

@@ -1,7 +1,5 @@
 """Damages files in many ways, with a fixed seed, and looks at what a reader makes of them."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterator
 from pathlib import Path

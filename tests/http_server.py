@@ -1,7 +1,5 @@
 """A server on this machine that fails in the ways in which public servers fail."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager

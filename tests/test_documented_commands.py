@@ -4,8 +4,6 @@ Blocks without a language are commands, spans too where they begin with a progra
 of ``text``. Nothing runs: arguments go through the parsers, targets are compared with the rules.
 """
 
-from __future__ import annotations
-
 import ast
 import contextlib
 import io

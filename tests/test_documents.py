@@ -1,7 +1,5 @@
 """What the documents say is there: pages, headings, commands, files; and their Python runs."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

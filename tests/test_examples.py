@@ -1,7 +1,5 @@
 """The scripts in examples/, run as a user would."""
 
-from __future__ import annotations
-
 import runpy
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Names of earlier releases work, with a warning that names the successor."""
 
-from __future__ import annotations
-
 import sys
 from importlib import import_module
 

@@ -7,8 +7,6 @@ of the first weights stay in float32, so that the figures hold for processors th
 If a change is meant, run this file as a script and paste what it prints.
 """
 
-from __future__ import annotations
-
 import pytest
 import torch
 from torch import Tensor

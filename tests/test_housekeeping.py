@@ -1,7 +1,5 @@
 """What runs the checks - hooks, GitHub, make - runs the same checks; what is shipped is complete."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import tomllib

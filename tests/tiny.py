@@ -1,7 +1,5 @@
 """A recipe and a demo so small that the whole workflow runs in a minute or two; HMDB51 from archives."""
 
-from __future__ import annotations
-
 from typing import Any
 
 DEMO: dict[str, Any] = {

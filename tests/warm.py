@@ -10,8 +10,6 @@ the others beside itself, so the jobs of a workflow are as warm as it is. confte
 This file is also the server, and the program behind each of them, which is why it imports so little.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Arguments that several commands share: videos (files, folders or a manifest), settings and resources."""
 
-from __future__ import annotations
-
 import argparse
 import math
 import os

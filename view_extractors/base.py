@@ -1,7 +1,5 @@
 """The interface of a backend: a network that several views can share, and an extractor per view."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Sequence
 from concurrent.futures import Future

@@ -4,8 +4,6 @@ Every video is decoded once, in a stream; decoding, inference and writing run at
 video says whether it is ok, repaired (what is missing) or skipped (why).
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import importlib.util

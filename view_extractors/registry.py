@@ -1,7 +1,5 @@
 """The extractor of each view and backend, from the table in :mod:`cocon.registry.backends`."""
 
-from __future__ import annotations
-
 import importlib.util
 import warnings
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The card's peaks, as measured: matrix products in TFLOP/s and copies in GB/s."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Features of whole videos, as ``cocon features`` computes them: windows/s."""
 
-from __future__ import annotations
-
 import tempfile
 import time
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ persons as they take at most: the rate is that of crowded frames. RTMPose gets f
 whatever RTMDet has found.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@
 ``TASK`` is JSON, see :class:`benchmarks.on_gpu.rows.Task`. Every row is a line on the standard output.
 """
 
-from __future__ import annotations
-
 import contextlib
 import importlib
 import json

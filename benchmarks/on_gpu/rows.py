@@ -1,7 +1,5 @@
 """Rows of the table of benchmarks.gpu: what measures them, under which limits, and how they are printed."""
 
-from __future__ import annotations
-
 import gc
 import time
 from collections.abc import Callable, Iterable, Iterator

@@ -1,7 +1,5 @@
 """Shards of all views with rendered content, as large as those of real videos."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -2,8 +2,6 @@
 compiled, and as a CUDA graph.
 """
 
-from __future__ import annotations
-
 import itertools
 import tempfile
 import time

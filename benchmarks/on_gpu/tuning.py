@@ -3,8 +3,6 @@
 A constant that is faster than the chosen one on a card of today belongs into the kernels.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from functools import partial

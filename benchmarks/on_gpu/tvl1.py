@@ -15,8 +15,6 @@ there is none, a rendered texture that moves. A row per size and preset:
 - agrees: whether mean is below .05 px and photometric within .01.
 """
 
-from __future__ import annotations
-
 import itertools
 import os
 import time

@@ -3,8 +3,6 @@
 A path may be a pattern of several files: ``evaluation/{cpc,cocon}/rgb/linear_split1.json``.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -4,8 +4,6 @@ A path may be a pattern of many: ``results/demo/{,seed1/}pretrain/{cpc,nce}/log.
 stage 1 needs the logs of its stage 1 as well, so that its steps count from the beginning.
 """
 
-from __future__ import annotations
-
 import argparse
 import logging
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Get a public data set, and check any data set before a long run."""
 
-from __future__ import annotations
-
 import argparse
 import logging
 from pathlib import Path

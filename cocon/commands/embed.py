@@ -5,8 +5,6 @@ them. It writes one row per video, or per window; with several views also their 
 cannot be decoded are listed and have no row; the exit status is then 3.
 """
 
-from __future__ import annotations
-
 import argparse
 import logging
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``cocon ensemble``: late fusion of the views."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 The row of metrics goes to ``--output``, the scores of every test video (.npz) next to it.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

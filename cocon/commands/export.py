@@ -4,8 +4,6 @@ The folder has the weights, all settings that an embedding depends on (including
 a model card. ``cocon embed`` and ``cocon.load_encoder`` read it on any machine, without the training data.
 """
 
-from __future__ import annotations
-
 import argparse
 import logging
 from pathlib import Path

@@ -3,8 +3,6 @@
 The encoder processes half-overlapping windows of each whole video; its outputs are averaged over the windows.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Scores (.npz), log (.log.jsonl) and the classifier (.safetensors) are written ne
 command resumes an interrupted run.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """``cocon index``: write the manifest of a data set, or of one shard."""
 
-from __future__ import annotations
-
 import argparse
 import logging
 

@@ -1,7 +1,5 @@
 """``cocon init``: untrained encoders, the row "random" of every table."""
 
-from __future__ import annotations
-
 import argparse
 
 from cocon.config.load import parse_settings

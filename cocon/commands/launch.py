@@ -5,8 +5,6 @@ processes form a job step on all nodes of the job; if a signal stopped the run a
 is requeued.
 """
 
-from __future__ import annotations
-
 import argparse
 import signal
 

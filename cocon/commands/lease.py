@@ -6,8 +6,6 @@ The devices are free again when the command ends, in whatever way. If a user or 
 CUDA_VISIBLE_DEVICES, it chooses among those. In a SLURM job without GPUs, no device is visible.
 """
 
-from __future__ import annotations
-
 import argparse
 
 from cocon.errors import ConfigError

@@ -1,7 +1,5 @@
 """``cocon neighbours``: similarity of test videos of the same class, per view."""
 
-from __future__ import annotations
-
 import argparse
 
 from cocon.commands.arguments import add_views_of_split

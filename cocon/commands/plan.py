@@ -5,8 +5,6 @@ then multiplied by the number of videos of the data set, which need not exist ye
 operations of a step are counted and divided by the sustained speed of a GPU (``--gpu-tflops``).
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 

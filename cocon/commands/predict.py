@@ -3,8 +3,6 @@
 ``view-extractors`` writes the shards, one folder per view. Videos that are missing in a view have no row.
 """
 
-from __future__ import annotations
-
 import argparse
 import logging
 

@@ -5,8 +5,6 @@ of stage 1. The same command resumes an interrupted run; if SIGTERM, SIGUSR1 or 
 status is 75. Under ``torchrun`` every process takes its part of the batch.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -4,8 +4,6 @@ It sets the environment variables that torchrun would set (rank and number of pr
 by the command.
 """
 
-from __future__ import annotations
-
 import argparse
 
 from cocon.machine.launch import run_as_rank

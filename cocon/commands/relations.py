@@ -1,7 +1,5 @@
 """``cocon relations``: similar classes, and the agreement of the views on them."""
 
-from __future__ import annotations
-
 import argparse
 
 from cocon.commands.arguments import add_views_of_split

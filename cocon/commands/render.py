@@ -1,7 +1,5 @@
 """``cocon render``: render the embedded demo data set, or the small set with two persons per frame."""
 
-from __future__ import annotations
-
 import argparse
 
 from cocon.config.load import parse_settings

@@ -1,7 +1,5 @@
 """``cocon report``: all results in one HTML file."""
 
-from __future__ import annotations
-
 import argparse
 import logging
 from pathlib import Path

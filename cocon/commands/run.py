@@ -5,8 +5,6 @@ classes (train/walking/a.mp4). The table and the settings that are written for i
 Everything else is a target or an option of Snakemake, see `snakemake --help`.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import io

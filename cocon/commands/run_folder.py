@@ -1,7 +1,5 @@
 """The table and the settings that ``cocon run`` writes for a folder of videos; then they are the user's."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ On a terminal the stages and the jobs at work are drawn again every second; else
 line. A failed job is shown with the end of its log.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 import shutil

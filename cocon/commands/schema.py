@@ -1,7 +1,5 @@
 """``cocon schema``: the JSON schema, the defaults and the manual of ``config.yaml``."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Callable
 

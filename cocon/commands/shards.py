@@ -1,7 +1,5 @@
 """Verify shards, print their content, and draw them as contact sheets."""
 
-from __future__ import annotations
-
 import argparse
 import json
 from collections import Counter

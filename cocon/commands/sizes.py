@@ -1,7 +1,5 @@
 """``cocon sizes``: accuracy of a logistic regression on the frame size alone."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

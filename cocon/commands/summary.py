@@ -4,8 +4,6 @@ With ``--setting`` the table shows published figures next to results of the same
 such summaries in the paper's table of results.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Collection
 from pathlib import Path

@@ -5,8 +5,6 @@ set, as a lock file does for packages. A new data set gets the defaults of today
 old one. Results of 0.1.0 and 0.2.0 have no such file: their table of videos tells.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -3,8 +3,6 @@
 The records of results (:mod:`cocon.workflow.records`) and those of unfinished trainings are made of these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Any, Protocol
 

@@ -1,7 +1,5 @@
 """Reads ``config.yaml`` and the ``--settings`` of single commands."""
 
-from __future__ import annotations
-
 import json
 import logging
 import os

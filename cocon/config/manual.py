@@ -4,8 +4,6 @@ It is a file, ``config/config.default.yaml``, and a page, ``docs/configuration.m
 section has in common with another.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import textwrap

@@ -1,7 +1,5 @@
 """Converts pydantic's errors into sentences: the key, the line, and the key that was probably meant."""
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Mapping

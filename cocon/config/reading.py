@@ -4,8 +4,6 @@ YAML 1.1 makes a date of ``2024-05-01``, ``False`` of ``no``, 8 of ``010`` and 1
 only an empty value, ``null`` and ``~`` are no text. What a key makes of its text: :mod:`cocon.config.typed`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

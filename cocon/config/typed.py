@@ -1,7 +1,5 @@
 """Turns what people type for a key into a value of the key's type; what is ambiguous is an error."""
 
-from __future__ import annotations
-
 import math
 import os
 import re

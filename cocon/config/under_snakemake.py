@@ -3,8 +3,6 @@
 Of its document only what it has changed counts, by ``--config`` above all.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from argparse import ArgumentParser

@@ -1,7 +1,5 @@
 """Augmentation of a batch of clips on the device of the network (crops are drawn by the data set)."""
 
-from __future__ import annotations
-
 import functools
 import logging
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Data sets of clips: several views of the same frames, read from shards, of a small data set only once."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ All take ``x_FCHW`` (F frames, 3 channels) and a strength ``(F,)`` and work in p
 are large, and on a CPU every pass over them counts.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

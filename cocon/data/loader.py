@@ -1,7 +1,5 @@
 """Groups clips into batches, alike in every process, and loads them in workers."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import logging

@@ -1,7 +1,5 @@
 """Converts stored bytes to network input."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

@@ -5,8 +5,6 @@ is shorter than N * K * stride frames is never dropped: its stride becomes 0.9 (
 positions are rounded down (as in the authors' code).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

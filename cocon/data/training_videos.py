@@ -1,7 +1,5 @@
 """Selects the training videos and those held out for validation."""
 
-from __future__ import annotations
-
 import hashlib
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Reads zip, tar and rar archives one member at a time; nothing in an archive ever becomes a path."""
 
-from __future__ import annotations
-
 import lzma
 import os
 import stat

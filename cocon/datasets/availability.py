@@ -1,7 +1,5 @@
 """Whether the videos of a data set are there, and what to do where they are not."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``cocon data check``: a data set's files against its lists, before hours are spent on them."""
 
-from __future__ import annotations
-
 import logging
 import sys
 from collections import Counter

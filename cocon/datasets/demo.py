@@ -1,7 +1,5 @@
 """The embedded demo data set: which clips it has. :mod:`cocon.renderer.demo` makes them."""
 
-from __future__ import annotations
-
 from itertools import product
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What is wrong with the files of a data set, one sentence for each kind of fault."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 import os

@@ -4,8 +4,6 @@ Instead of ``split`` the table may have ``split_1``, ``split_2``, ..., or the co
 folds the videos are divided. Without a table, the folders say what a video shows.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import re

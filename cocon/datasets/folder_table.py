@@ -1,7 +1,5 @@
 """Makes the table of videos from a folder alone: its folders say what is a class, and what is tested."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """HMDB51 (Kuehne et al. 2011): 6,766 videos, 51 classes, 3 official splits of 3,570 + 1,530."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

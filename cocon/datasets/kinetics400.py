@@ -1,7 +1,5 @@
 """Kinetics-400 (Kay et al. 2017): about 240,000 clips of ten seconds; some are always missing."""
 
-from __future__ import annotations
-
 import filecmp
 import os
 import re

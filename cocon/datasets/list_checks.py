@@ -1,7 +1,5 @@
 """The files of a list of videos: which are missing, which may be meant instead, and which are the same."""
 
-from __future__ import annotations
-
 import os
 import unicodedata
 from collections import Counter, defaultdict

@@ -1,7 +1,5 @@
 """The manifest: one table per data set, with its videos and the splits that they are in."""
 
-from __future__ import annotations
-
 import contextlib
 import csv
 import gc

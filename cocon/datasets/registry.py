@@ -3,8 +3,6 @@
 A new kind is a module with its ``SOURCE``, a line here, and a class in the schema.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from pkgutil import resolve_name

@@ -1,7 +1,5 @@
 """What the module of a data set offers: its :class:`Source`, and what that is made of."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Splits: which are evaluated, which videos encoders are pretrained on, and folds for cross-validation."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """UCF101 (Soomro, Zamir and Shah 2012): 13,320 videos, 101 classes, 3 official splits."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import product

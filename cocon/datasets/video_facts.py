@@ -1,7 +1,5 @@
 """Facts of a video file, from reading all of it: frames, rate, size, checksum, faults."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -4,8 +4,6 @@ Source: the ablation of Rai et al. 2021, arXiv 2104.14764, with the number of cl
 classes the views agree (see :mod:`cocon.evaluation.relations`).
 """
 
-from __future__ import annotations
-
 import logging
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """An ablation as tables to read in a terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from statistics import mean
 

@@ -1,7 +1,5 @@
 """Soft alignment of two videos: cosines of all their blocks (Rai et al. 2021)."""
 
-from __future__ import annotations
-
 import numpy as np
 import torch
 

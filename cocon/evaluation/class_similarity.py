@@ -5,8 +5,6 @@ false negatives. An encoder that keeps them together has a higher cosine between
 between others, and finds videos of the same class among the nearest ones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Saves and loads trained classifiers, like the encoders of :mod:`cocon.training.checkpoint`."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Literal

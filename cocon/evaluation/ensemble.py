@@ -1,7 +1,5 @@
 """Late fusion: a weighted mean over views, and the choice of those views on training videos."""
 
-from __future__ import annotations
-
 import logging
 import math
 import warnings

@@ -1,7 +1,5 @@
 """Features of all videos from one frozen encoder, and the file that feature-based protocols read."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping, Sequence

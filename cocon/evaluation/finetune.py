@@ -4,8 +4,6 @@ The protocols (CoCon's own, section 4 of the paper, and those of DPC, MemDPC and
 settings only, see docs/evaluation.md.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal

@@ -5,8 +5,6 @@ aspect ratio, and much of the size, of what it is given. A logistic regression o
 baseline for such data sets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Clips with labels for fine-tuning, and their augmentation."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Linear probe: logistic regression on frozen features."""
 
-from __future__ import annotations
-
 import logging
 import warnings
 

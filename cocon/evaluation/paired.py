@@ -5,8 +5,6 @@ effect of the choice of test videos, or groups of videos. They do not include th
 the standard deviation over seeds measures that.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ pretraining are the same (`Setting`). DPC's loss is L_cpc of one view, so DPC is
 stage 1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass
 from statistics import mean

@@ -1,7 +1,5 @@
 """Predicts labels of videos with trained classifiers; fuses several views."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path

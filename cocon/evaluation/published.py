@@ -6,8 +6,6 @@ al., MemDPC, ECCV 2020 (arXiv 2008.01065). DPC and CMC are as quoted in P, MemDP
 in L.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cocon.config.schema import Protocol

@@ -4,8 +4,6 @@ The paper counts the classes whose nearest classes are the same in every view: 4
 share at least 4 of their 5 nearest ones with CoCon, 10 with L_cpc alone.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Retrieval of training videos of the same class by nearest neighbours (R@k of MemDPC and CoCLR)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Runs the protocols that work on cached files: from command-line paths to result files."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The labelled half of a manifest: which videos train, which test, and their class numbers."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Gathers rows of metrics into one summary, as JSON, CSV and a table to read in a terminal."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence

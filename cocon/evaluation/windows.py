@@ -1,7 +1,5 @@
 """Evaluates whole videos: averages a network's outputs over half-overlapping windows."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, pairwise

@@ -1,7 +1,5 @@
 """The model card of an exported encoder, in Markdown."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from string import Template
 from typing import Any

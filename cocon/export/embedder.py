@@ -1,7 +1,5 @@
 """The part of a view's network that an embedding needs, and the file of its weights."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

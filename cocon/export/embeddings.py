@@ -1,7 +1,5 @@
 """Embeddings of videos in memory and on disk."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Loads an exported encoder and computes embeddings of any videos, from one or several views."""
 
-from __future__ import annotations
-
 import logging
 import os
 from collections.abc import Iterable, Mapping, Sequence

@@ -3,8 +3,6 @@
 The extractors are a separate program: it runs in another process, if needed with another Python.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import shlex

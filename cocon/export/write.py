@@ -1,7 +1,5 @@
 """Exports checkpoints to a self-contained folder: weights, ``config.json`` and model card."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

@@ -3,8 +3,6 @@
 File names are bytes on Linux: names that are not UTF-8 are preserved in text files (surrogateescape).
 """
 
-from __future__ import annotations
-
 import contextlib
 import csv
 import errno

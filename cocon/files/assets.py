@@ -7,8 +7,6 @@ used only if its sha256 is the pinned one, so every machine works with the same 
 >>> path = fetch("blazepose_detector")  # downloads once, then comes from the cache
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -4,8 +4,6 @@ Results of the workflow are written atomically and trusted once their checksum i
 between people, so their shapes and types are checked, too.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Downloads pinned files; resumes broken connections and verifies size and hash."""
 
-from __future__ import annotations
-
 import logging
 import os
 import shutil

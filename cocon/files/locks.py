@@ -1,7 +1,5 @@
 """Advisory locks that end with their process, with a fallback for file systems without locks."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import fcntl

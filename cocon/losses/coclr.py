@@ -5,8 +5,6 @@ arXiv 2010.09709, for two views; docs/method.md lists the differences. A queue o
 momentum encoder: Wang et al. 2020, "Cross-batch memory for embedding learning", arXiv 1912.06798.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

@@ -3,8 +3,6 @@
 Source: Rai et al. 2021, arXiv 2104.14764.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

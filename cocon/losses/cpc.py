@@ -8,8 +8,6 @@ scores, their logarithmic softmax, and its gradient. Here the gradient is comput
 few rows at a time, so that only a slice of one matrix exists at any moment, and nothing is computed twice.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import torch

@@ -4,8 +4,6 @@ Source: contrastive multiview coding (Tian et al. 2020, arXiv 1906.05849); in pl
 the authors' follow-up of CoCon, HOMAGE (Rai et al. 2021, arXiv 2105.05226).
 """
 
-from __future__ import annotations
-
 from torch import Tensor
 
 from cocon.config.schema import Loss

@@ -3,8 +3,6 @@
 Source: Rai et al. 2021, arXiv 2104.14764; the pooling follows the authors' public code.
 """
 
-from __future__ import annotations
-
 import torch.nn.functional as F
 from torch import Tensor
 

@@ -4,8 +4,6 @@ Sources: Wu et al. 2018, arXiv 1805.01978; the form with two augmented copies in
 Chen et al. 2020, arXiv 2002.05709, equation 1.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

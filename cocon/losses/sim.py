@@ -3,8 +3,6 @@
 Source: Rai et al. 2021, arXiv 2104.14764; the equation is printed in US 2022/0180101.
 """
 
-from __future__ import annotations
-
 from torch import Tensor
 
 from cocon.config.schema import Loss

@@ -1,7 +1,5 @@
 """Gathering tensors over the processes of a distributed run."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Hashable, Iterator, Mapping
 from typing import Any, TypeVar

@@ -1,7 +1,5 @@
 """Runs commands: turns errors into a message and an exit status, and signals into an orderly exit."""
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import errno

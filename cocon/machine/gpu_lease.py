@@ -4,8 +4,6 @@ A device is a file that its holder locks. The lock belongs to the process that r
 in whatever way it ends, so that there is nothing to clean up after a crash.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import os

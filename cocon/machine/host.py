@@ -1,7 +1,5 @@
 """What the workflow needs from the machine that reads it: cores, GPUs, commands and a lock."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ launches the next operation. This applies to a copy from memory that is not pinn
 ``x.new_tensor([...])`` on a GPU is such a copy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from functools import cache
 from typing import TypeVar

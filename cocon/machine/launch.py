@@ -5,8 +5,6 @@ every process receives the signals itself, a run has all the remaining time to s
 code 75 is passed on.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import shlex

@@ -4,8 +4,6 @@ torchrun would kill them 30 s after a signal, before a large state is saved, and
 and their message behind its own.
 """
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import logging

@@ -1,7 +1,5 @@
 """Calls of SLURM's own commands; only on a machine that has them."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from pathlib import Path

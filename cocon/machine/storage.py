@@ -1,7 +1,5 @@
 """What can be wrong with places for files: a full disk, a read-only home, a bucket that gets empty."""
 
-from __future__ import annotations
-
 import logging
 import os
 import tempfile

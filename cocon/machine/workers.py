@@ -1,7 +1,5 @@
 """Worker processes that never outlive the work."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import multiprocessing

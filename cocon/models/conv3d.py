@@ -9,8 +9,6 @@ In bfloat16 oneDNN's weight gradient is moreover wrong for 2 time steps (stride 
 taps are uninitialised memory (torch 2.13, AVX-512 with bf16; a test shows it where it happens).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import torch

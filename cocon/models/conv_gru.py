@@ -4,8 +4,6 @@ Source: Ballas et al. 2016, arXiv 1511.06432; as used by DPC (Han et al. 2019,
 arXiv 1909.04656) and CoCon (Rai et al. 2021, arXiv 2104.14764).
 """
 
-from __future__ import annotations
-
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn

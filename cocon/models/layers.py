@@ -4,8 +4,6 @@ Activations are (F, C, K, H, W) with the channels last in memory. Then a 2D conv
 convolution and a linear layer per position all read them without a copy: only the shape differs.
 """
 
-from __future__ import annotations
-
 import torch.nn.functional as F
 from torch import Tensor, nn
 

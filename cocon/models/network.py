@@ -4,8 +4,6 @@ Source: CoCon (Rai et al. 2021, arXiv 2104.14764); dense predictive coding is
 Han et al. 2019, arXiv 1909.04656.
 """
 
-from __future__ import annotations
-
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn

@@ -1,7 +1,5 @@
 """Loads the weights that torchvision publishes for two of the encoders: Kinetics-400, with labels."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import torch

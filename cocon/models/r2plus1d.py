@@ -4,8 +4,6 @@ Source: Tran et al. 2018, arXiv 1711.11248, with the widths of torchvision's ``r
 convolutions of a block have the hidden channels of the first one, and the stem has 45.
 """
 
-from __future__ import annotations
-
 import torch.nn.functional as F
 from torch import Tensor, nn
 

@@ -4,8 +4,6 @@ Source: DPC (Han et al. 2019, arXiv 1909.04656), as used by CoCon (Rai et al. 20
 arXiv 2104.14764).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import torch.nn.functional as F

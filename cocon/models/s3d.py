@@ -4,8 +4,6 @@ Source: Xie et al. 2018, arXiv 1712.04851; the network of CoCLR (Han et al. 2020
 the gates of S3D-G. Pools round up, as in the authors' code, so any size and number of frames works.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import torch

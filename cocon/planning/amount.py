@@ -1,7 +1,5 @@
 """The amount of work: the videos of a data set, and how many of them each stage uses."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The cost of the extraction, measured on this machine by ``view-extractors estimate``."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

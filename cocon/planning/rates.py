@@ -1,7 +1,5 @@
 """Speed of training and inference: a few steps on noise, measured on this machine."""
 
-from __future__ import annotations
-
 import tempfile
 import time
 import warnings

@@ -1,7 +1,5 @@
 """A plan as a document, and as tables for a terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

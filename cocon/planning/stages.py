@@ -3,8 +3,6 @@
 Only jobs that take time are counted: tables, random encoders, fusing, summary and page need seconds.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterator, Sequence

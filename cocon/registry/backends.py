@@ -5,8 +5,6 @@ the schema if it has options. The first backend of a view is the recommended one
 schema.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import partial
 from typing import Literal

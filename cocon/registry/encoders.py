@@ -24,8 +24,6 @@ A new encoder is a class in ``cocon/models``, an entry here, and tests. The clas
   see there for the reason.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ Everything that lists, checks, runs, fuses, plans, names or explains a protocol 
 rules, documents of results, commands, plans, tables and report. How to add one is in ``CONTRIBUTING.md``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pkgutil import resolve_name
 from typing import Any

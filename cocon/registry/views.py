@@ -5,8 +5,6 @@ is an entry of :data:`VIEWS`, an extractor in ``view_extractors`` and a section 
 CONTRIBUTING.md.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Compiled loops that draw rooms, open places and furniture by one ray per pixel."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from cocon.renderer.raster import kernel

@@ -1,7 +1,5 @@
 """Renders one clip from its name and the seed: person, action, scene and camera."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Importing this module is cheap; the renderer and its compiler are loaded by the first clip.
 """
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from typing import Any

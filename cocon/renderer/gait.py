@@ -4,8 +4,6 @@ The angles at the key instants of the swing follow textbook gait curves (hip and
 level walking at 1.3 m/s and of running at 3 m/s).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

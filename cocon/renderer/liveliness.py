@@ -1,7 +1,5 @@
 """Small random movements that make motion look human: sway, wandering gaze, and variation of the arms."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from cocon.renderer.posture import ARMS, Channels

@@ -3,8 +3,6 @@
 World axes everywhere in this package: x forward, y up, z to the person's right; metres.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 from dataclasses import dataclass, fields

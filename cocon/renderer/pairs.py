@@ -3,8 +3,6 @@ from the demo data set: nothing is trained on it. Twelve short clips show other 
 and close together, near and small, one behind or in front of the other, one who comes or goes.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Colours that occur in rooms, streets and wardrobes, as sRGB in [0, 1]."""
 
-from __future__ import annotations
-
 import numpy as np
 
 

@@ -1,7 +1,5 @@
 """Many clips rendered in parallel, with a bar or a few lines for the progress."""
 
-from __future__ import annotations
-
 import logging
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -4,8 +4,6 @@ The person is drawn with ``SAMPLES`` x ``SAMPLES`` samples per pixel. Sample coo
 picture that many times as large, with the centre of the top left sample at (0, 0).
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numba import njit
 

@@ -4,8 +4,6 @@ Roll turns about x (positive: towards the right), yaw about y (positive: to the 
 (positive: backwards, so that a bow has negative pitch).
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 

@@ -1,7 +1,5 @@
 """Surfaces of floors and walls, and the view from outdoors; all periodic, sRGB in [0, 1], float32."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Soft alignment of two videos: heatmaps of the cosines between their blocks."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import numpy as np

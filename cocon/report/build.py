@@ -1,7 +1,5 @@
 """Builds the report: one self-contained HTML file."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 from pathlib import Path

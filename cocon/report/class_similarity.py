@@ -4,8 +4,6 @@ Bringing videos of one class together raises the share; pushing them apart, as f
 Read from the logs: ``neighbours/<view>`` of the probe (:mod:`cocon.training.probe`).
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections import Counter, defaultdict

@@ -1,7 +1,5 @@
 """Confusion matrices, and the gain of pretraining per class."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import numpy as np

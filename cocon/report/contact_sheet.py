@@ -1,7 +1,5 @@
 """A contact sheet: one video, a row per view, a column per frame."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

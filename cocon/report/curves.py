@@ -1,7 +1,5 @@
 """Loss curves from the ``log.jsonl`` files of pretraining."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field

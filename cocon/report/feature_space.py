@@ -1,7 +1,5 @@
 """The feature space: a map of the test videos, and cosines within and between classes."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ IJCV 92 (2011), figure 1. The wheel has 55 hues; the six transitions between the
 colours get as many steps as the eye can distinguish.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from cocon.registry.views import FLOW_ZERO

@@ -1,7 +1,5 @@
 """Accuracies of the representations, with chance, random initialisation and intervals."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field

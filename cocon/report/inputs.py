@@ -1,7 +1,5 @@
 """Reads the inputs of the report: files of a results folder, any of which may be absent."""
 
-from __future__ import annotations
-
 import csv
 import json
 import zipfile

@@ -1,7 +1,5 @@
 """Nearest neighbours in feature space: test videos with their nearest training videos."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import cache

@@ -1,7 +1,5 @@
 """Small pictures for the page: frames of every view, as data URIs."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterable, Sequence
 from typing import TypeVar

@@ -1,7 +1,5 @@
 """Nearest classes in each view, their agreement, and a tree of all classes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Time and memory of every stage from Snakemake's benchmark files, and bytes on disk."""
 
-from __future__ import annotations
-
 import csv
 import math
 import re

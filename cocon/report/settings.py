@@ -1,7 +1,5 @@
 """The settings (``--settings``) of ``cocon report``: the keys that the figures depend on."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import BaseModel, Field

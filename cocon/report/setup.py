@@ -1,7 +1,5 @@
 """The setup of the run: data, hardware, settings and versions."""
 
-from __future__ import annotations
-
 import datetime
 import json
 import os

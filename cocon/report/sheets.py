@@ -1,7 +1,5 @@
 """Contact sheets: the same instants of a video in every view, one below the other."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 

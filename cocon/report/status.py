@@ -1,7 +1,5 @@
 """The status section: every video that is not ok, with view and reason."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from cocon.report.inputs import Inputs, PageSection

@@ -1,7 +1,5 @@
 """Colours and marks of views and pretrainings, and the style sheet of reports."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

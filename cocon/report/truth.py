@@ -1,7 +1,5 @@
 """Errors of the extracted views against ground truth, if it is known (the embedded demo)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

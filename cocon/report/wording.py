@@ -1,7 +1,5 @@
 """Formats quantities as text."""
 
-from __future__ import annotations
-
 
 def file_size(size: float) -> str:
     """Bytes with a decimal unit: ``512 B``, ``3.4 MB``."""

@@ -3,8 +3,6 @@
 Tables are written through HDF5, frames by plain writes at the position that HDF5 reserved.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import os

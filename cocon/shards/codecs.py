@@ -8,8 +8,6 @@ the row above, modulo 256, packed by LZ4. It is read several times faster than J
 smooth pictures become about as small as JPEG of quality 95 makes them, photographs do not.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Sequence
 from typing import Literal

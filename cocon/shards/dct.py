@@ -5,8 +5,6 @@ tables of annex K), but the coefficients are packed by LZ4, frequency by frequen
 code: 45 % more bytes, and no bit-by-bit decoding.
 """
 
-from __future__ import annotations
-
 import math
 from functools import cache
 

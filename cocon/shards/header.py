@@ -4,8 +4,6 @@ HDF5 skips them. They hold the position of the frames, the file size, and the ch
 frames, which have their own. So HDF5 parses no byte that has not been checked.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 import struct

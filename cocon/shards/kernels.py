@@ -3,8 +3,6 @@
 This module is imported at the first frame that needs it, because numba takes half a second to import.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Checks that shards hold exactly the videos of a list, extracted from the listed files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Protocol

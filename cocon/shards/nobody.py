@@ -1,7 +1,5 @@
 """Frames without anybody, in the views that show persons: how many there are, and what to do about it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Reads and compares the extraction parameters of shards."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tracks persons from frame to frame by their boxes."""
 
-from __future__ import annotations
-
 import numpy as np
 
 #: boxes of the same person in two frames overlap by at least this ratio of intersection to union

@@ -1,7 +1,5 @@
 """Writes one shard; a killed run keeps finished videos and never leaves an invalid file."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import logging

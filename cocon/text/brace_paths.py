@@ -3,8 +3,6 @@
 ``results/{a,b}/{x,y}.json`` are four files, as in a shell. Names hold no braces and no commas.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from itertools import product

@@ -5,8 +5,6 @@ the library is imported, logging is left unchanged. Results are no messages: the
 :func:`cocon.text.terminal.say`, on standard output.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import logging

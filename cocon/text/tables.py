@@ -1,7 +1,5 @@
 """Reads tables and lists as people, Windows and spreadsheets save them; errors name file, line and cause."""
 
-from __future__ import annotations
-
 import codecs
 import contextlib
 import csv

@@ -1,7 +1,5 @@
 """Text for people at a terminal: safe to print whatever names it has, tables in columns, lengths of time."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import sys

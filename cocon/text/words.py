@@ -1,7 +1,5 @@
 """Compares words as people read them, whatever their capitals, Unicode form or encoding."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """Saves and loads encoders, one safetensors file per view (:mod:`cocon.training.network_file`)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any

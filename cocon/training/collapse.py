@@ -4,8 +4,6 @@ The last row of a training's log has the value of each contrastive term for netw
 the same (``chance/cmc/rgb-flow``), and by view the mean cosine of different videos (``alike/rgb``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from copy import copy, deepcopy
 from statistics import mean

@@ -1,7 +1,5 @@
 """Sets up the device, threads and process group of a run, from torchrun's environment variables."""
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import os

@@ -1,7 +1,5 @@
 """Creates randomly initialised networks."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import torch

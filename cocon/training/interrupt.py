@@ -1,7 +1,5 @@
 """Handles signals that stop a run: it finishes its step, saves its state and prints how to resume."""
 
-from __future__ import annotations
-
 import contextlib
 import signal
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The output of a running training: averages, times, a progress bar or plain lines, rows of a log file."""
 
-from __future__ import annotations
-
 import json
 import logging
 import resource

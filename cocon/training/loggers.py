@@ -3,8 +3,6 @@
 How to add one: a subclass of :class:`Logger`, a line in :data:`LOGGERS`, its name in the key ``loggers``.
 """
 
-from __future__ import annotations
-
 import importlib
 import logging
 import shutil

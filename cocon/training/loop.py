@@ -4,8 +4,6 @@ A subclass defines the loss of a batch (:meth:`Loop.loss_of`) and what is measur
 (:meth:`Loop.evaluate`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import asdict, dataclass
 from itertools import islice

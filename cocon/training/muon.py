@@ -4,8 +4,6 @@ Sources: Jordan et al. 2024, "Muon: an optimizer for hidden layers in neural net
 share Adam's learning rate: Liu et al. 2025, arXiv 2502.16982. ``torch.optim.Muon`` takes no convolutions.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import torch

@@ -4,8 +4,6 @@ A file records its kind: an encoder (:mod:`cocon.training.checkpoint`) or a clas
 (:mod:`cocon.evaluation.classifier_file`), the normalisation of its view, and a checksum of its content.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs one pretraining: from a manifest and shards to encoders and a log."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Sequence
 from dataclasses import asdict, replace

@@ -1,7 +1,5 @@
 """The arguments and settings of ``cocon init`` and ``cocon pretrain``, and checks on them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path

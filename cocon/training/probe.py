@@ -5,8 +5,6 @@ are held out for validation, it is tested on those, so the networks have not see
 gives curves, :class:`GroupProbe` selects the best epoch.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,8 +1,6 @@
 """Provenance of a checkpoint: versions, git revision, hardware. Recorded, but not part of a run's
 identity."""
 
-from __future__ import annotations
-
 import json
 import platform
 import subprocess

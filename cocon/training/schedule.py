@@ -1,7 +1,5 @@
 """Learning rate schedules, by steps of the optimiser."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, dataclass

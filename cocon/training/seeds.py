@@ -4,8 +4,6 @@ Every seed is a function of the run's seed and its purpose (an epoch, a step, a 
 draws the same numbers after resuming, and no generator state has to be stored.
 """
 
-from __future__ import annotations
-
 import hashlib
 
 

@@ -1,7 +1,5 @@
 """Checkpoints and best epoch of an unfinished run, in a folder that is removed when the run is done."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import math

@@ -1,7 +1,5 @@
 """One model and its optimiser: the loss of a batch, and a step of one or several batches."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 from abc import ABC, abstractmethod

@@ -1,7 +1,5 @@
 """Batch norm over the batches of all processes (Ioffe and Szegedy 2015, arXiv 1502.03167)."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn.modules.batchnorm import _BatchNorm

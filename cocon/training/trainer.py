@@ -1,7 +1,5 @@
 """The pretraining loop: networks of one or several views and a preset of the CoCon loss."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Commands get files as patterns, see :mod:`cocon.text.brace_paths`: the length of a command line is limited.
 """
 
-from __future__ import annotations
-
 import os
 
 from cocon.config.keys_read import values_of

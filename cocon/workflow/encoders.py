@@ -1,7 +1,5 @@
 """Jobs that initialise, pretrain and export encoders."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from cocon.config.config_files import merged

@@ -3,8 +3,6 @@
 Targets, records and plans use this module, so that they have the same jobs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Jobs that evaluate encoders. The wildcards of a metric are the fields of a ``Cell``."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cocon.config.config_files import merged

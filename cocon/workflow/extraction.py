@@ -1,7 +1,5 @@
 """Jobs from videos to shards: they render, download and list videos, extract views and score them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from typing import Any

@@ -1,8 +1,6 @@
 """Results of releases 0.1.0 and 0.2.0, which have no records: what Snakemake noted about their jobs becomes
 one."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import json

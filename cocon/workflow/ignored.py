@@ -1,7 +1,5 @@
 """Notices of keys that a user has set and nothing reads, given once, when the configuration is read."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from pydantic import BaseModel

@@ -4,8 +4,6 @@ A shard depends on the ids of its videos and on the size and time of each file; 
 belong to the tables that training and evaluation read. Times count in whole seconds: archives keep no more.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import hashlib

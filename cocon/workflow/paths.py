@@ -1,7 +1,5 @@
 """Where each file of a run lies. With wildcards in braces, the same functions give the rules' patterns."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

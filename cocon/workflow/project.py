@@ -1,7 +1,5 @@
 """A project (its configuration, videos and paths), and what the workflow has to know of one of its jobs."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Collection, Mapping, Sequence

@@ -7,8 +7,6 @@ to Snakemake, which looks at their times; a copy of a project may have other tim
 as well.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """The resources that jobs request from a machine or a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Jobs that collect metrics: the summary, the paper's table and the report."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The values that wildcards of rules can have, as regular expressions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """The variants of the recipe that docs/results.md compares."""
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -1,7 +1,5 @@
 """What ``cocon run`` writes for a folder, and what it shows of Snakemake's jobs."""
 
-from __future__ import annotations
-
 import io
 import logging
 import re

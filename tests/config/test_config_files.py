@@ -1,7 +1,5 @@
 """Configuration files on top of each other, and what they include."""
 
-from __future__ import annotations
-
 from argparse import ArgumentParser
 from pathlib import Path
 from typing import Any

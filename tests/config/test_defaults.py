@@ -1,7 +1,5 @@
 """Changed defaults: a project keeps those of the release that it was made with."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Every key says what it means, and numbers say of what they are."""
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import re

@@ -1,7 +1,5 @@
 """What is made from the typed configuration: the JSON schema, the file of defaults, and the page."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """The protocols of an evaluation: the built-in ones, and a user's own."""
 
-from __future__ import annotations
-
 import pytest
 from pydantic import ValidationError
 

@@ -1,7 +1,5 @@
 """Settings as people type them: what each form means, or the sentence that says why it means nothing."""
 
-from __future__ import annotations
-
 import json
 from functools import reduce
 from pathlib import Path

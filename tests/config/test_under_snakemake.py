@@ -1,7 +1,5 @@
 """The configuration in a Snakefile: Snakemake reads files by YAML 1.1, we read them as they were typed."""
 
-from __future__ import annotations
-
 import sys
 import tarfile
 from pathlib import Path

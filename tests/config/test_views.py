@@ -1,7 +1,5 @@
 """Which views a data set has, and whose shards and encoders it may use."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Shards whose pixels say which frame they are."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from cocon.data.loader import EpochBatches, fixed_batches, shares, steps_per_epoch

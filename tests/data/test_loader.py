@@ -1,7 +1,5 @@
 """Workers whose shared memory is too small: a limit on the size of their files acts on it as well."""
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import resource

@@ -1,7 +1,5 @@
 """Files, archives and settings of small data sets, and what a user is told about them."""
 
-from __future__ import annotations
-
 import contextlib
 import csv
 import io

@@ -4,8 +4,6 @@ After the public description of the format (technote.txt of RAR 3 and 4): every 
 (the lower half of a CRC-32), a type, flags and its header's size; a file block is followed by the data.
 """
 
-from __future__ import annotations
-
 import struct
 import zlib
 from collections.abc import Mapping

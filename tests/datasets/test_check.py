@@ -1,7 +1,5 @@
 """Faults of every kind in a small data set of real, decodable files, and the sentence each gets."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from pathlib import Path

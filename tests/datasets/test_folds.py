@@ -1,7 +1,5 @@
 """Cross-validation of one's own videos."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Sequence

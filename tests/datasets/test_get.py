@@ -1,7 +1,5 @@
 """From archives of the official structure to videos under official names, with a server that fails."""
 
-from __future__ import annotations
-
 import hashlib
 import sys
 from collections.abc import Iterator

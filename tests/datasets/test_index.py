@@ -1,7 +1,5 @@
 """`cocon index` as the rules call it: whole tables, and the list of one shard."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

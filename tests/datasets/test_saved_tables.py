@@ -1,7 +1,5 @@
 """Tables as people, Windows and spreadsheets save them: the result of the clean one, or the true cause."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

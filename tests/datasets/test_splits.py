@@ -1,7 +1,5 @@
 """Several splits of one's own videos, and what their encoders are pretrained on."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The check of a file says what the extraction will make of it, and opens nothing but that file."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Iterator

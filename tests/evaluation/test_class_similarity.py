@@ -1,7 +1,5 @@
 """How alike the videos of a class are, against figures that can be counted by hand."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

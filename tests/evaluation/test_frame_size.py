@@ -1,7 +1,5 @@
 """What follows from the size of the frames alone."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Every command that writes meets a full disk: a sentence, status 2, and nothing under a final name."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """Comparisons on the same test videos, against closed forms and scipy."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from statistics import stdev
 

@@ -1,7 +1,5 @@
 """Three small videos, one broken file, shards of two views of them, and encoders that know these shards."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """examples/embed_a_folder.py, run as a user would; docs/export.md shows it."""
 
-from __future__ import annotations
-
 import csv
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The settings with which new videos are extracted for an exported encoder."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Pinned assets: hash, cache, concurrency, and what a user without a network is told."""
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 import subprocess

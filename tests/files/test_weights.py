@@ -1,7 +1,5 @@
 """Published weights: hash, resuming, concurrency, and what a user without a network is told."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Every preset and every kind of its terms, through a linear encoder and predictor per view, in float64.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Random unit vectors, and the arithmetic of the slow twins."""
 
-from __future__ import annotations
-
 import math
 
 import torch

@@ -1,7 +1,5 @@
 """What processes of a training tell each other; tests/losses/test_two_processes.py has the losses."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

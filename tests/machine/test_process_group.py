@@ -1,7 +1,5 @@
 """The processes of one machine, started, signalled and ended as one; tests/training has real trainings."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The texts that SLURM's commands print; tests/slurm asks the real ones."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """How a network is compared with a second implementation of it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import torch

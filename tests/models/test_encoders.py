@@ -1,7 +1,5 @@
 """The contract of :mod:`cocon.registry.encoders`, for every encoder."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 import pytest

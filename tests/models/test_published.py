@@ -1,7 +1,5 @@
 """Published weights give the features of the model that they were published for."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,8 +1,6 @@
 # ruff: noqa: E501
 """What is inserted into the tables of the project for the new parts: file, the line before, the text."""
 
-from __future__ import annotations
-
 VIEW = {
     "cocon/registry/backends.py": [
         (

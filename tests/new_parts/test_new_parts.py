@@ -4,8 +4,6 @@ The files of ``added`` and the lines of ``lines.py`` go into a copy of the proje
 with all of them together.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A few steps of every recipe that comes with the project."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

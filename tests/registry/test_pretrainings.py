@@ -1,7 +1,5 @@
 """One table of pretrainings: what lists or explains them agrees with it."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

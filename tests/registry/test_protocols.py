@@ -1,7 +1,5 @@
 """One table of protocols: what lists, runs or explains them agrees with it."""
 
-from __future__ import annotations
-
 import inspect
 import re
 import subprocess

@@ -7,8 +7,6 @@ its parameters that any release has offered. After an addition, or a default tha
     python -m tests.releases.surface
 """
 
-from __future__ import annotations
-
 import argparse
 import inspect
 import json

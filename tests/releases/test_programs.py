@@ -1,7 +1,5 @@
 """Programs written against 0.1.0, by its documents: each still does what it did."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -4,8 +4,6 @@
 rendered clips of two classes, small networks. That of 0.1.0 has an unfinished training and exported encoders.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

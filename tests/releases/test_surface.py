@@ -1,7 +1,5 @@
 """What was ever offered still works, by its name or by a former name."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Rendered clips: determinism, splits, truth that agrees with the picture, and resuming."""
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The moving body: inverse kinematics, planted feet, gaits, rotations and the camera."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Clips of two persons: who hides whom, what the truth says of it, and the files."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """A small results folder with every kind of file that the report reads, made up but consistent."""
 
-from __future__ import annotations
-
 import json
 from itertools import combinations
 from pathlib import Path

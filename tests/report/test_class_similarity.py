@@ -1,7 +1,5 @@
 """Several trainings in one figure, from logs whose numbers can be averaged by hand."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator

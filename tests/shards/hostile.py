@@ -1,7 +1,5 @@
 """Shards as a stranger may write them: whatever was changed, the checksum of the tables is right."""
 
-from __future__ import annotations
-
 import struct
 import zlib
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The codecs alone: what comes back, how near, and what damaged bytes do."""
 
-from __future__ import annotations
-
 import cv2
 import lz4.block
 import numpy as np

@@ -1,7 +1,5 @@
 """``cocon shards verify|info|show``."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

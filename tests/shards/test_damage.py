@@ -1,7 +1,5 @@
 """Cut-off and bit-flipped shards: always an error, never a crash, never something else in silence."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import h5py

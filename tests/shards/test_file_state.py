@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from cocon.shards.format import UNKNOWN, FileState, same_time

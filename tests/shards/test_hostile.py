@@ -1,7 +1,5 @@
 """Shards from a stranger: one sentence, in bounded memory and time, and no other file is read."""
 
-from __future__ import annotations
-
 import random
 import resource
 import struct

@@ -1,7 +1,5 @@
 """The share of frames without anybody: in the shard, from what old shards store, in words."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import h5py

@@ -1,7 +1,5 @@
 """The snippets of docs/shard_format.md read what the shards hold, without our reader."""
 
-from __future__ import annotations
-
 import re
 import zlib
 from pathlib import Path

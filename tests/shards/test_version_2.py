@@ -3,8 +3,6 @@
 Masks of 6 x 8 px: three frames of walk/a, one of a video whose name is no UTF-8, and one without a file.
 """
 
-from __future__ import annotations
-
 import gzip
 import pickle
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Writing: frame by frame, through a full disk, beside another process, in flat memory."""
 
-from __future__ import annotations
-
 import errno
 import multiprocessing
 import os

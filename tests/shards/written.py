@@ -1,7 +1,5 @@
 """Small shards, whole or with a flipped bit."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -4,8 +4,6 @@ Its nodes are slurmd processes that claim to be machines, and their GPUs are cop
 them out and sets CUDA_VISIBLE_DEVICES, and nothing can be computed on them.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket

@@ -1,7 +1,5 @@
 """`cocon lease` and `cocon launch` in jobs of a cluster: devices, ranks, signals."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import time

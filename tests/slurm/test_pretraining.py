@@ -1,7 +1,5 @@
 """The rule that pretrains, as a job of the cluster: on two nodes, and with too little memory."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import time

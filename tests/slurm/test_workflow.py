@@ -1,7 +1,5 @@
 """The demo, very small, through the cluster: Snakemake is killed, a job is cancelled."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

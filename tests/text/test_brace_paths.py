@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from cocon.text.brace_paths import expanded, one_of
 
 

@@ -1,7 +1,5 @@
 """One table in all the forms in which people, Windows and spreadsheets save it."""
 
-from __future__ import annotations
-
 import datetime
 import logging
 import sys

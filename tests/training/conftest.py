@@ -1,7 +1,5 @@
 """A data set that is learned in a second: blobs of two views that move across 36 pixels."""
 
-from __future__ import annotations
-
 import dataclasses
 from functools import partial
 from pathlib import Path

@@ -6,8 +6,6 @@ uses its running statistics), then whole runs of stage 1: straight, stopped and 
 is no number.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

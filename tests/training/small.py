@@ -1,7 +1,5 @@
 """Small trainings on the data set of conftest.py: how they are set up, stopped and compared."""
 
-from __future__ import annotations
-
 import dataclasses
 import os
 import signal

@@ -1,7 +1,5 @@
 """Trainings that taught little say so."""
 
-from __future__ import annotations
-
 import math
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Compiled training steps, without the code that torch.compile generates: that takes minutes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partialmethod
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every encoder trains, goes on after an interruption, and is refused in the place of another one."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

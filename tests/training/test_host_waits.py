@@ -1,7 +1,5 @@
 """Nothing in a training step waits for a GPU, and a step has few kernels; counted without one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The training loop with a problem whose gradients can be written down."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple

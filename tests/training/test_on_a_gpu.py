@@ -1,7 +1,5 @@
 """What only a GPU does: steps without a wait, and the same training with each switch on and off."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

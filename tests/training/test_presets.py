@@ -1,7 +1,5 @@
 """Every preset trains: on blobs in two views, for some thirty steps."""
 
-from __future__ import annotations
-
 import dataclasses
 import math
 from pathlib import Path

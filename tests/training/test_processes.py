@@ -1,7 +1,5 @@
 """Two processes with half the batch each, and one with all of it; straight, or stopped and resumed."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from cocon.training.seeds import derived_seed
 
 

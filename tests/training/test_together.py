@@ -1,7 +1,5 @@
 """The command lines of the rules with two processes on one machine, as `gpus: 2` of a job makes them."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import os

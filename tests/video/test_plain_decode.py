@@ -1,7 +1,5 @@
 """What FFmpeg shows without a complaint is a whole video, frame for frame."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Small videos for the tests of the extractors."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from fractions import Fraction
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Real processes that are killed, stopped, run twice, or out of disk."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

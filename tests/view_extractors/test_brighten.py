@@ -1,7 +1,5 @@
 """With ``--brighten`` dark videos show what is in them, and others stay as they are."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

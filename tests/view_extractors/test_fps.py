@@ -1,7 +1,5 @@
 """With ``--fps`` the shards are a part of those without: the same instants of every view."""
 
-from __future__ import annotations
-
 import json
 
 import numpy as np

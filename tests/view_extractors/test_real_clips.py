@@ -1,7 +1,5 @@
 """Real clips of the data sets that the project names, through every extractor."""
 
-from __future__ import annotations
-
 import itertools
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The table of backends is true: of its classes, its packages, its environments and its documents."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The figure of an ablation: which logs it is made from, and when it is made."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """``cocon run`` without a clone: installed from a wheel, in a folder with nothing but videos."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """What runs again after a change, and what does not: Snakemake's dry runs of a finished project."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The whole workflow for real, on a handful of demo clips: killed, resumed, repeated, changed."""
 
-from __future__ import annotations
-
 import csv
 import json
 import os

@@ -1,7 +1,5 @@
 """Which metrics and encoders an evaluation consists of."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """`eval_hmdb51` for real: the demo's clips, in archives of HMDB51's structure under its names."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

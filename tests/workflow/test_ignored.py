@@ -1,7 +1,5 @@
 """Keys that are set and that nothing reads are named, and no others."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What jobs read and are told, without Snakemake."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """What results depend on, without Snakemake: which keys, and when."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The workflow as a module of another one, as `snakedeploy deploy-workflow` sets it up."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`cocon plan` counts the long jobs that Snakemake would run."""
 
-from __future__ import annotations
-
 import contextlib
 from collections import Counter
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Dry runs: the whole plan of every data set, and the sentence that a mistake gets."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import shutil

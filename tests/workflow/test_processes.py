@@ -1,7 +1,5 @@
 """Pretraining as two processes of one machine, from the videos to the table."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The profiles name rules and files that exist, and do not contradict each other."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

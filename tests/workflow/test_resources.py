@@ -1,7 +1,5 @@
 """How many GPUs jobs ask for."""
 
-from __future__ import annotations
-
 import pytest
 
 from cocon.workflow.resources import Gpus

@@ -1,7 +1,5 @@
 """What the workflow uses of Snakemake beyond its language is there."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Several splits of one's own table: what is planned, and what a change of one split makes again."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Shards on S3-compatible storage: a server of this machine stands in for it."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Which values fit the wildcards of rules."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

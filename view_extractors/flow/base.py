@@ -1,7 +1,5 @@
 """Base class of the flow backends: from pairs of frames to two stored channels."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import Sequence
 from typing import Any, ClassVar

@@ -1,7 +1,5 @@
 """Dense inverse search through OpenCV: the fastest of the flow backends on a CPU."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Polynomial expansion through OpenCV: the flow that CoCon's authors used on Kinetics-400."""
 
-from __future__ import annotations
-
 import itertools
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Stored bytes from flow, in torch: what the CPU does with OpenCV, so that only bytes leave the GPU."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

@@ -1,7 +1,5 @@
 """TV-L1 flow through OpenCV's contrib module."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The mask view by BlazePose: one person per frame."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """The mask view by Detectron2's panoptic FPN, which the authors of CoCon used."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -4,8 +4,6 @@ A backend is a network whose results are :class:`~view_extractors.networks.perso
 subclass of :class:`PersonMask` that names it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

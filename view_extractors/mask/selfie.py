@@ -5,8 +5,6 @@ that separates all persons of a 256-pixel picture from what is behind them. It e
 picture; hence the squares.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Networks in TensorFlow Lite files, run by LiteRT on a CPU."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -5,8 +5,6 @@ A MobileNetV2 with a feature pyramid, whose heads give centres of persons, heatm
 weights are TensorFlow Hub's, as a TensorFlow Lite file (Apache-2.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 

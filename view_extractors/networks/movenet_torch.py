@@ -6,8 +6,6 @@ maxima of the map of centres are persons, each is led from its centre to 17 keyp
 the best place near it in the map of its kind and inside the person's box.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -8,8 +8,6 @@ them. The format is https://github.com/google-ai-edge/LiteRT/blob/main/tflite/sc
 >>> (mask_BHW1,) = network(pictures_BHW3)
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Operators of TensorFlow Lite in torch, on tensors (B, H, W, C)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any

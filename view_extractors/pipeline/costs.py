@@ -1,7 +1,5 @@
 """Cost of one frame with an extractor, measured on this machine."""
 
-from __future__ import annotations
-
 import copy
 import itertools
 import time

@@ -4,8 +4,6 @@ Some frames are decoded, inferred and encoded with the backends that the extract
 multiplication by the frames of a published data set, of a manifest, or by numbers of yours.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

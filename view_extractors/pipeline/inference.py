@@ -1,7 +1,5 @@
 """Where an extractor's inference runs, by which network, and in batches that fit into a GPU's memory."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar

@@ -1,7 +1,5 @@
 """Progress of a run: a bar on a terminal, plain lines elsewhere, and the summary at its end."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import time

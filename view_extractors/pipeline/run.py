@@ -1,7 +1,5 @@
 """One pass over videos that writes one shard per view and skips finished work."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import os

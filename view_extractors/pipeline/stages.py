@@ -5,8 +5,6 @@ hold a bounded number of items, pass errors to the caller's thread and leave no 
 they start none: the same code then runs one stage after the other.
 """
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import itertools

@@ -1,7 +1,5 @@
 """The pose view by BlazePose: one person per frame."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from view_extractors.networks.blazepose import BlazePose, Person

@@ -1,7 +1,5 @@
 """The pose view by Detectron2's Keypoint R-CNN, which the authors of CoCon used: every person of a frame."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

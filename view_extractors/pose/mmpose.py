@@ -1,7 +1,5 @@
 """The pose view by RTMPose: all persons, found by RTMDet."""
 
-from __future__ import annotations
-
 from view_extractors.networks.rtmpose import RtmPose
 from view_extractors.pose.persons import PersonPose
 

@@ -1,7 +1,5 @@
 """The pose view by MoveNet: up to six persons of a frame."""
 
-from __future__ import annotations
-
 from view_extractors.networks.movenet import MoveNet
 from view_extractors.pose.persons import PersonPose
 

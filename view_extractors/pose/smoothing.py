@@ -5,8 +5,6 @@ systems" (CHI 2012): a low pass whose cutoff rises with the speed, so that resti
 moving points do not lag. The filter is causal.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

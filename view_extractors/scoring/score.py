@@ -5,8 +5,6 @@ and not behind another person. The smaller person of a video is the one whose to
 over its frames.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

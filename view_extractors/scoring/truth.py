@@ -3,8 +3,6 @@
 See :class:`cocon.renderer.truth.Truth` for the arrays.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 from zipfile import ZipFile

@@ -1,7 +1,5 @@
 """Section ``jobs``: how the stages run."""
 
-from __future__ import annotations
-
 from typing import Annotated, ClassVar, Literal
 
 from pydantic import Field

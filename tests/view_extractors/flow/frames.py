@@ -1,7 +1,5 @@
 """What goes into a flow backend, and what it stores."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

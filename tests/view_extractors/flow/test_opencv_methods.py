@@ -1,7 +1,5 @@
 """What holds for every method that OpenCV brings: translation, stillness, odd sizes, options."""
 
-from __future__ import annotations
-
 from unittest.mock import Mock
 
 import cv2

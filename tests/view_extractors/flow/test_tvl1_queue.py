@@ -1,7 +1,5 @@
 """Requests that wait for a GPU together are one batch, whatever video they belong to."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator, Sequence
 from itertools import pairwise

@@ -4,8 +4,6 @@ Equation numbers are those of Zach, Pock and Bischof (2007); the discretisation 
 Meinhardt-Llopis and Facciolo (2013).
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from view_extractors.flow.tvl1.scheme import TAU, Scheme

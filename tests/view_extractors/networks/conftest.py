@@ -1,7 +1,5 @@
 """Networks on a CPU as on a GPU: frames scaled by torch, and half precision. Missing packages."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 

@@ -4,8 +4,6 @@ Its network finds the rectangle of each colour of ``CLASSES`` (two persons and a
 that it is given, so that a wrong order of channels, scale or offset shows.
 """
 
-from __future__ import annotations
-
 from importlib.util import find_spec
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """Published TensorFlow Lite networks for tests, and LiteRT to compare with."""
 
-from __future__ import annotations
-
 import itertools
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Our part of the backend detectron2, on a stand-in for the package (see fake_detectron2.py)."""
 
-from __future__ import annotations
-
 import importlib.util
 import sys
 from types import ModuleType

@@ -1,7 +1,5 @@
 """What the maps say, on planted ones; and the real network against LiteRT."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

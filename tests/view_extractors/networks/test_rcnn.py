@@ -1,7 +1,5 @@
 """torchvision's R-CNNs with random weights, and with planted outputs that must land where they belong."""
 
-from __future__ import annotations
-
 import functools
 from unittest.mock import Mock
 

@@ -1,7 +1,5 @@
 """What a GPU scales with torch, here on the CPU, against OpenCV and Pillow."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 import torch

@@ -1,7 +1,5 @@
 """RTMPose and RTMDet with random weights, and with planted outputs that must land where they belong."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 from types import SimpleNamespace

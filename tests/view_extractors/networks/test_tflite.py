@@ -1,7 +1,5 @@
 """Operators against closed forms and LiteRT on small files, and the real networks against LiteRT."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

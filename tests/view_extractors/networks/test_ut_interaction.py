@@ -1,7 +1,5 @@
 """Real clips of two persons: everybody is found, and nobody else."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """A network without weights and its two views; videos that cannot be decoded."""
 
-from __future__ import annotations
-
 import threading
 
 import numpy as np

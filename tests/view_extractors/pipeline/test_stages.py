@@ -1,7 +1,5 @@
 """Stages that work at the same time: same bytes, bounded, and stopped without a trace."""
 
-from __future__ import annotations
-
 import signal
 import threading
 

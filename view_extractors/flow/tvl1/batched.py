@@ -5,8 +5,6 @@ is computed here by single operations of torch (:func:`refine`), and in :mod:`vi
 by a few kernels. Importing this imports torch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import torch

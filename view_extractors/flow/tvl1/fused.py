@@ -4,8 +4,6 @@ The result is that of :func:`view_extractors.flow.tvl1.batched.refine`. A pair w
 the batch; the host waits for the device once per warp, to find these pairs. Importing this imports Triton.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

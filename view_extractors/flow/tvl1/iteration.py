@@ -4,8 +4,6 @@ All planes are flat with a stride of W + 1: the last column and the last row bel
 what makes the differences at the border right, so that the loops have no branches and vectorise.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from view_extractors.flow.tvl1.compiled import compiled

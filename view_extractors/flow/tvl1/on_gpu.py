@@ -3,8 +3,6 @@
 Pictures are uploaded as bytes, and two bytes per stored pixel are downloaded. Importing this imports torch.
 """
 
-from __future__ import annotations
-
 import functools
 import logging
 from collections.abc import Iterator, Sequence

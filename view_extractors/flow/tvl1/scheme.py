@@ -1,7 +1,5 @@
 """The parameters of TV-L1, and presets for them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cocon.config.schema import Tvl1PresetParameters

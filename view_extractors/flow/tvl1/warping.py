@@ -4,8 +4,6 @@
 interpolation of up to 4 × 4 pixels gets the border's value and nothing else.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

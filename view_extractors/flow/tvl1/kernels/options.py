@@ -1,7 +1,5 @@
 """How the kernels are compiled."""
 
-from __future__ import annotations
-
 from typing import Any
 
 #: compiled once for any numbers, and for planes anywhere in memory

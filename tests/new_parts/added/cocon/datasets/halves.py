@@ -1,7 +1,5 @@
 """Videos in folders of their classes; of each class every other one is tested."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cocon.datasets.manifest import TEST, TRAIN, Video

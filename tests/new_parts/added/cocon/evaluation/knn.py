@@ -1,7 +1,5 @@
 """The vote of the nearest training videos."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from cocon.config.schema.protocols import Knn

@@ -1,7 +1,5 @@
 """L_spread: how unequal the instances of two views are spread."""
 
-from __future__ import annotations
-
 from torch import Tensor
 
 from cocon.config.schema import Loss

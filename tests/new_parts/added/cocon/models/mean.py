@@ -1,7 +1,5 @@
 """The mean of a block, projected: an encoder that sees no shape."""
 
-from __future__ import annotations
-
 import torch.nn.functional as F
 from torch import Tensor, nn
 

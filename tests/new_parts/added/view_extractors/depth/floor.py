@@ -1,7 +1,5 @@
 """A stand-in for depth: the darker and the lower a pixel, the nearer."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np
