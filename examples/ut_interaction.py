@@ -1,10 +1,10 @@
 """Writes the tables of UT-Interaction, for config/ut_interaction.yaml.
 
-    python examples/ut_interaction.py data/ut_interaction
+    python examples/ut_interaction.py data/ut_interaction/videos --output data/ut_interaction
 
 UT-Interaction (Ryoo and Aggarwal 2010) has six classes of interactions of two persons: 20 sequences in two
 sets of ten, set 1 on a parking lot, set 2 on a lawn. The videos must be named
-<class>/set<S>_seq<N>_<anything>.<ending>, where S is 1 or 2. The script writes two tables into the folder:
+<class>/set<S>_seq<N>_<anything>.<ending>, where S is 1 or 2. The script writes two tables:
 
 - folds.csv: the sequence is the group, for cross-validation;
 - sets.csv: in split 1, set 1 trains and set 2 tests; in split 2 the other way round.

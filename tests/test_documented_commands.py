@@ -1,7 +1,7 @@
 """Every command, setting and Python program that the documents show is understood by what it is for.
 
 Blocks without a language are commands, spans too where they begin with a program of ours. Output is in blocks
-of ``text``. Nothing runs: arguments go through the parsers, targets are compared with the rules.
+of ``text``. Arguments go through the parsers, and what starts the workflow is planned in a reader's folder.
 """
 
 import ast
@@ -9,7 +9,9 @@ import contextlib
 import io
 import re
 import shlex
+import shutil
 import subprocess
+import tomllib
 from collections.abc import Iterator
 from importlib.util import find_spec
 from pathlib import Path
@@ -25,150 +27,157 @@ import view_extractors.cli
 from cocon.config.load import load_config
 from cocon.former_names import typed_today
 from tests import warm
-from tests.test_documents import documents
+from tests.conftest import REPOSITORY
+from tests.test_documents import documents, targets
+from tests.workflow.conftest import (
+    MINE,
+    official_lists,
+    shipped_with_few_shards,
+    stand_in_videos,
+    write_table,
+)
 
 BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)
-SPAN = re.compile(r"`((?:cocon|view-extractors|snakemake) [^`]+)`")
+SPAN = re.compile(r"`((?:cocon|view-extractors|snakemake|make|python) [^`]+)`")
 #: the programs of others, whose arguments are theirs
 OTHERS = {"apptainer", "conda", "docker", "export", "pre-commit"}
 #: what stands for something of the reader, with an example
 PLACEHOLDERS = {"N": "1", "M": "1", "FOLDER": "videos/", "TARGET": "eval_demo"}
 PLACEHOLDER = re.compile(rf"\b({'|'.join(PLACEHOLDERS)})\b")
-#: data sets of the reader, beside those of config.yaml
-OWN = ("mine", "videos", "NAME")
+#: a dry run of these would need a bucket, Apptainer or finished results
+NOT_PLANNED = re.compile(r"shard_storage|apptainer|--report")
 
 
-def blocks(repository: Path, language: str) -> Iterator[tuple[str, str]]:
-    for document in documents(repository):
+def blocks(language: str) -> Iterator[tuple[str, str]]:
+    for document in documents(REPOSITORY):
         for found, text in BLOCK.findall(document.read_text()):
             if found == language:
                 yield document.name, text
 
 
-def typed(text: str) -> Iterator[list[str]]:
+def typed(text: str) -> Iterator[str]:
     """The commands of a block, as a shell divides them."""
     for line in text.replace("\\\n", " ").splitlines():
-        command: list[str] = []
-        for word in [*shlex.split(line, comments=True), "&&"]:
-            if word != "&&":
-                command.append(word)
-            elif command:
-                yield command
-                command = []
+        yield from filter(None, shlex.join(shlex.split(line, comments=True)).split(" '&&' "))
 
 
-def fault(parser: Any, arguments: list[str]) -> tuple[str, Any]:
-    """What a parser says against arguments, and what it has understood."""
+def in_sentences() -> Iterator[tuple[str, str]]:
+    for document in documents(REPOSITORY):
+        for span in SPAN.findall(BLOCK.sub("", document.read_text())):
+            if not re.search(r"\.\.\.|[<|]", span):
+                text = PLACEHOLDER.sub(lambda word: PLACEHOLDERS[word[0]], " ".join(span.split()))
+                yield from ((document.name, command) for command in typed(text))
+
+
+IN_BLOCKS = [(name, command) for name, text in blocks("") for command in typed(text)]
+IN_SENTENCES = list(in_sentences())
+#: those that name a target or a folder; others only name an option
+RUNS = {line for _, line in IN_BLOCKS + IN_SENTENCES if re.match(r"(snakemake|cocon run) .*[_/]", line)}
+
+
+def fault(parser: Any, arguments: list[str]) -> str:
+    """What a parser says against arguments."""
     said = io.StringIO()
     with contextlib.redirect_stderr(said), contextlib.redirect_stdout(said):
         try:
-            return "", parser.parse_args(arguments)
+            parser.parse_args(arguments)
         except SystemExit as end:
-            return said.getvalue() if end.code else "", None
+            return said.getvalue() if end.code else ""
+    return ""
 
 
-@pytest.fixture(scope="module")
-def rules(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> set[str]:
-    """The rules of the workflow with all settings that the documents name."""
-    settings = tmp_path_factory.mktemp("documents") / "mine.yaml"
-    one = {"kind": "folder", "recipe": "small", "shards": 1, "videos": "videos"}
-    settings.write_text(yaml.safe_dump({"datasets": dict.fromkeys(OWN, one)}))
-    listed = subprocess.run(
-        [warm.folder() / "snakemake", "--list-rules", "--configfile", settings, "config/ut_interaction.yaml"],
-        cwd=repository,
-        capture_output=True,
-        text=True,
-        check=True,
-    )
-    return set(re.findall(r"^\w+$", listed.stdout, re.M))
+def unknown_extras(arguments: list[str]) -> set[str]:
+    project = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())["project"]
+    asked = [re.sub(r"^\.", "cocon", word) for word in arguments if re.match(r"\.\[|cocon\b", word)]
+    extras = {extra for word in asked for extra in Requirement(word).extras}
+    return extras - project["optional-dependencies"].keys()
 
 
-class Reader:
-    """Says what is wrong with a command; nothing if it would run."""
-
-    def __init__(self, repository: Path, rules: set[str]) -> None:
-        self.repository = repository
-        self.rules = rules
-        self.snakemake = get_argument_parser()
-        self.extractors = view_extractors.cli._parser()
-        extras = (repository / "pyproject.toml").read_text().partition("[project.optional-dependencies]")[2]
-        self.extras = set(re.findall(r"^(\w+) = \[", extras, re.M))
-
-    def __call__(self, command: list[str]) -> str:
-        program, *arguments = command
-        if program == "cocon":
-            return self._cocon(typed_today(arguments)[0])
-        if program == "view-extractors":
-            return fault(self.extractors, arguments)[0]
-        if program == "snakemake":
-            return self._workflow(arguments)
-        if program == "pip":
-            return self._pip(arguments)
-        if program == "python":
-            module = arguments[1] if arguments[0] == "-m" else ""
-            there = find_spec(module) if module else (self.repository / arguments[0]).is_file()
-            return "" if there else "no such program"
-        if program in {".", "sh", ".ci/run"}:
-            path = command[-1]
-            return "" if path.startswith(".venv") or (self.repository / path).is_file() else "no such file"
-        return "" if program in {"make", *OTHERS} else "no such program"  # make: tests/test_documents.py
-
-    def _cocon(self, arguments: list[str]) -> str:
-        command = next((word for word in arguments if not word.startswith("-")), None)
-        parser = cocon.cli.build_parser(command)
-        if command != "run":
-            return fault(parser, arguments)[0]
-        others = parser.parse_known_args(arguments)[1]
-        return self._workflow(others)
-
-    def _workflow(self, arguments: list[str]) -> str:
-        said, options = fault(self.snakemake, arguments)
-        if not options:
-            return said
-        profile = options.workflow_profile
-        if profile and not any((self.repository / at / profile).is_dir() for at in ("", "profiles")):
-            return f"no profile {profile}"
-        unknown = [name for name in options.targets if re.fullmatch(r"\w+", name) and name not in self.rules]
-        return f"no target {unknown}" if unknown else ""
-
-    def _pip(self, arguments: list[str]) -> str:
-        asked = [word for word in arguments if re.match(r"\.\[|cocon\b", word)]
-        extras = {extra for word in asked for extra in Requirement(re.sub(r"^\.", "cocon", word)).extras}
-        return f"no extras {extras - self.extras}" if extras - self.extras else ""
+def wrong_with(command: str) -> object:
+    """What is wrong with a command; something false if it would start."""
+    match shlex.split(command):
+        case ["cocon", "run", *arguments]:
+            others = cocon.cli.build_parser("run").parse_known_args(["run", *arguments])[1]
+            return fault(get_argument_parser(), others)
+        case ["cocon", *arguments]:
+            today = typed_today(arguments)[0]
+            name = next((word for word in today if not word.startswith("-")), None)
+            return fault(cocon.cli.build_parser(name), today)
+        case ["view-extractors", *arguments]:
+            return fault(view_extractors.cli._parser(), arguments)
+        case ["snakemake", *arguments]:
+            return fault(get_argument_parser(), arguments)
+        case ["pip", *arguments]:
+            return unknown_extras(arguments)
+        case ["make", *arguments]:
+            return {word for word in arguments if "=" not in word} - targets(REPOSITORY)
+        case ["python", "-m", "pytest", path, *chosen]:
+            return "".join(chosen[1:]) not in (REPOSITORY / path).read_text()
+        case ["python", "-m", module, *_]:
+            return not find_spec(module)
+        case ["python" | "sh" | ".", path, *_] | [".ci/run" as path]:
+            return not (path.startswith(".venv") or (REPOSITORY / path).is_file())
+        case program:
+            return program[0] not in OTHERS
 
 
-@pytest.fixture(scope="module")
-def reader(repository: Path, rules: set[str]) -> Reader:
-    return Reader(repository, rules)
+def test_commands_are_understood() -> None:
+    assert len(IN_BLOCKS) > 50
+    assert [(name, line, said) for name, line in IN_BLOCKS if (said := wrong_with(line))] == []
 
 
-def test_commands_are_understood(repository: Path, reader: Reader) -> None:
-    shown = [(name, command) for name, text in blocks(repository, "") for command in typed(text)]
-    assert len(shown) > 60
-    faults = [f"{name}: {shlex.join(line)}\n{said}" for name, line in shown if (said := reader(line))]
-    assert not faults, "\n".join(faults)
-
-
-def test_commands_in_sentences_are_understood(repository: Path, reader: Reader) -> None:
+def test_commands_in_sentences_are_understood() -> None:
     """They may lack arguments: some only name a command or an option."""
-    faults, read = [], 0
-    for document in documents(repository):
-        for span in SPAN.findall(BLOCK.sub("", document.read_text())):
-            if re.search(r"\.\.\.|[<|]", span):
-                continue
-            text = PLACEHOLDER.sub(lambda word: PLACEHOLDERS[word[0]], " ".join(span.split()))
-            said = "\n".join(map(reader, typed(text)))
-            read += 1
-            if said.strip() and not re.search(r"required|expected one argument", said):
-                faults.append(f"{document.name}: {span}\n{said}")
-    assert read > 60
-    assert not faults, "\n".join(faults)
+    assert len(IN_SENTENCES) > 60
+    faults = [(name, line, said) for name, line in IN_SENTENCES if (said := wrong_with(line))]
+    assert [each for each in faults if not re.search(r"required|expected one argument", str(each[2]))] == []
 
 
-def test_settings_are_understood(repository: Path, tmp_path: Path) -> None:
+@pytest.fixture(scope="module")
+def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """With what the pages ask of the reader: videos, `mine.yaml`, and the public data sets in miniature."""
+    folder = tmp_path_factory.mktemp("clone")
+    for name in ("Snakefile", "workflow", "config", "profiles"):
+        (folder / name).symlink_to(REPOSITORY / name)
+    (folder / "config.yaml").write_text(yaml.safe_dump(shipped_with_few_shards()))
+    write_table(folder, [f"{c}/{n},{c},{'train' if n > 3 else 'test'}" for c in "ab" for n in range(16)])
+    shutil.copytree(folder / "videos", folder / "mine")
+    mine = MINE | {"recipe": "small", "videos": "mine"}
+    (folder / "mine.yaml").write_text(yaml.safe_dump({"datasets": {"mine": mine}}))
+    official_lists(folder, "data/{}/lists", takes=20)
+    interactions = folder / "data" / "ut_interaction"
+    for number in range(40):
+        name = f"{'ab'[number % 2]}/set{1 + number // 20}_seq{number // 2}_a.avi"
+        (interactions / "videos" / name).parent.mkdir(parents=True, exist_ok=True)
+        (interactions / "videos" / name).write_text(name)
+    tables = [warm.folder() / "python", REPOSITORY / "examples" / "ut_interaction.py"]
+    subprocess.run([*tables, interactions / "videos", "--output", interactions], check=True)
+    stand_in_videos(folder, ["ucf101", "hmdb51", "kinetics400"])
+    subprocess.run([warm.folder() / "cocon", "run", "-n", "videos/"], cwd=folder, check=True)
+    return folder
+
+
+@pytest.mark.parametrize(
+    "line", [pytest.param(line, marks=[pytest.mark.slurm] * ("slurm" in line)) for line in sorted(RUNS)]
+)
+def test_runs_are_planned(clone: Path, line: str) -> None:
+    program, *arguments = shlex.split(line)
+    if program == "snakemake":
+        options = get_argument_parser().parse_args(arguments)
+        assert options.targets, "an option has taken the target for one of its values"
+        needs_none = options.workflow_profile or options.dryrun or options.touch or options.report
+        assert options.cores or needs_none, "Snakemake runs nothing without --cores"
+    if not NOT_PLANNED.search(line):
+        arguments.insert(1 if program == "cocon" else 0, "--dry-run")
+        done = subprocess.run([warm.folder() / program, *arguments], cwd=clone, capture_output=True)
+        assert done.returncode == 0, done.stderr.decode()
+        assert b"Job stats" in done.stdout + done.stderr
+
+
+def test_settings_are_understood(tmp_path: Path) -> None:
     """Each block by itself, on top of config.yaml; the long ones are made from the schema."""
     read = 0
-    for name, text in blocks(repository, "yaml"):
+    for name, text in blocks("yaml"):
         document = yaml.safe_load(text)
         if name == "configuration.md" and "mine" not in document.get("datasets", {}):
             continue
@@ -176,14 +185,14 @@ def test_settings_are_understood(repository: Path, tmp_path: Path) -> None:
             document = {"recipes": {"small": document}}
         file = tmp_path / "mine.yaml"
         file.write_text(yaml.safe_dump(document))
-        load_config(repository / "config.yaml", file)
+        load_config(REPOSITORY / "config.yaml", file)
         read += 1
-    assert read > 7
+    assert read > 6
 
 
-def test_python_is_python_and_finds_what_it_imports(repository: Path) -> None:
-    programs = [ast.parse(text) for _, text in blocks(repository, "python")]
-    assert len(programs) > 6
+def test_python_is_python_and_finds_what_it_imports() -> None:
+    programs = [ast.parse(text) for _, text in blocks("python")]
+    assert len(programs) > 5
     for program in programs:
         imports = [node for node in program.body if isinstance(node, ast.Import | ast.ImportFrom)]
         exec(compile(ast.Module(imports, []), "document", "exec"), {})

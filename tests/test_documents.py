@@ -33,12 +33,6 @@ def headings(document: Path) -> set[str]:
     return found
 
 
-def code(document: Path) -> str:
-    """What a document shows as code: blocks and spans."""
-    text = document.read_text()
-    return "\n".join([*FENCE.findall(text), *re.findall(r"`([^`\n]+)`", FENCE.sub("", text))])
-
-
 def python(document: Path) -> str:
     (found,) = re.findall(r"^```python\n(.*?)^```$", document.read_text(), re.M | re.S)
     return found
@@ -92,29 +86,6 @@ def targets(repository: Path) -> set[str]:
     makefile = (repository / "Makefile").read_text()
     found = re.findall(r"^([^\s:=#][^:=]*):(?!=)", makefile, re.M)
     return {name for names in found for name in names.split() if name != ".PHONY"}
-
-
-def test_make_is_asked_for_targets_that_it_has(repository: Path) -> None:
-    known = targets(repository)
-    assert {"test", "lint", "docs", ".venv/dev"} <= known
-    for document in documents(repository):
-        for line in re.findall(r"(?:^|\s)make ([^#\n&;]+)", code(document)):
-            asked = {word for word in line.split() if "=" not in word}
-            assert asked <= known, f"{document.name}: make {line}"
-
-
-def test_pytest_and_python_are_asked_for_what_is_there(repository: Path) -> None:
-    modules, files = 0, 0
-    for document in documents(repository):
-        shown = code(document)
-        for module in re.findall(r"python -m ((?:tests|benchmarks)[\w.]+)", shown):
-            assert repository.joinpath(*module.split(".")).with_suffix(".py").is_file(), module
-            modules += 1
-        for path, expression in re.findall(r"pytest (tests/\S+)(?: -k (\w+))?", shown):
-            assert f"{expression}" in (repository / path).read_text(), f"{document.name}: {path}"
-            files += 1
-    assert modules > 3
-    assert files > 1
 
 
 def defines(path: Path, name: str) -> bool:

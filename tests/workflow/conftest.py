@@ -1,8 +1,10 @@
 import base64
+import contextlib
 import os
 import re
 import shutil
 import subprocess
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
@@ -10,8 +12,10 @@ from typing import Any
 import pytest
 import yaml
 
-from cocon.config.config_files import merged
+from cocon.config.config_files import merged, stacked
+from cocon.config.load import load_config
 from cocon.config.schema import Config
+from cocon.datasets.registry import list_videos
 from tests import warm
 
 REPOSITORY = Path(__file__).parent.parent.parent
@@ -57,6 +61,47 @@ def write_table(folder: Path, rows: Iterable[str], columns: str = "label,split")
         write_video(folder, row.partition(",")[0])
         lines.append(row.replace(",", ".mp4,", 1))
     (folder / "table.csv").write_text("\n".join(lines) + "\n")
+
+
+def official_lists(folder: Path, place: str = "{}", takes: int = 1) -> None:
+    """Those of all three public data sets in miniature: two classes, so many videos of each on each side."""
+    lists: dict[tuple[str, str], str] = defaultdict(str)
+    for n in range(takes):
+        for split in "123":
+            for number, label in enumerate(("Run", "Walk"), 1):
+                name = f"{label}/v_{label}"
+                lists["ucf101", f"trainlist0{split}.txt"] += f"{name}_g{n + 50}_c01.avi {number}\r\n"
+                lists["ucf101", f"testlist0{split}.txt"] += f"{name}_g{n + 10}_c01.avi\r\n"
+            for label in ("wave", "shake_hands"):
+                for role, film in enumerate((f"A ({n}) & B's #2;", f"C{{{n}}}"), 1):
+                    row = f"{film}_{label}_u_cm_np1_ba_med_0.avi {role} \n"
+                    lists["hmdb51", f"{label}_test_split{split}.txt"] += row
+        for name in ("train", "val"):
+            lists.setdefault(("kinetics400", f"{name}.csv"), "label,youtube_id,time_start,time_end,split\n")
+            rows = f"tai chi,-{name}{n:06},1,11,{name}\nusing segway,b_{name}{n:05},2,12,{name}\n"
+            lists["kinetics400", f"{name}.csv"] += rows
+    for (dataset, name), text in lists.items():
+        (folder / place.format(dataset)).mkdir(parents=True, exist_ok=True)
+        (folder / place.format(dataset) / name).write_text(text)
+
+
+def shipped_with_few_shards() -> dict[str, Any]:
+    """config.yaml with what it includes; the public data sets have one shard."""
+    document, _ = stacked([REPOSITORY / "config.yaml"])
+    del document["include"]
+    for settings in document["datasets"].values():
+        if settings["kind"] != "demo":
+            settings["shards"] = 1
+    return document
+
+
+def stand_in_videos(folder: Path, datasets: Iterable[str]) -> None:
+    """Put empty files where the lists of these data sets of a folder's config.yaml name videos."""
+    with contextlib.chdir(folder):
+        config = load_config(folder / "config.yaml")
+        for video in (video for name in datasets for video in list_videos(config.datasets[name])):
+            video.path.parent.mkdir(parents=True, exist_ok=True)
+            video.path.touch()
 
 
 class Workflow:

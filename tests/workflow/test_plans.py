@@ -1,6 +1,5 @@
 """Dry runs: the whole plan of every data set, and the sentence that a mistake gets."""
 
-import contextlib
 import re
 import shutil
 from pathlib import Path
@@ -9,7 +8,6 @@ from typing import Any
 import pytest
 import yaml
 
-from cocon.config.config_files import stacked
 from cocon.config.load import load_config
 from cocon.datasets.manifest import read_manifest
 from cocon.datasets.registry import list_videos
@@ -23,7 +21,10 @@ from tests.workflow.conftest import (
     REPOSITORY,
     document_with,
     jobs_in,
+    official_lists,
     runs,
+    shipped_with_few_shards,
+    stand_in_videos,
     with_keys,
     write_table,
 )
@@ -66,28 +67,10 @@ def whole_plan(dataset: str, shards: int, splits: int) -> dict[str, int]:
     }
 
 
-def tiny_lists(folder: Path) -> None:
-    """Official lists in miniature, of all three public data sets."""
-    lists = {}
-    for split in "123":
-        lists[f"ucf101/trainlist0{split}.txt"] = "Run/v_Run_g01_c01.avi 1\r\nWalk/v_Walk_g01_c01.avi 2\r\n"
-        lists[f"ucf101/testlist0{split}.txt"] = "Run/v_Run_g02_c01.avi\r\nWalk/v_Walk_g02_c01.avi\r\n"
-        for label in ("wave", "shake_hands"):
-            lists[f"hmdb51/{label}_test_split{split}.txt"] = (
-                f"A (1) & B's #2;_{label}_u_cm_np1_ba_med_0.avi 1 \nC{{x}}_{label}_u_cm_np1_ba_med_1.avi 2 \n"
-            )
-    for name in ("train", "val"):
-        rows = f"tai chi,-{name}aaaaaa,1,11,{name}\nusing segway,b_{name}bbbbb,2,12,{name}\n"
-        lists[f"kinetics400/{name}.csv"] = "label,youtube_id,time_start,time_end,split\n" + rows
-    for name, text in lists.items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(text)
-
-
 @pytest.fixture
 def public(workflow):
     """The three public data sets with tiny lists and empty stand-ins for their videos."""
-    tiny_lists(workflow.folder)
+    official_lists(workflow.folder)
     with_videos(workflow, PUBLIC)
     return workflow
 
@@ -95,11 +78,7 @@ def public(workflow):
 def with_videos(workflow, datasets: dict[str, Any]) -> None:
     """Configure data sets, and put empty files where their lists name videos."""
     workflow.configure(document_with(FEW_VIDEOS, datasets=datasets))
-    with contextlib.chdir(workflow.folder):
-        for settings in load_config(workflow.folder / "config.yaml").datasets.values():
-            for video in list_videos(settings):
-                video.path.parent.mkdir(parents=True, exist_ok=True)
-                video.path.touch()
+    stand_in_videos(workflow.folder, datasets)
 
 
 @pytest.mark.parametrize("name", PUBLIC)
@@ -369,7 +348,7 @@ def test_ablations(two_videos) -> None:
 def test_from_archives_to_the_whole_plan(workflow, tmp_path: Path) -> None:
     """A rar of rars becomes videos, these a manifest and a plan; the plan of eval alone gets nothing."""
     lists = tmp_path / "official"
-    tiny_lists(lists)
+    official_lists(lists)
     names = {
         f"{label}/{line.strip()[:-2]}": b"video"
         for label in ("wave", "shake_hands")
@@ -390,18 +369,11 @@ def test_from_archives_to_the_whole_plan(workflow, tmp_path: Path) -> None:
     assert workflow.plan("eval_hmdb51") == expected
 
 
-def test_the_paper_s_table_is_one_plan(public, repository: Path) -> None:
-    """The shipped configuration with lists in miniature and one shard per view."""
-    document, _ = stacked([repository / "config.yaml"])
-    del document["include"]
-    for settings in document["datasets"].values():
-        if settings["kind"] != "demo":
-            kind = settings["kind"]
-            settings |= {"shards": 1, "lists": kind, "videos": f"videos/{kind}"}
-    for recipe in document["recipes"].values():
-        recipe["pretraining"] = FEW_VIDEOS["pretraining"]
-    public.configure(document)
-    assert public.plan("reproduce_paper") == {
+def test_the_paper_s_table_is_one_plan(workflow) -> None:
+    workflow.configure(shipped_with_few_shards())
+    official_lists(workflow.folder, "data/{}/lists", takes=20)
+    stand_in_videos(workflow.folder, PUBLIC)
+    assert workflow.plan("reproduce_paper") == {
         "index": 6,
         "index_for_pretraining": 3,  # UCF101, and Kinetics-400 at 128 and at 224 px
         "extract": 6 * 2,  # UCF101 and HMDB51 at 128 px once for both pretrainings
@@ -416,7 +388,7 @@ def test_the_paper_s_table_is_one_plan(public, repository: Path) -> None:
         "paper_cells": 6,
         "reproduce_paper": 1,
     }
-    commands = public.shown("results/ucf101_by_kinetics/paper.json")
+    commands = workflow.shown("results/ucf101_by_kinetics/paper.json")
     assert runs(commands, "cocon", "--shards results/ucf101/shards", "--shard-count 1", "--view flow")
     assert "--checkpoint results/kinetics400/pretrain/cocon/flow.safetensors" in commands
     assert '"kind":"ucf101"' in commands
