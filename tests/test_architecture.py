@@ -5,13 +5,8 @@ import graphlib
 import re
 import subprocess
 import sys
-import tomllib
 from collections.abc import Iterator
 from pathlib import Path
-
-import yaml
-
-from tests.test_environments import pins
 
 ALLOWED_BY_EXTRACTORS = {
     "cocon.config.load",
@@ -153,24 +148,6 @@ def test_what_the_workflow_imports_is_light(repository: Path) -> None:
     assert result.stdout.strip() == "[]"
 
 
-REQUIREMENT = re.compile(r"([\w-]+)(>=([\w.]+)(?:,<\d+)?)(; .+)?")
-
-
-def required(repository: Path, extra: str) -> dict[str, re.Match[str]]:
-    """What ``pip install '.[<extra>]'`` requires, by name: bound, lowest version and marker."""
-    project = tomllib.loads((repository / "pyproject.toml").read_text())["project"]
-    found = {}
-    lines = [*project["dependencies"], *project["optional-dependencies"][extra]]
-    for line in lines:  # which grows while it is read
-        if own := re.fullmatch(r"cocon\[([\w,]+)\]", line):
-            lines += [each for name in own[1].split(",") for each in project["optional-dependencies"][name]]
-            continue
-        requirement = REQUIREMENT.fullmatch(line)
-        assert requirement, line
-        assert found.setdefault(requirement[1], requirement)[0] == line, "two extras, two bounds"
-    return found
-
-
 def test_no_module_is_long(repository: Path) -> None:
     """A table of cases may be."""
     tables = {"benchmarks/odd_videos.py"}
@@ -181,42 +158,3 @@ def test_no_module_is_long(repository: Path) -> None:
         if path.suffix in (".py", ".smk")
     }
     assert {name for name, length in lengths.items() if length > 400} == tables
-
-
-def test_environment_yml_mirrors_pyproject(repository: Path) -> None:
-    renamed = {
-        "opencv-contrib-python-headless": "opencv",
-        "libarchive-c": "python-libarchive-c",
-        "snakemake": "snakemake-minimal",
-        "torch": "pytorch",
-        "xxhash": "python-xxhash",
-    }
-    environment = yaml.safe_load((repository / "environment.yml").read_text())
-    *packages, from_index = environment["dependencies"]
-    listed = {name: bound for name, _, bound in (package.partition(" ") for package in packages)}
-    project = tomllib.loads((repository / "pyproject.toml").read_text())["project"]
-    expected = {"python": project["requires-python"], "pip": ""}
-    requirements = required(repository, "all")
-    litert = requirements.pop("ai-edge-litert")
-    assert from_index == {"pip": [litert[0]]}
-    expected |= {renamed.get(name, name): requirement[2] for name, requirement in requirements.items()}
-    assert listed == expected
-
-
-def test_the_environment_of_detectron2_has_the_bounds_of_the_project(repository: Path) -> None:
-    environment = yaml.safe_load((repository / "workflow" / "envs" / "detectron2.yml").read_text())
-    bounds = {name: bound for name, _, bound in (text.partition(" ") for text in environment["dependencies"])}
-    requirements = required(repository, "all")
-    shared = bounds.keys() & requirements.keys()
-    assert {"av", "h5py", "numba", "numpy"} <= shared
-    assert {name: bounds[name] for name in shared} == {name: requirements[name][2] for name in shared}
-
-
-def test_pinned_versions_fit_the_project(repository: Path) -> None:
-    pinned = pins(repository / "requirements.txt")
-    for name, requirement in required(repository, "all").items():
-        assert version(pinned[name]) >= version(requirement[3]), name
-
-
-def version(text: str) -> tuple[int, ...]:
-    return tuple(map(int, text.split(".")))

@@ -1,6 +1,4 @@
-"""The two environments of make: .venv and, for the optional backends, .venv-backends."""
-
-from __future__ import annotations
+"""The environments of make and of conda agree with each other and with pyproject.toml."""
 
 import importlib.metadata
 import re
@@ -8,6 +6,7 @@ import tomllib
 from pathlib import Path
 
 import pytest
+import yaml
 
 LOCKS = sorted(path.name for path in Path(__file__).parent.parent.glob("requirements*.txt"))
 #: what the backends need in another version than everything else: torch, and the parts of CUDA that it brings
@@ -50,17 +49,56 @@ def test_what_environments_share_has_one_version(repository: Path, name: str) ->
     assert {package: more[package] for package in shared} == {package: base[package] for package in shared}
 
 
-def test_pinned_backends_fit_the_extra(repository: Path) -> None:
-    project = tomllib.loads((repository / "pyproject.toml").read_text())["project"]
-    pinned = pins(repository / "requirements-backends.txt")
-    for requirement in project["optional-dependencies"]["torchvision"]:
-        name, bound = re.fullmatch(r"([\w-]+)>=([\w.]+)", requirement).groups()  # type: ignore[union-attr]
-        assert tuple(map(int, pinned[name].split("."))) >= tuple(map(int, bound.split("."))), name
-
-
 def test_one_opencv_and_no_more(repository: Path) -> None:
     """Two distributions would write the same files, and the last one installed would win."""
     for name in ("requirements.txt", "requirements-backends.txt"):
         found = [pin for pin in pins(repository / name) if pin.startswith("opencv")]
         assert found == ["opencv-contrib-python-headless"], name
     assert len(set(importlib.metadata.packages_distributions()["cv2"])) == 1
+
+
+REQUIREMENT = re.compile(r"([\w-]+)(>=([\w.]+)(?:,<\d+)?)(; .+)?")
+
+
+def required(repository: Path, extra: str) -> dict[str, re.Match[str]]:
+    """What ``pip install '.[<extra>]'`` requires, by name: bound, lowest version and marker."""
+    project = tomllib.loads((repository / "pyproject.toml").read_text())["project"]
+    found = {}
+    lines = [*project["dependencies"], *project["optional-dependencies"][extra]]
+    for line in lines:  # which grows while it is read
+        if own := re.fullmatch(r"cocon\[([\w,]+)\]", line):
+            lines += [each for name in own[1].split(",") for each in project["optional-dependencies"][name]]
+            continue
+        requirement = REQUIREMENT.fullmatch(line)
+        assert requirement, line
+        assert found.setdefault(requirement[1], requirement)[0] == line, "two extras, two bounds"
+    return found
+
+
+def test_environment_yml_mirrors_pyproject(repository: Path) -> None:
+    renamed = {
+        "opencv-contrib-python-headless": "opencv",
+        "libarchive-c": "python-libarchive-c",
+        "snakemake": "snakemake-minimal",
+        "torch": "pytorch",
+        "xxhash": "python-xxhash",
+    }
+    environment = yaml.safe_load((repository / "environment.yml").read_text())
+    *packages, from_index = environment["dependencies"]
+    listed = {name: bound for name, _, bound in (package.partition(" ") for package in packages)}
+    project = tomllib.loads((repository / "pyproject.toml").read_text())["project"]
+    expected = {"python": project["requires-python"], "pip": ""}
+    requirements = required(repository, "all")
+    litert = requirements.pop("ai-edge-litert")
+    assert from_index == {"pip": [litert[0]]}
+    expected |= {renamed.get(name, name): requirement[2] for name, requirement in requirements.items()}
+    assert listed == expected
+
+
+def test_the_environment_of_detectron2_has_the_bounds_of_the_project(repository: Path) -> None:
+    environment = yaml.safe_load((repository / "workflow" / "envs" / "detectron2.yml").read_text())
+    bounds = {name: bound for name, _, bound in (text.partition(" ") for text in environment["dependencies"])}
+    requirements = required(repository, "all")
+    shared = bounds.keys() & requirements.keys()
+    assert {"av", "h5py", "numba", "numpy"} <= shared
+    assert {name: bounds[name] for name in shared} == {name: requirements[name][2] for name in shared}

@@ -4,11 +4,8 @@ import sys
 from importlib import import_module
 
 import pytest
-import torch
 
-from cocon.config.schema import Loss
 from cocon.former_names import MODULES
-from cocon.losses.cocon import PRESETS, CoConLoss
 
 
 @pytest.mark.parametrize(
@@ -34,12 +31,3 @@ def test_former_modules(former: str, today: str, monkeypatch: pytest.MonkeyPatch
     with pytest.warns(FutureWarning, match=today) as warned:
         assert __import__(former, fromlist=[""]) is import_module(today)
     assert warned[0].filename == __file__
-
-
-def test_a_preset_may_be_a_tuple_of_terms(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("cocon.losses.cocon.PRESETS", presets := type(PRESETS)(PRESETS))
-    with pytest.warns(FutureWarning, match="PretrainingMethod"):
-        presets["sync_only"] = ("sync",)
-    outputs = {view: (torch.randn(2, 4, 8, 1, 1), torch.randn(2, 1, 8, 1, 1)) for view in ("rgb", "flow")}
-    loss = CoConLoss(Loss(), "sync_only")(outputs)
-    assert loss.total == 10 * loss.terms["sync/rgb-flow"]

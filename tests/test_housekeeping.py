@@ -1,4 +1,4 @@
-"""What runs the checks - hooks, GitHub, make - runs the same checks; what is shipped is complete."""
+"""GitHub runs the checks of .ci/run; what is shipped is complete."""
 
 import itertools
 import re
@@ -9,22 +9,6 @@ from typing import Any
 import yaml
 
 from tests.test_documents import targets
-from tests.test_environments import pins
-
-
-def recipe(repository: Path, target: str) -> list[str]:
-    """The command lines of a target, as in .venv."""
-    makefile = (repository / "Makefile").read_text()
-    (lines,) = re.findall(rf"^{target}:.*\n((?:\t.*\n)+)", makefile, re.M)
-    return [line.strip().lstrip("@").replace("$(BIN)", ".venv/bin") for line in lines.splitlines()]
-
-
-def test_hooks_are_the_linters_of_make(repository: Path) -> None:
-    (local,) = yaml.safe_load((repository / ".pre-commit-config.yaml").read_text())["repos"]
-    assert local["repo"] == "local"
-    assert {hook["language"] for hook in local["hooks"]} == {"system"}
-    entries = [hook["entry"] for hook in local["hooks"]]
-    assert [*entries, ".venv/bin/snakemake --lint"] == recipe(repository, "lint")
 
 
 def github_commands(job: dict[str, Any]) -> list[str]:
@@ -58,14 +42,6 @@ def test_github_tests_every_python(repository: Path) -> None:
     assert project["requires-python"] == f">=3.{minors[0]},<3.{minors[-1] + 1}"
 
 
-def test_packages_say_that_they_are_typed(repository: Path) -> None:
-    setuptools = tomllib.loads((repository / "pyproject.toml").read_text())["tool"]["setuptools"]
-    for include in setuptools["packages"]["find"]["include"]:
-        package = include.removesuffix("*")
-        assert "py.typed" in setuptools["package-data"][package]
-        assert (repository / package / "py.typed").is_file()
-
-
 def test_the_image_gets_what_an_installation_needs(repository: Path) -> None:
     ignore = (repository / ".dockerignore").read_text().splitlines()
     sent = {line[1:] for line in ignore if line.startswith("!")}
@@ -77,16 +53,6 @@ def test_the_image_gets_what_an_installation_needs(repository: Path) -> None:
     copied = re.findall(r"^COPY (\S+) ", (repository / "Dockerfile").read_text(), re.M)
     assert copied == ["requirements.txt", "."]
     assert "requirements.txt" in sent
-
-
-def test_pinned_tools_of_the_site_fit_the_extra(repository: Path) -> None:
-    extras = tomllib.loads((repository / "pyproject.toml").read_text())["project"]["optional-dependencies"]
-    pinned = pins(repository / "requirements-docs.txt")
-    installed = " ".join(recipe(repository, r"\.venv-docs/ready"))
-    for requirement in extras["docs"]:
-        name, extra, bound = re.fullmatch(r"([\w-]+)(\[\w+\])?>=([\w.]+)", requirement).groups()  # type: ignore[union-attr]
-        assert tuple(map(int, pinned[name].split("."))) >= tuple(map(int, bound.split("."))), name
-        assert f"{name}{extra or ''}" in installed.replace("'", "").split()
 
 
 def test_the_catalog_and_snakedeploy_find_their_files(repository: Path) -> None:

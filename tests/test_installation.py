@@ -1,7 +1,5 @@
 """A plain installation is light: what works without the extras, and what is said where one is missing."""
 
-from __future__ import annotations
-
 import ast
 import importlib
 import re

@@ -57,6 +57,7 @@ def installed(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> Pat
     into = ("--python", environment / "bin" / "python")
     ended(*pip, *into, "install", "--no-deps", "--no-compile", wheel, folder=folder)
     (packages,) = environment.glob("lib/python*/site-packages")
+    assert {path.parent.name for path in packages.glob("*/py.typed")} == {"cocon", "view_extractors"}
     (packages / "others.pth").write_text(sysconfig.get_path("purelib"))
     return environment / "bin"
 

@@ -1,7 +1,5 @@
 """Which Python extracts a view, and in which conda environment."""
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

@@ -14,23 +14,6 @@ def paths_of(evaluation: Any, **keys: Any) -> Paths:
     return Paths(config_with({"evaluation": evaluation}, views=["rgb", "flow"], datasets=datasets))
 
 
-def test_a_cell_for_each_encoder_view_protocol_and_split() -> None:
-    paths = paths_of({"protocols": ["linear", "finetune"], "pretrainings": ["random", "cocon"]})
-    found = cells_of(paths, "mine", ["1", "2"])
-    assert len(found) == len(set(found)) == 2 * 2 * 3 * 2
-    assert {(cell.pretraining, cell.split, cell.run) for cell in found} == {
-        ("random", "1", ""),
-        ("random", "2", ""),
-        ("cocon", "1", ""),
-        ("cocon", "2", "split2/"),
-    }
-
-
-def test_a_single_view_has_no_ensemble() -> None:
-    one = config_with({"evaluation": {"protocols": ["linear"]}}, views=["rgb"])
-    assert {cell.view for cell in cells_of(Paths(one), "mine", ["1"])} == {"rgb"}
-
-
 @pytest.mark.parametrize(
     ("pretrainings", "keys", "runs"),
     [

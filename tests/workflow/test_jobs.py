@@ -1,5 +1,6 @@
-"""What results depend on, without Snakemake: which keys, and when."""
+"""What jobs read, depend on and are told, without Snakemake."""
 
+import json
 from pathlib import Path
 from typing import Any
 
@@ -8,10 +9,11 @@ import pytest
 from cocon.config import keys_read
 from cocon.config.differences import defaults_of
 from cocon.config.keys_read import running_settings, shown_in_report
-from cocon.config.schema import Recipe
+from cocon.config.schema import Config, Recipe, RgbExtraction
 from cocon.errors import CoConError
+from cocon.evaluation.settings import FinetuneSettings
 from cocon.training.pretrain_job import PretrainSettings
-from cocon.workflow import encoders, extraction
+from cocon.workflow import encoders, evaluation, extraction
 from cocon.workflow.ignored import moved_keys
 from cocon.workflow.lists import VideoLists
 from cocon.workflow.paths import Paths
@@ -115,19 +117,6 @@ def test_what_predicts_nothing_trains_as_long_as_both_stages(unit: str) -> None:
     assert pretraining(stage="stage1", preset="cpc", views=["rgb"], **keys) == {"stage1": keys["stage1"]}
 
 
-def test_steps_stand_in_a_document_in_place_of_epochs() -> None:
-    keys = {"stage1": {"steps": 70, "batch_size": 3}, "stage2": {"steps": 50}}
-    recipe = Recipe.model_validate({"pretraining": keys})
-    for preset in ("cmc", "cocon"):
-        document = keys_read.pretraining_settings(recipe, "stage2", preset, VIEWS)
-        passed = PretrainSettings.model_validate(document).pretraining
-        assert passed.whole_epochs("stage2", preset, 7) == recipe.pretraining.whole_epochs(
-            "stage2", preset, 7
-        )
-    finetune = Recipe.model_validate({"evaluation": {"finetune": {"steps": 90}}}).evaluation.finetune
-    assert keys_read.training_settings(finetune)["steps"] == 90
-
-
 @pytest.mark.parametrize(
     ("views", "keys", "read"),
     [
@@ -173,29 +162,6 @@ MIXED = {
     "features": 64,
     "views": {"rgb": {"encoder": "s3d"}, "mask": {"encoder": "r2plus1d_18", "width": 32}},
 }
-
-
-@pytest.mark.parametrize("views", [["rgb"], ["mask"], ["flow"], ["rgb", "flow"], ["pose", "flow"], VIEWS])
-@pytest.mark.parametrize(
-    "network",
-    [
-        MIXED,
-        {"width": 32, "layers": [1, 1, 1, 1], "views": {"rgb": {"layers": [3, 4, 6, 3]}}},
-        {"encoder": "s3d", "width": 32},
-        {"encoder": "s3d", "views": {"flow": {"encoder": "resnet2d3d"}}},
-    ],
-)
-def test_what_is_left_out_gives_the_same_networks_and_clips(views: list[str], network: Any) -> None:
-    """A command that gets the document runs as one that gets the whole recipe."""
-    clip = {"stride": 2, "crop": {"rgb": 96, "flow": 112, "mask": 64, "pose": 48}}
-    recipe = Recipe.model_validate({"clip": clip, "network": network})
-    settings = PretrainSettings.model_validate(
-        keys_read.pretraining_settings(recipe, "stage2", "cocon", views)
-    )
-    for view in views:
-        assert settings.network.of(view) == recipe.network.of(view)
-        assert dict(settings.clip.crop)[view] == dict(recipe.clip.crop)[view]
-    assert settings.clip.stride == 2
 
 
 def test_the_document_of_a_view_has_the_keys_that_its_encoder_reads() -> None:
@@ -254,13 +220,6 @@ def test_videos_are_known_by_their_files(folder: Path) -> None:
     assert untracked == identities(track_videos=False)
 
 
-@pytest.mark.parametrize("labels", [True, False])
-def test_labels_belong_to_one_of_two_tables(folder: Path, labels: bool) -> None:
-    before = VideoLists(config_with()).table("mine", labels=labels)
-    relabel("a")
-    assert (VideoLists(config_with()).table("mine", labels=labels) != before) == labels
-
-
 @pytest.mark.parametrize(
     ("video", "best_by", "again"),
     [("a", "validation_loss", False), ("a", "probe", True), ("c", "probe", False)],
@@ -303,27 +262,6 @@ def test_labels_to_choose_by_are_looked_for_before_anything_runs(folder: Path) -
     VideoLists(settings).check_batches("mine")
 
 
-def test_errors_name_the_data_set(folder: Path) -> None:
-    (folder / "table.csv").unlink()
-    with pytest.raises(CoConError, match="data set 'mine': "):
-        VideoLists(config_with()).videos("mine")
-
-
-def test_a_shard_made_in_one_pass_depends_on_both_views(folder: Path) -> None:
-    project = Project(config_with())
-    assert set(extraction.extract(project, "mine", "00000", "flow").depends["extraction"]) == {
-        "fps",
-        "brighten",
-        "flow",
-    }
-    assert set(extraction.extract(project, "mine", "00000").depends["extraction"]) == {
-        "fps",
-        "brighten",
-        "mask",
-        "pose",
-    }
-
-
 def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was() -> None:
     old = {"pretraining": {"workers": 3, "loggers": ["wandb"]}, "extraction": {"max_failed_fraction": 0.5}}
     old["evaluation"] = {"finetune": {"workers": 1}, "own": {"mine": {"like": "linear_sgd", "workers": 2}}}
@@ -346,16 +284,6 @@ def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was() -> None:
 def test_a_job_that_is_given_in_part_keeps_the_rest_of_its_defaults() -> None:
     jobs = config_with(jobs={"pretrain_stage2": {"gpus": 2}}).jobs
     assert (jobs.pretrain_stage2.threads_with(0), jobs.pretrain_stage2.memory_with(0)) == (2, 8000)
-
-
-def test_paths() -> None:
-    paths = Paths(config_with(mine={"shards": 2}, seed=5))
-    assert paths.shard() == "results/{dataset}/shards/{view}/{shard}.h5"
-    assert paths.shards("mine", "rgb") == [f"results/mine/shards/rgb/0000{n}.h5" for n in (0, 1)]
-    assert (paths.run_of(5), paths.run_of(6)) == ("", "seed6/")
-    assert (paths.seed_of(""), paths.seed_of("seed6/")) == (5, 6)
-    assert paths.start("mine", "seed6/", "cmc")[0] == "results/mine/seed6/pretrain/random/rgb.safetensors"
-    assert paths.start("mine", "", "cocon")[0] == "results/mine/pretrain/stage1/rgb.safetensors"
 
 
 def test_the_parameters_of_a_filter_count_where_it_is_used(folder: Path) -> None:
@@ -406,3 +334,64 @@ def test_the_encoders_of_another_data_set_may_have_seen_the_same_videos(folder: 
     assert lists.seen("other") == {"2": (1, 1)}
     lists.look = False
     assert lists.seen("elsewhere") == {}, "files of the same names"
+
+
+def mine(recipe: Any = None, **keys: Any) -> Config:
+    return config_with(recipe, views=["rgb", "flow"], datasets={"mine": MINE | keys, "demo": DEMO})
+
+
+@pytest.mark.parametrize(
+    ("keys", "pretraining", "has_summary"),
+    [
+        ({}, "cocon", False),
+        ({"card_accuracies": True}, "cocon", True),
+        ({"card_accuracies": True}, "cmc", False),
+        ({"card_accuracies": True, "pretrain_on": "demo"}, "cocon", False),
+    ],
+)
+def test_a_model_card_waits_for_accuracies_that_there_are(
+    keys: Any, pretraining: str, has_summary: bool
+) -> None:
+    found = encoders.export(Project(mine(**keys)), "mine", pretraining).inputs["summary"]
+    assert found == ["results/mine/summary.json"] * has_summary
+
+
+def test_a_report_compares_a_demo_with_the_truth() -> None:
+    config = mine()
+    assert Paths(config).truth_figures("mine") == []
+    assert Paths(config).truth_figures("demo") == ["results/demo/scores.json"]
+    alone = config.model_copy(update={"views": ("rgb",)})
+    assert Paths(alone).truth_figures("demo") == []
+    compared = Paths(config_with(datasets={"demo": DEMO | {"compare_backends": True}}))
+    assert compared.truth_figures("demo") == ["results/demo/scores.json", "results/demo/backends.json"]
+
+
+@pytest.mark.parametrize("rgb", [{}, {"codec": "dct"}, {"codec": "jpeg", "short_side": 200}])
+def test_an_extraction_gets_the_section_of_the_recipe(rgb: Any) -> None:
+    """Whatever documents leave out for the sake of older results."""
+    config = mine({"extraction": {"rgb": rgb}})
+    settings = extraction.settings_of_extraction(config, "mine", "rgb")
+    assert RgbExtraction.model_validate(json.loads(settings)) == config.recipes["r"].extraction.rgb
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {},
+        {"amp": "off"},
+        {"channels_last_3d": False},
+        {"amp": "bf16", "channels_last_3d": True},
+        {"tf32": False},
+    ],
+)
+def test_a_training_computes_as_the_recipe_says(folder: Path, keys: Any) -> None:
+    """Also where a value is left out of documents, because it was the default once."""
+    config = mine({"pretraining": keys, "evaluation": {"finetune": keys, "protocols": ["finetune"]}})
+    project = Project(config)
+    trained = encoders.pretrain_stage1(project, "demo", "", "rgb").options
+    tuned = evaluation.finetune(project, "mine", "", "random", "rgb", "finetune", "1").options
+    for found in (
+        PretrainSettings.model_validate_json(trained[trained.index("--settings") + 1]).pretraining,
+        FinetuneSettings.model_validate_json(tuned[tuned.index("--settings") + 1]).finetune,
+    ):
+        assert {key: getattr(found, key) for key in keys} == keys

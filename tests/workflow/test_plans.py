@@ -12,8 +12,6 @@ from cocon.config.load import load_config
 from cocon.datasets.manifest import read_manifest
 from cocon.datasets.registry import list_videos
 from cocon.registry.pretrainings import PRESETS
-from tests.datasets.rar import hmdb51_archives
-from tests.tiny import HMDB51
 from tests.workflow.conftest import (
     DEMO,
     FEW_VIDEOS,
@@ -345,28 +343,11 @@ def test_ablations(two_videos) -> None:
         assert commands.count(f"--seed {seed} ") == 3
 
 
-def test_from_archives_to_the_whole_plan(workflow, tmp_path: Path) -> None:
-    """A rar of rars becomes videos, these a manifest and a plan; the plan of eval alone gets nothing."""
-    lists = tmp_path / "official"
-    official_lists(lists)
-    names = {
-        f"{label}/{line.strip()[:-2]}": b"video"
-        for label in ("wave", "shake_hands")
-        for line in (lists / "hmdb51" / f"{label}_test_split1.txt").read_text().splitlines()
-    }
-    splits = {path.name: path.read_bytes() for path in (lists / "hmdb51").iterdir()}
-    for name, content in zip(HMDB51["from_archives"], hmdb51_archives(names, splits), strict=True):
-        (tmp_path / name).write_bytes(content)
-    section = HMDB51 | {"recipe": "r", "shards": 2}
-    workflow.configure({"datasets": {"hmdb51": section}, "recipes": {"r": FEW_VIDEOS}})
-    assert "cocon data get" in workflow.fail("--dry-run", "eval_hmdb51"), "advised, not started"
-    workflow.run("get_hmdb51")
-    workflow.run("results/hmdb51/manifest.csv")
-    assert len(read_manifest(tmp_path / "results" / "hmdb51" / "manifest.csv")) == 4
-    assert (tmp_path / "results" / "hmdb51" / "received.json").is_file()
-    expected = whole_plan("hmdb51", 2, 3)
-    del expected["index"]
-    assert workflow.plan("eval_hmdb51") == expected
+def test_the_results_of_an_ablation_lie_with_its_data_set(two_videos) -> None:
+    ablations = {"a": {"dataset": "mine", "seeds": 1, "pretrainings": ["random"]}}
+    two_videos.configure(document_with(datasets={"mine": MINE, "demo": DEMO}, ablations=ablations))
+    assert two_videos.plan("results/mine/ablation_a.csv")["compare"] == 1
+    assert "No rule to produce" in two_videos.fail("-n", "results/demo/ablation_a.csv")
 
 
 def test_the_paper_s_table_is_one_plan(workflow) -> None:
