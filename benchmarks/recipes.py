@@ -40,7 +40,7 @@ from cocon.training.devices import World, world
 from cocon.training.initialise import write_initial_encoders
 from cocon.training.pretrain import pretrain
 from cocon.training.pretrain_job import PretrainJob, PretrainSettings
-from cocon.workflow.paths import Paths
+from cocon.workflow.project import Paths
 
 SETS = PROGRAM / "config" / "validation.yaml"
 BLOCKS = 8  # of a clip

@@ -11,7 +11,8 @@ from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.text.brace_paths import expanded, one_of
 from cocon.versions import STAGES
 from cocon.workflow.evaluated import Cell, views_and_ensemble, with_starts
-from cocon.workflow.project import Job, Project, changed_keys
+from cocon.workflow.jobs import Job, changed_keys
+from cocon.workflow.project import Project
 
 
 def relations(project: Project, dataset: str, run: str, pretraining: str, split: str) -> Job:

@@ -12,7 +12,8 @@ from cocon.config.keys_read import (
 )
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.versions import STAGES
-from cocon.workflow.project import Job, Project, changed_keys
+from cocon.workflow.jobs import Job, changed_keys
+from cocon.workflow.project import Project
 
 
 def initialise(project: Project, dataset: str, run: str, view: str) -> Job:
@@ -51,7 +52,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
         paths.log(dataset, run, pretraining, views[0]),
         f"encoders by {pretraining} of {dataset}",
         {
-            "videos": paths.training_videos(dataset, project.lists.table_suffix(dataset, split)),
+            "videos": paths.training_videos(dataset, project.table_suffix(dataset, split)),
             "shards": [shard for view in views for shard in paths.shards(dataset, view)],
             "start": [] if stage == STAGE1 else paths.start(dataset, run, pretraining),
         },

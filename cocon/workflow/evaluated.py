@@ -9,7 +9,7 @@ from typing import NamedTuple
 from cocon.config.schema import Config
 from cocon.evaluation.paper import NETWORKS, Setting, wanted
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
-from cocon.workflow.paths import ENSEMBLE, Paths
+from cocon.workflow.project import ENSEMBLE, Paths
 
 
 class Cell(NamedTuple):

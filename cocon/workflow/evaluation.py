@@ -9,8 +9,8 @@ from cocon.datasets.splits import ANY
 from cocon.registry.protocols import PROTOCOLS
 from cocon.versions import STAGES, version_of
 from cocon.workflow.evaluated import Cell
-from cocon.workflow.paths import ENSEMBLE
-from cocon.workflow.project import Inputs, Job, Project, changed_keys
+from cocon.workflow.jobs import Inputs, Job, changed_keys
+from cocon.workflow.project import ENSEMBLE, Project
 
 _NONE: Document = {}
 

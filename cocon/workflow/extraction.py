@@ -9,9 +9,9 @@ from cocon.config.schema import Config, Recipe
 from cocon.datasets.splits import ANY
 from cocon.registry.backends import backend_named
 from cocon.versions import STAGES, extraction_version
+from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, given
 from cocon.workflow.lists import as_text, identity_of_table, said_by_shard
-from cocon.workflow.paths import split_of_suffix
-from cocon.workflow.project import Job, Project, as_json, changed_keys, chosen_keys, given
+from cocon.workflow.project import Project, split_of_suffix
 
 _SOURCE = {"videos", "lists", "archives", "from_archives"}
 _RENDERED = {"train_subjects", "test_subjects", "validation_subjects", "takes", "frames", "size", "seed"}

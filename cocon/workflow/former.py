@@ -15,7 +15,7 @@ from cocon.config.defaults import FILE, keep_release, release_of
 from cocon.config.schema import Evaluation
 from cocon.registry.views import VIEWS
 from cocon.shards.writer import remember
-from cocon.workflow.records import FOLDER, Records, write_record
+from cocon.workflow.jobs import FOLDER, Records, write_record
 
 #: what the notes leave out of the settings of a view, since it was the first default
 _FIRST = {"rgb": {"codec": "dct"}, "mask": {"backend": "blazepose"}, "pose": {"backend": "blazepose"}}

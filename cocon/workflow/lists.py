@@ -31,7 +31,6 @@ from cocon.datasets.splits import (
 from cocon.errors import CoConError
 from cocon.shards import Shard, shard_of
 from cocon.shards.format import FileState
-from cocon.workflow.paths import suffix_of_split
 
 _NAMED = 3  # of changed files
 Identity = dict[str, Any]
@@ -144,10 +143,6 @@ class VideoLists:
         """Whether a change of one split leaves the results of the others alone."""
         listed = {name for video in self.videos(dataset) for name in video.splits}
         return stand_apart(self.config.datasets[dataset], len(listed))
-
-    def table_suffix(self, dataset: str, split: str) -> str:
-        """In the name of the table that results of a split depend on; empty: of all splits together."""
-        return suffix_of_split(split) if self.splits_independent(dataset) else ""
 
     def _table(self, dataset: str, *, labels: bool, split: str = "") -> Identity:
         """Identifies the table of a data set's videos: groups, roles, files, and labels on request.

@@ -1,49 +1,188 @@
-"""A project (its configuration, videos and paths), and what the workflow has to know of one of its jobs."""
+"""A project: its configuration, its videos, and where each file of a run lies."""
 
-import json
 import os
-from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
-from pydantic import BaseModel
-
 from cocon.config.keys_read import Document
-from cocon.config.schema import Config
+from cocon.config.schema import EACH, Config, DemoDataset
 from cocon.datasets.splits import ANY
+from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
+from cocon.workflow.jobs import Inputs, Job, given
 from cocon.workflow.lists import VideoLists
-from cocon.workflow.paths import Paths
 
-Inputs = Mapping[str, str | list[str]]
+ENSEMBLE = "ensemble"
 
 
 @dataclass(frozen=True)
-class Job:
-    """What a job reads, what its result depends on, and the options of its command but for files.
+class Paths:
+    """The files of all data sets; with wildcards in braces, the same methods give the rules' patterns."""
 
-    Attributes:
-        results: its main outputs, named from the folder of all results; those in a storage are named like the
-            others.
-        inputs: the files that it reads, by their names in its rule; a newer one repeats the job.
-        depends: the settings that count, named as in the configuration; see :mod:`cocon.workflow.records`.
-        options: of its command.
-        title: the result in messages.
-        said: what a result without a record says of itself, in place of parts of ``depends``.
-        file: that is there if the result is, where it is none of ``results``.
-    """
+    config: Config
 
-    results: tuple[str, ...]
-    inputs: Inputs
-    depends: Document
-    options: Sequence[str] = ()
-    title: str = ""
-    said: Callable[[], Document] = field(default=dict, compare=False)
-    file: str = ""
+    def dataset(self, dataset: str = "{dataset}") -> str:
+        """The folder of a data set's results."""
+        return f"{self.config.results}/{dataset}"
 
-    @property
-    def dataset(self) -> str:
-        """The data set that the result belongs to; empty: to several."""
-        return self.results[0].rpartition("/")[0].partition("/")[0]
+    def run(self, dataset: str = "{dataset}", run: str = "{run}") -> str:
+        """The beginning of all paths of one training of a data set's encoders; ``run`` ends in a slash."""
+        return f"{self.dataset(dataset)}/{run}"
+
+    def run_of(self, seed: int) -> str:
+        """The wildcard ``run`` of a seed: repetitions with other seeds lie in folders of their own."""
+        return "" if seed == self.config.seed else f"seed{seed}/"
+
+    def seed_of(self, run: str) -> int:
+        """The seed of a run."""
+        seed, _ = _parts(run)
+        return int(seed) if seed else self.config.seed
+
+    def run_for(self, dataset: str, pretraining: str, split: str, seed: int | None = None) -> str:
+        """The run whose encoders are evaluated on a split.
+
+        Where every split has encoders of its own, those of the first one lie where they always do. Random
+        ones are the same for all.
+
+        Args:
+            dataset: that is evaluated.
+            pretraining: of the encoders.
+            split: that they are evaluated on.
+            seed: of a repetition; None: the configuration's.
+        """
+        settings = self.config.datasets[dataset]
+        run = "" if seed is None else self.run_of(seed)
+        own = settings.pretrain_split == EACH and self.config.trained_on(dataset) == dataset
+        if not own or pretraining == RANDOM or split == settings.first_split:
+            return run
+        return f"{run}split{split}/"
+
+    def pretrained_on(self, dataset: str, run: str) -> str:
+        """What the encoders of a run are pretrained on: a split, ``common`` or ``all``."""
+        settings = self.config.datasets[dataset]
+        return settings.pretrained_on(_parts(run)[1] or settings.first_split)
+
+    def manifest(self, dataset: str = "{dataset}", suffix: str = "") -> str:
+        """The table of the videos, with labels; see :meth:`Project.table_suffix`."""
+        return f"{self.dataset(dataset)}/manifest{suffix}.csv"
+
+    def training_videos(self, dataset: str = "{dataset}", suffix: str = "") -> str:
+        """The same table, made again for another reason: pretraining does not depend on labels."""
+        return f"{self.dataset(dataset)}/pretraining{suffix}.csv"
+
+    def among_results(self, dataset: str, view: str, shard: str) -> str:
+        """Where a shard is, or would be without ``shard_storage``."""
+        return f"{self.dataset(dataset)}/shards/{view}/{shard}.h5"
+
+    def shard(self, dataset: str = "{dataset}", view: str = "{view}", shard: str = "{shard}") -> str:
+        """A shard: among the results, or a query of the storage."""
+        root = self.config.shard_storage or self.config.results
+        return f"{root}/{dataset}/shards/{view}/{shard}.h5"
+
+    def shards(self, dataset: str, view: str) -> list[str]:
+        """All shards of one view of a data set, its own or those of another one."""
+        owner = self.config.owner_of_shards(dataset)
+        return [
+            self.shard(owner, view, f"{number:05d}") for number in range(self.config.shard_count(dataset))
+        ]
+
+    def all_shards(self, dataset: str) -> list[str]:
+        """All shards of all views."""
+        return [shard for view in self.config.views_of(dataset) for shard in self.shards(dataset, view)]
+
+    def encoder(self, dataset: str, run: str, pretraining: str, view: str) -> str:
+        """An encoder that was trained on a data set."""
+        return f"{self.run(dataset, run)}pretrain/{pretraining}/{view}.safetensors"
+
+    def encoders(self, dataset: str, run: str, pretraining: str, views: Sequence[str]) -> list[str]:
+        """The encoders of several views."""
+        return [self.encoder(dataset, run, pretraining, view) for view in views]
+
+    def trainings(self, dataset: str) -> str:
+        """The folder of the encoders that are evaluated on a data set, with the logs of their trainings."""
+        return f"{self.dataset(self.config.trained_on(dataset))}/pretrain"
+
+    def start(self, dataset: str, run: str, pretraining: str) -> list[str]:
+        """The encoders that stage 2 of a preset starts from."""
+        views = self.config.views_of(dataset)
+        return self.encoders(dataset, self.start_run(run, pretraining), start_of(pretraining), views)
+
+    def start_run(self, run: str, pretraining: str) -> str:
+        """The run of the encoders that stage 2 starts from; random ones are the same for all splits."""
+        return self.run_of(self.seed_of(run)) if start_of(pretraining) == RANDOM else run
+
+    def log(self, dataset: str, run: str, pretraining: str, view: str) -> str:
+        """The log of a training; in stage 1 every view has one of its own."""
+        name = f"{view}.log.jsonl" if pretraining == STAGE1 else "log.jsonl"
+        return f"{self.run(dataset, run)}pretrain/{pretraining}/{name}"
+
+    def features(self, dataset: str, run: str, pretraining: str, view: str = "{view}") -> str:
+        """Features of a data set's videos."""
+        return f"{self.run(dataset, run)}features/{pretraining}/{view}.h5"
+
+    def all_features(self, dataset: str, run: str, pretraining: str) -> list[str]:
+        """The features of all views by one pretraining."""
+        return [self.features(dataset, run, pretraining, view) for view in self.config.views_of(dataset)]
+
+    def evaluation(self, dataset: str, run: str, pretraining: str) -> str:
+        """The folder of metrics and scores of one encoder."""
+        return f"{self.run(dataset, run)}evaluation/{pretraining}"
+
+    def metrics(self, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str) -> str:
+        """One row of the summary."""
+        return f"{self.evaluation(dataset, run, pretraining)}/{view}/{protocol}_split{split}.json"
+
+    def scores(self, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str) -> str:
+        """The scores of every test video, next to the metrics."""
+        return f"{self.evaluation(dataset, run, pretraining)}/{view}/{protocol}_split{split}.npz"
+
+    def relations(self, dataset: str, run: str, pretraining: str, split: str) -> str:
+        """The relations of the classes in each view."""
+        return f"{self.evaluation(dataset, run, pretraining)}/relations_split{split}.json"
+
+    def neighbours(self, dataset: str, run: str, pretraining: str, split: str) -> str:
+        """How alike the videos of a class are in each view."""
+        return f"{self.evaluation(dataset, run, pretraining)}/neighbours_split{split}.json"
+
+    def frame_size(self, dataset: str = "{dataset}", split: str = "{split}") -> str:
+        """What follows from the size of the frames alone."""
+        return f"{self.dataset(dataset)}/evaluation/frame_size_split{split}.json"
+
+    def summary(self, dataset: str = "{dataset}") -> str:
+        """All metrics of a data set."""
+        return f"{self.dataset(dataset)}/summary.json"
+
+    def scores_of_shards(self, dataset: str = "{dataset}") -> str:
+        """The views of a demo against the truth."""
+        return f"{self.dataset(dataset)}/scores.json"
+
+    def scores_of_backends(self, dataset: str = "{dataset}") -> str:
+        """Every installed backend against the truth."""
+        return f"{self.dataset(dataset)}/backends.json"
+
+    def truth(self, dataset: str) -> str:
+        """The folder with the truth from the renderer of a demo."""
+        return f"{self._root(dataset)}/truth"
+
+    def pairs(self, dataset: str) -> str:
+        """The table of a demo's videos with two persons in a frame."""
+        return f"{self._root(dataset)}/two_persons/videos.csv"
+
+    def _root(self, dataset: str) -> Path:
+        """The folder that a demo is rendered into."""
+        settings = self.config.datasets[dataset]
+        assert isinstance(settings, DemoDataset), dataset
+        return settings.root
+
+    def truth_figures(self, dataset: str) -> list[str]:
+        """What the report of a demo compares with the truth: its views, and every backend on request."""
+        settings = self.config.datasets[dataset]
+        if not isinstance(settings, DemoDataset) or self.config.views_of(dataset) == ["rgb"]:
+            return []
+        backends = [self.scores_of_backends(dataset)] if settings.compare_backends else []
+        return [self.scores_of_shards(dataset), *backends]
 
 
 class Project:
@@ -69,43 +208,29 @@ class Project:
         /,
         **options: Any,
     ) -> Job:
-        """The job that makes some files, with the options of its command as :func:`given` takes them."""
+        """The job that makes some files, with the options of its command as ``given`` takes them."""
         paths = [paths] if isinstance(paths, str) else paths
         results = tuple(os.path.relpath(path, self.config.results) for path in paths)
         return Job(results, inputs, depends, given(**options), title, said)
 
     def manifest(self, dataset: str, split: str = ANY) -> str:
         """The table that an evaluation reads: of its split, or, for features, of the videos of any split."""
-        return self.paths.manifest(dataset, self.lists.table_suffix(dataset, split))
+        return self.paths.manifest(dataset, self.table_suffix(dataset, split))
+
+    def table_suffix(self, dataset: str, split: str) -> str:
+        """In the name of the table that results of a split depend on; empty: of all splits together."""
+        if not self.lists.splits_independent(dataset):
+            return ""
+        return f"_split{split}" if split.isdecimal() else f"_{split}"
 
 
-def given(**options: Any) -> list[str]:
-    """Options of a command: ``--batch-size 4`` of ``batch_size=4``; documents as JSON, none for what is
-    empty."""
-    words: list[str] = []
-    for name, value in options.items():
-        if value is None or value is False or value in ("", []):
-            continue
-        words.append(f"--{name.replace('_', '-')}")
-        if isinstance(value, dict):
-            words.append(as_json(value))
-        elif isinstance(value, list):
-            words += map(str, value)
-        elif value is not True:
-            words.append(str(value))
-    return words
+def _parts(run: str) -> tuple[str, str]:
+    """The seed and the split in the wildcard ``run``; empty what it does not have."""
+    found = re.fullmatch(r"(?:seed(\d+)/)?(?:split(\w+)/)?", run)
+    assert found, run
+    return found[1] or "", found[2] or ""
 
 
-def as_json(document: Any) -> str:
-    """A document in one line, the same for equal ones."""
-    return json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
-
-
-def changed_keys(section: BaseModel, without: Collection[str] = ()) -> Document:
-    """The keys of a section that differ from their defaults: short enough for a command line."""
-    return section.model_dump(mode="json", by_alias=True, exclude_defaults=True, exclude=set(without))
-
-
-def chosen_keys(section: BaseModel, keys: Collection[str]) -> Document:
-    """Some keys of a section, as far as it has them."""
-    return section.model_dump(mode="json", by_alias=True, include=set(keys))
+def split_of_suffix(suffix: str) -> str:
+    """The split (or ``common``, ``all``, ``any``) that a table with this suffix is limited to."""
+    return suffix.removeprefix("_").removeprefix("split")

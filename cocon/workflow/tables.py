@@ -7,7 +7,8 @@ from cocon.config.keys_read import shown_in_report
 from cocon.versions import STAGES
 from cocon.workflow.encoders import check_training
 from cocon.workflow.evaluated import Cell, cells_of, cells_of_paper, setting_of
-from cocon.workflow.project import Job, Project
+from cocon.workflow.jobs import Job
+from cocon.workflow.project import Project
 
 
 def summary(project: Project, dataset: str) -> Job:

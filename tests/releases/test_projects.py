@@ -20,7 +20,7 @@ import pytest
 from cocon.config.defaults import release_of
 from cocon.shards import Shard
 from cocon.workflow.former import take_over
-from cocon.workflow.records import Records
+from cocon.workflow.jobs import Records
 from tests import warm
 from tests.workflow.conftest import Workflow, jobs_in, runs
 

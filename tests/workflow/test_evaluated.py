@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from cocon.workflow.evaluated import cells_of, with_starts
-from cocon.workflow.paths import Paths
+from cocon.workflow.project import Paths
 from tests.workflow.conftest import MINE, config_with
 
 

@@ -16,8 +16,7 @@ from cocon.training.pretrain_job import PretrainSettings
 from cocon.workflow import encoders, evaluation, extraction
 from cocon.workflow.ignored import moved_keys
 from cocon.workflow.lists import VideoLists
-from cocon.workflow.paths import Paths
-from cocon.workflow.project import Project
+from cocon.workflow.project import Paths, Project
 from tests.workflow.conftest import DEMO, MINE, VIEWS, config_with, write_table, write_video
 
 

@@ -29,8 +29,8 @@ from cocon.text.terminal import printable
 from cocon.workflow import ablations, encoders, evaluation, extraction, ignored, tables
 from cocon.workflow import wildcards as values
 from cocon.workflow.former import take_over
+from cocon.workflow.jobs import Records
 from cocon.workflow.project import Project
-from cocon.workflow.records import Records
 from cocon.workflow.resources import Gpus
 
 put_commands_on_path()

@@ -1,5 +1,4 @@
-"""What each result was made with, written beside the results, and what of it the configuration says
-otherwise.
+"""A job: what it reads, the options of its command, and the record of what its result was made with.
 
 ``<results>/<data set>/made/`` has a small file for each result. Its settings are compared key by key with
 those of the configuration: a difference repeats the job, and a message names it. Newer input files are left
@@ -11,20 +10,86 @@ import json
 import os
 import shlex
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 from typing import Any
 
+from pydantic import BaseModel
+
 from cocon.config.config_files import merged
 from cocon.config.defaults import recipe_of_release, release_of
 from cocon.config.differences import defaults_of, differences
-from cocon.workflow.project import Job
+from cocon.config.keys_read import Document
 
 FOLDER = "made"
 #: seconds: a record may be younger than its job's end by so much, on slow file systems and other clocks
 _LATE = 60
+
+Inputs = Mapping[str, str | list[str]]
+
+
+@dataclass(frozen=True)
+class Job:
+    """What a job reads, what its result depends on, and the options of its command but for files.
+
+    Attributes:
+        results: its main outputs, named from the folder of all results; those in a storage are named like the
+            others.
+        inputs: the files that it reads, by their names in its rule; a newer one repeats the job.
+        depends: the settings that count, named as in the configuration; see :class:`Records`.
+        options: of its command.
+        title: the result in messages.
+        said: what a result without a record says of itself, in place of parts of ``depends``.
+        file: that is there if the result is, where it is none of ``results``.
+    """
+
+    results: tuple[str, ...]
+    inputs: Inputs
+    depends: Document
+    options: Sequence[str] = ()
+    title: str = ""
+    said: Callable[[], Document] = field(default=dict, compare=False)
+    file: str = ""
+
+    @property
+    def dataset(self) -> str:
+        """The data set that the result belongs to; empty: to several."""
+        return self.results[0].rpartition("/")[0].partition("/")[0]
+
+
+def given(**options: Any) -> list[str]:
+    """Options of a command: ``--batch-size 4`` of ``batch_size=4``; documents as JSON, none for what is
+    empty."""
+    words: list[str] = []
+    for name, value in options.items():
+        if value is None or value is False or value in ("", []):
+            continue
+        words.append(f"--{name.replace('_', '-')}")
+        if isinstance(value, dict):
+            words.append(as_json(value))
+        elif isinstance(value, list):
+            words += map(str, value)
+        elif value is not True:
+            words.append(str(value))
+    return words
+
+
+def as_json(document: Any) -> str:
+    """A document in one line, the same for equal ones."""
+    return json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+
+
+def changed_keys(section: BaseModel, without: Collection[str] = ()) -> Document:
+    """The keys of a section that differ from their defaults: short enough for a command line."""
+    return section.model_dump(mode="json", by_alias=True, exclude_defaults=True, exclude=set(without))
+
+
+def chosen_keys(section: BaseModel, keys: Collection[str]) -> Document:
+    """Some keys of a section, as far as it has them."""
+    return section.model_dump(mode="json", by_alias=True, include=set(keys))
 
 
 class Records:
