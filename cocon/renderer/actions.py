@@ -3,10 +3,8 @@
 All of them are written by hand for this project; no motion capture is used.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -14,12 +12,11 @@ import numpy as np
 from cocon.renderer.gait import Gait, gait_channels
 from cocon.renderer.posture import Channels, Keys, Posture, Triple, interpolate
 
-_GRAVITY = 9.81
+GRAVITY = 9.81
 
 
-@dataclass(frozen=True)
 class Style:
-    """How one person does one action, the same in all of that person's clips.
+    """How one person does one action, drawn by chance; the same in all of that person's clips.
 
     Attributes:
         vigour: size of the movement, about 1.
@@ -27,42 +24,20 @@ class Style:
         manner: a free choice between variants, -1 to 1.
         depth: how far a movement goes, 0 to 1.
         width: sideways distance of each foot from the middle, m.
+        stand: standing with that distance between the feet.
     """
 
-    vigour: float
-    pace: float
-    manner: float
-    depth: float
-    width: float
-
-    @classmethod
-    def random(cls, rng: np.random.Generator) -> Style:
-        """Draw a style."""
-        return cls(
-            rng.uniform(0.8, 1.2), rng.uniform(-1, 1), rng.uniform(-1, 1), rng.uniform(0, 1),
-            rng.uniform(0.09, 0.16),
-        )  # fmt: skip
+    def __init__(self, rng: np.random.Generator) -> None:
+        self.vigour = rng.uniform(0.8, 1.2)
+        self.pace = rng.uniform(-1, 1)
+        self.manner = rng.uniform(-1, 1)
+        self.depth = rng.uniform(0, 1)
+        self.width = rng.uniform(0.09, 0.16)
+        self.stand = Posture(left_foot=(0, 0, -self.width), right_foot=(0, 0, self.width))
 
     def duration(self, seconds: float, spread: float, rng: np.random.Generator) -> float:
         """Seconds of one repetition: ``seconds`` +- ``spread`` by the person, some per cent by chance."""
         return (seconds + spread * self.pace) * rng.uniform(0.93, 1.07)
-
-    @property
-    def stand(self) -> Posture:
-        """Standing with this person's distance between the feet."""
-        return Posture(left_foot=(0, 0, -self.width), right_foot=(0, 0, self.width))
-
-
-def perform(action: str, style: Style, rng: np.random.Generator, seconds: np.ndarray) -> Channels:
-    """Channels of an action, begun at a random phase.
-
-    Args:
-        action: a key of ``ACTIONS``.
-        style: of the person.
-        rng: random generator of this clip.
-        seconds: (T,) increasing times from 0.
-    """
-    return ACTIONS[action](style, rng, seconds)
 
 
 # ------------------------------------------------------------------------------- key postures
@@ -186,7 +161,7 @@ def _jump(style: Style, rng: np.random.Generator) -> Keys:
     """Crouch, leave the floor, fly by the law of gravity, land, stand up; some people jump forwards."""
     forward = 0.0 if style.depth < 0.5 else 0.3 * style.vigour
     height = 0.2 + 0.16 * style.depth
-    flight = 2 * np.sqrt(2 * height / _GRAVITY)
+    flight = 2 * np.sqrt(2 * height / GRAVITY)
     ground = style.duration(1.15, 0.2, rng)
     crouch = replace(
         style.stand, root=(-0.05, -0.3, 0), turn=(0, 0, -0.35), chest=(0, 0, -0.25), neck=(0, 0, 0.2)
@@ -288,3 +263,5 @@ ACTIONS: dict[str, Callable[[Style, np.random.Generator, np.ndarray], Channels]]
     "box": _repeated(_box),
     "kick": _repeated(_kick),
 }
+"""By name: the channels for a person's style, a clip's random generator and (T,) increasing times from 0, s.
+Each begins at a random phase."""

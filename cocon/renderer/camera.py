@@ -107,11 +107,6 @@ class Filming:
         """Radius, m, around its middle within which a person of ``height`` m may move."""
         return max(0.5 * height / self.fill - 0.55, 0.75) if self.static else 2.6
 
-    def distance(self, height: float) -> float:
-        """From the camera to the person, m."""
-        result: float = height / self.fill / (2 * np.tan(self.field_of_view / 2))
-        return result
-
     def cameras(
         self, root: np.ndarray, height: float, size: int, seconds: np.ndarray, rng: np.random.Generator
     ) -> list[Camera]:
@@ -138,7 +133,8 @@ class Filming:
         towards = np.stack(
             [np.cos(angle) * flat, np.full(frames, np.sin(self.elevation)), np.sin(angle) * flat], 1
         )
-        eyes = targets + self.distance(height) * towards
+        distance = height / self.fill / (2 * np.tan(self.field_of_view / 2))
+        eyes = targets + distance * towards
         eyes[:, 1] = np.clip(eyes[:, 1], 0.3, 2.4)  # between floor and ceiling
         if self.static:
             return [Camera.looking_at(eyes[0], targets[0], self.field_of_view, size)] * frames

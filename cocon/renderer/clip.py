@@ -9,13 +9,13 @@ import numpy as np
 
 from cocon.files import atomic_path
 from cocon.renderer import FRAMES_PER_SECOND
-from cocon.renderer.actions import Style, perform
+from cocon.renderer.actions import ACTIONS, GRAVITY, Style
 from cocon.renderer.body import Body
 from cocon.renderer.camera import Camera, Filming
 from cocon.renderer.liveliness import enliven, smooth_noise
-from cocon.renderer.outfit import Figure, Looks, dress
-from cocon.renderer.painter import Painter, Surface
-from cocon.renderer.posture import REFERENCE_LEG, Motion, Route, animate, mirrored
+from cocon.renderer.outfit import Figure, Looks
+from cocon.renderer.painter import Surface, paint
+from cocon.renderer.posture import REFERENCE_LEG, Motion, animate, mirrored
 from cocon.renderer.scene import Scene
 from cocon.renderer.truth import Truth, behind_others, coco_joints, flow_to_next
 
@@ -61,18 +61,14 @@ def make_clip(key: ClipKey, flow_every: int) -> tuple[np.ndarray, Truth]:
     Returns:
         (T, H, W, 3) uint8 frames and their truth.
     """
-    person = key.chance("person", key.subject)
-    body, sex = Body.random(person)
-    figure = dress(body, Looks.random(person, sex), key.of_clip("clothes"))
+    body, figure = person_of(key)
     filming = Filming.random(key.of_clip("filming"))
     seconds = np.arange(key.frames) / FRAMES_PER_SECOND
     room = filming.room_to_move(body.height)
-    motion = act(key, body, seconds, room)
-    scene = Scene.random(key.of_clip("scene"), room, ARM_REACH, filming.azimuth, seconds[-1])
-    cameras = filming.cameras(
-        motion.joints[:, body.template.bone("Hips")], body.height, key.size, seconds, key.of_clip("shake")
-    )
-    frames, truth = shoot([Actor(body, figure, motion)], scene, cameras, seconds, flow_every)
+    actor = Actor(body, figure, act(key, body, seconds, room))
+    scene = Scene(key.of_clip("scene"), room, ARM_REACH, filming.azimuth, seconds[-1])
+    cameras = filming.cameras(actor.hips, body.height, key.size, seconds, key.of_clip("shake"))
+    frames, truth = shoot([actor], scene, cameras, seconds, flow_every)
     return with_sensor_noise(frames, key.of_clip("sensor")), truth
 
 
@@ -84,13 +80,21 @@ class Actor:
     figure: Figure
     motion: Motion
 
+    @property
+    def hips(self) -> np.ndarray:
+        """(T, 3) position of the pelvis, m."""
+        return self.motion.joints[:, self.body.template.bone("Hips")]
+
+
+def person_of(key: ClipKey) -> tuple[Body, Figure]:
+    """The subject of a clip, in the clothes of that clip."""
+    rng = key.chance("person", key.subject)
+    body = Body(rng)
+    return body, Figure(body, Looks(rng, body.sex), key.of_clip("clothes"))
+
 
 def shoot(
-    actors: Sequence[Actor],
-    scene: Scene,
-    cameras: Sequence[Camera],
-    seconds: np.ndarray,
-    flow_every: int,
+    actors: Sequence[Actor], scene: Scene, cameras: Sequence[Camera], seconds: np.ndarray, flow_every: int
 ) -> tuple[np.ndarray, Truth]:
     """Draw every frame, and record the truth.
 
@@ -105,23 +109,21 @@ def shoot(
         (T, H, W, 3) uint8 frames and their truth.
     """
     size = cameras[0].size
-    painter = Painter(scene, size)
     surfaces_PT, world_PTJ3 = [], []
     for actor in actors:
-        surfaces_PT.append([Surface.of(actor.figure, maps) for maps in actor.motion.skinning])
+        surfaces_PT.append([Surface(actor.figure, maps) for maps in actor.motion.skinning])
         world_PTJ3.append(coco_joints(actor.body.template, actor.motion.joints, surfaces_PT[-1]))
     surfaces_TP, world_TPJ3 = list(zip(*surfaces_PT, strict=True)), np.stack(world_PTJ3, 1)
     frames, points, masks, hidden, union, flows = [], [], [], [], [], {}
-    for t, camera in enumerate(cameras):
-        frame = painter.draw(camera, surfaces_TP[t], seconds[t])
+    for t, frame in enumerate(paint(scene, cameras, surfaces_TP, seconds)):
         frames.append(frame.picture)
-        points.append(camera.project(world_TPJ3[t]))
+        points.append(cameras[t].project(world_TPJ3[t]))
         masks.append([drawn.coverage >= 0.5 for drawn in frame.persons])
         union.append(np.sum([drawn.coverage for drawn in frame.persons], axis=0) >= 0.5)
         hidden.append(behind_others(points[t], frame))
         if t % flow_every == 0 and t + 1 < len(cameras):
             steps = scene.boxes.velocities / FRAMES_PER_SECOND
-            flows[t] = flow_to_next(frame, surfaces_TP[t + 1], camera, cameras[t + 1], steps)
+            flows[t] = flow_to_next(frame, surfaces_TP[t + 1], cameras[t], cameras[t + 1], steps)
     joints_TPJ2 = np.array(points)[..., :2].astype(np.float32)
     inside_TPJ = (np.abs(joints_TPJ2 - (size - 1) / 2) < size / 2).all(-1)
     alone = len(actors) == 1
@@ -140,45 +142,28 @@ def shoot(
 def act(key: ClipKey, body: Body, seconds: np.ndarray, radius: float) -> Motion:
     """The person's movement, around the origin and nowhere further from it than ``radius`` m."""
     rng = key.of_clip("motion")
-    style = Style.random(key.chance("style", key.subject, key.action))
+    style = Style(key.chance("style", key.subject, key.action))
     tempo = np.exp(rng.uniform(np.log(0.8), np.log(1.25)))
     warped = tempo * seconds + 0.08 * smooth_noise(rng, seconds, 1)[:, 0]
     warped = np.maximum.accumulate(warped - warped[0])
-    channels = enliven(perform(key.action, style, rng, warped), rng, seconds)
+    channels = enliven(ACTIONS[key.action](style, rng, warped), rng, seconds)
     if rng.random() < 0.5:
         channels = mirrored(channels)
     start = channels["root"][0, 0]
     for name in ("root", "left_foot", "right_foot"):
         channels[name] = channels[name] - [start, 0, 0]
-    way = _fitting_way(np.ptp(channels["root"][:, 0]), radius, rng)
-    channels = _leaning(channels, way, seconds)
-    motion = animate(body, channels, way)
+    # The way is nearly straight if it fits into the circle, else an arc that stays inside it.
+    length = np.ptp(channels["root"][:, 0])
+    side, slight = rng.choice([-1.0, 1.0]), rng.uniform(0, 0.15)
+    curvature = side * slight if length <= 2 * radius else side / (0.95 * radius)
+    if len(seconds) > 1:  # lean into the curve as far as speed and gravity ask for
+        lean = 0.45 * np.arctan((length / np.ptp(seconds)) ** 2 * curvature / GRAVITY)
+        channels["turn"] -= [lean, 0, 0]
+        channels["root"] -= [0, 0, REFERENCE_LEG * np.sin(lean)]
+    motion = animate(body, channels, curvature)
     root = motion.joints[:, body.template.bone("Hips")]
     middle = (root.min(0) + root.max(0)) / 2 * [1, 0, 1]
-    skinning = motion.skinning.copy()
-    skinning[..., 3] -= middle
-    return Motion(motion.joints - middle, skinning)
-
-
-def _fitting_way(length: float, radius: float, rng: np.random.Generator) -> Route:
-    """A straight way if ``length`` m fit into a circle of ``radius`` m, else an arc that stays inside it."""
-    side = rng.choice([-1.0, 1.0])
-    slight = rng.uniform(0, 0.15)
-    if length <= 2 * radius:
-        return Route(side * slight)
-    return Route(side / (0.95 * radius))
-
-
-def _leaning(channels: dict[str, np.ndarray], way: Route, seconds: np.ndarray) -> dict[str, np.ndarray]:
-    """Lean into the curve as far as speed and gravity ask for."""
-    if len(seconds) < 2:
-        return channels
-    speed = np.ptp(channels["root"][:, 0]) / np.ptp(seconds)
-    lean = 0.45 * np.arctan(speed**2 * way.curvature / 9.81)
-    return channels | {
-        "turn": channels["turn"] - [lean, 0, 0],
-        "root": channels["root"] - [0, 0, REFERENCE_LEG * np.sin(lean)],
-    }
+    return motion.placed(np.eye(3), -middle)
 
 
 def with_sensor_noise(frames: np.ndarray, rng: np.random.Generator) -> np.ndarray:

@@ -4,7 +4,6 @@ The angles at the key instants of the swing follow textbook gait curves (hip and
 level walking at 1.3 m/s and of running at 3 m/s).
 """
 
-from collections.abc import Callable
 from dataclasses import dataclass
 
 import numpy as np
@@ -59,14 +58,8 @@ def gait_channels(gait: Gait, seconds: np.ndarray) -> Channels:
         seconds: (T,) increasing times.
     """
     phase, travelled, zero = seconds / gait.stride, gait.speed * seconds, np.zeros_like(seconds)
-    foot = _foot_cycle(gait)
-    channels: Channels = {}
-    heels = []
-    for side, sign, offset in (("left", -1, 0.0), ("right", 1, 0.5)):
-        ahead, up, tilt = foot((phase + offset) % 1)
-        channels[f"{side}_foot"] = np.stack([travelled + ahead, up, sign * gait.track + zero], 1)
-        heels.append(tilt)
-    channels["heels"] = np.stack(heels, 1)
+    ahead_T2, up_T2, tilt_T2 = _feet(gait, (phase[:, None] + [0, 0.5]) % 1)
+    channels = {"heels": tilt_T2}
     rise = np.cos(4 * np.pi * (phase - gait.highest))
     stance_left = np.cos(2 * np.pi * (phase - gait.duty / 2))  # 1 in the middle of the left foot's stance
     channels["root"] = np.stack(
@@ -78,18 +71,15 @@ def gait_channels(gait: Gait, seconds: np.ndarray) -> Channels:
     )
     channels["chest"] = np.stack([0.03 * stance_left, gait.twist * legs_apart, gait.lean[1] + zero], 1)
     channels["neck"] = np.stack([zero, -0.6 * gait.twist * legs_apart, -0.8 * sum(gait.lean) + zero], 1)
-    for side, sign in (("left", -1), ("right", 1)):
-        _swing_arm(channels, side, sign, gait, sign * legs_apart)
+    for foot, (side, sign) in enumerate((("left", -1), ("right", 1))):
+        place = [travelled + ahead_T2[:, foot], up_T2[:, foot], sign * gait.track + zero]
+        channels[f"{side}_foot"] = np.stack(place, 1)
+        forward = sign * legs_apart  # 1 when this arm is furthest forward
+        upper = gait.arm_swing * forward - 0.25 * gait.elbow * gait.arm_swing
+        fore = upper + gait.elbow * (1 + 0.2 * forward)
+        for part, angle, out in (("upper", upper, 0.16), ("fore", fore, -0.04 - 0.14 * gait.elbow)):
+            channels[f"{side}_{part}"] = unit(np.stack([np.sin(angle), -np.cos(angle), sign * out + zero], 1))
     return channels
-
-
-def _swing_arm(channels: Channels, side: str, sign: int, gait: Gait, forward: np.ndarray) -> None:
-    """``forward``: 1 when this arm is furthest forward."""
-    upper = gait.arm_swing * forward - 0.25 * gait.elbow * gait.arm_swing
-    fore = upper + gait.elbow * (1 + 0.2 * forward)
-    out, inwards = sign * 0.16 + 0 * upper, -sign * (0.04 + 0.14 * gait.elbow) + 0 * upper
-    channels[f"{side}_upper"] = unit(np.stack([np.sin(upper), -np.cos(upper), out], 1))
-    channels[f"{side}_fore"] = unit(np.stack([np.sin(fore), -np.cos(fore), inwards], 1))
 
 
 def _ankle(hip_flexion: float, knee_flexion: float) -> np.ndarray:
@@ -109,8 +99,8 @@ def _tilted(tilt: float) -> np.ndarray:
     return result
 
 
-def _foot_cycle(gait: Gait) -> Callable[[np.ndarray], tuple[np.ndarray, np.ndarray, np.ndarray]]:
-    """Phase since landing -> (ahead of the pelvis, above the floor, pitch) of a foot."""
+def _feet(gait: Gait, phase: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """Phases since landing, of any shape -> (ahead of the pelvis, above the floor, pitch) of the feet."""
     landing, leaving = gait.heel
     step = gait.speed * gait.stride * gait.duty
     front = 0.5 * step + 0.02
@@ -126,13 +116,9 @@ def _foot_cycle(gait: Gait) -> Callable[[np.ndarray], tuple[np.ndarray, np.ndarr
     swing = CubicSpline([0, *part, 1], points, bc_type=((1, velocity), (1, velocity)))
     air_tilt = PchipInterpolator([0, *part, 1], [leaving, *tilts, landing])
     stance_tilt = PchipInterpolator([0, 0.16, 0.55, 1], [landing, 0, 0, leaving])
-
-    def at(phase: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-        down, through = phase / gait.duty, (phase - gait.duty) / (1 - gait.duty)
-        stance = phase < gait.duty
-        flying = swing(through.clip(0, 1))
-        ahead = np.where(stance, front - step * down, flying[:, 0])
-        up = np.where(stance, 0, np.maximum(flying[:, 1], 0))
-        return ahead, up, np.where(stance, stance_tilt(down.clip(0, 1)), air_tilt(through.clip(0, 1)))
-
-    return at
+    down, through = phase / gait.duty, (phase - gait.duty) / (1 - gait.duty)
+    stance = phase < gait.duty
+    flying = swing(through.clip(0, 1))
+    ahead = np.where(stance, front - step * down, flying[..., 0])
+    up = np.where(stance, 0, np.maximum(flying[..., 1], 0))
+    return ahead, up, np.where(stance, stance_tilt(down.clip(0, 1)), air_tilt(through.clip(0, 1)))

@@ -5,7 +5,7 @@ World axes everywhere in this package: x forward, y up, z to the person's right;
 
 import gzip
 import json
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -80,11 +80,10 @@ def load_template() -> HumanTemplate:
     path = cache_folder() / f"{source.name}-parsed{_CACHE_VERSION}.npz"
     with file_lock(path.with_suffix(".lock")):
         if not path.exists():
-            parsed = _parse(source)
             with atomic_path(path) as temporary:
-                np.savez(temporary, **{field.name: getattr(parsed, field.name) for field in fields(parsed)})
+                np.savez(temporary, **vars(_parse(source)))
     with np.load(path) as arrays:
-        return HumanTemplate(**{name: arrays[name] for name in arrays.files})
+        return HumanTemplate(**arrays)
 
 
 def _to_world(points: np.ndarray) -> np.ndarray:

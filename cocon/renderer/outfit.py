@@ -1,8 +1,5 @@
 """Skin, hair and clothes: which triangles of the body are drawn, and in what colour."""
 
-from __future__ import annotations
-
-from dataclasses import dataclass
 from enum import IntEnum
 from functools import cache
 
@@ -56,9 +53,20 @@ _HAIRS = np.array(
 _NECKLINE, _SHOE_TOP = 0.575, -0.73
 
 
-@dataclass(frozen=True)
+class Looks:
+    """Skin and hair, drawn by chance: what stays the same in all clips of one person."""
+
+    def __init__(self, rng: np.random.Generator, sex: str) -> None:
+        tone = rng.uniform(0, len(_SKINS) - 1)
+        self.skin = np.array([np.interp(tone, range(len(_SKINS)), channel) for channel in _SKINS.T])
+        self.hair = _HAIRS[rng.integers(len(_HAIRS))] * rng.uniform(0.8, 1.2)
+        self.long_hair = rng.random() < (0.6 if sex == "female" else 0.05)
+        self.hair_end = float(rng.choice([0.36, 0.46, 0.56]))
+        self.beard = sex == "male" and rng.random() < 0.3
+
+
 class Figure:
-    """A dressed person, reduced to the vertices that are drawn.
+    """A dressed person, reduced to the vertices that are drawn; clothes are sampled again for every clip.
 
     Attributes:
         vertices: (V, 3) of the body at rest, m.
@@ -73,119 +81,61 @@ class Figure:
         landmarks: vertex lists whose mean is "nose", "left_eye", "right_eye", "left_ear", "right_ear".
     """
 
-    vertices: np.ndarray
-    template: np.ndarray
-    weight_bones: np.ndarray
-    weights: np.ndarray
-    faces: np.ndarray
-    materials: np.ndarray
-    scalp: np.ndarray
-    iris: np.ndarray
-    colours: np.ndarray
-    shirt_second: np.ndarray
-    pattern: int
-    pattern_scale: float
-    landmarks: dict[str, np.ndarray]
+    def __init__(self, body: Body, looks: Looks, rng: np.random.Generator) -> None:
+        template = body.template
+        faces, materials = _cover(template, looks, rng)
+        self.colours = np.zeros((len(Material), 3))
+        self.colours[Material.SKIN] = looks.skin
+        self.colours[Material.LIPS] = looks.skin * [0.85, 0.55, 0.55]
+        self.colours[Material.HAIR] = looks.hair
+        self.colours[Material.BROWS] = looks.hair * 0.9
+        self.colours[Material.SHIRT], self.shirt_second = pick(rng, CLOTHES, 0.035), pick(rng, CLOTHES, 0.035)
+        self.colours[Material.TROUSERS] = pick(rng, TROUSERS)
+        self.colours[Material.SHOES] = pick(rng, SHOES)
+        self.colours[Material.EYES] = 0.95
+        self.pattern = int(rng.integers(len(PATTERNS)))
+        self.pattern_scale = rng.uniform(0.35, 1.1)
+
+        drawn = np.zeros(len(template.vertices), bool)
+        drawn[faces] = True
+        number = np.cumsum(drawn) - 1
+        self.vertices = body.vertices[drawn]
+        self.template = template.vertices[drawn].astype(float)
+        self.weight_bones = template.weight_bones[drawn]
+        self.weights = template.weights[drawn].astype(float)
+        self.faces = number[faces].astype(np.int32)
+        self.materials = materials.astype(np.int32)
+        self.scalp = np.zeros(len(self.vertices))
+        self.scalp[self.faces[materials == Material.HAIR]] = 1
+        self.iris = _irises()[drawn]
+        self.landmarks = {name: number[vertices] for name, vertices in _landmarks().items()}
 
 
-@dataclass(frozen=True)
-class Looks:
-    """What stays the same in all clips of one person."""
-
-    skin: np.ndarray
-    hair: np.ndarray
-    long_hair: bool
-    hair_end: float
-    beard: bool
-
-    @classmethod
-    def random(cls, rng: np.random.Generator, sex: str) -> Looks:
-        """Draw skin and hair."""
-        tone = rng.uniform(0, len(_SKINS) - 1)
-        skin = np.array([np.interp(tone, range(len(_SKINS)), channel) for channel in _SKINS.T])
-        return cls(
-            skin=skin,
-            hair=_HAIRS[rng.integers(len(_HAIRS))] * rng.uniform(0.8, 1.2),
-            long_hair=bool(rng.random() < (0.6 if sex == "female" else 0.05)),
-            hair_end=float(rng.choice([0.36, 0.46, 0.56])),
-            beard=bool(sex == "male" and rng.random() < 0.3),
-        )
-
-
-def dress(body: Body, looks: Looks, rng: np.random.Generator) -> Figure:
-    """Put clothes on a body; they are sampled again for every clip."""
-    template = load_template()
+def _cover(template: HumanTemplate, looks: Looks, rng: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
+    """Triangles and materials of skin, clothes, eyes and hair; skin under clothes is left out."""
     sleeve = rng.choice([0.45, 0.7, 1.7, 1.9])
     trouser_end = rng.choice([-0.26, -0.73, -0.73, -0.73])
     waist = rng.uniform(-0.02, 0.1)
-    faces, materials = _cover(template, looks, sleeve, trouser_end, waist)
-    colours = np.zeros((len(Material), 3))
-    colours[Material.SKIN] = looks.skin
-    colours[Material.LIPS] = looks.skin * [0.85, 0.55, 0.55]
-    colours[Material.HAIR] = looks.hair
-    colours[Material.BROWS] = looks.hair * 0.9
-    colours[Material.SHIRT], second = pick(rng, CLOTHES, 0.035), pick(rng, CLOTHES, 0.035)
-    colours[Material.TROUSERS] = pick(rng, TROUSERS)
-    colours[Material.SHOES] = pick(rng, SHOES)
-    colours[Material.EYES] = 0.95
-
-    drawn = np.zeros(len(template.vertices), bool)
-    drawn[faces] = True
-    used, number = np.flatnonzero(drawn), np.cumsum(drawn) - 1
-    faces = number[faces]
-    scalp = np.zeros(len(used))
-    scalp[faces[materials == Material.HAIR]] = 1
-    return Figure(
-        vertices=body.vertices[used],
-        template=template.vertices[used].astype(float),
-        weight_bones=template.weight_bones[used],
-        weights=template.weights[used].astype(float),
-        faces=faces.astype(np.int32),
-        materials=materials.astype(np.int32),
-        scalp=scalp,
-        iris=_irises()[used],
-        colours=colours,
-        shirt_second=second,
-        pattern=int(rng.integers(len(PATTERNS))),
-        pattern_scale=float(rng.uniform(0.35, 1.1)),
-        landmarks={name: number[vertices] for name, vertices in _landmarks().items()},
-    )
-
-
-def _cover(
-    template: HumanTemplate, looks: Looks, sleeve: float, trouser_end: float, waist: float
-) -> tuple[np.ndarray, np.ndarray]:
-    """Triangles and materials of skin, clothes, eyes and hair; skin under clothes is left out."""
-    cloth = _worn(template, sleeve, trouser_end)
+    # Clothes and shoes are parts of the tights.
+    arm, height = _arm_parameter(), template.vertices[:, 1]
+    body = (height > trouser_end) | (height < _SHOE_TOP - 0.005)
+    cloth = np.where(arm >= 0, arm < sleeve, body) & (height < _NECKLINE)
     nearest = _nearest_tights()
-    hidden = (nearest >= 0) & cloth[np.maximum(nearest, 0)]
+    hidden = (nearest >= 0) & cloth[nearest]
     skin = template.body[~hidden[template.body].all(1)]
     clothes = template.tights[cloth[template.tights].all(1)]
     height = template.vertices[clothes].mean(1)[:, 1]
-    upper = (arm_parameter()[clothes].mean(1) >= 0) | (height > waist)
+    upper = (arm[clothes].mean(1) >= 0) | (height > waist)
     garment = np.where(upper, Material.SHIRT, Material.TROUSERS)
     garment[height < _SHOE_TOP - 0.005] = Material.SHOES
-    faces = [skin, clothes, template.eyes]
+    strands = template.hair[(template.vertices[template.hair, 1] > looks.hair_end).all(1) & looks.long_hair]
     materials = [
         _skin_materials(template, skin, looks.beard),
         garment,
         np.full(len(template.eyes), Material.EYES),
+        np.full(len(strands), Material.HAIR),
     ]
-    if looks.long_hair:
-        strands = template.hair[(template.vertices[template.hair][..., 1] > looks.hair_end).all(1)]
-        faces.append(strands)
-        materials.append(np.full(len(strands), Material.HAIR))
-    return np.concatenate(faces), np.concatenate(materials)
-
-
-def _worn(template: HumanTemplate, sleeve: float, trouser_end: float) -> np.ndarray:
-    """(V,) which vertices of the tights are kept as clothes or shoes."""
-    arm, height = arm_parameter(), template.vertices[:, 1]
-    body = (height > trouser_end) | (height < _SHOE_TOP - 0.005)
-    worn = np.where(arm >= 0, arm < sleeve, body) & (height < _NECKLINE)
-    only_tights = np.zeros(len(height), bool)
-    only_tights[template.tights] = True
-    return worn & only_tights
+    return np.concatenate([skin, clothes, template.eyes, strands]), np.concatenate(materials)
 
 
 def _skin_materials(template: HumanTemplate, faces: np.ndarray, beard: bool) -> np.ndarray:
@@ -211,7 +161,7 @@ def _skin_materials(template: HumanTemplate, faces: np.ndarray, beard: bool) -> 
 
 
 @cache
-def arm_parameter() -> np.ndarray:
+def _arm_parameter() -> np.ndarray:
     """(V,) 0 at the shoulder, 1 at the elbow, 2 at the wrist; -1 away from the arms."""
     points = load_template().vertices.astype(float)
     result = np.full(len(points), -1.0)

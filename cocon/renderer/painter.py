@@ -1,8 +1,6 @@
 """Draw one frame: background, furniture, shadows, persons; and keep the data for the truth."""
 
-from __future__ import annotations
-
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 import cv2
@@ -11,12 +9,11 @@ import numpy as np
 from cocon.renderer import background, raster
 from cocon.renderer.camera import Camera
 from cocon.renderer.outfit import ROUGHNESS, Figure
-from cocon.renderer.scene import GROUND_PERIOD, Cuboids, Scene
+from cocon.renderer.scene import GROUND_PERIOD, Light, Scene
 
 Layers = tuple[np.ndarray, np.ndarray, np.ndarray]  # picture, depth and surface, as in Frame
 
 _HAIR_THICKNESS = 0.012
-_BOX_CORNERS = np.array([[x, y, z] for x in (-1, 1) for y in (-1, 1) for z in (-1, 1)], float)
 _BOX_FACES = np.array(
     [
         [0, 1, 3], [0, 3, 2], [4, 6, 7], [4, 7, 5], [0, 4, 5], [0, 5, 1],
@@ -26,50 +23,42 @@ _BOX_FACES = np.array(
 )  # fmt: skip
 
 
-def _corners(boxes: Cuboids) -> np.ndarray:
-    """(N, 8, 3) corners at time 0."""
-    x, y, z = np.moveaxis(boxes.halves[:, None] * _BOX_CORNERS, -1, 0)
-    cos, sin = np.cos(boxes.turns)[:, None], np.sin(boxes.turns)[:, None]
-    result: np.ndarray = boxes.centres[:, None] + np.stack([x * cos + z * sin, y, z * cos - x * sin], -1)
-    return result
-
-
-@dataclass(frozen=True)
 class Surface:
-    """The surface of a figure at one instant: (V, 3) vertices in the world, m, and unit normals."""
+    """The surface of a figure for the affine maps (B, 3, 4) of its bones at one instant; hair is thickened.
 
-    figure: Figure
-    vertices: np.ndarray
-    normals: np.ndarray
+    Attributes:
+        vertices, normals: (V, 3) in the world, m, and of length one.
+    """
 
-    @classmethod
-    def of(cls, figure: Figure, maps: np.ndarray) -> Surface:
-        """A person for the affine maps (B, 3, 4) of the bones; hair is thickened."""
+    def __init__(self, figure: Figure, maps: np.ndarray) -> None:
+        self.figure = figure
         vertices = raster.skin(figure.vertices, figure.weight_bones, figure.weights, maps)
-        normals = raster.vertex_normals(vertices, figure.faces)
-        return cls(figure, vertices + _HAIR_THICKNESS * figure.scalp[:, None] * normals, normals)
+        self.normals = raster.vertex_normals(vertices, figure.faces)
+        self.vertices = vertices + _HAIR_THICKNESS * figure.scalp[:, None] * self.normals
 
     def points(self, camera: Camera) -> np.ndarray:
         """(V, 3) vertices in samples."""
         return camera.scaled(camera.size * raster.SAMPLES).project(self.vertices)
 
 
-@dataclass(frozen=True)
 class Drawn:
-    """One person in a frame.
+    """One person in a frame: the samples that a background of some ``depth`` (H, W) does not hide.
 
     Attributes:
-        coverage: (H, W) float32, part of every pixel that shows the person.
+        coverage: (H, W) float32, part of every pixel that shows the person, once they are shaded.
         nearest: (2H, 2W) 1 / depth of the person's surface at every sample, whether something hides it or
             not; 0 where the person is not.
         index: (2H, 2W) visible triangle of the person at every sample, or -1.
         points: (V, 3) the person's vertices in samples.
     """
 
-    coverage: np.ndarray
-    nearest: np.ndarray
-    index: np.ndarray
-    points: np.ndarray
+    def __init__(self, person: Surface, camera: Camera, depth: np.ndarray) -> None:
+        samples = camera.size * raster.SAMPLES
+        self.coverage = np.zeros(depth.shape, np.float32)
+        self.nearest, self.index = np.zeros((samples, samples)), np.full((samples, samples), -1, np.int32)
+        self.points = person.points(camera)
+        raster.rasterise(self.points, person.figure.faces, 1, self.nearest, self.index)
+        raster.hide_behind(depth, self.nearest, self.index)
 
 
 @dataclass(frozen=True)
@@ -85,114 +74,88 @@ class Frame:
     picture: np.ndarray
     depth: np.ndarray
     surface: np.ndarray
-    persons: tuple[Drawn, ...]
+    persons: list[Drawn]
 
 
-class Painter:
-    """Draws the frames of one clip.
+def paint(
+    scene: Scene, cameras: Sequence[Camera], persons_TP: Sequence[Sequence[Surface]], seconds: np.ndarray
+) -> Iterator[Frame]:
+    """Draw the frames of one clip; all that stands still is drawn once if the camera is static."""
+    moving = scene.boxes.velocities.any(1)
+    for t, (camera, persons) in enumerate(zip(cameras, persons_TP, strict=True)):
+        if t == 0 or camera is not cameras[t - 1]:
+            still = _empty_scene(scene, camera)
+            _draw_boxes(still, scene, camera, np.flatnonzero(~moving), 0.0)
+        picture, depth, surface = (layer.copy() for layer in still)
+        _draw_boxes((picture, depth, surface), scene, camera, np.flatnonzero(moving), seconds[t])
+        shadow = _shadow(scene, camera, persons, seconds[t])
+        background.cast_shadow(picture, surface, shadow, scene.light.shadow)
+        drawn = _draw_persons(picture, depth, camera, persons, scene.light)
+        yield Frame(background.develop(picture, scene.light.tint), depth, surface, drawn)
 
-    Args:
-        scene: where it happens.
-        size: of the picture, px.
-    """
 
-    def __init__(self, scene: Scene, size: int) -> None:
-        self.scene = scene
-        self.size = size
-        self._still = scene.boxes.velocities.any(1) == 0
-        self._first_corners = _corners(scene.boxes)
-        self._empty: tuple[Camera, Layers] | None = None
-
-    def draw(self, camera: Camera, persons: Sequence[Surface], seconds: float) -> Frame:
-        """Draw the persons at a time of the clip."""
-        picture, depth, surface = (layer.copy() for layer in self._without_what_moves(camera))
-        self._draw_boxes((picture, depth, surface), camera, np.flatnonzero(~self._still), seconds)
-        shadow = self._shadow(camera, persons, seconds)
-        background.cast_shadow(picture, surface, shadow, self.scene.light.shadow)
-        drawn = [self._raster(camera, person, depth) for person in persons]
-        if len(drawn) > 1:
-            front = np.argmax([one.nearest for one in drawn], axis=0)
-            for number, one in enumerate(drawn):
-                one.index[front != number] = -1
-        for person, one in zip(persons, drawn, strict=True):
-            self._shade(picture, one, person, camera)
-        developed = background.develop(picture, self.scene.light.tint)
-        return Frame(developed, depth, surface, tuple(drawn))
-
-    def _raster(self, camera: Camera, person: Surface, depth: np.ndarray) -> Drawn:
-        """Find the samples of a person that the background does not hide; nothing is painted yet."""
-        points = person.points(camera)
-        samples = self.size * raster.SAMPLES
-        nearest, index = np.zeros((samples, samples)), np.full((samples, samples), -1, np.int32)
-        raster.rasterise(points, person.figure.faces, 1, nearest, index)
-        raster.hide_behind(depth, nearest, index)
-        return Drawn(np.zeros((self.size, self.size), np.float32), nearest, index, points)
-
-    def _shade(self, picture: np.ndarray, drawn: Drawn, person: Surface, camera: Camera) -> None:
-        figure, light = person.figure, self.scene.light
+def _draw_persons(
+    picture: np.ndarray, depth: np.ndarray, camera: Camera, persons: Sequence[Surface], light: Light
+) -> list[Drawn]:
+    """Paint every sample with the person who is nearest there."""
+    drawn = [Drawn(person, camera, depth) for person in persons]
+    if len(drawn) > 1:
+        front = np.argmax([one.nearest for one in drawn], axis=0)
+        for number, one in enumerate(drawn):
+            one.index[front != number] = -1
+    for person, one in zip(persons, drawn, strict=True):
+        figure = person.figure
         raster.shade(
-            picture, drawn.coverage, drawn.index, drawn.points, figure.faces, person.vertices,
+            picture, one.coverage, one.index, one.points, figure.faces, person.vertices,
             person.normals, figure.template, figure.iris, figure.materials,
             figure.colours, figure.shirt_second, ROUGHNESS, figure.pattern, figure.pattern_scale,
             camera.eye, light.direction, light.ambient, light.diffuse,
         )  # fmt: skip
+    return drawn
 
-    def _without_what_moves(self, camera: Camera) -> Layers:
-        """Picture, depth and surface of all that stands still; drawn once if the camera is static."""
-        if self._empty is None or self._empty[0] is not camera:
-            size, scene, light = self.size, self.scene, self.scene.light
-            picture = np.empty((size, size, 3), np.float32)
-            depth, surface = np.empty((size, size)), np.empty((size, size), np.int32)
-            view = (picture, depth, surface, camera.rotation, camera.eye, camera.focal)
-            lamp = (light.direction, light.ambient, light.diffuse)
-            if scene.outdoors:
-                background.trace_outdoors(
-                    *view, scene.ground, GROUND_PERIOD, scene.panorama, scene.haze, *lamp
-                )
-            else:
-                background.trace_room(
-                    *view, scene.ground, GROUND_PERIOD, scene.walls, scene.centre, scene.half, scene.height,
-                    scene.turn, scene.ceiling, *lamp,
-                )  # fmt: skip
-            self._draw_boxes((picture, depth, surface), camera, np.flatnonzero(self._still), 0.0)
-            self._empty = camera, (picture, depth, surface)
-        return self._empty[1]
 
-    def _corners(self, seconds: float) -> np.ndarray:
-        """(N, 8, 3) corners of the boxes."""
-        return self._first_corners + (self.scene.boxes.velocities * seconds)[:, None]
+def _empty_scene(scene: Scene, camera: Camera) -> Layers:
+    """The room or the open place, without furniture."""
+    shape, light = (camera.size, camera.size), scene.light
+    layers = np.empty((*shape, 3), np.float32), np.empty(shape), np.empty(shape, np.int32)
+    view = (*layers, camera.rotation, camera.eye, camera.focal, scene.ground, GROUND_PERIOD, scene.backdrop)
+    lamp = (light.direction, light.ambient, light.diffuse)
+    if scene.outdoors:
+        background.trace_outdoors(*view, scene.haze, *lamp)
+    else:
+        background.trace_room(*view, scene.centre, scene.half, scene.height, scene.turn, scene.ceiling, *lamp)
+    return layers
 
-    def _draw_boxes(self, layers: Layers, camera: Camera, chosen: np.ndarray, seconds: float) -> None:
-        if not len(chosen):
-            return
-        boxes, light = self.scene.boxes, self.scene.light
-        corners = camera.project(self._corners(seconds))
-        # A box that reaches behind the camera may be anywhere in the picture.
-        partly = (corners[..., 2] == 0).any(1)[:, None]
-        low = np.where(partly, 0, np.floor(corners[..., :2].min(1))).clip(0, self.size)
-        high = np.where(partly, self.size, np.ceil(corners[..., :2].max(1))).clip(-1, self.size - 1)
-        bounds = np.stack([low[:, 0], high[:, 0], low[:, 1], high[:, 1]], 1).astype(np.int64)
-        background.draw_boxes(
-            *layers, camera.rotation, camera.eye, camera.focal, chosen, bounds,
-            boxes.at(seconds), boxes.halves, boxes.turns, boxes.colours,
-            light.direction, light.ambient, light.diffuse,
-        )  # fmt: skip
 
-    def _shadow(self, camera: Camera, persons: Sequence[Surface], seconds: float) -> np.ndarray:
-        """(H, W) in [0, 1] of the shadows of persons and furniture on the floor, with soft edges."""
-        size = self.size // 2
-        small = camera.scaled(size)
-        index = np.full((size, size), -1, np.int32)
-        corners = self._corners(seconds).reshape(-1, 3)
-        faces = (np.arange(len(corners) // 8)[:, None, None] * 8 + _BOX_FACES).reshape(-1, 3)
-        lamp = self.scene.light.direction
-        # Every second triangle of a person is enough for a blurred shadow.
-        of_persons = [(person.vertices, person.figure.faces, 2) for person in persons]
-        for points, triangles, step in (*of_persons, (corners, faces, 1)):
-            fallen = points - lamp * (points[:, 1:2] / lamp[1])
-            if len(fallen):
-                nearest = np.zeros((size, size))
-                raster.rasterise(small.project(fallen), triangles.astype(np.int32), step, nearest, index)
-        shadow = cv2.dilate((index >= 0).astype(np.float32), np.ones((2, 2), np.uint8))
-        shadow = cv2.GaussianBlur(shadow, (0, 0), self.scene.light.softness * self.size / 320)
-        return cv2.resize(shadow, (self.size, self.size), interpolation=cv2.INTER_LINEAR)
+def _draw_boxes(layers: Layers, scene: Scene, camera: Camera, chosen: np.ndarray, seconds: float) -> None:
+    if not len(chosen):
+        return
+    boxes, light = scene.boxes, scene.light
+    corners = camera.project(boxes.corners(seconds))
+    # A box that reaches behind the camera may be anywhere in the picture.
+    partly = (corners[..., 2] == 0).any(1)[:, None]
+    low = np.where(partly, 0, np.floor(corners[..., :2].min(1))).clip(0, camera.size)
+    high = np.where(partly, camera.size, np.ceil(corners[..., :2].max(1))).clip(-1, camera.size - 1)
+    bounds = np.stack([low[:, 0], high[:, 0], low[:, 1], high[:, 1]], 1).astype(np.int64)
+    background.draw_boxes(
+        *layers, camera.rotation, camera.eye, camera.focal, chosen, bounds,
+        boxes.centres + boxes.velocities * seconds, boxes.halves, boxes.turns, boxes.colours,
+        light.direction, light.ambient, light.diffuse,
+    )  # fmt: skip
+
+
+def _shadow(scene: Scene, camera: Camera, persons: Sequence[Surface], seconds: float) -> np.ndarray:
+    """(H, W) in [0, 1] of the shadows of persons and furniture on the floor, with soft edges."""
+    small = camera.scaled(camera.size // 2)
+    index = np.full((small.size, small.size), -1, np.int32)
+    corners = scene.boxes.corners(seconds).reshape(-1, 3)
+    faces = (np.arange(len(corners) // 8)[:, None, None] * 8 + _BOX_FACES).reshape(-1, 3).astype(np.int32)
+    lamp = scene.light.direction
+    # Every second triangle of a person is enough for a blurred shadow.
+    of_persons = [(person.vertices, person.figure.faces, 2) for person in persons]
+    for points, triangles, step in (*of_persons, (corners, faces, 1)):
+        fallen = points - lamp * (points[:, 1:2] / lamp[1])
+        raster.rasterise(small.project(fallen), triangles, step, np.zeros(index.shape), index)
+    shadow = cv2.dilate((index >= 0).astype(np.float32), np.ones((2, 2), np.uint8))
+    shadow = cv2.GaussianBlur(shadow, (0, 0), scene.light.softness * camera.size / 320)
+    return cv2.resize(shadow, (camera.size, camera.size), interpolation=cv2.INTER_LINEAR)

@@ -11,21 +11,18 @@ import numpy as np
 
 from cocon.files import write_csv
 from cocon.renderer import FRAMES_PER_SECOND
-from cocon.renderer.body import Body
 from cocon.renderer.camera import Filming
 from cocon.renderer.clip import (
     ARM_REACH,
     Actor,
     ClipKey,
     act,
+    person_of,
     shoot,
     with_sensor_noise,
     write_video,
 )
-from cocon.renderer.outfit import Looks, dress
-from cocon.renderer.posture import Motion
 from cocon.renderer.progress import in_processes, progress_of
-from cocon.renderer.rotations import transform
 from cocon.renderer.scene import Scene
 from cocon.renderer.truth import Truth
 
@@ -133,9 +130,9 @@ def make_pair(name: str, seed: int = 0, frames: int = FRAMES, size: int = SIZE) 
         actor_in(replace(key, action=role.action, subject=number), role, filming.azimuth, seconds)
         for number, role in ((subject, pair.first), (subject + 1, pair.second))
     ]
-    hips_PT3 = np.array([a.motion.joints[:, a.body.template.bone("Hips")] for a in actors])
+    hips_PT3 = np.array([actor.hips for actor in actors])
     radius = float(np.linalg.norm(hips_PT3[..., [0, 2]], axis=-1).max())
-    scene = Scene.random(key.of_clip("scene"), radius, ARM_REACH, filming.azimuth, seconds[-1])
+    scene = Scene(key.of_clip("scene"), radius, ARM_REACH, filming.azimuth, seconds[-1])
     looked_at_T3 = hips_PT3.mean(0) if pair.follows else np.zeros((frames, 3))
     height = float(np.mean([actor.body.height for actor in actors]))
     cameras = filming.cameras(looked_at_T3, height, size, seconds, key.of_clip("shake"))
@@ -145,16 +142,11 @@ def make_pair(name: str, seed: int = 0, frames: int = FRAMES, size: int = SIZE) 
 
 def actor_in(key: ClipKey, role: Role, azimuth: float, seconds: np.ndarray) -> Actor:
     """A person in their place, for a camera at this azimuth (radians) as seen from the scene."""
-    chance = key.chance("person", key.subject)
-    body, sex = Body.random(chance)
-    figure = dress(body, Looks.random(chance, sex), key.of_clip("clothes"))
+    body, figure = person_of(key)
     to_camera = np.array([np.cos(azimuth), 0, np.sin(azimuth)])
     to_right = np.array([np.sin(azimuth), 0, -np.cos(azimuth)])
     forward = np.cos(np.radians(role.facing)) * to_camera + np.sin(np.radians(role.facing)) * to_right
     up = np.array([0.0, 1, 0])
     turn = np.stack([forward, up, np.cross(forward, up)], 1)
     place = role.across * to_right + role.towards * to_camera
-    motion = act(key, body, seconds, _STRAIGHT)
-    skinning = turn @ motion.skinning
-    skinning[..., 3] += place
-    return Actor(body, figure, Motion(transform(turn, motion.joints) + place, skinning))
+    return Actor(body, figure, act(key, body, seconds, _STRAIGHT).placed(turn, place))

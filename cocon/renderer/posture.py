@@ -14,8 +14,7 @@ import numpy as np
 from scipy.interpolate import PchipInterpolator
 
 from cocon.renderer.body import SIDES, Body, Leg
-from cocon.renderer.rotations import euler, limb, pitch, transform, unit, without, yaw
-from cocon.renderer.rotations import roll as roll_about_x
+from cocon.renderer.rotations import euler, limb, pitch, roll, transform, unit, without, yaw
 
 Triple = tuple[float, float, float]
 
@@ -103,27 +102,19 @@ def mirrored(channels: Channels) -> Channels:
     return result
 
 
-@dataclass(frozen=True)
-class Route:
-    """The line on the floor along which "forward" runs: straight, or an arc that turns to the left.
+def on_arc(points: np.ndarray, curvature: float) -> np.ndarray:
+    """(..., 3) of (along the way, up, right of it) -> world. Fixed points stay fixed points.
 
-    Attributes:
-        curvature: 1 / radius of the arc, 1/m; negative turns to the right.
+    Args:
+        points: m.
+        curvature: of the line on the floor along which "forward" runs: 1 / radius of an arc to the left, 1/m;
+            negative turns to the right, 0 is straight.
     """
-
-    curvature: float = 0.0
-
-    def heading(self, forward: np.ndarray) -> np.ndarray:
-        """Yaw of the path after ``forward`` metres."""
-        return np.asarray(forward) * self.curvature
-
-    def place(self, points: np.ndarray) -> np.ndarray:
-        """(..., 3) of (along the path, up, right of it) -> world. Fixed points stay fixed points."""
-        if abs(self.curvature) < 1e-6:
-            return np.array(points, float)
-        radius, angle = 1 / self.curvature, self.heading(points[..., 0])
-        out = radius + points[..., 2]
-        return np.stack([out * np.sin(angle), points[..., 1], out * np.cos(angle) - radius], -1)
+    if abs(curvature) < 1e-6:
+        return points
+    radius, angle = 1 / curvature, points[..., 0] * curvature
+    out = radius + points[..., 2]
+    return np.stack([out * np.sin(angle), points[..., 1], out * np.cos(angle) - radius], -1)
 
 
 @dataclass(frozen=True)
@@ -138,22 +129,27 @@ class Motion:
     joints: np.ndarray
     skinning: np.ndarray
 
+    def placed(self, turn: np.ndarray, shift: np.ndarray) -> Motion:
+        """The same motion after a rotation (3, 3) about the origin and a shift (3,), m."""
+        skinning = turn @ self.skinning
+        skinning[..., 3] += shift
+        return Motion(transform(turn, self.joints) + shift, skinning)
 
-def animate(body: Body, channels: Channels, way: Route) -> Motion:
-    """Let ``body`` act out ``channels``; the floor is y = 0."""
-    scale = body.legs["Left"].length / REFERENCE_LEG
-    heading = way.heading(channels["root"][:, 0] * scale)
-    turn = channels["turn"] + np.stack([np.zeros_like(heading), heading, np.zeros_like(heading)], 1)
-    pelvis = euler(turn)
-    ankles, feet = {}, {}
-    for side, pitch_of in (("Left", channels["heels"][:, 0]), ("Right", channels["heels"][:, 1])):
-        foot = channels[f"{side.lower()}_foot"] * scale
-        direction = way.heading(foot[:, 0]) - SIDES[side] * _TOE_OUT
-        feet[side] = (direction, pitch_of)
-        ankles[side] = way.place(foot) + _ankle_over_sole(body.legs[side], direction, pitch_of)
+
+def animate(body: Body, channels: Channels, curvature: float) -> Motion:
+    """Let ``body`` act out ``channels`` along an arc, see :func:`on_arc`; the floor is y = 0."""
     leg = body.legs["Left"]
+    scale = leg.length / REFERENCE_LEG
     standing = leg.ankle_height + leg.length * _REACH - leg.hip[1]
-    root = way.place(channels["root"] * scale) + np.array([0, standing, 0])
+    root = channels["root"] * scale
+    pelvis = euler(channels["turn"] + np.outer(root[:, 0] * curvature, [0, 1, 0]))
+    ankles, feet = {}, {}
+    for side, tilt in zip(SIDES, channels["heels"].T, strict=True):
+        foot = channels[f"{side.lower()}_foot"] * scale
+        direction = foot[:, 0] * curvature - SIDES[side] * _TOE_OUT
+        feet[side] = (direction, tilt)
+        ankles[side] = on_arc(foot, curvature) + _ankle_over_sole(body.legs[side], direction, tilt)
+    root = on_arc(root, curvature) + np.array([0, standing, 0])
     root = _within_reach(body, root, pelvis, ankles)
     turns = _spine(pelvis, channels)
     for side, leg in body.legs.items():
@@ -230,9 +226,9 @@ def _arm(side: str, chest: np.ndarray, channels: Channels) -> dict[str, np.ndarr
     hinge = np.cross(bend, -upper)
     forearm = chest @ limb(fore, hinge)
     raised = np.clip((upper[:, 1] + 0.1) / 1.1, 0, 1)
-    curl = forearm @ roll_about_x(-SIDES[side] * 0.5)
+    curl = forearm @ roll(-SIDES[side] * 0.5)
     return {
-        f"{side}Shoulder": chest @ roll_about_x(-SIDES[side] * 0.45 * raised),
+        f"{side}Shoulder": chest @ roll(-SIDES[side] * 0.45 * raised),
         f"{side}Arm": chest @ limb(upper, hinge),
         **dict.fromkeys((f"{side}ForeArm", f"{side}Hand", f"{side}FingerBase", f"{side[0]}Thumb"), forearm),
         f"{side}HandFinger1": curl,

@@ -3,24 +3,23 @@
 import cv2
 import numpy as np
 
-from cocon.renderer.palette import (
-    ASPHALTS,
-    BRICKS,
-    CARPETS,
-    FACADES,
-    FOLIAGE,
-    FURNITURE,
-    GRASSES,
-    PLASTERS,
-    SANDS,
-    STONES,
-    WOODS,
-    pick,
-)
+from cocon.renderer import palette
+from cocon.renderer.palette import pick
 
 INDOOR_FLOORS = ("planks", "parquet", "carpet", "tiles", "concrete")
 OUTDOOR_FLOORS = ("grass", "asphalt", "sand", "paving")
 WALLS = ("plaster", "plaster", "wallpaper", "brick", "panels")
+#: of floors: colours, strength of the noise, and its cells
+_MOTTLED = {
+    "carpet": (palette.CARPETS, 0.06, (4, 64, 128, 256)),
+    "concrete": (palette.STONES, 0.05, (2, 8, 32, 128)),
+    "grass": (palette.GRASSES, 0.13, (4, 32, 128, 256)),
+    "asphalt": (palette.ASPHALTS, 0.09, (2, 128, 256)),
+    "sand": (palette.SANDS, 0.06, (4, 16, 64, 256)),
+}
+_SIZE = 512  # px along a floor
+_LEVELS = 6  # of its pyramid
+_DENSITY = 40  # px per metre of a wall
 
 
 def noise(rng: np.random.Generator, height: int, width: int, cells: tuple[int, ...]) -> np.ndarray:
@@ -44,33 +43,34 @@ def noise(rng: np.random.Generator, height: int, width: int, cells: tuple[int, .
 
 
 def _mottled(
-    rng: np.random.Generator, palette: np.ndarray, size: int, amount: float, cells: tuple[int, ...]
+    rng: np.random.Generator, colours: np.ndarray, amount: float, cells: tuple[int, ...]
 ) -> np.ndarray:
-    """A square of one colour of the palette with lighter and darker places."""
-    colour = pick(rng, palette)
-    return colour.astype(np.float32) * (1 + amount * noise(rng, size, size, cells))[..., None]
+    """A square of one of the colours, with lighter and darker places."""
+    colour = pick(rng, colours)
+    return colour.astype(np.float32) * (1 + amount * noise(rng, _SIZE, _SIZE, cells))[..., None]
 
 
-def _boards(rng: np.random.Generator, size: int, across: int, length: int) -> np.ndarray:
-    """Boards side by side, ``across`` of them, each ``size / length`` px long, with grain and joints."""
-    colour = pick(rng, WOODS)
-    rows, columns = np.mgrid[0:size, 0:size]
-    width = size // across
+def _boards(rng: np.random.Generator, across: int, length: int) -> np.ndarray:
+    """Boards side by side, ``across`` of them, each ``_SIZE / length`` px long, with grain and joints."""
+    colour = pick(rng, palette.WOODS)
+    rows, columns = np.mgrid[0:_SIZE, 0:_SIZE]
+    width = _SIZE // across
     lane = columns // width
-    shifted = (rows + rng.integers(0, size, across)[lane % across]) % size
-    board = lane * length + shifted // (size // length)
+    shifted = (rows + rng.integers(0, _SIZE, across)[lane % across]) % _SIZE
+    board = lane * length + shifted // (_SIZE // length)
     shade = rng.uniform(0.86, 1.1, across * length + length)[board]
-    grain = cv2.resize(noise(rng, size // 8, size, (4, 16, 32)), (size, size), interpolation=cv2.INTER_CUBIC)
+    grain = noise(rng, _SIZE // 8, _SIZE, (4, 16, 32))
+    grain = cv2.resize(grain, (_SIZE, _SIZE), interpolation=cv2.INTER_CUBIC)
     surface: np.ndarray = colour.astype(np.float32) * (shade * (1 + 0.05 * grain))[..., None]
-    joint = (columns % width < 2) | (shifted % (size // length) < 2)
+    joint = (columns % width < 2) | (shifted % (_SIZE // length) < 2)
     surface[joint] *= 0.72
     return surface
 
 
-def _tiles(rng: np.random.Generator, size: int, across: int) -> np.ndarray:
-    surface = _mottled(rng, STONES, size, 0.03, (8, 32, 128))
-    rows, columns = np.mgrid[0:size, 0:size]
-    width = size // across
+def _tiles(rng: np.random.Generator, across: int) -> np.ndarray:
+    surface = _mottled(rng, palette.STONES, 0.03, (8, 32, 128))
+    rows, columns = np.mgrid[0:_SIZE, 0:_SIZE]
+    width = _SIZE // across
     shades = rng.uniform(0.93, 1.05, (across, across)).astype(np.float32)
     surface *= shades[rows // width, columns // width, None]
     if rng.random() < 0.3:
@@ -79,57 +79,45 @@ def _tiles(rng: np.random.Generator, size: int, across: int) -> np.ndarray:
     return surface
 
 
-def floor(rng: np.random.Generator, outdoors: bool, size: int = 512) -> np.ndarray:
-    """(size, size, 3) of ground, to be repeated every 4 m."""
+def floor(rng: np.random.Generator, outdoors: bool) -> tuple[np.ndarray, ...]:
+    """Squares (S, S, 3) of ground, to be repeated every 4 m.
+
+    They are of full, half, quarter, ... size, so that distant ground does not flicker.
+    """
     kind = str(rng.choice(OUTDOOR_FLOORS if outdoors else INDOOR_FLOORS))
     if kind == "planks":
-        surface = _boards(rng, size, int(rng.choice([16, 32])), 2)
+        surface = _boards(rng, int(rng.choice([16, 32])), 2)
     elif kind == "parquet":
-        surface = _boards(rng, size, 32, 8)
+        surface = _boards(rng, 32, 8)
     elif kind == "tiles":
-        surface = _tiles(rng, size, int(rng.choice([8, 16])))
+        surface = _tiles(rng, int(rng.choice([8, 16])))
     elif kind == "paving":
-        surface = _tiles(rng, size, 8)
+        surface = _tiles(rng, 8)
     else:
-        palette, amount, cells = {
-            "carpet": (CARPETS, 0.06, (4, 64, 128, 256)),
-            "concrete": (STONES, 0.05, (2, 8, 32, 128)),
-            "grass": (GRASSES, 0.13, (4, 32, 128, 256)),
-            "asphalt": (ASPHALTS, 0.09, (2, 128, 256)),
-            "sand": (SANDS, 0.06, (4, 16, 64, 256)),
-        }[kind]
-        surface = _mottled(rng, palette, size, amount, cells)
-    result: np.ndarray = np.clip(surface, 0.02, 0.98).astype(np.float32)
-    return result
+        surface = _mottled(rng, *_MOTTLED[kind])
+    levels = [np.clip(surface, 0.02, 0.98).astype(np.float32)]
+    for level in range(1, _LEVELS):
+        levels.append(cv2.resize(levels[-1], (_SIZE >> level, _SIZE >> level), interpolation=cv2.INTER_AREA))
+    return tuple(levels)
 
 
-def pyramid(texture: np.ndarray, levels: int = 6) -> tuple[np.ndarray, ...]:
-    """The texture at full, half, quarter, ... size, so that distant ground does not flicker."""
-    result = [texture]
-    for _ in range(levels - 1):
-        size = result[-1].shape[0] // 2
-        result.append(cv2.resize(result[-1], (size, size), interpolation=cv2.INTER_AREA))
-    return tuple(np.ascontiguousarray(level) for level in result)
-
-
-def walls(rng: np.random.Generator, length: float, height: float, density: int = 40) -> np.ndarray:
+def walls(rng: np.random.Generator, length: float, height: float) -> np.ndarray:
     """(4, H, W, 3), the four walls of a square room with skirting board, pictures, doors and windows.
 
     Args:
         rng: random generator.
         length, height: of a wall, m.
-        density: px per metre.
     """
-    rows, columns = int(height * density), int(length * density)
+    rows, columns = int(height * _DENSITY), int(length * _DENSITY)
     kind = str(rng.choice(WALLS))
-    colour = pick(rng, BRICKS if kind == "brick" else WOODS if kind == "panels" else PLASTERS)
-    skirting = pick(rng, WOODS if rng.random() < 0.5 else PLASTERS) * 0.9
+    colour = pick(rng, {"brick": palette.BRICKS, "panels": palette.WOODS}.get(kind, palette.PLASTERS))
+    skirting = pick(rng, palette.WOODS if rng.random() < 0.5 else palette.PLASTERS) * 0.9
     faces = []
     for _ in range(4):
         face = _wall_surface(rng, kind, colour, rows, columns)
-        _decorate(rng, face, density)
-        face[-int(0.1 * density) :] = skirting
-        face[-int(0.1 * density) - 1] *= 0.8
+        _decorate(rng, face)
+        face[-int(0.1 * _DENSITY) :] = skirting
+        face[-int(0.1 * _DENSITY) - 1] *= 0.8
         faces.append(face)
     result: np.ndarray = np.clip(np.stack(faces), 0.02, 0.98).astype(np.float32)
     return result
@@ -156,28 +144,28 @@ def _wall_surface(
     return face
 
 
-def _decorate(rng: np.random.Generator, face: np.ndarray, density: int) -> None:
+def _decorate(rng: np.random.Generator, face: np.ndarray) -> None:
     """Hang a few pictures, and now and then a door or a window."""
     rows, columns = face.shape[:2]
 
     def box(left: float, bottom: float, width: float, height: float, colour: np.ndarray) -> None:
-        top, low = max(rows - int((bottom + height) * density), 0), rows - int(bottom * density)
-        face[top:low, int(left * density) : int((left + width) * density)] = colour
+        top, low = max(rows - int((bottom + height) * _DENSITY), 0), rows - int(bottom * _DENSITY)
+        face[top:low, int(left * _DENSITY) : int((left + width) * _DENSITY)] = colour
 
-    free = columns / density
+    free = columns / _DENSITY
     for _ in range(rng.integers(0, 4)):
         width, height = rng.uniform(0.4, 1.1, 2)
         left, bottom = rng.uniform(0.2, max(free - 1.4, 0.3)), rng.uniform(1.1, 1.6)
-        box(left, bottom, width, height, pick(rng, FURNITURE))
-        box(left + 0.05, bottom + 0.05, width - 0.1, height - 0.1, pick(rng, PLASTERS))
-        box(left + 0.12, bottom + 0.12, width - 0.24, (height - 0.24) * 0.5, pick(rng, FOLIAGE))
+        box(left, bottom, width, height, pick(rng, palette.FURNITURE))
+        box(left + 0.05, bottom + 0.05, width - 0.1, height - 0.1, pick(rng, palette.PLASTERS))
+        box(left + 0.12, bottom + 0.12, width - 0.24, (height - 0.24) * 0.5, pick(rng, palette.FOLIAGE))
     if rng.random() < 0.3:
-        left, colour = rng.uniform(0.2, free - 1.2), pick(rng, FURNITURE)
+        left, colour = rng.uniform(0.2, free - 1.2), pick(rng, palette.FURNITURE)
         box(left - 0.07, 0, 1.04, 2.1, colour * 0.8)
         box(left, 0, 0.9, 2.03, colour)
     elif rng.random() < 0.4:
         left = rng.uniform(0.2, free - 2.2)
-        box(left, 0.9, 1.8, 1.3, pick(rng, PLASTERS))
+        box(left, 0.9, 1.8, 1.3, pick(rng, palette.PLASTERS))
         for part in (0, 1):
             box(left + 0.06 + part * 0.87, 0.96, 0.81, 1.18, np.array([0.78, 0.86, 0.92]))
 
@@ -196,13 +184,13 @@ def panorama(rng: np.random.Generator, sky: np.ndarray, width: int = 1024, heigh
         for depth, cells in ((0.55, (2, 8, 24)), (0.2, (4, 16, 32))):
             profile = noise(rng, 64, width, cells)[0]
             top = height - (10 - 8 * depth + 3.2 * profile * (1 - depth)).clip(1, 40) - 6 * depth
-            leaves = pick(rng, FOLIAGE) * (1 + 0.12 * noise(rng, height, width, (16, 64))[..., None])
+            leaves = pick(rng, palette.FOLIAGE) * (1 + 0.12 * noise(rng, height, width, (16, 64))[..., None])
             picture = np.where((y > top)[..., None], leaves * (1 - depth) + haze * depth, picture)
     else:
         column = 0
         while column < width:
             span = int(rng.integers(30, 90))
-            rise, colour = int(rng.integers(8, 34)), pick(rng, FACADES)
+            rise, colour = int(rng.integers(8, 34)), pick(rng, palette.FACADES)
             house = np.broadcast_to(0.8 * colour + 0.2 * haze, (rise, min(span, width - column), 3)).copy()
             house[3::6, 3::7] *= 0.6
             house[4::6, 3::7] *= 0.6

@@ -55,45 +55,31 @@ class Truth:
     def save(self, path: Path) -> None:
         """Write the truth; masks are packed bits, flow is in 1/64 px."""
         limit = np.iinfo(np.int16).max
-        flow = np.clip(np.rint(self.flow / FLOW_UNIT), -limit, limit).astype(np.int16)
-        several: dict[str, Any] = {}
+        arrays: dict[str, Any] = {
+            "joints": self.joints,
+            "joints_visible": self.joints_visible,
+            "mask_packed": np.packbits(self.mask, axis=-1),
+            "size": np.array(self.mask.shape[1:], np.int32),
+            "flow_index": self.flow_index,
+            "flow": np.clip(np.rint(self.flow / FLOW_UNIT), -limit, limit).astype(np.int16),
+        }
         if self.persons is not None and self.joints_inside is not None:
-            several = {
-                "joints_inside": self.joints_inside,
-                "persons_packed": np.packbits(self.persons, axis=-1),
-            }
+            arrays["joints_inside"] = self.joints_inside
+            arrays["persons_packed"] = np.packbits(self.persons, axis=-1)
         with atomic_path(path) as temporary:
-            np.savez_compressed(
-                temporary,
-                joints=self.joints,
-                joints_visible=self.joints_visible,
-                mask_packed=np.packbits(self.mask, axis=-1),
-                size=np.array(self.mask.shape[1:], np.int32),
-                flow_index=self.flow_index,
-                flow=flow,
-                **several,
-            )
+            np.savez_compressed(temporary, **arrays)
 
     @classmethod
     def load(cls, path: Path) -> Truth:
         """Read what ``save`` wrote."""
         with np.load(path) as stored:
-            height, width = stored["size"]
-            mask = np.unpackbits(stored["mask_packed"], axis=-1, count=width).astype(bool)
-            assert mask.shape[1] == height
-            inside = persons = None
-            if "persons_packed" in stored.files:
-                inside = stored["joints_inside"]
-                persons = np.unpackbits(stored["persons_packed"], axis=-1, count=width).astype(bool)
-            return cls(
-                joints=stored["joints"],
-                joints_visible=stored["joints_visible"],
-                mask=mask,
-                flow_index=stored["flow_index"],
-                flow=stored["flow"].astype(np.float32) * FLOW_UNIT,
-                joints_inside=inside,
-                persons=persons,
-            )
+            arrays = dict(stored)
+        _, width = arrays.pop("size")
+        arrays["flow"] = arrays["flow"].astype(np.float32) * FLOW_UNIT
+        for name in ("mask", "persons"):
+            if (packed := arrays.pop(f"{name}_packed", None)) is not None:
+                arrays[name] = np.unpackbits(packed, axis=-1, count=width).astype(bool)
+        return cls(**arrays)
 
 
 def coco_joints(template: HumanTemplate, joints: np.ndarray, surfaces: Sequence[Surface]) -> np.ndarray:
@@ -123,18 +109,16 @@ def behind_others(points_PJ3: np.ndarray, frame: Frame) -> np.ndarray:
         frame: with the same persons.
 
     Returns:
-        (P, J) bool; False for joints outside the picture.
+        (P, J) bool; it says nothing of joints outside the picture.
     """
-    hidden_PJ = np.zeros(points_PJ3.shape[:2], bool)
     # The centre of pixel 0 lies between its samples, at (SAMPLES - 1) / 2.
     at_PJ2 = np.rint(points_PJ3[..., :2] * raster.SAMPLES + (raster.SAMPLES - 1) / 2).astype(int)
-    limit = len(frame.persons[0].nearest)
-    inside_PJ = np.abs(at_PJ2 - (limit - 1) / 2).max(-1) < limit / 2
-    for own in range(len(points_PJ3)):
-        x, y = at_PJ2[own, inside_PJ[own]].T
-        for other, drawn in enumerate(frame.persons):
-            if other != own:
-                hidden_PJ[own, inside_PJ[own]] |= drawn.nearest[y, x] > points_PJ3[own, inside_PJ[own], 2]
+    x_PJ, y_PJ = np.moveaxis(at_PJ2.clip(0, len(frame.persons[0].nearest) - 1), -1, 0)
+    hidden_PJ = np.zeros(x_PJ.shape, bool)
+    for other, drawn in enumerate(frame.persons):
+        behind_PJ = drawn.nearest[y_PJ, x_PJ] > points_PJ3[..., 2]
+        behind_PJ[other] = False
+        hidden_PJ |= behind_PJ
     return hidden_PJ
 
 

@@ -5,11 +5,11 @@ import pytest
 
 from cocon.datasets.demo import ACTIONS
 from cocon.renderer import actions
-from cocon.renderer.actions import Style, perform
+from cocon.renderer.actions import Style
 from cocon.renderer.body import Body
 from cocon.renderer.camera import Camera, Filming
 from cocon.renderer.liveliness import enliven
-from cocon.renderer.posture import CHANNELS, Posture, Route, animate, interpolate, mirrored
+from cocon.renderer.posture import CHANNELS, Posture, animate, interpolate, mirrored, on_arc
 from cocon.renderer.rotations import align, euler, limb, pitch, roll, unit, yaw
 
 SECONDS = np.arange(64) / 32
@@ -17,7 +17,12 @@ SECONDS = np.arange(64) / 32
 
 @pytest.fixture(scope="module")
 def body() -> Body:
-    return Body.random(np.random.default_rng(3))[0]
+    return Body(np.random.default_rng(3))
+
+
+def performed(action: str, seed: int) -> dict[str, np.ndarray]:
+    rng = np.random.default_rng(seed)
+    return actions.ACTIONS[action](Style(rng), rng, SECONDS)
 
 
 def bone(motion, body, name):
@@ -64,7 +69,7 @@ def test_interpolation_passes_through_keys_without_overshoot():
 
 
 def test_mirroring_twice_is_the_identity():
-    channels = perform("box", Style.random(np.random.default_rng(0)), np.random.default_rng(1), SECONDS)
+    channels = performed("box", 0)
     assert set(channels) == set(CHANNELS)
     again = mirrored(mirrored(channels))
     assert all(np.allclose(channels[name], again[name]) for name in channels)
@@ -76,7 +81,7 @@ def test_inverse_kinematics_reaches_the_ankle(body):
     leg = body.legs["Left"]
     scale = leg.length / 0.83
     posture = Posture(root=(0, -0.25, 0), left_foot=(0.2, 0.1, -0.2), right_foot=(-0.15, 0, 0.15))
-    motion = animate(body, interpolate([(0, posture), (1, posture)], np.array([0.5])), Route())
+    motion = animate(body, interpolate([(0, posture), (1, posture)], np.array([0.5])), curvature=0)
     for side, foot in (("Left", posture.left_foot), ("Right", posture.right_foot)):
         hip, knee, ankle = (bone(motion, body, side + name)[0] for name in ("UpLeg", "Leg", "Foot"))
         assert np.allclose(ankle, np.array(foot) * scale + [0, leg.ankle_height, 0], atol=1e-6)
@@ -87,9 +92,7 @@ def test_inverse_kinematics_reaches_the_ankle(body):
 
 @pytest.mark.parametrize("action", ["wave", "squat", "bow", "clap"])
 def test_feet_of_those_who_stand_do_not_move(body, action):
-    rng = np.random.default_rng(5)
-    channels = enliven(perform(action, Style.random(rng), rng, SECONDS), rng, SECONDS)
-    motion = animate(body, channels, Route())
+    motion = animate(body, enliven(performed(action, 5), np.random.default_rng(5), SECONDS), curvature=0)
     for name in ("LeftFoot", "RightFoot", "LeftToeBase", "RightToeBase"):
         assert np.ptp(bone(motion, body, name), axis=0).max() < 1e-6
 
@@ -97,12 +100,11 @@ def test_feet_of_those_who_stand_do_not_move(body, action):
 @pytest.mark.parametrize("curvature", [0.0, 0.5])
 @pytest.mark.parametrize("action", ["walk", "run"])
 def test_a_foot_in_stance_is_planted_and_running_has_a_flight(body, action, curvature):
-    rng = np.random.default_rng(2)
-    channels = perform(action, Style.random(rng), rng, SECONDS)
+    channels = performed(action, 2)
     channels |= {
         name: channels[name] - [channels["root"][0, 0], 0, 0] for name in ("root", "left_foot", "right_foot")
     }
-    motion = animate(body, channels, Route(curvature))
+    motion = animate(body, channels, curvature)
     down = {}
     for side, tilt in (("Left", channels["heels"][:, 0]), ("Right", channels["heels"][:, 1])):
         down[side] = channels[f"{side.lower()}_foot"][:, 1] == 0
@@ -119,8 +121,7 @@ def test_a_foot_in_stance_is_planted_and_running_has_a_flight(body, action, curv
 
 
 def test_running_lifts_knee_and_heel(body):
-    rng = np.random.default_rng(2)
-    motion = animate(body, perform("run", Style.random(rng), rng, SECONDS), Route())
+    motion = animate(body, performed("run", 2), curvature=0)
     hips, knee, ankle = (bone(motion, body, name) for name in ("Hips", "RightLeg", "RightFoot"))
     assert (knee[:, 0] - hips[:, 0]).max() > 0.22  # knee drive
     behind = ankle[:, 0] < hips[:, 0]
@@ -129,9 +130,8 @@ def test_running_lifts_knee_and_heel(body):
 
 
 def test_an_arc_keeps_distances_along_the_way():
-    way = Route(curvature=0.4)
     steps = np.linspace(0, 3, 301)
-    points = way.place(np.stack([steps, 0 * steps, 0 * steps], 1))
+    points = on_arc(np.outer(steps, [1, 0, 0]), curvature=0.4)
     assert np.linalg.norm(np.diff(points, axis=0), axis=1).sum() == pytest.approx(3, rel=1e-4)
     assert points[-1, 2] < 0  # positive curvature turns to the left
 
