@@ -31,8 +31,6 @@ _DAMAGED = (
 )
 
 T = TypeVar("T")
-Place = Callable[[PurePosixPath], Path | None]
-"""From a member's name to where it belongs; None if it is not needed."""
 
 
 @dataclass(frozen=True)
@@ -43,14 +41,18 @@ class Member:
     size: int
     blocks: Iterable[bytes]
 
-
-Choose = Callable[[Member, Path], bool]
-"""Whether a member is written to the path where it belongs."""
-
-
-def not_there(member: Member, target: Path) -> bool:
-    """A member is written if no file of its size is there."""
-    return not target.is_file() or target.stat().st_size != member.size
+    def write(self, target: Path) -> None:
+        """Write it under a temporary name, then rename it. Files are not synced to disk one by one."""
+        target.parent.mkdir(parents=True, exist_ok=True)
+        temporary = target.with_name(f".{os.getpid()}.unpacking")
+        try:
+            with temporary.open("wb") as sink:
+                sink.writelines(self.blocks)
+                if sink.tell() != self.size:
+                    raise ValueError(f"{self.name} ends after {sink.tell():,} of {self.size:,} bytes")
+            temporary.replace(target)
+        finally:
+            temporary.unlink(missing_ok=True)
 
 
 def is_archive(name: str) -> bool:
@@ -81,16 +83,14 @@ def check_reader(name: str) -> None:
         ) from error
 
 
-def unpack(archive: Path, place: Place, choose: Choose = not_there) -> int:
-    """Write the wanted members of an archive, and of the archives in it, to where they belong.
+def unpack(archive: Path, take: Callable[[Member], bool]) -> int:
+    """Offer the members of an archive, and of the archives in it, to be written.
 
-    A member that is there already, in its size, is not written again, so an interrupted unpacking resumes.
     Inner archives are copied out one at a time and removed again.
 
     Args:
         archive: zip, tar or rar.
-        place: decides by a member's name; the paths that it returns must not be made from the name.
-        choose: decides whether a wanted member is written.
+        take: says whether a member is wanted, and may write it, to a path that is not made from its name.
 
     Returns:
         How many wanted members the archive has.
@@ -99,7 +99,7 @@ def unpack(archive: Path, place: Place, choose: Choose = not_there) -> int:
         DatasetError: the archive is damaged, or this kind of archive cannot be read here.
     """
     try:
-        return _unpack(archive, place, choose)
+        return _unpack(archive, take)
     except _DAMAGED as error:
         if no_room(error):
             raise DatasetError(
@@ -128,35 +128,19 @@ def read_members(archive: Path) -> Iterator[Member]:
     return _read_zip(archive) if zipfile.is_zipfile(archive) else _read_tar(archive)
 
 
-def _unpack(archive: Path, place: Place, choose: Choose, depth: int = 0) -> int:
+def _unpack(archive: Path, take: Callable[[Member], bool], depth: int = 0) -> int:
     if depth > _DEEPEST:
         raise ValueError(f"there are more than {_DEEPEST} nested archives")
     count = 0
     for member in read_members(archive):
-        if target := place(member.name):
-            if choose(member, target):
-                _write(member, target)
+        if take(member):
             count += 1
         elif is_archive(member.name.name):
             with tempfile.TemporaryDirectory(dir=archive.parent, prefix=".inner-") as scratch:
                 # Its name is ours: nothing of the member's becomes a path.
-                _write(member, Path(scratch) / "archive")
-                count += _unpack(Path(scratch) / "archive", place, choose, depth + 1)
+                member.write(Path(scratch) / "archive")
+                count += _unpack(Path(scratch) / "archive", take, depth + 1)
     return count
-
-
-def _write(member: Member, target: Path) -> None:
-    """Write a member under a temporary name, then rename it. Files are not synced to disk one by one."""
-    target.parent.mkdir(parents=True, exist_ok=True)
-    temporary = target.with_name(f".{os.getpid()}.unpacking")
-    try:
-        with temporary.open("wb") as sink:
-            sink.writelines(member.blocks)
-            if sink.tell() != member.size:
-                raise ValueError(f"{member.name} ends after {sink.tell():,} of {member.size:,} bytes")
-        temporary.replace(target)
-    finally:
-        temporary.unlink(missing_ok=True)
 
 
 def _read_zip(path: Path) -> Iterator[Member]:

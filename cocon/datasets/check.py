@@ -1,26 +1,39 @@
 """``cocon data check``: a data set's files against its lists, before hours are spent on them."""
 
-import logging
-import sys
+import contextlib
+import json
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
 from cocon.datasets import registry
-from cocon.datasets.findings import find
-from cocon.datasets.manifest import TEST, TRAIN, Facts, Video, write_manifest
+from cocon.datasets.findings import find, named
+from cocon.datasets.manifest import (
+    MISSING,
+    OK,
+    REPAIRED,
+    SKIPPED,
+    TEST,
+    TRAIN,
+    Facts,
+    Video,
+    glance,
+    write_manifest,
+)
+from cocon.datasets.progress import READING, in_processes, progress_of
 from cocon.datasets.splits import evaluated_splits
-from cocon.datasets.video_facts import MISSING, facts_of_all, glance
 from cocon.errors import DatasetError
-from cocon.files import prepare_for_spreadsheets
-from cocon.text.messages import has_bars
+from cocon.files import file_lock, prepare_for_spreadsheets, sha256_of
 from cocon.text.terminal import printable, say
-
-log = logging.getLogger(__name__)
+from cocon.video import VideoError, open_video
 
 #: splits shown side by side; tested groups that are named
 _COLUMNS, _GROUPS = 3, 4
+#: to be increased when the same file gives other facts, so that files checked before are read again
+_VERSION = 2
 
 
 def check(
@@ -42,8 +55,7 @@ def check(
     videos = registry.list_videos(settings)
     output.parent.mkdir(parents=True, exist_ok=True)
     if decode:
-        memory = output.with_name(f".{output.stem}.jsonl")
-        facts = dict(_progress(facts_of_all(videos, memory, processes), len(videos)))
+        facts = facts_of_all(videos, output.with_name(f".{output.stem}.jsonl"), processes)
     else:
         facts = {video.id: glance(video.path) for video in videos}
     write_manifest(output, videos, facts)
@@ -63,7 +75,7 @@ def check(
 def count_table(videos: Sequence[Video], facts: Mapping[str, Facts], splits: Sequence[str]) -> Iterator[str]:
     """Lines of a table: per class, the videos listed and there, and those there by split and role.
 
-    More than three splits have lines of their own below it.
+    More than three splits have lines of their own below it, with the groups that they test.
     """
     there = [video for video in videos if facts[video.id].status != MISSING]
     wide = splits if len(splits) <= _COLUMNS else ()
@@ -80,28 +92,82 @@ def count_table(videos: Sequence[Video], facts: Mapping[str, Facts], splits: Seq
         numbers = f"{sum(listed[each] for each in labels):>6,}  {sum(found[each] for each in labels):>6,}"
         yield "  ".join([f"{name:<{width}}  {numbers}", *(f"{count:>8,}" for count in counts)])
     if not wide:
-        yield from _split_table(there, splits)
+        yield ""
+        yield "split   train    test  groups that are tested"
+        for split in splits:
+            count = Counter(video.splits.get(split) for video in there)
+            groups = sorted({video.group for video in there if video.splits.get(split) == TEST})
+            yield f"{split:<6}  {count[TRAIN]:>5,}   {count[TEST]:>5,}  {printable(named(groups, _GROUPS))}"
 
 
-def _split_table(videos: Sequence[Video], splits: Sequence[str]) -> Iterator[str]:
-    """Per split, the videos that train and test, and the groups that it tests."""
-    yield ""
-    yield "split   train    test  groups that are tested"
-    for split in splits:
-        roles = Counter(video.splits.get(split) for video in videos)
-        groups = sorted({video.group for video in videos if video.splits.get(split) == TEST})
-        named = ", ".join(groups[:_GROUPS]) + (f" and {len(groups) - _GROUPS} more" * (len(groups) > _GROUPS))
-        yield f"{split:<6}  {roles[TRAIN]:>5,}   {roles[TEST]:>5,}  {printable(named)}"
+def facts_of(path: Path) -> Facts:
+    """Decode every frame of the first video stream and read every byte.
+
+    The status is "missing", or what the extraction will write into the video's row: "ok",
+    "repaired: <what is missing>", or "skipped: <why there is not one frame>".
+    """
+    facts = glance(path)
+    if facts.status:
+        return facts
+    frames, fps = 0, 0.0
+    try:
+        with open_video(path) as video:
+            video.skim()
+            frames, fps = video.frames, video.fps
+            status = f"{REPAIRED}: {video.reason}" if video.reason else OK
+    except VideoError as error:
+        status = f"{SKIPPED}: {error.message}"
+    checksum = ""
+    with contextlib.suppress(OSError):  # the status then records it
+        checksum = sha256_of(path)
+    return Facts(frames, round(fps, 3), facts.size, facts.modified, checksum, status)
 
 
-def _progress(items: Iterable[tuple[str, Facts]], total: int) -> Iterator[tuple[str, Facts]]:
-    """Pass items on; a bar on a terminal, about ten lines elsewhere."""
-    if has_bars():
-        from tqdm import tqdm
+def facts_of_all(videos: Sequence[Video], memory: Path, processes: int) -> dict[str, Facts]:
+    """Read the files of many videos, in parallel; returns their facts by id.
 
-        yield from tqdm(items, "reading videos", total, unit=" videos", file=sys.stderr)
-        return
-    for number, item in enumerate(items, start=1):
-        if number == total or number % max(total // 10, 1) == 0:
-            log.info("read %s of %s videos", f"{number:,}", f"{total:,}")
-        yield item
+    Args:
+        videos: in any order.
+        memory: a file of facts that are already known; a video file that did not change since is not read
+            again, so a killed check resumes.
+        processes: files read at the same time.
+    """
+    with (
+        file_lock(memory.with_name(f"{memory.name}.lock")),
+        memory.open("a", encoding="utf-8", errors="surrogateescape") as handle,
+    ):
+        known = _recall(memory)
+        keys = {video.id: _key(video.path) for video in videos}
+        found = {name: known[key] for name, key in keys.items() if key in known}
+        waiting = [video for video in videos if video.id not in found]
+        read = chain(list(found.items()), in_processes(_read, waiting, processes))
+        for name, facts in progress_of(read, len(videos), len(videos), READING):
+            found[name] = facts
+            if keys[name] and keys[name] not in known:
+                handle.write("\n" + json.dumps({"key": keys[name]} | asdict(facts)))
+                handle.flush()
+    return found
+
+
+def _read(video: Video) -> tuple[str, Facts]:
+    return video.id, facts_of(video.path)
+
+
+def _key(path: Path) -> str:
+    """Identifies a file and its state, and how it was checked; empty if there is none."""
+    try:
+        state = path.stat()
+    except OSError:
+        return ""
+    return f"{_VERSION}|{path}|{state.st_size}|{state.st_mtime_ns}"
+
+
+def _recall(memory: Path) -> dict[str, Facts]:
+    known = {}
+    for line in memory.read_text(encoding="utf-8", errors="surrogateescape").splitlines():
+        with contextlib.suppress(json.JSONDecodeError):  # the last line of a killed run
+            row = json.loads(line)
+            key = row.pop("key")
+            # older versions did not store the time; the key ends with it
+            known[key] = Facts(**{"modified": int(key.rpartition("|")[2]), **row})
+    return known

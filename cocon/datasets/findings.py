@@ -1,26 +1,30 @@
-"""What is wrong with the files of a data set, one sentence for each kind of fault."""
+"""What is wrong with the lists and files of a data set, one sentence for each kind of fault."""
 
 import contextlib
+import logging
 import math
 import os
 import unicodedata
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
+from itertools import pairwise
+from operator import attrgetter
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
-from cocon.datasets import registry
-from cocon.datasets.list_checks import same_files, with_likely_file
-from cocon.datasets.manifest import TEST, TRAIN, Facts, Video, splits_of
-from cocon.datasets.source import Official
-from cocon.datasets.splits import evaluated_splits, pretraining_splits, pretraining_videos
-from cocon.datasets.video_facts import MISSING, REPAIRED, SKIPPED
+from cocon.datasets.manifest import MISSING, REPAIRED, SKIPPED, TEST, TRAIN, Facts, Video, splits_of
+from cocon.datasets.published import Official, archive_folder
+from cocon.datasets.registry import source
+from cocon.datasets.splits import check_labels, evaluated_splits, pretraining_splits, pretraining_videos
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
-from cocon.text.words import look_alike
+from cocon.text.words import from_latin_1, look_alike
 from cocon.video.decoder import share_kept
+
+log = logging.getLogger(__name__)
+T = TypeVar("T")
 
 #: as many examples stand in a sentence
 _EXAMPLES = 3
@@ -39,6 +43,37 @@ class Finding:
     serious: bool = True
 
 
+def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_fraction: float) -> None:
+    """Check, before anything runs, that enough files exist, and that no video is trained on and tested.
+
+    A public data set may lack what it is known to lack, any other ``max_failed_fraction`` of its videos. What
+    is odd about the lists is logged as a warning.
+
+    Args:
+        name: of the data set in the configuration.
+        settings: its section.
+        videos: those of its lists.
+        max_failed_fraction: of the extraction.
+
+    Raises:
+        DatasetError: with the first files that are missing, or that are in train and test.
+    """
+    known = source(settings.kind)
+    odd = [finding.sentence for finding in (*against_official(videos, known.official), *_spellings(videos))]
+    if odd:
+        log.warning(f"data set '{name}': {'; '.join(odd)}")
+    missing = without_file(videos)
+    if len(missing) > max(max_failed_fraction, known.official.may_lack) * len(videos):
+        examples = "\n".join(f"    {_with_likely_file(video.path)}" for video in missing[:_EXAMPLES])
+        archives = archive_folder(settings) if hasattr(settings, "archives") else ""
+        raise DatasetError(
+            f"{len(missing):,} of {len(videos):,} videos are missing, the first of them:\n{examples}",
+            known.advice.format(name=name, videos=settings.videos, archives=archives),
+        )
+    for leak in _leaks(_same_files(videos)) if settings.own else ():
+        raise DatasetError(leak.sentence, "leave out one of each pair")
+
+
 def find(
     settings: Any, videos: Sequence[Video], facts: Mapping[str, Facts], min_frames: int, fps: float = 0
 ) -> Iterator[Finding]:
@@ -51,30 +86,26 @@ def find(
         min_frames: a shorter video is reported.
         fps: frames per second that are stored, and so counted; 0: all.
     """
-    published = registry.source(settings.kind).official
+    published = source(settings.kind).official
     yield from against_official(videos, published)
-    yield from labels(settings, videos)
-    yield from spellings(videos)
+    yield from _labels(settings, videos)
+    yield from _spellings(videos)
     if settings.own:
-        yield from pretrained(settings, videos)
-        yield from divided_groups(settings, videos)
+        yield from _pretrained(settings, videos)
+        yield from _divided_groups(settings, videos)
     if getattr(settings, "folds", None):
-        yield from untested_classes(settings, videos)
-    yield from unusable(videos, facts, published.may_lack)
-    by_content = defaultdict(list)
-    for video in videos:
-        if facts[video.id].checksum:
-            by_content[facts[video.id].checksum].append(video)
-    twins = [group for group in by_content.values() if len(group) > 1] or same_files(videos)
-    yield from leaks(twins)
-    yield from several_names(twins)
+        yield from _untested_classes(settings, videos)
+    yield from _unusable(videos, facts, published.may_lack)
+    twins = _alike(videos, lambda video: facts[video.id].checksum) or _same_files(videos)
+    yield from _leaks(twins)
+    yield from _several_names(twins)
     stored = {name: math.ceil(of.frames * share_kept(of.fps, fps)) for name, of in facts.items()}
     if short := [video for video in videos if 0 < stored[video.id] < min_frames]:
-        named = _named(f"{video.id} ({stored[video.id]})" for video in short)
+        which = named(f"{video.id} ({stored[video.id]})" for video in short)
         rate = f" at {fps:g} a second" if fps else ""
-        yield Finding(f"{_count(short)} fewer than {min_frames} frames{rate}: {named}", serious=False)
+        yield Finding(f"{_count(short)} fewer than {min_frames} frames{rate}: {which}", serious=False)
     folder = settings.root / "videos" if settings.rendered else settings.videos
-    yield from in_the_folder(videos, folder)
+    yield from _in_the_folder(videos, folder)
 
 
 def against_official(videos: Sequence[Video], official: Official) -> Iterator[Finding]:
@@ -95,27 +126,24 @@ def against_official(videos: Sequence[Video], official: Official) -> Iterator[Fi
         odd = [each for each in labels if (counted[each, TRAIN], counted[each, TEST]) != official.per_class]
         if official.per_class and odd:
             train, test = official.per_class
-            yield Finding(f"split {split} has not {train} train and {test} test videos of {_named(odd)}")
+            yield Finding(f"split {split} has not {train} train and {test} test videos of {named(odd)}")
 
 
-def labels(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
+def _labels(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """What is missing for an evaluation; without any label, the data set is meant for pretraining."""
     if not any(video.label for video in videos):
         yield Finding("no video has a label: the data set can be pretrained on, not evaluated", serious=False)
         return
     try:
-        registry.check_labels(settings, videos)
+        check_labels(settings, videos)
     except DatasetError as error:
         yield Finding(f"{error.message}; {error.hint}")
 
 
-def spellings(videos: Sequence[Video]) -> Iterator[Finding]:
+def _spellings(videos: Sequence[Video]) -> Iterator[Finding]:
     """Labels that look like one class, or like text in the wrong encoding."""
-    alike = defaultdict(list)
-    for label in sorted({video.label for video in videos if video.label}):
-        alike[look_alike(label)].append(label)
-        if label.isascii():
-            continue
+    labels = sorted({video.label for video in videos if video.label})
+    for label in (label for label in labels if not label.isascii()):
         with contextlib.suppress(UnicodeError):
             meant = label.encode("cp1252").decode()
             yield Finding(
@@ -123,12 +151,11 @@ def spellings(videos: Sequence[Video]) -> Iterator[Finding]:
             )
         if "\N{REPLACEMENT CHARACTER}" in label:
             yield Finding(f"the label '{label}' has lost letters by a wrong encoding", serious=False)
-    several = [" = ".join(map(repr, labels)) for labels in alike.values() if len(labels) > 1]
-    if several:
-        yield Finding(f"classes may be one in several spellings: {_named(several)}")
+    if several := [" = ".join(map(repr, group)) for group in _alike(labels, look_alike)]:
+        yield Finding(f"classes may be one in several spellings: {named(several)}")
 
 
-def pretrained(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
+def _pretrained(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Whether there are videos to pretrain on, by ``pretrain_split``."""
     for split in () if settings.pretrain_on else pretraining_splits(settings, videos):
         try:
@@ -137,22 +164,21 @@ def pretrained(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
             yield Finding(f"pretrain_split: {error.message}; {error.hint}")
 
 
-def divided_groups(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
+def _divided_groups(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Groups with videos on both sides of a split: the same person or scene is trained on and tested."""
     for split in evaluated_splits(settings, videos):
         trained = Counter(video.group for video in videos if video.splits.get(split) == TRAIN)
         tested = Counter(video.group for video in videos if video.splits.get(split) == TEST)
-        both = sorted(trained.keys() & tested.keys())
-        if both:
-            named = _named(f"'{group}' ({trained[group]} train, {tested[group]} test)" for group in both)
+        if both := sorted(trained.keys() & tested.keys()):
+            which = named(f"'{group}' ({trained[group]} train, {tested[group]} test)" for group in both)
             yield Finding(
                 f"split {split}: {len(both):,} group{'s are' if len(both) > 1 else ' is'} in train and test, "
-                f"{named}",
+                f"{which}",
                 serious=False,
             )
 
 
-def untested_classes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
+def _untested_classes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Folds that test some of the classes only: their accuracies cannot be compared with those of others."""
     labels = {video.label for video in videos if TEST in video.splits.values()}
     lacking = []
@@ -162,28 +188,28 @@ def untested_classes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding
             lacking.append(f"{split} ({len(tested)} of {len(labels)})")
     if lacking:
         count = f"{len(lacking):,} fold{'s do' if len(lacking) > 1 else ' does'}"
-        yield Finding(f"{count} not test every class: {_named(lacking)}", serious=False)
+        yield Finding(f"{count} not test every class: {named(lacking)}", serious=False)
 
 
-def unusable(videos: Sequence[Video], facts: Mapping[str, Facts], may_lack: float) -> Iterator[Finding]:
+def _unusable(videos: Sequence[Video], facts: Mapping[str, Facts], may_lack: float) -> Iterator[Finding]:
     """Videos without a file, or with one that cannot be decoded, or not whole."""
     missing = [video for video in videos if facts[video.id].status == MISSING]
     if missing:
         names = [str(video.path) for video in missing]
-        names[:_EXAMPLES] = [with_likely_file(video.path) for video in missing[:_EXAMPLES]]
+        names[:_EXAMPLES] = [_with_likely_file(video.path) for video in missing[:_EXAMPLES]]
         yield Finding(
-            f"{_count(missing)} no file: {_named(names)}", serious=len(missing) > may_lack * len(videos)
+            f"{_count(missing)} no file: {named(names)}", serious=len(missing) > may_lack * len(videos)
         )
     for word in (SKIPPED, REPAIRED):
         bad = [video for video in videos if facts[video.id].status.startswith(word)]
         if bad:
-            reasons = _named(f"{v.path} ({facts[v.id].status.partition(': ')[2]})" for v in bad)
+            reasons = named(f"{v.path} ({facts[v.id].status.partition(': ')[2]})" for v in bad)
             yield Finding(
                 f"{len(bad):,} video{'s' if len(bad) > 1 else ''} will be {word}: {reasons}", word == SKIPPED
             )
 
 
-def leaks(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
+def _leaks(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
     """Splits that train on a video and test it.
 
     Args:
@@ -196,20 +222,20 @@ def leaks(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
             if TRAIN in first and TEST in first:
                 found.append(f"{first[TRAIN]} (train) is {first[TEST]} (test)")
         if found:
-            yield Finding(f"split {split} leaks: the same content is in train and test, {_named(found)}")
+            yield Finding(f"split {split} leaks: the same content is in train and test, {named(found)}")
 
 
-def several_names(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
+def _several_names(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
     """Videos with the same content that leak nothing; worst where they have two labels."""
-    rest = [group for group in twins if not any(leaks([group]))]
+    rest = [group for group in twins if not any(_leaks([group]))]
     if rest:
-        named = _named(" = ".join(video.id for video in group) for group in rest)
+        which = named(" = ".join(video.id for video in group) for group in rest)
         torn = any(len({video.label for video in group}) > 1 for group in rest)
         also = ", some of them under two labels" if torn else ""
-        yield Finding(f"the same content has several names{also}: {named}", serious=torn)
+        yield Finding(f"the same content has several names{also}: {which}", serious=torn)
 
 
-def in_the_folder(videos: Sequence[Video], folder: Path) -> Iterator[Finding]:
+def _in_the_folder(videos: Sequence[Video], folder: Path) -> Iterator[Finding]:
     """Files in the folder of another class, and files that no list names."""
     by_name: dict[str, list[Video]] = defaultdict(list)
     for video in videos:
@@ -235,9 +261,9 @@ def in_the_folder(videos: Sequence[Video], folder: Path) -> Iterator[Finding]:
             elif not there and name.lower().endswith(VIDEO_SUFFIXES):
                 unlisted.append(path)
     if misplaced:
-        yield Finding(f"{len(misplaced):,} in the folder of another class: {_named(sorted(misplaced))}")
+        yield Finding(f"{len(misplaced):,} in the folder of another class: {named(sorted(misplaced))}")
     if unlisted:
-        yield Finding(f"{len(unlisted):,} files are in no list: {_named(sorted(unlisted))}", serious=False)
+        yield Finding(f"{len(unlisted):,} files are in no list: {named(sorted(unlisted))}", serious=False)
 
 
 def _plain(label: str) -> str:
@@ -248,7 +274,96 @@ def _count(videos: Sequence[object]) -> str:
     return f"{len(videos):,} video{'s have' if len(videos) > 1 else ' has'}"
 
 
-def _named(examples: Iterable[str]) -> str:
+def named(examples: Iterable[str], most: int = _EXAMPLES) -> str:
+    """The first examples, and how many more there are."""
     found = list(examples)
-    more = f" and {len(found) - _EXAMPLES:,} more" if len(found) > _EXAMPLES else ""
-    return ", ".join(found[:_EXAMPLES]) + more
+    return ", ".join(found[:most]) + (f" and {len(found) - most:,} more" if len(found) > most else "")
+
+
+def _with_likely_file(path: Path) -> str:
+    """A path without a file, and the file that may be meant: of another suffix, or written otherwise."""
+    folder, parts = path.parent, path.parts
+    if folder.is_dir():
+        near = [other for other in _entries(folder) if _folded(other.stem) == _folded(path.stem)]
+        return (
+            f"{path} (there is {near[0].name}{_difference(near[0].stem, path.stem)})" if near else str(path)
+        )
+    # A table may have the name of the folder of videos in front of every path.
+    twice = [number for number, pair in enumerate(pairwise(parts)) if pair[0] == pair[1]]
+    for other in (Path(*parts[:number], *parts[number + 1 :]) for number in twice):
+        if other.is_file():
+            return f"{path} (there is {other})"
+    for other in _entries(folder.parent):
+        if _folded(other.name) == _folded(folder.name):
+            return f"{path} (there is the folder {other}{_difference(other.name, folder.name)})"
+    return str(path)
+
+
+def _folded(name: str) -> str:
+    """What two names have in common that differ in capitals, Unicode form or encoding only."""
+    return unicodedata.normalize("NFC", from_latin_1(name)).casefold()
+
+
+def _difference(there: str, wanted: str) -> str:
+    """How two names differ that look the same; empty if it can be seen."""
+    if there == wanted:
+        return ""
+    if (from_latin_1(there), from_latin_1(wanted)) != (there, wanted):
+        return ", in another encoding: write both in UTF-8"
+    if unicodedata.normalize("NFC", there) == unicodedata.normalize("NFC", wanted):
+        form = "NFC" if unicodedata.is_normalized("NFC", there) else "NFD"
+        return f", which looks the same: its letters are written in the Unicode form {form}"
+    return ""
+
+
+def _entries(folder: Path) -> list[Path]:
+    return sorted(folder.iterdir()) if folder.is_dir() else []
+
+
+def without_file(videos: Sequence[Video]) -> list[Video]:
+    """Those whose file is missing."""
+    there = _files_of(videos)
+    return [video for video in videos if video.id not in there]
+
+
+def _same_files(videos: Sequence[Video]) -> list[list[Video]]:
+    """Videos that are one file under several paths, by links or as ``a/../a/b.mp4``."""
+    inodes = _files_of(videos)
+    several = {inode for inode, count in Counter(inodes.values()).items() if count > 1}
+    suspects = [video for video in videos if inodes.get(video.id) in several]  # perhaps on two disks
+    return _alike(suspects, lambda video: attrgetter("st_dev", "st_ino")(os.stat(video.location)))
+
+
+def _alike(items: Iterable[T], key: Callable[[T], Hashable]) -> list[list[T]]:
+    """The groups of several items with one key; items with an empty key are in none."""
+    groups = defaultdict(list)
+    for item in items:
+        groups[key(item)].append(item)
+    return [group for value, group in groups.items() if value and len(group) > 1]
+
+
+def _files_of(videos: Sequence[Video]) -> dict[str, int]:
+    """The inodes of those that have a file, by id.
+
+    Every folder is read once: over a network that is far faster than a look at every file.
+    """
+    files_in = cache(_files_in)
+    found = {}
+    for video in videos:
+        folder, name = os.path.split(video.location)
+        if (inode := files_in(folder or os.curdir).get(name)) is not None:
+            found[video.id] = inode
+    return found
+
+
+def _files_in(folder: str) -> dict[str, int]:
+    """The inodes of files, or of the files that links lead to, by name."""
+    found = {}
+    with contextlib.suppress(OSError, ValueError), os.scandir(folder) as entries:
+        for entry in entries:
+            try:
+                if entry.is_file():
+                    found[entry.name] = entry.stat().st_ino if entry.is_symlink() else entry.inode()
+            except OSError:  # a link that leads to itself
+                continue
+    return found

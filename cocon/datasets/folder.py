@@ -15,7 +15,7 @@ from pathlib import Path, PurePosixPath
 from cocon.config.schema import FolderDataset
 from cocon.datasets.folder_table import table_from_folder
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
-from cocon.datasets.source import Source
+from cocon.datasets.registry import Source
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
@@ -135,7 +135,8 @@ def _columns_of_splits(settings: FolderDataset, columns: Sequence[str]) -> dict[
     Raises:
         DatasetError: splits defined in two ways, or columns that are not counted from split_1 on.
     """
-    found = {number: column for column in columns if (number := _split_number(column))}
+    numbered = [column for column in columns if _split_number(column)]
+    found = {_split_number(column): column for column in numbered}
     if not found:
         return {"1": "split"}
     table, first = settings.table, min(found.values())
@@ -148,7 +149,7 @@ def _columns_of_splits(settings: FolderDataset, columns: Sequence[str]) -> dict[
         raise DatasetError(
             f"{table} has the columns 'split' and '{first}'", "rename 'split', or delete one of them"
         )
-    if len(found) < sum(1 for column in columns if _split_number(column)):
+    if len(found) < len(numbered):
         raise DatasetError(
             f"{table} has two columns of one split: {', '.join(columns)}", "delete one of them"
         )

@@ -18,10 +18,9 @@ from functools import partial
 from pathlib import Path, PurePath, PurePosixPath
 from typing import Any
 
-from cocon.datasets.archives import Member, Place, check_reader, is_archive, not_there, unpack
-from cocon.datasets.availability import archive_folder
+from cocon.datasets.archives import Member, check_reader, is_archive, unpack
+from cocon.datasets.published import Archive, Download, Part, archive_folder
 from cocon.datasets.registry import SOURCES, source
-from cocon.datasets.source import Archive, Download, Part
 from cocon.errors import AssetError, DatasetError
 from cocon.files import atomic_path, file_lock, read_json, write_json
 from cocon.files.download import bytes_in, download, partial_path
@@ -29,6 +28,8 @@ from cocon.files.download import bytes_in, download, partial_path
 log = logging.getLogger(__name__)
 
 _BLOCK = 1 << 20
+Place = Callable[[str], Path | None]
+"""From the name of a file, without any folder, to where it belongs; None if it is not needed."""
 
 
 def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[str, Any]:
@@ -79,7 +80,7 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
 def _take_published(settings: Any, published: Download, store: Path, keep: bool) -> list[dict[str, Any]]:
     """Lists first: they decide what is wanted of the archives."""
     lists = _Taking(_list_place(settings, published))
-    receipts = [_receive(part, store, lists, keep) for part in published.lists]
+    receipts = [_receive((archive,), store, lists, keep) for archive in published.lists]
     parts = published.parts(lambda archive: _obtain((archive,), store)[0])
     videos = _Taking(_video_place(settings), published.is_replacement)
     receipts += [_receive(part, store, videos, keep) for part in parts]
@@ -119,7 +120,7 @@ def _files(path: Path) -> Iterator[Path]:
 
 
 def _list_place(settings: Any, published: Download) -> Place:
-    return lambda name: settings.lists / name.name if published.list_name.fullmatch(name.name) else None
+    return lambda name: settings.lists / name if published.list_name.fullmatch(name) else None
 
 
 def _video_place(settings: Any) -> Place:
@@ -128,7 +129,7 @@ def _video_place(settings: Any) -> Place:
     alike: dict[str, Path | None] = {}
     for name, path in wanted.items():
         alike[name.lower()] = None if name.lower() in alike else path
-    return lambda name: wanted.get(name.name) or alike.get(name.name.lower())
+    return lambda name: wanted.get(name) or alike.get(name.lower())
 
 
 def _receive(part: Part, store: Path, taking: _Taking, keep: bool) -> dict[str, Any]:
@@ -223,7 +224,7 @@ class _Taking:
 
     def is_elsewhere(self, path: Path) -> bool:
         """Whether a file does not lie where it belongs."""
-        target = self._place(PurePosixPath(path.name))
+        target = self._place(path.name)
         return target is None or not target.exists() or not target.samefile(path)
 
     def take(self, path: Path, known_as: PurePath) -> int:
@@ -234,18 +235,15 @@ class _Taking:
             known_as: the part of its path that identifies the file.
         """
         if is_archive(path.name):
-            return unpack(path, self._place, lambda member, to: self._choose(member, to, path, known_as))
-        target = self._place(PurePosixPath(path.name))
-        if target is None:
-            return 0
+            return unpack(path, partial(self._offer, path, known_as))
         member = Member(PurePosixPath(path.name), path.stat().st_size, _blocks(path))
-        if self._choose(member, target, path, known_as) and self.is_elsewhere(path):
-            with atomic_path(target) as temporary:
-                shutil.copyfile(path, temporary)
-        return 1
+        return int(self._offer(path, known_as, member))
 
-    def _choose(self, member: Member, target: Path, path: Path, known_as: PurePath) -> bool:
-        """Whether a member of an archive, or a file, is to be written."""
+    def _offer(self, path: Path, known_as: PurePath, member: Member) -> bool:
+        """Take a member of an archive, or a file, unless it is there; returns whether it is wanted."""
+        target = self._place(member.name.name)
+        if target is None:
+            return False
         is_part = is_archive(path.name)
         replaces = self._is_replacement(known_as) or (is_part and self._is_replacement(member.name))
         source = f"{member.name} of {path}" if is_part else str(path)
@@ -253,12 +251,17 @@ class _Taking:
         if before is None or (replaces and not before[0]):
             self._taken[target] = replaces, source, is_part
             self.conflicts.pop(target, None)
-            return replaces or not is_part or not_there(member, target)
-        if before[0] == replaces and not _same(member, target):
+            # A member that is there in its size is not written again, so an interrupted unpacking resumes.
+            if is_part and (replaces or not target.is_file() or target.stat().st_size != member.size):
+                member.write(target)
+            elif not is_part and self.is_elsewhere(path):
+                with atomic_path(target) as temporary:
+                    shutil.copyfile(path, temporary)
+        elif before[0] == replaces and not _same(member, target):
             self.conflicts.setdefault(
                 target, f"{before[1]} ({target.stat().st_size:,} bytes) and {source} ({member.size:,} bytes)"
             )
-        return False
+        return True
 
 
 def _blocks(path: Path) -> Iterator[bytes]:

@@ -27,6 +27,7 @@ _NO_ROLE = ("none", "unused")
 #: what may follow the word: "test set", "train_data"
 _ENDINGS = ("set", "data", "split", "videos")
 _PREFIX = "split_"
+OK, REPAIRED, SKIPPED, MISSING = "ok", "repaired", "skipped", "missing"
 
 
 @dataclass(slots=True, eq=False)
@@ -90,6 +91,19 @@ _READ = ("id", "path", "label", "group", "size", "modified", "checksum", "status
 COLUMNS: dict[str, tuple[str, ...]] = dict.fromkeys((*_HEAD, "group", *_FACTS), ())
 
 
+def glance(path: Path) -> Facts:
+    """The facts of a file from its folder entry, without opening it."""
+    from cocon.video import VideoError, VideoMissingError, check_file  # who only reads a table needs no PyAV
+
+    try:
+        size = check_file(path)
+    except VideoMissingError:
+        return Facts(status=MISSING)
+    except VideoError as error:
+        return Facts(status=f"{SKIPPED}: {error.message}")
+    return Facts(size=size, modified=FileState.of(path).modified)
+
+
 def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Facts] | None = None) -> None:
     """Write the table: id, path, label, split_1, split_2, ..., group, and the facts by id as far as known."""
     names = splits_of(videos)
@@ -126,7 +140,7 @@ def read_manifest(path: Path) -> list[Video]:
                 raise DatasetError(f"{path}, line {line}: the columns id and path must not be empty")
             roles = {name: row[number] for name, number in splits}
             source = _source(size, modified, checksum)
-            there = False if status == "missing" else bool(size) or None
+            there = False if status == MISSING else bool(size) or None
             videos.append(Video(video_id, location, label, group, roles, source, there))
     return videos
 

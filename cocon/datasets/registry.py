@@ -4,13 +4,15 @@ A new kind is a module with its ``SOURCE``, a line here, and a class in the sche
 """
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable
+from dataclasses import dataclass, field
 from pkgutil import resolve_name
 from typing import Any
 
-from cocon.datasets.manifest import TEST, TRAIN, VALIDATION, Video, no_collection, videos_of
-from cocon.datasets.source import Source
-from cocon.datasets.splits import evaluated_splits, tested_instead
+from cocon.datasets.manifest import VALIDATION, Video, no_collection
+from cocon.datasets.published import Download, Official
+from cocon.datasets.splits import check_labels as check_labels  # SHIM
+from cocon.datasets.splits import with_validation_tested
 from cocon.errors import DatasetError
 
 SOURCES = {
@@ -23,6 +25,26 @@ SOURCES = {
 
 #: so many may be more than the videos: a short list of a large data set, to try it
 FEW_SHARDS = 100
+
+
+@dataclass(frozen=True)
+class Source:
+    """A kind of data set.
+
+    Attributes:
+        title: its name in text.
+        list_videos: all videos of the official lists (or of the table), from the section of the
+            configuration, whether their files exist or not.
+        advice: what to do when videos are missing, with the fields name, videos and archives.
+        official: the authors' figures.
+        download: how to download it; None: it cannot be downloaded.
+    """
+
+    title: str
+    list_videos: Callable[[Any], list[Video]]
+    advice: str = ""
+    official: Official = field(default_factory=Official)
+    download: Download | None = None
 
 
 def source(kind: str) -> Source:
@@ -41,94 +63,20 @@ def list_videos(settings: Any) -> list[Video]:
             or no validation videos to evaluate on, with what to do about it.
     """
     with no_collection():
-        videos: Sequence[Video] = source(settings.kind).list_videos(settings)
-    _check_ids(videos)
+        videos = source(settings.kind).list_videos(settings)
+    if not videos:
+        raise DatasetError("the data set has no videos", "add rows to its table, or files to its folder")
+    for video_id, count in Counter(video.id for video in videos).items():
+        if count > 1:  # as a.mp4 and a.avi
+            paths = ", ".join(str(video.path) for video in videos if video.id == video_id)
+            raise DatasetError(
+                f"{count} videos have the id '{video_id}': {paths}", "rename or remove all but one of them"
+            )
     if settings.shards > max(len(videos), FEW_SHARDS):
         raise DatasetError(
             f"{settings.shards:,} shards for {len(videos):,} video{'s' * (len(videos) > 1)}: most are empty",
             f"set shards to {1 + len(videos) // 300}",
         )
     if settings.evaluate_on == VALIDATION:
-        videos = tested_instead(videos, VALIDATION)
+        videos = with_validation_tested(videos)
     return sorted(videos, key=lambda video: video.id)
-
-
-def check_labels(settings: Any, videos: Sequence[Video]) -> None:
-    """What an evaluation needs, and pretraining does not: labels in every split that is evaluated.
-
-    Args:
-        settings: section of the data set.
-        videos: those of its lists.
-
-    Raises:
-        DatasetError: a split is not there, has no labelled training or test video, or one class lacks either,
-            or is in some splits only. In a fold, a class may lack test videos.
-    """
-    folds = bool(getattr(settings, "folds", None))
-    splits = evaluated_splits(settings, videos)
-    for split in splits:
-        _check_classes(videos, split, folds=folds)
-    if not folds:
-        _check_same_classes(videos, splits)
-
-
-def _check_ids(videos: Sequence[Video]) -> None:
-    """Two videos must not have the same id (``a.mp4`` and ``a.avi`` do)."""
-    if not videos:
-        raise DatasetError("the data set has no videos", "add rows to its table, or files to its folder")
-    for video_id, count in Counter(video.id for video in videos).items():
-        if count > 1:
-            paths = ", ".join(str(video.path) for video in videos if video.id == video_id)
-            raise DatasetError(
-                f"{count} videos have the id '{video_id}': {paths}", "rename or remove all but one of them"
-            )
-
-
-def _check_classes(videos: Sequence[Video], split: str, *, folds: bool) -> None:
-    """Every class must have a video to learn from and one to be tested on.
-
-    Args:
-        videos: those of the lists.
-        split: name of the split.
-        folds: it is one fold of several: it need not test every class, another one does.
-    """
-    learned = Counter(video.label for video in videos_of(videos, split, TRAIN, labelled=True))
-    tested = Counter(video.label for video in videos_of(videos, split, TEST, labelled=True))
-    if not learned or not tested:
-        role = TEST if learned else TRAIN
-        hint = "give some videos a label and the split value 'train', and others 'test'"
-        if role == TEST and videos_of(videos, split, VALIDATION, labelled=True):
-            hint = "set 'evaluate_on: validation' of this data set, or write 'test' in place of 'validation'"
-        raise DatasetError(f"split '{split}' has no labelled {role} video", hint)
-    for label in sorted(learned.keys() | tested.keys()):
-        if folds and tested[label] and not learned[label]:
-            raise DatasetError(
-                f"fold '{split}' tests all videos of the class '{label}' ({tested[label]}), none is left to "
-                "train on",
-                "a class needs videos of two groups at least: add some, or empty its label to use it for "
-                "pretraining only",
-            )
-        if not folds and not (learned[label] and tested[label]):
-            have, lack = (TRAIN, TEST) if learned[label] else (TEST, TRAIN)
-            count = learned[label] + tested[label]
-            raise DatasetError(
-                f"class '{label}' has {count} {have} video{'s' * (count > 1)} and no {lack} video "
-                f"in split '{split}'",
-                f"add a {lack} video of this class, or empty its label to use it for pretraining only",
-            )
-
-
-def _check_same_classes(videos: Sequence[Video], splits: Sequence[str]) -> None:
-    """Every split must test the same classes: otherwise their accuracies cannot be averaged."""
-    tested = {
-        split: {video.label for video in videos_of(videos, split, TEST, labelled=True)} for split in splits
-    }
-    for label in sorted(set().union(*tested.values())):
-        lacking = [split for split in splits if label not in tested[split]]
-        if lacking:
-            raise DatasetError(
-                f"class '{label}' is tested in split '{next(s for s in splits if s not in lacking)}' and not "
-                f"in split '{lacking[0]}'",
-                "give some of its videos the values 'train' and 'test' there, or leave the split out of "
-                "'splits:'",
-            )

@@ -1,12 +1,12 @@
-"""Splits: which are evaluated, which videos encoders are pretrained on, and folds for cross-validation."""
+"""Splits: which are evaluated and whether they can be, what encoders are pretrained on, and folds."""
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
 from cocon.config.schema import ALL, COMMON, EACH
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of, videos_of
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, splits_of, videos_of
 from cocon.errors import DatasetError
 
 #: in place of a split: takes part in any of them
@@ -60,20 +60,20 @@ def role_in(video: Video, split: str) -> str:
     return video.splits.get(split, UNUSED)
 
 
-def tested_instead(videos: Sequence[Video], role: str) -> list[Video]:
-    """The same videos; those with another role are tested, and the test videos have no role.
+def with_validation_tested(videos: Sequence[Video]) -> list[Video]:
+    """The same videos; the validation videos are tested, and the test videos have no role.
 
     Raises:
-        DatasetError: a split has no video with that role.
+        DatasetError: a split has no validation video.
     """
     for split in splits_of(videos):
-        if not videos_of(videos, split, role, labelled=True):
+        if not videos_of(videos, split, VALIDATION, labelled=True):
             raise DatasetError(
-                f"split '{split}' has no labelled {role} video, and evaluate_on is '{role}'",
-                f"give some videos the role '{role}' (of the demo: set {role}_subjects), or leave "
+                f"split '{split}' has no labelled validation video, and evaluate_on is 'validation'",
+                "give some videos the role 'validation' (of the demo: set validation_subjects), or leave "
                 "evaluate_on out",
             )
-    new = {role: TEST, TEST: UNUSED}
+    new = {VALIDATION: TEST, TEST: UNUSED}
     return [
         replace(video, splits={name: new.get(own, own) for name, own in video.splits.items()})
         for video in videos
@@ -150,7 +150,67 @@ def seen_in_pretraining(
     return found
 
 
-def divide(classes_of: Mapping[str, Sequence[str]], count: int) -> list[set[str]]:
+def check_labels(settings: Any, videos: Sequence[Video]) -> None:
+    """What an evaluation needs, and pretraining does not: labels in every split that is evaluated.
+
+    Args:
+        settings: section of the data set.
+        videos: those of its lists.
+
+    Raises:
+        DatasetError: a split is not there, has no labelled training or test video, or one class lacks either,
+            or is in some splits only. In a fold, a class may lack test videos.
+    """
+    folds = bool(getattr(settings, "folds", None))
+    splits = evaluated_splits(settings, videos)
+    tested = {split: _tested_classes(videos, split, folds=folds) for split in splits}
+    # The accuracies of splits that test other classes cannot be averaged.
+    for label in () if folds else sorted(set().union(*tested.values())):
+        if lacking := [split for split in splits if label not in tested[split]]:
+            raise DatasetError(
+                f"class '{label}' is tested in split '{next(s for s in splits if s not in lacking)}' and not "
+                f"in split '{lacking[0]}'",
+                "give some of its videos the values 'train' and 'test' there, or leave the split out of "
+                "'splits:'",
+            )
+
+
+def _tested_classes(videos: Sequence[Video], split: str, *, folds: bool) -> set[str]:
+    """The classes that a split tests. Every class must have a video to learn from and one to be tested on.
+
+    Args:
+        videos: those of the lists.
+        split: name of the split.
+        folds: it is one fold of several: it need not test every class, another one does.
+    """
+    learned = Counter(video.label for video in videos_of(videos, split, TRAIN, labelled=True))
+    tested = Counter(video.label for video in videos_of(videos, split, TEST, labelled=True))
+    if not learned or not tested:
+        role = TEST if learned else TRAIN
+        hint = "give some videos a label and the split value 'train', and others 'test'"
+        if role == TEST and videos_of(videos, split, VALIDATION, labelled=True):
+            hint = "set 'evaluate_on: validation' of this data set, or write 'test' in place of 'validation'"
+        raise DatasetError(f"split '{split}' has no labelled {role} video", hint)
+    for label in sorted(learned.keys() | tested.keys()):
+        if folds and tested[label] and not learned[label]:
+            raise DatasetError(
+                f"fold '{split}' tests all videos of the class '{label}' ({tested[label]}), none is left to "
+                "train on",
+                "a class needs videos of two groups at least: add some, or empty its label to use it for "
+                "pretraining only",
+            )
+        if not folds and not (learned[label] and tested[label]):
+            have, lack = (TRAIN, TEST) if learned[label] else (TEST, TRAIN)
+            count = learned[label] + tested[label]
+            raise DatasetError(
+                f"class '{label}' has {count} {have} video{'s' * (count > 1)} and no {lack} video "
+                f"in split '{split}'",
+                f"add a {lack} video of this class, or empty its label to use it for pretraining only",
+            )
+    return set(tested)
+
+
+def folds_of(rows: Sequence[tuple[str, str]], folds: int | str) -> dict[str, str]:
     """Divide groups into folds of about the same number of videos, and of videos of each class.
 
     The largest group is dealt first, each to the fold with the fewest videos; among several, to that with the
@@ -158,62 +218,37 @@ def divide(classes_of: Mapping[str, Sequence[str]], count: int) -> list[set[str]
     but the names, classes and sizes of the groups. Folds are in the order of their first groups.
 
     Args:
-        classes_of: the class of each video, by group.
-        count: number of folds.
-
-    Returns:
-        The groups of every fold; none is empty.
-
-    Raises:
-        DatasetError: there are fewer groups than folds.
-    """
-    if count > len(classes_of):
-        raise DatasetError(
-            f"folds: {count}, but the labelled videos have {_groups(len(classes_of))}",
-            f"set folds to {len(classes_of)} or less" if len(classes_of) > 1 else "leave out the key 'folds'",
-        )
-    counts = {group: Counter(classes) for group, classes in classes_of.items()}
-    folds: list[set[str]] = [set() for _ in range(count)]
-    dealt: list[Counter[str]] = [Counter() for _ in range(count)]
-    for group in sorted(counts, key=lambda group: (-counts[group].total(), min(counts[group]), group)):
-        own = counts[group]
-        loads = [(fold.total(), sum(n * fold[label] for label, n in own.items())) for fold in dealt]
-        chosen = loads.index(min(loads))
-        folds[chosen].add(group)
-        dealt[chosen] += own
-    return sorted(folds, key=min)
-
-
-def folds_of(rows: Sequence[tuple[str, str]], folds: int | str) -> dict[str, str]:
-    """The fold that tests each group, "1", "2", ...
-
-    Args:
         rows: group and class of every video that is tested.
         folds: how many, or :data:`LEAVE_ONE_GROUP_OUT`, which tests every group alone.
+
+    Returns:
+        The fold that tests each group, "1", "2", ...; none is empty.
 
     Raises:
         DatasetError: there are too few groups, or too many folds.
     """
-    classes_of: dict[str, list[str]] = defaultdict(list)
+    classes_of: dict[str, Counter[str]] = defaultdict(Counter)
     for group, label in rows:
-        classes_of[group].append(label)
-    count = len(classes_of) if folds == LEAVE_ONE_GROUP_OUT else int(folds)
-    if MAX_FOLDS < count <= len(classes_of):
+        classes_of[group][label] += 1
+    groups = len(classes_of)
+    count = groups if folds == LEAVE_ONE_GROUP_OUT else int(folds)
+    if groups < max(count, 2):
+        hint = f"set folds to {groups} or less" if groups > 1 else "leave out the key 'folds'"
+        if folds == LEAVE_ONE_GROUP_OUT:
+            hint = "give the videos of each person, scene or recording a group of their own"
+        raise DatasetError(
+            f"folds: {folds}, but the labelled videos have {groups} group{'s' * (groups != 1)}", hint
+        )
+    if count > MAX_FOLDS:
         raise DatasetError(
             f"folds: {folds} makes {count:,} folds, each with trainings of its own; {MAX_FOLDS} are the most",
             "set folds to 10",
         )
-    if folds == LEAVE_ONE_GROUP_OUT:
-        if len(classes_of) < 2:
-            raise DatasetError(
-                f"folds: {LEAVE_ONE_GROUP_OUT}, but the labelled videos have {_groups(len(classes_of))}",
-                "give the videos of each person, scene or recording a group of their own",
-            )
-        divided = [{group} for group in sorted(classes_of)]
-    else:
-        divided = divide(classes_of, count)
-    return {group: str(number) for number, groups in enumerate(divided, start=1) for group in groups}
-
-
-def _groups(count: int) -> str:
-    return f"{count} group{'s' * (count != 1)}"
+    members: list[list[str]] = [[] for _ in range(count)]
+    dealt: list[Counter[str]] = [Counter() for _ in range(count)]
+    for group, own in sorted(classes_of.items(), key=lambda item: (-item[1].total(), min(item[1]), item[0])):
+        loads = [(fold.total(), sum(n * fold[label] for label, n in own.items())) for fold in dealt]
+        chosen = loads.index(min(loads))
+        members[chosen].append(group)
+        dealt[chosen] += own
+    return {group: str(n) for n, fold in enumerate(sorted(members, key=min), start=1) for group in fold}

@@ -1,13 +1,12 @@
 """UCF101 (Soomro, Zamir and Shah 2012): 13,320 videos, 101 classes, 3 official splits."""
 
 import re
-from collections.abc import Iterator
 from itertools import product
-from pathlib import Path
 
 from cocon.config.schema import Ucf101Dataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
-from cocon.datasets.source import Archive, Download, Extent, Official, Part, Source
+from cocon.datasets.published import Archive, Download, Extent, Official, Part
+from cocon.datasets.registry import Source
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
 from cocon.files.download import Pin
@@ -56,7 +55,7 @@ _VIDEOS: Part = (
         Pin(6_960_400_115, "dabf56f573cd19c79e096563529fec8126a2a34e18e10c72eb621dd687532b0d"),
     ),
 )
-_DOWNLOAD = Download(_LIST_NAME, ((_LISTS,),), lambda fetch: [_VIDEOS])
+_DOWNLOAD = Download(_LIST_NAME, (_LISTS,), lambda fetch: [_VIDEOS])
 _NAME = re.compile(r"(?P<label>[^/]+)/v_\w+_(?P<group>g\d+)_c\d+")
 
 
@@ -68,30 +67,26 @@ def list_videos(settings: Ucf101Dataset) -> list[Video]:
     """
     videos: dict[str, Video] = {}
     for split, role in product(SPLITS, (TRAIN, TEST)):
-        for name, label, group in _entries(settings.lists / f"{role}list0{split}.txt"):
+        path = settings.lists / f"{role}list0{split}.txt"
+        if not path.is_file():
+            raise DatasetError(
+                f"the split list {path} is missing",
+                f"run `cocon data get` for this data set, or unpack {_ZIP} "
+                f"(https://www.crcv.ucf.edu/data/UCF101.php) so that its files lie in {path.parent}",
+            )
+        # Lines are "Class/name.avi 1" (train) or "Class/name.avi" (test), with CRLF.
+        for line, name, _ in read_list(path):
+            if not (match := _NAME.match(name)) or not name.endswith(VIDEO_SUFFIXES):
+                raise DatasetError(
+                    f"{path}, line {line}: '{name}' is not of the form Class/v_Class_g01_c01.avi",
+                    "take the official list",
+                )
             if name not in videos:
+                label, group = match.groups()
                 file, roles = settings.videos / name, dict.fromkeys(SPLITS, UNUSED)
                 videos[name] = Video(name.removesuffix(".avi"), file, label, f"{label}_{group}", roles)
             videos[name].splits[split] = role
     return list(videos.values())
-
-
-def _entries(path: Path) -> Iterator[tuple[str, str, str]]:
-    """Name, class and group of the videos of a list."""
-    if not path.is_file():
-        raise DatasetError(
-            f"the split list {path} is missing",
-            f"run `cocon data get` for this data set, or unpack {_ZIP} "
-            f"(https://www.crcv.ucf.edu/data/UCF101.php) so that its files lie in {path.parent}",
-        )
-    # Lines are "Class/name.avi 1" (train) or "Class/name.avi" (test), with CRLF.
-    for line, name, _ in read_list(path):
-        if not (match := _NAME.match(name)) or not name.endswith(VIDEO_SUFFIXES):
-            raise DatasetError(
-                f"{path}, line {line}: '{name}' is not of the form Class/v_Class_g01_c01.avi",
-                "take the official list",
-            )
-        yield name, match["label"], match["group"]
 
 
 SOURCE = Source("UCF101", list_videos, _ADVICE, _OFFICIAL, _DOWNLOAD)

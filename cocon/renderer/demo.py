@@ -4,16 +4,18 @@ Importing this module is cheap; the renderer and its compiler are loaded by the 
 """
 
 import shutil
+from functools import partial
 from pathlib import Path
-from typing import Any
 
 from cocon.config.schema import DemoDataset
 from cocon.datasets.demo import list_videos, truth_path
 from cocon.datasets.manifest import Video
+from cocon.datasets.progress import RENDERING, in_processes, progress_of
 from cocon.errors import DatasetError
 from cocon.files import file_lock, fingerprint, write_csv
-from cocon.renderer.progress import in_processes, progress_of
 from cocon.versions import STAGES
+
+_COLUMNS = ["video", "label", "split", "group"]
 
 
 def render(settings: DemoDataset, processes: int = 1) -> None:
@@ -40,24 +42,18 @@ def render(settings: DemoDataset, processes: int = 1) -> None:
     work = settings.root.parent / f".{settings.root.name}-{key}"
     with file_lock(work.with_suffix(".lock")):
         waiting = [video for video in videos if not _is_done(settings, work, video)]
-        tasks = [(video.id, _clip_key(settings, video), work, settings.truth_flow_every) for video in waiting]
-        for video_id in progress_of(in_processes(_make, tasks, processes), len(tasks), len(videos)):
+        rendered = in_processes(partial(_make, settings, work), waiting, processes)
+        for video_id in progress_of(rendered, len(waiting), len(videos), RENDERING):
             (work / f"{video_id}.done").touch()
+        rows = []
         for video in videos:
             for made, final in _files(settings, work, video):
                 if made.exists():
                     final.parent.mkdir(parents=True, exist_ok=True)
                     made.replace(final)
-        rows = [
-            {
-                "video": f"{video.id}.mp4",
-                "label": video.label,
-                "split": video.splits["1"],
-                "group": video.group,
-            }
-            for video in videos
-        ]
-        write_csv(settings.root / "videos.csv", rows, ["video", "label", "split", "group"])
+            cells = f"{video.id}.mp4", video.label, video.splits["1"], video.group
+            rows.append(dict(zip(_COLUMNS, cells, strict=True)))
+        write_csv(settings.root / "videos.csv", rows, _COLUMNS)
         shutil.rmtree(work, ignore_errors=True)
 
 
@@ -75,22 +71,16 @@ def _is_done(settings: DemoDataset, work: Path, video: Video) -> bool:
     return marked and all(made.exists() or final.exists() for made, final in _files(settings, work, video))
 
 
-def _clip_key(settings: DemoDataset, video: Video) -> dict[str, Any]:
-    take = int(video.id.rpartition("_t")[2])
-    subject = int(video.group.removeprefix("s"))
-    of_all = settings.model_dump(include={"seed", "frames", "size"})
-    return of_all | {"action": video.label, "subject": subject, "take": take}
-
-
-def _make(task: tuple[str, dict[str, Any], Path, int]) -> str:
+def _make(settings: DemoDataset, work: Path, video: Video) -> str:
     """Render one clip; runs in a worker process."""
     import cv2
 
     from cocon.renderer.clip import ClipKey, make_clip, write_video
 
     cv2.setNumThreads(1)
-    video_id, key, work, flow_every = task
-    frames, truth = make_clip(ClipKey(**key), flow_every)
-    truth.save(work / f"{video_id}.npz")
-    write_video(work / f"{video_id}.mp4", frames)
-    return video_id
+    subject, take = int(video.group.removeprefix("s")), int(video.id.rpartition("_t")[2])
+    key = ClipKey(settings.seed, video.label, subject, take, settings.frames, settings.size)
+    frames, truth = make_clip(key, settings.truth_flow_every)
+    truth.save(work / f"{video.id}.npz")
+    write_video(work / f"{video.id}.mp4", frames)
+    return video.id

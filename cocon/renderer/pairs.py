@@ -4,11 +4,13 @@ and close together, near and small, one behind or in front of the other, one who
 """
 
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 import cv2
 import numpy as np
 
+from cocon.datasets.progress import RENDERING, in_processes, progress_of
 from cocon.files import write_csv
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer.camera import Filming
@@ -22,7 +24,6 @@ from cocon.renderer.clip import (
     with_sensor_noise,
     write_video,
 )
-from cocon.renderer.progress import in_processes, progress_of
 from cocon.renderer.scene import Scene
 from cocon.renderer.truth import Truth
 
@@ -89,8 +90,8 @@ def render_pairs(root: Path, seed: int = 0, processes: int = 1) -> None:
     Raises:
         AssetError: the data of the human body cannot be had.
     """
-    tasks = [(name, root, seed) for name in PAIRS]
-    for _ in progress_of(in_processes(_make, tasks, processes), len(tasks), len(tasks)):
+    rendered = in_processes(partial(_make, root, seed), list(PAIRS), processes)
+    for _ in progress_of(rendered, len(PAIRS), len(PAIRS), RENDERING):
         pass
     rows = [
         {"video": f"{name}.mp4", "first": pair.first.action, "second": pair.second.action}
@@ -99,14 +100,12 @@ def render_pairs(root: Path, seed: int = 0, processes: int = 1) -> None:
     write_csv(root / "videos.csv", rows, ["video", "first", "second"])
 
 
-def _make(task: tuple[str, Path, int]) -> str:
+def _make(root: Path, seed: int, name: str) -> None:
     """Render one clip; runs in a worker process."""
     cv2.setNumThreads(1)
-    name, root, seed = task
     frames, truth = make_pair(name, seed)
     truth.save(root / "truth" / f"{name}.npz")
     write_video(root / "videos" / f"{name}.mp4", frames)
-    return name
 
 
 def make_pair(name: str, seed: int = 0, frames: int = FRAMES, size: int = SIZE) -> tuple[np.ndarray, Truth]:

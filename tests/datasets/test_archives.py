@@ -6,7 +6,7 @@ from pathlib import Path, PurePosixPath
 
 import pytest
 
-from cocon.datasets.archives import check_reader, unpack
+from cocon.datasets.archives import Member, check_reader, unpack
 from cocon.errors import DatasetError
 from tests.damage import flips, mutants, refused
 from tests.datasets.cases import put, refusal, tarred, zipped
@@ -25,10 +25,13 @@ def make(kind: str, files: dict[str, bytes]) -> bytes:
 
 def unpacked(folder: Path, content: bytes, name: str = "archive") -> int:
     """Unpack the videos of an archive into ``out``, whatever folder they are in."""
-    out = folder / "out"
-    return unpack(
-        put(folder / name, content), lambda file: out / file.name if file.suffix == ".avi" else None
-    )
+
+    def take(member: Member) -> bool:
+        if wanted := member.name.suffix == ".avi":
+            member.write(folder / "out" / member.name.name)
+        return wanted
+
+    return unpack(put(folder / name, content), take)
 
 
 @pytest.mark.parametrize("kind", ["rar", "zip", "tar", "tar.gz"])
@@ -39,13 +42,13 @@ def test_wanted_members_come_out_whole(tmp_path: Path, kind: str) -> None:
 
 
 @pytest.mark.parametrize("kind", ["rar", "zip", "tar"])
-@pytest.mark.parametrize("name", ["../../out.avi", "/tmp/out.avi", "a/../../../out.avi", "a\\..\\out.avi"])
+@pytest.mark.parametrize(
+    "name", ["../../out.avi", "{folder}/out.avi", "a/../../../out.avi", "a\\..\\out.avi"]
+)
 def test_a_path_in_an_archive_leads_nowhere(tmp_path: Path, kind: str, name: str) -> None:
-    archive = put(tmp_path / "deep" / "in" / "archive", make(kind, {name: b"x"}))
-    place = {"out.avi": tmp_path / "wanted" / "out.avi"}
-    unpack(archive, lambda member: place.get(member.name))
-    files = {path.relative_to(tmp_path) for path in tmp_path.rglob("*") if path.is_file()}
-    assert files <= {Path("deep/in/archive"), Path("wanted/out.avi")}
+    unpacked(tmp_path / "deep" / "in", make(kind, {name.format(folder=tmp_path): b"x"}))
+    files = {path.relative_to(tmp_path).parent for path in tmp_path.rglob("*") if path.is_file()}
+    assert files == {Path("deep/in"), Path("deep/in/out")}
 
 
 def test_links_are_left_out(tmp_path: Path) -> None:
@@ -68,13 +71,6 @@ def test_archives_in_archives_leave_nothing_behind(tmp_path: Path) -> None:
     outer = rar({"hmdb/wave.rar": rar({"wave/a.avi": b"a"}), "hmdb/run.rar": rar({"run/b.avi": b"b"})})
     assert unpacked(tmp_path, outer, "outer.rar") == 2
     assert sorted(path.name for path in tmp_path.iterdir()) == ["out", "outer.rar"]
-
-
-def test_what_is_there_is_not_written_again(tmp_path: Path) -> None:
-    whole, half = put(tmp_path / "out" / "x.avi", b"ABC"), put(tmp_path / "out" / "y.avi", b"d")
-    assert unpacked(tmp_path, make("zip", {"x.avi": b"abc", "y.avi": b"def"}), "a.zip") == 2
-    assert whole.read_bytes() == b"ABC", "of the right size"
-    assert half.read_bytes() == b"def"
 
 
 @pytest.mark.parametrize("kind", ["rar", "zip", "tar", "tar.gz"])
@@ -144,12 +140,12 @@ def test_archives_without_end_in_each_other_are_refused(tmp_path: Path) -> None:
 
 
 def test_damage_of_any_kind_gets_a_sentence(tmp_path: Path) -> None:
-    path, out = tmp_path / "a.zip", tmp_path / "x.avi"
-    path.write_bytes(content := make("zip", {"x.avi": b"abc" * 50}))
+    path, out = tmp_path / "a.zip", tmp_path / "out" / "x.avi"
+    content = make("zip", {"x.avi": b"abc" * 50})
 
     def read() -> bytes:
         out.unlink(missing_ok=True)
-        unpack(path, lambda name: out if name.suffix == ".avi" else None)
+        unpacked(tmp_path, path.read_bytes(), path.name)
         return out.read_bytes() if out.exists() else b""
 
     for damaged in (*flips(content, 100), *mutants(content, 100)):

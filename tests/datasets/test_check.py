@@ -10,10 +10,10 @@ import numpy as np
 import pytest
 
 from cocon.cli import main
+from cocon.datasets.check import facts_of, facts_of_all
 from cocon.datasets.findings import against_official, find
 from cocon.datasets.manifest import Facts, Video
 from cocon.datasets.registry import list_videos, source
-from cocon.datasets.video_facts import facts_of, facts_of_all
 from tests.datasets.cases import rows_in, section
 
 Check = Callable[..., str]
@@ -196,9 +196,7 @@ def test_a_second_check_reads_only_what_changed(folder: Path, monkeypatch: pytes
     before = rows()
     write_video(folder / "v" / "run" / "d.mp4", 12, 99)
     read = []
-    monkeypatch.setattr(
-        "cocon.datasets.video_facts.facts_of", lambda path: read.append(path) or facts_of(path)
-    )
+    monkeypatch.setattr("cocon.datasets.check.facts_of", lambda path: read.append(path) or facts_of(path))
     assert main(["data", "check", "mine"]) == 0
     assert read == [Path("v/run/d.mp4")]
     after = rows()
@@ -214,18 +212,18 @@ def test_without_decoding_only_the_folder_is_looked_at(folder: Path) -> None:
 
 def test_several_processes_find_the_same(folder: Path) -> None:
     videos = [Video(path.name, path, "", "", {}) for path in sorted((folder / "v").rglob("*.mp4"))]
-    one, two = (dict(facts_of_all(videos, folder / f"m{n}", n)) for n in (1, 2))
+    one, two = (facts_of_all(videos, folder / f"m{n}", n) for n in (1, 2))
     assert one == two
     assert len(one) == 5
 
 
 def test_the_last_line_of_a_killed_check_is_forgotten(folder: Path) -> None:
     videos = [Video("a", folder / "v" / "walk" / "a.mp4", "", "", {})]
-    expected = dict(facts_of_all(videos, folder / "memory"))
+    expected = facts_of_all(videos, folder / "memory", 1)
     line = (folder / "memory").read_text()
     (folder / "memory").write_text(line[: len(line) // 2])
-    assert dict(facts_of_all(videos, folder / "memory")) == expected
-    assert dict(facts_of_all(videos, folder / "memory")) == expected
+    assert facts_of_all(videos, folder / "memory", 1) == expected
+    assert facts_of_all(videos, folder / "memory", 1) == expected
 
 
 def test_real_clips_decode(shared_data: Path) -> None:

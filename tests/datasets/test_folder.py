@@ -2,10 +2,10 @@ from pathlib import Path
 
 import pytest
 
-from cocon.datasets.availability import check_videos
-from cocon.datasets.list_checks import without_file
-from cocon.datasets.registry import check_labels, list_videos
-from cocon.datasets.video_facts import glance
+from cocon.datasets.findings import check_videos, without_file
+from cocon.datasets.manifest import glance
+from cocon.datasets.registry import list_videos
+from cocon.datasets.splits import check_labels
 from cocon.errors import DatasetError
 from tests.datasets.cases import dataset, put, refusal
 

@@ -2,15 +2,15 @@
 
 import random
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import product
 from pathlib import Path
 
 import pytest
 
 from cocon.datasets.manifest import Video
-from cocon.datasets.registry import check_labels, list_videos
-from cocon.datasets.splits import divide, folds_of
+from cocon.datasets.registry import list_videos
+from cocon.datasets.splits import check_labels, folds_of
 from tests.datasets.cases import dataset, refusal
 
 HEADER = "video,label,split,group\n"
@@ -29,6 +29,12 @@ def people(count: int, classes: str = "ab", takes: int = 1) -> str:
     """A table in which everybody does every action."""
     clips = product(range(count), classes, range(takes))
     return HEADER + "".join(f"p{n:02}_{label}{take}.mp4,{label},,p{n:02}\n" for n, label, take in clips)
+
+
+def divide(classes_of: Mapping[str, Sequence[str]], count: int) -> list[set[str]]:
+    """The groups of every fold, from the classes of their videos."""
+    fold_of = folds_of([(group, label) for group, labels in classes_of.items() for label in labels], count)
+    return [{group for group in fold_of if fold_of[group] == str(n + 1)} for n in range(count)]
 
 
 def in_test(videos: Sequence[Video], split: str) -> list[Video]:
@@ -70,7 +76,7 @@ def test_folds_are_as_even_as_greedy_dealing_makes_them(seed: int) -> None:
     groups = {f"g{n:02}": chance.choices("abc", k=chance.randint(1, 9)) for n in range(25)}
     count = chance.randint(2, 8)
     folds = divide(groups, count)
-    assert len(folds) == count
+    assert all(folds)
     assert sorted(name for fold in folds for name in fold) == sorted(groups)
     sizes = [sum(len(groups[name]) for name in fold) for fold in folds]
     assert max(sizes) - min(sizes) <= min(max(len(groups[name]) for name in fold) for fold in folds)

@@ -14,8 +14,8 @@ from cocon.config.schema import Hmdb51Dataset
 from cocon.datasets import get as module
 from cocon.datasets import hmdb51, kinetics400, ucf101
 from cocon.datasets.get import get
+from cocon.datasets.published import Archive
 from cocon.datasets.registry import list_videos
-from cocon.datasets.source import Archive
 from cocon.errors import DatasetError
 from cocon.files import download, read_json
 from cocon.files.download import Pin
@@ -67,7 +67,7 @@ def served(archive: Archive, server: FileServer, content: bytes | None) -> Archi
 
 def replace_lists(monkeypatch: pytest.MonkeyPatch, module: ModuleType, *lists: Archive) -> None:
     """The lists of a data set come from elsewhere."""
-    download = replace(module.SOURCE.download, lists=tuple((archive,) for archive in lists))
+    download = replace(module.SOURCE.download, lists=lists)
     monkeypatch.setattr(module, "SOURCE", replace(module.SOURCE, download=download))
 
 
@@ -83,8 +83,8 @@ def server(monkeypatch: pytest.MonkeyPatch) -> Iterator[FileServer]:
 def hmdb(server: FileServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Hmdb51Dataset:
     """HMDB51 in miniature on the server."""
     videos, lists = hmdb51_archives(HMDB_VIDEOS, HMDB_LISTS)
-    replace_lists(monkeypatch, hmdb51, served(hmdb51.SOURCE.download.lists[0][0], server, lists))
-    monkeypatch.setattr(hmdb51, "_VIDEOS", (served(hmdb51._VIDEOS[0], server, videos),))
+    replace_lists(monkeypatch, hmdb51, served(hmdb51.SOURCE.download.lists[0], server, lists))
+    monkeypatch.setattr(hmdb51, "_VIDEOS", served(hmdb51._VIDEOS, server, videos))
     return public("hmdb51", tmp_path)
 
 
@@ -119,7 +119,11 @@ def test_a_killed_unpacking_goes_on_without_a_download(
         get(hmdb)
     asked = len(server.asked)
     monkeypatch.setattr(module, "unpack", unpack)
+    whole, half, *_ = HMDB_VIDEOS
+    put(hmdb.videos / whole, HMDB_VIDEOS[whole].upper())
+    put(hmdb.videos / half, b"the")
     assert get(hmdb)["videos"] == 6
+    assert contents(hmdb.videos) == HMDB_VIDEOS | {whole: HMDB_VIDEOS[whole].upper()}, "of the right size"
     assert len(server.asked) == asked
     assert not (hmdb.videos.parent / "archives" / "hmdb51_org.rar").exists(), "it was ours to remove"
 
@@ -201,7 +205,7 @@ def test_ucf101_is_a_rar_or_else_the_flat_zip_of_a_mirror(
         as_rar = rar({f"UCF-101/{name}": content_of(name) for name in UCF_NAMES})
     first = served(ucf101._VIDEOS[0], server, None if lacking == "first server" else as_rar)
     second = served(ucf101._VIDEOS[1], server, ucf_zip())
-    replace_lists(monkeypatch, ucf101, served(ucf101.SOURCE.download.lists[0][0], server, ucf_lists()))
+    replace_lists(monkeypatch, ucf101, served(ucf101.SOURCE.download.lists[0], server, ucf_lists()))
     monkeypatch.setattr(ucf101, "_VIDEOS", (first, second))
     settings = public("ucf101", tmp_path)
     receipt = get(settings)

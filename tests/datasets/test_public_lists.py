@@ -5,7 +5,8 @@ import pytest
 
 from cocon.config.schema import Kinetics400Dataset, Ucf101Dataset
 from cocon.datasets import hmdb51
-from cocon.datasets.availability import advice, check_videos
+from cocon.datasets.findings import check_videos
+from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
 from tests.datasets.cases import public, put, refusal, section
@@ -206,8 +207,9 @@ def test_missing_videos_are_counted_and_named(ucf: Ucf101Dataset) -> None:
 @pytest.mark.parametrize("kind", ["ucf101", "hmdb51", "kinetics400"])
 def test_advice_names_the_target_and_the_folder(kind: str) -> None:
     settings = section(kind, videos="HERE", lists="l")
-    assert "get_mine" in advice("mine", settings)
-    assert "HERE" in advice("mine", settings)
+    for words in ("get_mine", "HERE"):
+        with refusal("1 of 1 videos are missing", hint=words):
+            check_videos("mine", settings, [Video("a", "HERE/a.avi", "x", "", {})], 0)
 
 
 def test_what_macos_puts_beside_a_list_is_no_list(tmp_path: Path) -> None:

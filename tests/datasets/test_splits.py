@@ -7,8 +7,9 @@ import pytest
 from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import Video, in_order, read_manifest, write_manifest
-from cocon.datasets.registry import check_labels, list_videos
+from cocon.datasets.registry import list_videos
 from cocon.datasets.splits import (
+    check_labels,
     evaluated_splits,
     limited_to,
     pretraining_splits,

@@ -10,7 +10,8 @@ import pytest
 from benchmarks.odd_videos import CASES, Case
 from benchmarks.video_files import write
 from cocon.config.schema import RgbExtraction
-from cocon.datasets.video_facts import MISSING, facts_of, glance
+from cocon.datasets.check import facts_of
+from cocon.datasets.manifest import MISSING, glance
 from cocon.shards import Shard
 from view_extractors.base import Output
 from view_extractors.pipeline.run import extract

@@ -67,9 +67,6 @@ def test_validation_people_leave_the_others_as_they_are(tmp_path):
     new = videos[5 * len(ACTIONS) :]
     assert {video.splits["1"] for video in new} == {"validation"}
     assert {video.group for video in new} == {"s501", "s502"}
-    # What a clip shows follows from this alone.
-    keys = {video.id: dataset._clip_key(more, video) for video in videos}
-    assert all(keys[video.id] == dataset._clip_key(plain, video) for video in list_videos(plain))
     # More people to be tested on do not reach them, and their numbers cannot.
     larger = list_videos(settings(tmp_path, train_subjects=3, test_subjects=4, validation_subjects=2))
     assert larger[-2 * len(ACTIONS) :] == new
@@ -93,8 +90,7 @@ def _rendered(root: Path, ids: list[str], repetitions: int) -> dict[str, list[st
     videos = {video.id: video for video in list_videos(chosen)}
     sums: dict[str, list[str]] = {f"{name}{suffix}": [] for name in ids for suffix in (".mp4", ".npz")}
     for name in ids * repetitions:
-        task = (name, dataset._clip_key(chosen, videos[name]), root, chosen.truth_flow_every)
-        dataset._make(task)
+        dataset._make(chosen, root, videos[name])
         for suffix in (".mp4", ".npz"):
             sums[f"{name}{suffix}"].append(sha256_of(root / f"{name}{suffix}"))
     return sums
@@ -187,10 +183,10 @@ def test_interrupted_render_is_resumed_and_nothing_half_done_is_seen(tmp_path, m
     make = dataset._make
     made: list[str] = []
 
-    def interrupted(task):
+    def interrupted(*task):
         if len(made) == 7:
             raise KeyboardInterrupt
-        made.append(make(task))
+        made.append(make(*task))
         return made[-1]
 
     monkeypatch.setattr(dataset, "_make", interrupted)
@@ -198,7 +194,7 @@ def test_interrupted_render_is_resumed_and_nothing_half_done_is_seen(tmp_path, m
         render(chosen)
     assert not (tmp_path / "demo").exists()
     resumed: list[str] = []
-    monkeypatch.setattr(dataset, "_make", lambda task: resumed.append(task[0]) or make(task))
+    monkeypatch.setattr(dataset, "_make", lambda *task: resumed.append(task[-1].id) or make(*task))
     render(chosen)
     videos = list_videos(chosen)
     assert len(resumed) == len(videos) - 7
