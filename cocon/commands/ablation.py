@@ -9,10 +9,8 @@ from pathlib import Path
 from cocon.commands.summary import Seen
 from cocon.config.load import parse_settings
 from cocon.errors import ConfigError
-from cocon.evaluation.ablation import gather, read_ablation, write_ablation
-from cocon.evaluation.ablation_table import format_ablation
-from cocon.evaluation.frame_size import read_frame_size
-from cocon.evaluation.run import groups_in
+from cocon.evaluation.ablation import format_ablation, gather, read_ablation, write_ablation
+from cocon.evaluation.splits import groups_in
 from cocon.files import output_file
 from cocon.text.brace_paths import expanded
 from cocon.text.terminal import say
@@ -60,13 +58,7 @@ def run(args: argparse.Namespace) -> None:
         [Path(path) for path in expanded(patterns)]
         for patterns in (args.metrics, args.relations, args.neighbours, args.sizes)
     )
-    ablation = gather(
-        metrics,
-        relations,
-        neighbours,
-        [read_frame_size(path) for path in sizes],
-        groups_in(args.manifest) if args.manifest else None,
-        parse_settings(args.seen, Seen).root,
-    )
+    groups = groups_in(args.manifest) if args.manifest else {}
+    ablation = gather(metrics, relations, neighbours, sizes, groups, parse_settings(args.seen, Seen).root)
     write_ablation(ablation, args.output, args.csv)
     say(format_ablation(ablation))

@@ -5,8 +5,12 @@ from pathlib import Path
 
 from cocon.config.load import parse_settings
 from cocon.errors import ConfigError
-from cocon.evaluation.run import evaluate_ensemble
+from cocon.evaluation.ensemble import VIEW, best_views, fuse_features, fuse_probabilities, view_weights
+from cocon.evaluation.features import check_view, read_views
+from cocon.evaluation.metrics import Task
+from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.settings import EnsembleSettings
+from cocon.evaluation.splits import dataset_name, groups_in
 from cocon.files import output_file
 from cocon.registry.protocols import PROTOCOLS
 
@@ -37,16 +41,24 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the row of metrics, and the fused scores next to it."""
-    evaluate_ensemble(
-        args.protocol,
-        inputs=parse_inputs(args.inputs),
-        settings=parse_settings(args.settings, EnsembleSettings),
-        output=args.output,
-        manifest=args.manifest,
-        split=args.split,
-        seed=args.seed,
-        name=args.name,
-    )
+    inputs, settings = parse_inputs(args.inputs), parse_settings(args.settings, EnsembleSettings)
+    protocol, weights = args.protocol, view_weights(inputs, settings.ensemble)
+    if not PROTOCOLS[protocol].fuses_features(settings.ensemble_views):
+        loaded = {view: ClassScores.load(path) for view, path in inputs.items()}
+        for view, of_view in loaded.items():
+            check_view(view, of_view.task.view)
+        write_result(fuse_probabilities(loaded, weights), args.output, settings.bootstrap, weights)
+        return
+    if args.manifest is None or args.split is None:
+        raise ConfigError(f"the ensemble of {protocol} needs the labels", "give --manifest and --split")
+    tables, split = read_views(inputs, args.manifest, args.split)
+    pretraining, section = next(iter(tables.values())).pretraining, settings.of(protocol)
+    task = Task(dataset_name(args.manifest), pretraining, VIEW, args.name or protocol, args.split, args.seed)
+    if settings.ensemble_views == "best" and len(tables) > 1:
+        views = best_views(protocol, task, split, groups_in(args.manifest), tables, weights, section)
+        tables, weights = {view: tables[view] for view in views}, {view: weights[view] for view in views}
+    scores = fuse_features(protocol, task, split, tables, weights, section)
+    write_result(scores, args.output, settings.bootstrap, weights)
 
 
 def parse_inputs(pairs: list[str], option: str = "--inputs") -> dict[str, Path]:

@@ -7,10 +7,13 @@ import argparse
 from pathlib import Path
 
 from cocon.config.load import parse_settings
-from cocon.evaluation.run import evaluate_features
+from cocon.evaluation.features import read_features, split_for
+from cocon.evaluation.metrics import Task
+from cocon.evaluation.scores import write_result
 from cocon.evaluation.settings import EvaluateSettings
-from cocon.files import output_file
-from cocon.registry.protocols import FEATURES, described, that_read
+from cocon.evaluation.splits import dataset_name
+from cocon.files import check_output, output_file
+from cocon.registry.protocols import FEATURES, PROTOCOLS, described, that_read
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -29,14 +32,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Write the row of metrics, and the scores next to it."""
     settings = parse_settings(args.settings, EvaluateSettings)
-    evaluate_features(
-        args.protocol,
-        manifest=args.manifest,
-        features=args.features,
-        split=args.split,
-        name=args.name,
-        settings=settings.of(args.protocol),
-        bootstrap=settings.bootstrap,
-        seed=args.seed,
-        output=args.output,
-    )
+    check_output(args.output.with_suffix(".npz"))
+    features, row = read_features(args.features), args.name or args.protocol
+    task = Task(dataset_name(args.manifest), features.pretraining, features.view, row, args.split, args.seed)
+    split = split_for({args.features: features}, args.manifest, args.split)
+    scores = PROTOCOLS[args.protocol].load()(task, split, features, settings.of(args.protocol))
+    write_result(scores, args.output, settings.bootstrap)

@@ -4,7 +4,13 @@ import argparse
 
 from cocon.commands.arguments import add_views_of_split
 from cocon.commands.ensemble import parse_inputs
+from cocon.commands.relations import head_of
+from cocon.evaluation.features import read_views
+from cocon.evaluation.relations import likeness
+from cocon.evaluation.splits import groups_in
+from cocon.files import write_json
 from cocon.text.terminal import say
+from cocon.training.class_similarity import NEAREST
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -14,15 +20,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the figures of each view and print them."""
-    from cocon.evaluation.run import evaluate_likeness
-
-    found = evaluate_likeness(
-        args.manifest,
-        parse_inputs(args.features, "--features"),
-        split=args.split,
-        seed=args.seed,
-        output=args.output,
-    )
+    tables, split = read_views(parse_inputs(args.features, "--features"), args.manifest, args.split)
+    groups = groups_in(args.manifest)
+    found = {view: likeness(table, split, groups) for view, table in tables.items()}
+    views = {view: vars(of_view) for view, of_view in found.items()}
+    write_json(args.output, head_of(args, tables) | {"nearest": NEAREST, "views": views})
     for view, of_view in found.items():
         if of_view.share is None or of_view.chance is None:
             say(f"{view}: no two test videos of one class can be compared")

@@ -1,11 +1,16 @@
 """``cocon relations``: similar classes, and the agreement of the views on them."""
 
 import argparse
+from collections.abc import Mapping
 
 from cocon.commands.arguments import add_views_of_split
 from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
+from cocon.evaluation.features import Features, read_views
+from cocon.evaluation.relations import relate
 from cocon.evaluation.settings import RelationsSettings
+from cocon.evaluation.splits import dataset_name
+from cocon.files import write_json
 from cocon.text.terminal import say
 
 
@@ -17,14 +22,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the relations and print how many classes agree."""
-    from cocon.evaluation.run import evaluate_relations
-
-    found = evaluate_relations(
-        args.manifest,
-        parse_inputs(args.features, "--features"),
-        split=args.split,
-        settings=parse_settings(args.settings, RelationsSettings).relations,
-        seed=args.seed,
-        output=args.output,
-    )
+    settings = parse_settings(args.settings, RelationsSettings).relations
+    tables, split = read_views(parse_inputs(args.features, "--features"), args.manifest, args.split)
+    found = relate(split, tables, settings)
+    write_json(args.output, head_of(args, tables) | found.document())
     say(f"{found.agreeing} of {len(found.classes)} classes agree ({found.chance:.1f} by chance)")
+
+
+def head_of(args: argparse.Namespace, tables: Mapping[str, Features]) -> dict[str, object]:
+    """The first entries of a result about all views of a split: what was evaluated."""
+    dataset, pretraining = dataset_name(args.manifest), next(iter(tables.values())).pretraining
+    return {"dataset": dataset, "pretraining": pretraining, "split": args.split, "seed": args.seed}

@@ -4,7 +4,7 @@ import argparse
 from pathlib import Path
 
 from cocon.commands.arguments import add_shards
-from cocon.files import output_file
+from cocon.files import output_file, write_json
 from cocon.registry.views import VIEWS
 from cocon.text.terminal import say
 
@@ -22,7 +22,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Read the tables of the shards, fit, and write the accuracy."""
     from cocon.datasets.manifest import read_manifest
-    from cocon.evaluation.frame_size import classes_by_size, write_frame_size
+    from cocon.evaluation.linear import classes_by_size
     from cocon.evaluation.splits import labelled_split
     from cocon.shards import ShardSet
     from cocon.shards.membership import check
@@ -33,5 +33,5 @@ def run(args: argparse.Namespace) -> None:
     rows = [row for row in shards.videos.values() if row.usable and row.source_width and row.source_height]
     sizes = {row.id: (row.source_width, row.source_height) for row in rows}
     found = classes_by_size(labelled_split(videos, args.split), sizes)
-    write_frame_size(args.output, found)
+    write_json(args.output, vars(found))
     say(f"{found.sizes} sizes; {100 * found.top1:.1f} % of {found.n} test videos follow from them")

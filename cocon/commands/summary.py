@@ -12,17 +12,15 @@ from pydantic import RootModel
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
-from cocon.errors import ConfigError, DatasetError
-from cocon.evaluation.paper import PaperCell, Setting, cells_beside, format_cells, whole_table
+from cocon.errors import ConfigError
+from cocon.evaluation.paper import Setting, whole_table
 from cocon.evaluation.summary import (
-    format_tables,
+    Summary,
+    format_cells,
+    format_summary,
     notes_on,
-    read_document,
-    read_notes,
     read_results,
-    read_seen,
     read_summary,
-    seen_sentence,
     write_summary,
 )
 from cocon.files import output_file, write_csv, write_json
@@ -67,29 +65,24 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Print the tables; with ``--metrics`` and ``--paper`` write them first."""
     if args.show:
-        say(_tables(args.show))
+        say(format_summary(read_summary(args.show)))
         return
     if args.output is None or args.csv is None:
         raise ConfigError("a table needs output files", "give --output and --csv")
     if args.paper:
-        cells = whole_table([cell for path in args.paper for cell in read_cells(path)])
+        cells = whole_table([cell for path in args.paper for cell in read_summary(path).published])
         rows = [cell.row() for cell in cells]
         write_csv(args.csv, rows, list(rows[0]))
         write_json(args.output, {"cells": rows})
         say(format_cells(cells))
         return
-    results = read_results(args.metrics)
-    more: dict[str, object] = {}
-    if seen := parse_settings(args.seen, Seen).root:
-        more["seen"] = seen
-    if notes := notes_on(results, args.encoders):
-        more["notes"] = notes
-    if args.setting:
-        setting = parse_settings(args.setting, Setting)
-        beside = [cell.row() for cell in cells_beside(results, setting)]
-        more |= {"setting": setting.model_dump(mode="json"), "published": beside}
-    write_summary(results, args.output, args.csv, more)
-    say(_tables(args.output))
+    results = list(read_results(args.metrics).values())
+    setting = parse_settings(args.setting, Setting) if args.setting else None
+    summary = Summary(
+        results, parse_settings(args.seen, Seen).root, notes_on(results, args.encoders), setting
+    )
+    write_summary(summary, args.output, args.csv)
+    say(format_summary(summary))
 
 
 def say_results(config: Config, targets: Collection[str]) -> bool:
@@ -107,31 +100,6 @@ def say_results(config: Config, targets: Collection[str]) -> bool:
         names = list(config.datasets)[:1]
     for name in names:
         folder = config.results / name
-        say(f"\n{_tables(folder / 'summary.json')}\n\nreport: {(folder / 'report.html').absolute()}")
+        tables = format_summary(read_summary(folder / "summary.json"))
+        say(f"\n{tables}\n\nreport: {(folder / 'report.html').absolute()}")
     return bool(names)
-
-
-def read_cells(path: Path) -> list[PaperCell]:
-    """Published figures for a summary; none if it was written without a setting.
-
-    Raises:
-        DatasetError: The file is missing or no summary.
-    """
-    setting = read_document(path).get("setting")
-    if setting is None:
-        return []
-    try:
-        return cells_beside(read_summary(path), Setting.model_validate(setting))
-    except ValueError as error:
-        raise DatasetError(f"{path} has a setting that this version does not support: {error}") from error
-
-
-def _tables(summary: Path) -> str:
-    """What a summary says, as text."""
-    parts = (
-        format_tables(read_summary(summary)),
-        seen_sentence(read_seen(summary)),
-        "\n".join(read_notes(summary)),
-        format_cells(read_cells(summary)),
-    )
-    return "\n\n".join(filter(None, parts))

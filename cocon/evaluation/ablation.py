@@ -6,7 +6,7 @@ classes the views agree (see :mod:`cocon.evaluation.relations`).
 
 import logging
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from statistics import mean
@@ -14,15 +14,24 @@ from typing import Any
 
 from cocon.datasets.manifest import in_order
 from cocon.errors import DatasetError
-from cocon.evaluation.class_similarity import read_likeness
-from cocon.evaluation.frame_size import FrameSize
+from cocon.evaluation.linear import FrameSize
 from cocon.evaluation.metrics import Result, deviation
 from cocon.evaluation.paired import Hits, PairedDifference, accuracy_interval, compare, hits_of
-from cocon.evaluation.relations import read_relations
 from cocon.evaluation.scores import hits_in, read_scores
-from cocon.evaluation.summary import grouped, rank, read_document, read_results, result_of
+from cocon.evaluation.summary import (
+    aligned,
+    by_view,
+    grouped,
+    heading,
+    listed_splits,
+    rank,
+    read_results,
+    seen_sentence,
+    span,
+)
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
+from cocon.training.class_similarity import NEAREST
 
 log = logging.getLogger(__name__)
 
@@ -34,6 +43,7 @@ REFERENCES = ("random", "cmc")
 
 _Key = tuple[str, str, str]
 _FLAT = ("difference", "low", "high", "p", "clear")
+_PAD = " " * 6  # to the width of a figure with its deviation
 
 
 @dataclass(frozen=True)
@@ -95,10 +105,10 @@ class _Value:
 def gather(
     metrics: Iterable[Path],
     relations: Iterable[Path],
-    neighbours: Iterable[Path] = (),
-    frame_sizes: Sequence[FrameSize] = (),
-    groups: Mapping[str, str] | None = None,
-    seen: Mapping[str, tuple[int, int]] | None = None,
+    neighbours: Iterable[Path],
+    sizes: Iterable[Path],
+    groups: Mapping[str, str],
+    seen: dict[str, tuple[int, int]],
 ) -> AblationResult:
     """Read the files of all pretrainings, seeds and splits, and compare the pretrainings.
 
@@ -106,35 +116,44 @@ def gather(
         metrics: rows of ``summary.json``, with the scores next to them.
         relations: what ``cocon relations`` wrote.
         neighbours: what ``cocon neighbours`` wrote.
-        frame_sizes: one per split.
-        groups: group of each test video; None: every video is its own group.
+        sizes: what ``cocon sizes`` wrote, a file per split.
+        groups: group of each test video; a video that has none is one of its own.
         seen: how many test videos the encoders were pretrained on, and of how many, by split.
 
     Raises:
         DatasetError: if a file cannot be used, or pretrainings were repeated with different seeds or splits.
     """
-    paths = list(metrics)
-    results = read_results(paths)
+    results = read_results(metrics)
     figures: dict[_Key, list[_Value]] = defaultdict(list)
-    for result in results:
+    for result in results.values():
         task = result.task
         figures[task.protocol, task.pretraining, task.view].append(
             _Value(task.seed, task.split, result.top1, result.chance, result.n)
         )
     found = sorted(
-        (read_relations(path) for path in relations),
+        (_read(path, "relations", "pretraining", "seed", "agreeing", "chance") for path in relations),
         key=lambda row: (*rank("pretraining", row["pretraining"]), row["seed"]),
     )
-    for row in found:
+    for row in found:  # files of 0.1.0 have no split
         value = _Value(row["seed"], str(row.get("split", "1")), row["agreeing"], row["chance"])
         figures[AGREEMENT, row["pretraining"], "all"].append(value)
     cells = [_cell(*key, values) for key, values in figures.items()]
     for cell in cells:
         _check_repetitions(cell, cells[0])
-    hits = _all_hits(results, paths)
-    cells = [_compared(cell, hits, groups or {}) for cell in cells] + _of_neighbours(neighbours)
-    rows = [result.row() for result in results]
-    return AblationResult(cells, rows, found, list(frame_sizes), dict(seen or {}))
+    hits = _all_hits(results)
+    cells = [_compared(cell, hits, groups) for cell in cells] + _of_neighbours(neighbours)
+    frame_sizes = [FrameSize(**_read(path, "sizes", "sizes", "top1")) for path in sizes]
+    return AblationResult(cells, [result.row() for result in results.values()], found, frame_sizes, seen)
+
+
+def _read(path: Path, command: str, *entries: str) -> dict[str, Any]:
+    """What ``cocon <command>`` wrote; it is known by its ``entries``."""
+    hint = f"run `cocon {command}` for it"
+    with reading(path, f"file of {command}", DatasetError, missing=hint, damaged=hint):
+        document = read_object(path)
+        if absent := [entry for entry in entries if entry not in document]:
+            raise KeyError(absent[0])
+    return document
 
 
 def _cell(measure: str, pretraining: str, view: str, values: Sequence[_Value]) -> AblationCell:
@@ -172,16 +191,15 @@ def _check_repetitions(cell: AblationCell, first: AblationCell) -> None:
             )
 
 
-def _all_hits(results: Sequence[Result], paths: Sequence[Path]) -> dict[_Key, Hits]:
+def _all_hits(results: Mapping[Path, Result]) -> dict[_Key, Hits]:
     """The hits of every encoder; nothing where the scores of some are not there."""
-    files = {result_of(path, read_document(path)).task: path.with_suffix(".npz") for path in paths}
-    if lacking := [path for path in files.values() if not path.exists()]:
-        log.warning("there are no scores %s: pairwise comparisons are left out", lacking[0])
-        return {}
     found: dict[_Key, dict[tuple[int, str], Any]] = defaultdict(dict)
-    for result in results:
-        task = result.task
-        scores = read_scores(files[task])
+    for path, result in results.items():
+        task, file = result.task, path.with_suffix(".npz")
+        if not file.exists():
+            log.warning("there are no scores %s: pairwise comparisons are left out", file)
+            return {}
+        scores = read_scores(file)
         tested = scores["ids"].tolist(), hits_in(scores)
         found[task.protocol, task.pretraining, task.view][task.seed, task.split] = tested
     return {key: hits_of(repetitions) for key, repetitions in found.items()}
@@ -204,14 +222,12 @@ def _of_neighbours(paths: Iterable[Path]) -> list[AblationCell]:
     """Cells of what ``cocon neighbours`` found; a split without a result is left out."""
     figures: dict[_Key, list[_Value]] = defaultdict(list)
     for path in paths:
-        document, found = read_likeness(path)
-        for view, likeness in found.items():
-            for measure, figure, chance in (
-                (NEAR, likeness.share, likeness.chance),
-                (COSINE, likeness.same, likeness.other),
-            ):
-                if figure is not None and chance is not None:
-                    value = _Value(document["seed"], document["split"], figure, chance, likeness.n)
+        document = _read(path, "neighbours", "pretraining", "seed", "split", "views")
+        seed, split = document["seed"], document["split"]
+        for view, found in document["views"].items():
+            for measure, figure, chance in ((NEAR, "share", "chance"), (COSINE, "same", "other")):
+                if found[figure] is not None and found[chance] is not None:
+                    value = _Value(seed, split, found[figure], found[chance], found["n"])
                     figures[measure, document["pretraining"], view].append(value)
     order = sorted(
         figures, key=lambda key: (key[0] == COSINE, rank("pretraining", key[1]), rank("view", key[2]))
@@ -248,9 +264,99 @@ def read_ablation(path: Path) -> AblationResult:
     """
     give = "give a .json of `cocon ablation`"
     with reading(path, "file of an ablation", DatasetError, missing=give, damaged=give):
-        ablation = as_type(AblationResult, read_object(path))
-        if not ablation.cells or not all(cell.seeds for cell in ablation.cells):
-            raise ValueError("it is empty")
-        for row in ablation.rows:
-            result_of(path, row)
-        return ablation
+        return as_type(AblationResult, read_object(path))
+
+
+def format_ablation(ablation: AblationResult) -> str:
+    """Per protocol a table of accuracies, and of differences to each reference; then of class similarity.
+
+    A row per pretraining, a column per view. In a table of accuracies the last column is the number of
+    classes on whose nearest classes all views agree.
+    """
+    measures = grouped(ablation.cells, lambda cell: cell.measure)
+    agreement = {cell.pretraining: cell for cell in measures.pop(AGREEMENT, [])}
+    alike = [_likeness(measure, measures.pop(measure)) for measure in (NEAR, COSINE) if measure in measures]
+    tables = []
+    for measure, cells in measures.items():
+        tables += [_accuracies(measure, cells, agreement, ablation), *_differences(measure, cells)]
+    tables += alike
+    if ablation.seen:
+        tables.append(seen_sentence(ablation.seen))
+    return "\n\n".join(tables)
+
+
+def _accuracies(
+    measure: str, cells: list[AblationCell], agreement: dict[str, AblationCell], ablation: AblationResult
+) -> str:
+    head, *rows = by_view({(cell.pretraining, cell.view): _text(cell) for cell in cells}, _text(None))
+    views, sizes = len(head) - 1, ablation.frame_sizes
+    for row in rows:
+        tested = span([cell.n for cell in cells if cell.pretraining == row[0]])
+        row += [tested, _text(agreement.get(row[0]), 1)]
+    if any(of_split.sizes > 1 for of_split in sizes):
+        known = _number(100 * mean(of_split.top1 for of_split in sizes))
+        rows.append(["frame size", *[known] * views, f"{sum(of_split.n for of_split in sizes)}", ""])
+    expected = _number(next(iter(agreement.values())).chance) if agreement else ""
+    chance = ["chance", *[_number(100 * cells[0].chance)] * views, "", expected]
+    table = [row if agreement else row[:-1] for row in ([*head, "n", "classes agreeing"], *rows, chance)]
+    return f"{heading(measure)}, % ({_means(cells[0])})\n" + aligned(table)
+
+
+def _differences(measure: str, cells: list[AblationCell]) -> Iterator[str]:
+    """Tables of the differences to each reference, and what the bootstrap draws: groups, or single videos."""
+    for reference in REFERENCES:
+        found = {
+            (cell.pretraining, cell.view): one
+            for cell in cells
+            for one in cell.comparisons
+            if one.reference == reference
+        }
+        if found:
+            table = by_view({place: _difference(one) for place, one in found.items()}, "- ")
+            title = f"{heading(measure)}: difference to {reference} on the same test videos"
+            count = span([one.groups for one in found.values()])
+            units = "videos" if all(one.groups == one.n for one in found.values()) else "groups of videos"
+            drawn = f"{count} {units} are drawn; *: the interval excludes 0, and p < 0.05"
+            yield f"{title}, points [95 % interval]\n{drawn}\n{aligned(table)}"
+
+
+def _difference(one: PairedDifference) -> str:
+    interval = f"[{100 * one.low:+.1f}, {100 * one.high:+.1f}]"
+    return f"{100 * one.difference:+.1f} {interval}{'*' if one.clear else ' '}"
+
+
+def _likeness(measure: str, cells: list[AblationCell]) -> str:
+    text = _text if measure == NEAR else _cosine
+    table = by_view({(cell.pretraining, cell.view): text(cell) for cell in cells}, _text(None))
+    means = _means(cells[0])
+    if measure == COSINE:
+        title = f"Mean cosine of test videos of one class (in brackets: of different classes; {means})"
+    else:
+        table.append(["chance", *[_number(100 * cells[0].chance)] * (len(table[0]) - 1)])
+        title = f"Test videos of the same class among the {NEAREST} nearest, % ({means})"
+    return f"{title}\n{aligned(table)}"
+
+
+def _means(cell: AblationCell) -> str:
+    """Describe what the means and deviations are taken over."""
+    seeds, splits = len(cell.seeds), len(cell.splits)
+    if seeds == 1:
+        return f"mean ± standard deviation of {splits} splits" if splits > 1 else "one seed"
+    found = f"mean ± standard deviation of {seeds} seeds"
+    return f"{found}; means over splits {listed_splits(cell.splits)}" if splits > 1 else found
+
+
+def _text(cell: AblationCell | None, scale: float = 100, digits: int = 1) -> str:
+    if cell is None:
+        return "-" + _PAD
+    spread = cell.sd if len(cell.seeds) > 1 else cell.sd_splits
+    behind = "" if spread is None else f" ±{scale * spread:.{digits}f}"
+    return f"{scale * cell.mean:.{digits}f}{behind:<6}"
+
+
+def _cosine(cell: AblationCell) -> str:
+    return f"{_text(cell, scale=1, digits=2).rstrip()} ({cell.chance:.2f})"
+
+
+def _number(value: float) -> str:
+    return f"{value:.1f}{_PAD}"

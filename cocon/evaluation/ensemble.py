@@ -62,12 +62,9 @@ def fuse_features(
     """Evaluate all views together: their features joined, if the protocol can, else their probabilities.
 
     Raises:
-        ConfigError: See `view_weights`.
-        DatasetError: The features come from different pretrainings, or too few videos have all views.
+        DatasetError: Too few videos have all views.
     """
-    chosen = view_weights(features, weights)
-    pretraining = _common("pretraining", {view: f.pretraining for view, f in features.items()})
-    task = replace(task, pretraining=pretraining, view=VIEW)
+    chosen = {view: weights[view] for view in features}
     return _fusion(protocol, task, split, features, chosen, settings)(list(features))
 
 
@@ -94,36 +91,27 @@ def fuse_probabilities(scores: Mapping[str, ClassScores], weights: Mapping[str, 
 
     Args:
         scores: Scores by view, of one pretraining and protocol.
-        weights: Weight by view.
+        weights: Weight by view, see `view_weights`.
 
     Raises:
-        ConfigError: See `view_weights`.
-        DatasetError: The scores are not finite, are of different tasks, classes or labels, or share no video.
+        DatasetError: The scores are of different tasks, classes or labels, or share no video.
     """
-    chosen = view_weights(scores, weights)
-    for of_view in scores.values():
-        of_view.check()
     task = _common("task", {v: replace(s.task, view=VIEW) for v, s in scores.items()})
     _common("classes", {v: s.classes for v, s in scores.items()})
     _common("test list", {v: s.listed for v, s in scores.items()})
-    first, *others = scores.values()
-    common = set(first.ids).intersection(*(other.ids for other in others))
-    ids = [video for video in first.ids if video in common]
+    first = next(iter(scores.values()))
+    row_of = {view: {video: row for row, video in enumerate(s.ids)} for view, s in scores.items()}
+    ids = [video for video in first.ids if all(video in found for found in row_of.values())]
     if not ids:
         raise DatasetError(
             f"no test video has scores in all of: {', '.join(scores)}",
             "leave out the view with the most missing videos (see `cocon shards show --status`)",
         )
-    rows = {view: _rows(s, ids) for view, s in scores.items()}
+    rows = {view: [found[video] for video in ids] for view, found in row_of.items()}
     labels = _common("labels", {view: tuple(s.labels[rows[view]]) for view, s in scores.items()})
-    weighted_VNC = np.stack([chosen[view] * s.probabilities[rows[view]] for view, s in scores.items()])
-    mean_NC = (weighted_VNC.sum(0) / sum(chosen.values())).astype(np.float32)
+    weighted_VNC = np.stack([weights[view] * s.probabilities[rows[view]] for view, s in scores.items()])
+    mean_NC = (weighted_VNC.sum(0) / sum(weights[view] for view in scores)).astype(np.float32)
     return replace(first, task=task, ids=ids, labels=np.array(labels), probabilities=mean_NC)
-
-
-def _rows(scores: ClassScores, ids: list[str]) -> list[int]:
-    row = {video: index for index, video in enumerate(scores.ids)}
-    return [row[video] for video in ids]
 
 
 def _common(what: str, values: Mapping[str, ValueT]) -> ValueT:

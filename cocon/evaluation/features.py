@@ -11,7 +11,9 @@ from typing import IO, Any
 import h5py
 import numpy as np
 
+from cocon.datasets.manifest import read_manifest
 from cocon.errors import DatasetError
+from cocon.evaluation.splits import Split, labelled_split
 from cocon.files import atomic_path
 from cocon.files.checked import check_finite, reading
 
@@ -62,13 +64,7 @@ def write_features(path: Path, features: Features) -> None:
     The file begins with a user block of 512 bytes, which HDF5 skips: a line with the sha256 of everything
     after it. The HDF5 part is built in memory, so that a full disk raises an error in Python, not within
     HDF5.
-
-    Raises:
-        DatasetError: A feature is not a finite number; nothing is written then.
     """
-    for name in ARRAYS:
-        what = f"the {features.pretraining} features ({name}) of the view {features.view}"
-        check_finite(what, features.ids, getattr(features, name), _DIVERGED)
     with h5py.File(path.name, "w", driver="core", backing_store=False) as file:
         ids = [video.encode("utf-8", "surrogateescape") for video in features.ids]
         file["ids"] = np.array(ids, dtype=np.bytes_)
@@ -103,6 +99,47 @@ def read_features(path: Path) -> Features:
                 pretraining=file.attrs["pretraining"],
                 settings=json.loads(file.attrs["settings"]),
             )
+
+
+def read_views(files: Mapping[str, Path], manifest: Path, split: str) -> tuple[dict[str, Features], Split]:
+    """The features of one pretraining by view, and the split that they are evaluated on.
+
+    Raises:
+        DatasetError: A file is missing, or of another view, pretraining or manifest than it should be.
+    """
+    tables = {view: read_features(path) for view, path in files.items()}
+    for view, table in tables.items():
+        check_view(view, table.view)
+    names = {table.pretraining for table in tables.values()}
+    if len(names) > 1:
+        raise DatasetError(
+            f"the views come from different pretrainings: {', '.join(sorted(names))}",
+            "give features of the same encoders",
+        )
+    return tables, split_for({files[view]: table for view, table in tables.items()}, manifest, split)
+
+
+def check_view(given: str, found: str) -> None:
+    """Refuse a file that was ``given`` for one view and holds another, with a DatasetError."""
+    if given != found:
+        raise DatasetError(
+            f"the file given for the view {given} holds the view {found}",
+            "correct the paths, which are given per view",
+        )
+
+
+def split_for(tables: Mapping[Path, Features], manifest: Path, name: str) -> Split:
+    """The labelled videos of a split; features of videos that the manifest does not list are refused."""
+    videos = read_manifest(manifest)
+    ids = {video.id for video in videos}
+    for path, table in tables.items():
+        if strange := [video for video in table.ids if video not in ids]:
+            raise DatasetError(
+                f"{path} has features of {len(strange)} videos that are not in the manifest, "
+                f"for example '{strange[0]}'",
+                "pass the manifest that they were computed with, or run `cocon features` again",
+            )
+    return labelled_split(videos, name)
 
 
 def _user_block(digest: str) -> bytes:

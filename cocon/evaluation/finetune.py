@@ -23,10 +23,9 @@ from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.classifier_file import ClassifierInfo, save_classifier
 from cocon.evaluation.labelled_clips import LabelledClip, LabelledClips, augment_clips
 from cocon.evaluation.metrics import Result, Task
-from cocon.evaluation.run import dataset_name
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.settings import FinetuneSettings
-from cocon.evaluation.splits import labelled_split
+from cocon.evaluation.splits import dataset_name, labelled_split
 from cocon.evaluation.windows import mean_over_windows, usable_videos
 from cocon.files import check_output, fingerprint, sha256_of
 from cocon.files.checked import check_finite

@@ -1,13 +1,11 @@
-"""Linear probe: logistic regression on frozen features."""
+"""Logistic regression: the linear probe on frozen features, and a baseline on the frame size alone."""
 
 import logging
 import warnings
+from collections.abc import Mapping
+from dataclasses import dataclass
 
 import numpy as np
-from sklearn.exceptions import ConvergenceWarning
-from sklearn.linear_model import LogisticRegression
-from sklearn.pipeline import make_pipeline
-from sklearn.preprocessing import StandardScaler
 
 from cocon.config.schema import Linear
 from cocon.evaluation.features import ARRAYS, Features
@@ -31,6 +29,59 @@ def evaluate(task: Task, split: Split, features: Features, settings: Linear) -> 
     x_train_ND, x_test_ND = (
         np.concatenate([features.select(name, ids) for name in ARRAYS], axis=1) for ids in (train, test)
     )
+    return ClassScores.of(task, split, test, _probabilities(split, train, x_train_ND, x_test_ND, settings))
+
+
+@dataclass(frozen=True)
+class FrameSize:
+    """Accuracy of logistic regression on log aspect ratio and log size, on the test videos of a split.
+
+    Attributes:
+        split: its name.
+        sizes: number of different sizes (width and height) of training and test videos.
+        top1: accuracy.
+        n: test videos.
+    """
+
+    split: str
+    sizes: int
+    top1: float
+    n: int
+
+
+def classes_by_size(split: Split, sizes: Mapping[str, tuple[int, int]]) -> FrameSize:
+    """Predict labels from the logarithms of aspect ratio and size (geometric mean of width and height).
+
+    Where a class comes from other cameras than the rest, its videos may have other sizes; a network sees the
+    aspect ratio, and much of the size, of what it is given. This is the baseline for such data sets.
+
+    Args:
+        split: labels.
+        sizes: width and height in px by video.
+
+    Raises:
+        DatasetError: no training or test video has a size.
+    """
+    train, test = split.available(sizes)
+    listed = [sizes[video] for video in (*train, *test)]
+    width_N, height_N = np.log(np.array(listed, float)).T
+    x_N2 = np.stack([width_N - height_N, (width_N + height_N) / 2], 1)
+    settings = Linear(inverse_regularisation=1.0, max_iterations=2000)
+    probabilities_NC = _probabilities(split, train, x_N2[: len(train)], x_N2[len(train) :], settings)
+    right_N = probabilities_NC.argmax(1) == [split.test[video] for video in test]
+    return FrameSize(split.name, len(set(listed)), float(right_N.mean()), len(test))
+
+
+def _probabilities(
+    split: Split, train: list[str], x_train_ND: np.ndarray, x_test_ND: np.ndarray, settings: Linear
+) -> np.ndarray:
+    """Fit on the rows of the videos ``train``; probabilities of the classes for the other rows."""
+    # Not at the top: the tables of an ablation need no extra.
+    from sklearn.exceptions import ConvergenceWarning
+    from sklearn.linear_model import LogisticRegression
+    from sklearn.pipeline import make_pipeline
+    from sklearn.preprocessing import StandardScaler
+
     classifier = make_pipeline(
         StandardScaler(),
         LogisticRegression(C=settings.inverse_regularisation, max_iter=settings.max_iterations),
@@ -41,6 +92,6 @@ def evaluate(task: Task, split: Split, features: Features, settings: Linear) -> 
     if any(issubclass(warning.category, ConvergenceWarning) for warning in caught):
         log.warning("logistic regression did not converge in %d iterations", settings.max_iterations)
     # A class without a training video keeps probability 0.
-    probabilities_NC = np.zeros((len(test), len(split.classes)), np.float32)
+    probabilities_NC = np.zeros((len(x_test_ND), len(split.classes)), x_test_ND.dtype)
     probabilities_NC[:, classifier.classes_] = classifier.predict_proba(x_test_ND)
-    return ClassScores.of(task, split, test, probabilities_NC)
+    return probabilities_NC

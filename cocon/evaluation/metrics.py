@@ -11,12 +11,10 @@ from typing import Any
 
 import numpy as np
 
-from cocon.errors import DatasetError
-from cocon.files.checked import as_type, number
+from cocon.files.checked import as_type
 
 LEVEL = 0.95  # probability mass between the two ends of an interval
 _RANK = re.compile(r"r[0-9]{1,9}")
-_SHOWN = 300  # characters of what cannot be read
 _FEW = 5  # hits or misses, the usual minimum for the normal approximation of a proportion
 
 
@@ -68,39 +66,13 @@ class Result:
 
     @classmethod
     def from_row(cls, row: Mapping[str, Any]) -> Result:
-        """The inverse of `row`.
+        """The inverse of `row`; for use within :func:`cocon.files.checked.reading`.
 
         Raises:
-            DatasetError: The mapping is not a row of metrics.
+            ValueError: The mapping is not a row of metrics.
         """
-        try:
-            low, high = row["ci95"]
-            return cls(
-                task=as_type(Task, {key: row[key] for key in Task.__dataclass_fields__}),
-                top1=number(row["top1"], 0, 1),
-                ci95=(number(low, 0, 1), number(high, 0, 1)),
-                coverage=number(row["coverage"], 0, 1),
-                n=as_type(int, row["n"]),
-                chance=number(row["chance"], 0, 1),
-                weights=as_type(dict[str, float], row.get("weights", {})),
-                recall={int(key[1:]): number(row[key], 0, 1) for key in row if is_rank(key)},
-            )
-        except (KeyError, TypeError, ValueError) as error:
-            raise DatasetError(
-                f"this is not a row of metrics: {_in_short(error)} while reading {_in_short(row)}",
-                "pass the .json files that `cocon evaluate`, `finetune` and `ensemble` write",
-            ) from error
-
-
-def check_head(document: Mapping[str, Any]) -> None:
-    """The header of a result about all views of a split; for use within :func:`cocon.files.checked.reading`.
-
-    Raises:
-        ValueError: it is something else.
-        KeyError: an entry is missing.
-    """
-    for key, kind in (("pretraining", str), ("split", str), ("seed", int)):
-        as_type(kind, document[key])
+        recall = {key[1:]: row[key] for key in row if is_rank(key)}
+        return as_type(cls, {**row, "task": row, "recall": recall})
 
 
 def deviation(figures: Sequence[float]) -> float | None:
@@ -113,13 +85,11 @@ def is_rank(key: object) -> bool:
     return isinstance(key, str) and _RANK.fullmatch(key) is not None
 
 
-def _in_short(value: object) -> str:
-    text = " ".join(repr(value).split())
-    return text if len(text) <= _SHOWN else f"{text[:_SHOWN]} ..."
-
-
 def interval(hits_N: np.ndarray, resamples: int, seed: int) -> tuple[float, float]:
-    """Interval of an accuracy over test videos: by bootstrap, at the ends by Wilson's formula.
+    """Percentile bootstrap interval of an accuracy (Efron 1979), over test videos.
+
+    Drawing N videos with replacement, k of N being correct, gives Binomial(N, k / N) correct ones:
+    the number is drawn from that law directly, which is the same bootstrap in O(resamples).
 
     With few hits or misses, resampling rarely gives another number than the observed one; with none the
     interval is a point. Below 5 of either, `wilson_interval` is used.
@@ -129,10 +99,16 @@ def interval(hits_N: np.ndarray, resamples: int, seed: int) -> tuple[float, floa
         resamples: Number of bootstrap resamples.
         seed: Seed of the resampling.
     """
-    hits = int(hits_N.sum())
-    if min(hits, len(hits_N) - hits) < _FEW:
-        return wilson_interval(hits, len(hits_N))
-    return bootstrap_interval(hits_N, resamples, seed)
+    hits, n = int(hits_N.sum()), len(hits_N)
+    if min(hits, n - hits) < _FEW:
+        return wilson_interval(hits, n)
+    return percentiles(np.random.default_rng(seed).binomial(n, hits / n, resamples) / n)
+
+
+def percentiles(values_R: np.ndarray) -> tuple[float, float]:
+    """The ends of the middle 95 % of resampled figures."""
+    low, high = np.quantile(values_R, [(1 - LEVEL) / 2, (1 + LEVEL) / 2])
+    return float(low), float(high)
 
 
 def wilson_interval(hits: int, n: int) -> tuple[float, float]:
@@ -147,20 +123,3 @@ def wilson_interval(hits: int, n: int) -> tuple[float, float]:
     low = 0.0 if hits == 0 else middle - half
     high = 1.0 if hits == n else middle + half
     return low, high
-
-
-def bootstrap_interval(hits_N: np.ndarray, resamples: int, seed: int) -> tuple[float, float]:
-    """Percentile bootstrap interval of an accuracy (Efron 1979), over test videos.
-
-    Drawing N videos with replacement, k of N being correct, gives Binomial(N, k / N) correct ones:
-    the number is drawn from that law directly, which is the same bootstrap in O(resamples).
-
-    Args:
-        hits_N: Whether each test video was classified correctly, bool.
-        resamples: Number of bootstrap resamples.
-        seed: Seed of the resampling.
-    """
-    n = len(hits_N)
-    accuracies_R = np.random.default_rng(seed).binomial(n, hits_N.mean(), resamples) / n
-    low, high = np.quantile(accuracies_R, [(1 - LEVEL) / 2, (1 + LEVEL) / 2])
-    return float(low), float(high)

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from cocon.errors import DatasetError
-from cocon.evaluation.metrics import LEVEL, deviation, wilson_interval
+from cocon.evaluation.metrics import LEVEL, deviation, percentiles, wilson_interval
 
 RESAMPLES = 10_000
 
@@ -50,12 +50,7 @@ class PairedDifference:
 
 
 def compare(
-    reference: str,
-    hits: Hits,
-    others: Hits,
-    groups: Mapping[str, str],
-    seed: int,
-    resamples: int = RESAMPLES,
+    reference: str, hits: Hits, others: Hits, groups: Mapping[str, str], seed: int
 ) -> PairedDifference:
     """Compare two encoders on the test videos that both have scores for.
 
@@ -70,7 +65,6 @@ def compare(
         others: hits of the other encoder.
         groups: group of each video; a video that has none is one of its own.
         seed: of the resampling.
-        resamples: number of each kind.
 
     Raises:
         DatasetError: no video of a split has scores of both.
@@ -82,8 +76,8 @@ def compare(
     parts_GS, shares_G = _by_group(differences, groups)
     by_seed = parts_GS.sum(0)
     parts_G = parts_GS.mean(1)
-    low, high = _bootstrap(parts_G, shares_G, seed, resamples)
-    p = _exchange(parts_G, seed, resamples)
+    low, high = _bootstrap(parts_G, shares_G, seed)
+    p = _exchange(parts_G, seed)
     difference, sd = float(by_seed.mean()), deviation(by_seed.tolist())
     n = sum(map(len, differences.values()))
     return PairedDifference(reference, difference, sd, low, high, p, n, groups=len(shares_G))
@@ -100,7 +94,7 @@ def accuracy_interval(hits: Hits, groups: Mapping[str, str], seed: int) -> tuple
     accuracy = float(parts_G.sum())
     if np.allclose(parts_G / shares_G, accuracy):
         return wilson_interval(round(accuracy * len(parts_G)), len(parts_G))
-    return _bootstrap(parts_G, shares_G, seed, RESAMPLES)
+    return _bootstrap(parts_G, shares_G, seed)
 
 
 def _by_group(values: Hits, groups: Mapping[str, str]) -> tuple[np.ndarray, np.ndarray]:
@@ -124,27 +118,25 @@ def _by_group(values: Hits, groups: Mapping[str, str]) -> tuple[np.ndarray, np.n
     return np.array(list(parts.values())), np.array(list(shares.values()))
 
 
-def _bootstrap(parts_G: np.ndarray, shares_G: np.ndarray, seed: int, resamples: int) -> tuple[float, float]:
+def _bootstrap(parts_G: np.ndarray, shares_G: np.ndarray, seed: int) -> tuple[float, float]:
     """Percentile interval (Efron 1979) of the sum of parts, to that of shares, over drawn groups.
 
     Groups that are alike are drawn together, by their number: the same law in less time.
     """
     kinds_K2, counts_K = _kinds(np.stack([parts_G, shares_G], 1))
     count = len(parts_G)
-    drawn_RK = np.random.default_rng(seed).multinomial(count, counts_K / count, resamples)
+    drawn_RK = np.random.default_rng(seed).multinomial(count, counts_K / count, RESAMPLES)
     sums_R2 = drawn_RK @ kinds_K2
-    means_R = (sums_R2[:, 0] / sums_R2[:, 1]).round(12)  # so that exact cancellation gives zero
-    low, high = np.quantile(means_R, [(1 - LEVEL) / 2, (1 + LEVEL) / 2])
-    return float(low), float(high)
+    return percentiles((sums_R2[:, 0] / sums_R2[:, 1]).round(12))  # so that exact cancellation gives zero
 
 
-def _exchange(parts_G: np.ndarray, seed: int, resamples: int) -> float:
+def _exchange(parts_G: np.ndarray, seed: int) -> float:
     """Two-sided p-value: the encoders exchange their hits in every group with probability 1/2."""
     sizes_K1, counts_K = _kinds(np.abs(parts_G)[:, None])
-    kept_RK = np.random.default_rng(seed).binomial(counts_K, 0.5, (resamples, len(counts_K)))
+    kept_RK = np.random.default_rng(seed).binomial(counts_K, 0.5, (RESAMPLES, len(counts_K)))
     sums_R = (2 * kept_RK - counts_K) @ sizes_K1[:, 0]
     as_large = np.abs(sums_R) >= abs(parts_G.sum()) - 1e-9
-    return float((1 + as_large.sum()) / (1 + resamples))
+    return float((1 + as_large.sum()) / (1 + RESAMPLES))
 
 
 def _kinds(rows: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

@@ -1,4 +1,8 @@
-"""Our accuracies next to the published ones, cell by cell of the paper's table of results.
+"""Published accuracies, and ours next to them, cell by cell of the paper's table of results.
+
+Sources, by the letter of each row: P, Rai et al., CoCon, CVPR Workshops 2021 (arXiv 2104.14764), and the
+table of results in the authors' repository; L, Han et al., CoCLR, NeurIPS 2020 (arXiv 2010.09709); M, Han et
+al., MemDPC, ECCV 2020 (arXiv 2008.01065). DPC and CMC are as quoted in P, MemDPC's retrieval as in L.
 
 A published figure is compared with ours if data set, architecture, input size, views and data of the
 pretraining are the same (`Setting`). DPC's loss is L_cpc of one view, so DPC is compared with our
@@ -12,16 +16,89 @@ from typing import Any
 
 from pydantic import Field
 
-from cocon.config.schema import EncoderName, Layers, PositiveInt, Section
+from cocon.config.schema import EncoderName, Layers, PositiveInt, Protocol, Section
 from cocon.datasets.registry import source
 from cocon.evaluation.metrics import Result, deviation
-from cocon.evaluation.published import SOURCES, TESTED_ON, Published, published
-from cocon.evaluation.summary import aligned
 
+SOURCES = {
+    "P": "Rai et al. 2021, arXiv 2104.14764",
+    "L": "Han et al. 2020, arXiv 2010.09709",
+    "M": "Han et al. 2020, arXiv 2008.01065",
+}
+#: published of the views' agreement on UCF101 (P, section 4.4): classes of 101 that share at least 4 of their
+#: 5 nearest classes in all views
+AGREEING_CLASSES = {"cocon": 41, "cpc": 10}
 #: by published model, the pretraining of ours that is the same
-_OURS = {"random initialisation": "random", "DPC": "stage1", "CPC": "cpc", "CoCon": "cocon"}
+OURS = {"random initialisation": "random", "DPC": "stage1", "CPC": "cpc", "CoCon": "cocon"}
 #: by layers, the networks of published figures: encoder resnet2d3d, width 64, 256 features
 NETWORKS = {(2, 2, 2, 2): "R18", (3, 4, 6, 3): "R34"}
+
+
+@dataclass(frozen=True)
+class Published:
+    """One figure: top-1 accuracy of fine-tuning or of a linear probe, or R@1 of retrieval.
+
+    Attributes:
+        dataset: kind of the data set that was tested on, as in config.yaml.
+        protocol: how the representation was evaluated.
+        model: name of the method.
+        judged: ``rgb`` (one network sees RGB), ``ensemble`` (the networks of all views), or which are fused.
+        network: architecture and input size.
+        views: number of views that pretraining saw.
+        pretrained_on: data set without labels; empty for random initialisation.
+        accuracy: a fraction in [0, 1].
+        source: a key of :data:`SOURCES`.
+        note: remarks; without one, fine-tuning is a mean of three splits, the others are split 1.
+    """
+
+    dataset: str
+    protocol: Protocol
+    model: str
+    judged: str
+    network: str
+    views: int
+    pretrained_on: str
+    accuracy: float
+    source: str
+    note: str = ""
+
+
+Row = tuple[Protocol, str, str, str, int, str, str, float | None, float | None, str]
+
+#: by kind of data set, where its figure stands in a row
+TESTED_ON = {"ucf101": 7, "hmdb51": 8}
+
+# protocol, model, judged, network, views, pretrained on, source, % on UCF101, on HMDB51, note on UCF101
+_ROWS: tuple[Row, ...] = (
+    ("finetune", "random initialisation", "rgb", "R18, 128 px", 1, "", "P", 46.7, 20.6, ""),
+    ("finetune", "DPC", "rgb", "R18, 128 px", 1, "UCF101", "P", 60.6, None, ""),
+    ("finetune", "CMC", "rgb", "CaffeNet, 128 px", 3, "UCF101", "P", 59.7, 26.1, ""),
+    ("finetune", "CoCon", "rgb", "R18, 128 px", 4, "UCF101", "P", 70.5, 38.4, "the text says 71.0"),
+    ("finetune", "CoCon", "ensemble", "R18, 128 px", 4, "UCF101", "P", 82.4, 52.0, ""),
+    ("finetune", "DPC", "rgb", "R18, 128 px", 1, "Kinetics-400", "P", 68.2, 34.5, ""),
+    ("finetune", "CoCon", "rgb", "R18, 128 px", 2, "Kinetics-400", "P", 71.6, 46.0, ""),
+    ("finetune", "CoCon", "ensemble", "R18, 128 px", 2, "Kinetics-400", "P", 78.1, 52.0, ""),
+    ("finetune", "DPC", "rgb", "R34, 224 px", 1, "Kinetics-400", "P", 75.7, 35.7, ""),
+    ("finetune", "MemDPC", "rgb", "R34, 224 px", 1, "Kinetics-400", "M", 78.1, 41.2, ""),
+    ("finetune", "CoCon", "rgb", "R34, 224 px", 2, "Kinetics-400", "P", 79.1, 48.5, ""),
+    ("finetune", "CoCon", "ensemble", "R34, 224 px", 2, "Kinetics-400", "P", 82.0, 53.1, ""),
+    ("linear", "CoCLR", "rgb", "S3D, 128 px", 2, "UCF101", "L", 70.2, 39.1, ""),
+    ("retrieval", "MemDPC", "rgb", "R18", 1, "UCF101", "L", 20.2, 7.7, ""),
+    ("retrieval", "CoCLR", "rgb", "S3D, 128 px", 2, "UCF101", "L", 53.3, 23.2, ""),
+    ("retrieval", "CoCLR", "rgb + flow", "S3D, 128 px", 2, "UCF101", "L", 55.9, 26.1, ""),
+    ("finetune", "CPC", "rgb", "R18, 128 px", 2, "UCF101", "P", 63.7, None, "ablation, split 1"),
+    ("finetune", "CoCon", "rgb", "R18, 128 px", 2, "UCF101", "P", 67.8, None, "ablation, split 1"),
+)
+
+
+def published(dataset: str, protocol: str) -> list[Published]:
+    """What was published of a protocol on a kind of data set: ``ucf101``, ``hmdb51``; others have nothing."""
+    place, noted = TESTED_ON.get(dataset), dataset == "ucf101"
+    return [
+        Published(dataset, *row[:6], round(accuracy / 100, 4), row[6], row[9] if noted else "")
+        for row in _ROWS
+        if place and row[0] == protocol and isinstance(accuracy := row[place], float)
+    ]
 
 
 class Setting(Section):
@@ -64,9 +141,12 @@ class PaperCell:
 
 def cells_beside(results: Iterable[Result], setting: Setting) -> list[PaperCell]:
     """The published figures that have a result of ours in ``setting``, in the order of the paper."""
+    tuned = [result for result in results if result.task.protocol == "finetune"]
     found = []
-    for figure in published(setting.kind, "finetune"):
-        mine = [result for result in results if _is_ours(figure, result, setting)]
+    for figure in _comparable(setting):
+        mine = [r for r in tuned if (r.task.pretraining, r.task.view) == (OURS[figure.model], figure.judged)]
+        if "split 1" in figure.note:
+            mine = [result for result in mine if result.task.split == "1"]
         if mine:
             accuracies = [result.top1 for result in mine]
             splits = tuple(dict.fromkeys(result.task.split for result in mine))
@@ -77,11 +157,8 @@ def cells_beside(results: Iterable[Result], setting: Setting) -> list[PaperCell]
 
 def wanted(setting: Setting) -> list[tuple[str, str]]:
     """Pretraining and view of the cells of the paper's table that belong to a setting; no ablations."""
-    return [
-        (_OURS[figure.model], figure.judged)
-        for figure in published(setting.kind, "finetune")
-        if figure.model in _OURS and _agrees(figure, setting) and not figure.note.startswith("ablation")
-    ]
+    figures = [figure for figure in _comparable(setting) if not figure.note.startswith("ablation")]
+    return [(OURS[figure.model], figure.judged) for figure in figures]
 
 
 def whole_table(cells: Sequence[PaperCell]) -> list[PaperCell]:
@@ -91,52 +168,13 @@ def whole_table(cells: Sequence[PaperCell]) -> list[PaperCell]:
     return [ours.get(figure, PaperCell(figure)) for figure in figures]
 
 
-def format_cells(cells: Sequence[PaperCell]) -> str:
-    """The cells as a table in per cent, with their sources below; empty without any."""
-    if not cells:
-        return ""
-    table = [["test", "model", "sees", "network", "views", "pretrained on", "published", "ours", "cover"]]
-    for cell in cells:
-        figure = cell.published
-        name = figure.model + (f" ({figure.note})" if figure.note else "")
-        table.append(
-            [
-                source(figure.dataset).title,
-                name,
-                figure.judged,
-                figure.network,
-                str(figure.views),
-                figure.pretrained_on or "-",
-                f"{100 * figure.accuracy:.1f}",
-                _ours_text(cell),
-                "" if cell.coverage is None else f"{100 * cell.coverage:.0f} %",
-            ]
-        )
-    sources = "; ".join(SOURCES[key] for key in dict.fromkeys(cell.published.source for cell in cells))
-    return f"Fine-tuning and published figures, top-1, %\n{aligned(table)}\npublished: {sources}"
-
-
-def _ours_text(cell: PaperCell) -> str:
-    if cell.ours is None:
-        return "-" if cell.published.model in _OURS else "another method"
-    spread = "" if cell.sd is None else f" ± {100 * cell.sd:.1f}"
-    return f"{100 * cell.ours:.1f}{spread} (split {', '.join(cell.splits)})"
-
-
-def _is_ours(figure: Published, result: Result, setting: Setting) -> bool:
-    task = result.task
-    return (
-        task.protocol == "finetune"
-        and _agrees(figure, setting)
-        and task.pretraining == _OURS.get(figure.model)
-        and task.view == figure.judged
-        and ("split 1" not in figure.note or task.split == "1")
-    )
-
-
-def _agrees(figure: Published, setting: Setting) -> bool:
-    return (
-        figure.network == setting.network
+def _comparable(setting: Setting) -> list[Published]:
+    """The figures of fine-tuning that were published of a pretraining of ours, in this setting."""
+    return [
+        figure
+        for figure in published(setting.kind, "finetune")
+        if figure.model in OURS
+        and figure.network == setting.network
         and figure.pretrained_on in ("", source(setting.pretrained_on).title)
         and figure.views in (1, setting.views)
-    )
+    ]

@@ -1,26 +1,26 @@
-"""Nearest classes, and the agreement of the views on them (Rai et al. 2021, section 4.4).
+"""Similarity between classes and within them, the claimed gain of cooperating views (Rai et al. 2021).
 
-The paper counts the classes whose nearest classes are the same in every view: 41 of UCF101's 101 classes
-share at least 4 of their 5 nearest ones with CoCon, 10 with L_cpc alone.
+Between classes, :func:`relate`: the paper (section 4.4) counts the classes whose nearest classes are the same
+in every view. 41 of UCF101's 101 classes share at least 4 of their 5 nearest ones with CoCon, 10 with L_cpc
+alone.
+
+Within a class, :func:`likeness`: a contrastive loss pushes all other videos of a batch away, those of the
+same class as well: these are its false negatives. An encoder that keeps them together has a higher cosine
+between videos of one class than between others, and finds videos of the same class among the nearest ones.
 """
 
 import logging
 from collections.abc import Mapping
 from dataclasses import dataclass
 from math import comb
-from pathlib import Path
-from typing import Any
 
 import numpy as np
 
 from cocon.config.schema import Relations
 from cocon.errors import DatasetError
 from cocon.evaluation.features import Features
-from cocon.evaluation.metrics import check_head
 from cocon.evaluation.splits import Split
-from cocon.files import write_json
-from cocon.files.checked import number, read_object, reading
-from cocon.training.class_similarity import unit_rows
+from cocon.training.class_similarity import NEAREST, Pairs, mean_products, nearest_share, unit_rows
 
 log = logging.getLogger(__name__)
 _SAME = 1e-9
@@ -50,9 +50,23 @@ class ClassRelations:
     chance: float
     collapsed: tuple[str, ...] = ()
 
+    def document(self) -> dict[str, object]:
+        """The results as JSON can hold them, with the names of classes instead of numbers."""
+        names_C = np.array(self.classes)
+        return {
+            "classes": list(self.classes),
+            "nearest": {view: names_C[nearest_CK].tolist() for view, nearest_CK in self.nearest.items()},
+            "cosines": {view: np.round(cosines, 4).tolist() for view, cosines in self.cosines.items()},
+            "shared": self.shared.tolist(),
+            "agreeing": self.agreeing,
+            "chance": self.chance,
+        }
+
 
 def relate(split: Split, features: Mapping[str, Features], settings: Relations) -> ClassRelations:
     """Compare the classes of the test videos that all views have.
+
+    A class is the unit mean of its videos' unit features. Ties between classes are broken by number.
 
     Args:
         split: labels of the test videos.
@@ -74,11 +88,15 @@ def relate(split: Split, features: Mapping[str, Features], settings: Relations) 
         )
     cosines, nearest = {}, {}
     for view, table in features.items():
-        means_CD = class_means(table.select("encoder", ids), labels_N)
+        unit_ND = unit_rows(table.select("encoder", ids).astype(np.float64))
+        means_CD = unit_rows(np.stack([unit_ND[labels_N == label].mean(0) for label in present]))
         cosines[view] = means_CD @ means_CD.T
-        nearest[view] = nearest_classes(cosines[view], settings.neighbours)
+        others_CC = np.where(np.eye(len(present), dtype=bool), -np.inf, cosines[view])
+        nearest[view] = np.argsort(-others_CC, axis=1, kind="stable")[:, : settings.neighbours]
     collapsed = tuple(view for view, cosines_CC in cosines.items() if cosines_CC.min() > 1 - _SAME)
-    shared_C = shared_neighbours(list(nearest.values()))
+    shared_C = np.array(
+        [len(set.intersection(*map(set, rows))) for rows in zip(*nearest.values(), strict=True)]
+    )
     if collapsed:
         log.warning("all classes have the same features in %s: nothing is nearest", ", ".join(collapsed))
         shared_C = np.zeros_like(shared_C)
@@ -94,53 +112,6 @@ def relate(split: Split, features: Mapping[str, Features], settings: Relations) 
     )
 
 
-def write_relations(path: Path, found: ClassRelations, head: Mapping[str, Any]) -> None:
-    """Write ``head`` and the results as JSON, with the names of classes instead of numbers."""
-    names_C = np.array(found.classes)
-    document = {
-        "classes": list(found.classes),
-        "nearest": {view: names_C[nearest_CK].tolist() for view, nearest_CK in found.nearest.items()},
-        "cosines": {view: np.round(cosines, 4).tolist() for view, cosines in found.cosines.items()},
-        "shared": found.shared.tolist(),
-        "agreeing": found.agreeing,
-        "chance": found.chance,
-    }
-    write_json(path, {**head, **document})
-
-
-def read_relations(path: Path) -> dict[str, Any]:
-    """Read what :func:`write_relations` wrote.
-
-    Raises:
-        DatasetError: if the file is missing or of another kind.
-    """
-    hint = "run `cocon relations` for it"
-    with reading(path, "file of relations", DatasetError, missing=hint, damaged=hint):
-        document = read_object(path)
-        for key in ("agreeing", "chance"):
-            number(document[key], low=0)
-        check_head({"split": "1"} | document)  # files of 0.1.0 have no split
-    return document
-
-
-def class_means(x_ND: np.ndarray, labels_N: np.ndarray) -> np.ndarray:
-    """Unit mean of each class's unit features, (C, D), for the labels that occur, in ascending order."""
-    unit_ND = unit_rows(x_ND.astype(np.float64))
-    return unit_rows(np.stack([unit_ND[labels_N == label].mean(0) for label in np.unique(labels_N)]))
-
-
-def nearest_classes(cosines_CC: np.ndarray, k: int) -> np.ndarray:
-    """Each class's k most similar other classes, best first, (C, k); ties by number."""
-    others_CC = cosines_CC.copy()
-    np.fill_diagonal(others_CC, -np.inf)
-    return np.argsort(-others_CC, axis=1, kind="stable")[:, :k]
-
-
-def shared_neighbours(nearest: list[np.ndarray]) -> np.ndarray:
-    """For each class the size of the intersection of its neighbours in all views, (C,)."""
-    return np.array([len(set.intersection(*map(set, rows))) for rows in zip(*nearest, strict=True)])
-
-
 def chance_of_sharing(others: int, views: int, k: int, least: int) -> float:
     """Probability that ``views`` random k-subsets of ``others`` classes have ``least`` in common, or more."""
     sizes = np.zeros(k + 1)  # distribution of the size of the intersection so far
@@ -153,3 +124,48 @@ def chance_of_sharing(others: int, views: int, k: int, least: int) -> float:
                 following[kept] += probability * ways / comb(others, k)
         sizes = following
     return float(sizes[least:].sum())
+
+
+@dataclass(frozen=True)
+class Likeness:
+    """Similarity of the test videos of one class in a view; figures without a pair of videos are None.
+
+    Attributes:
+        same: mean cosine of pairs of videos of one class.
+        other: mean cosine of pairs of videos of different classes.
+        share: mean share of videos of the same class among the 5 nearest ones.
+        chance: what ``share`` would be if the nearest ones were drawn at random.
+        n: test videos that have another one of their class.
+    """
+
+    same: float | None
+    other: float | None
+    share: float | None
+    chance: float | None
+    n: int
+
+
+def likeness(features: Features, split: Split, groups: Mapping[str, str]) -> Likeness:
+    """Compare every test video with those of other groups.
+
+    Clips of a group (a film, a person) are not independent: UCF101's are cut from one video. If all test
+    videos are one group, as in a fold, every video is its own group.
+
+    Args:
+        features: of a view; ``encoder`` is used.
+        split: labels of the test videos.
+        groups: group of each video; a video without one is its own group.
+
+    Raises:
+        DatasetError: no test video has features, or one is not finite.
+    """
+    ids = [video for video in split.test if video in features.rows]
+    if not ids:
+        raise DatasetError(
+            f"split {split.name}: none of the {len(split.test)} test videos has features",
+            "look at the status of the videos in the shards: all of these were skipped",
+        )
+    x_ND = unit_rows(features.select("encoder", ids).astype(np.float64))
+    pairs = Pairs.of([split.test[video] for video in ids], [groups.get(video) or video for video in ids])
+    same, other = mean_products(x_ND, x_ND, pairs)
+    return Likeness(same, other, *nearest_share(x_ND, pairs, NEAREST))

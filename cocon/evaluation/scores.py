@@ -49,22 +49,13 @@ class ClassScores:
         """Nothing: a classifier has no R@k."""
         return {}
 
-    def check(self) -> None:
-        """Refuse probabilities that are not finite numbers.
-
-        Raises:
-            DatasetError: With a video that has such.
-        """
-        what = f"the probabilities of {self.task.protocol}, {self.task.pretraining}, {self.task.view},"
-        check_finite(what, self.ids, self.probabilities, _DIVERGED)
-
-    def save(self, path: Path) -> None:
-        """Write ids, classes, labels, probabilities and the evaluated task to ``path``."""
-        _save(path, self, probabilities=self.probabilities.astype(np.float32))
+    def arrays(self) -> dict[str, np.ndarray]:
+        """What the file has of this kind of scores only."""
+        return {"probabilities": self.probabilities.astype(np.float32)}
 
     @classmethod
     def load(cls, path: Path) -> ClassScores:
-        """Read what `save` wrote.
+        """Read the scores that `write_result` wrote.
 
         Raises:
             DatasetError: The file is missing, damaged or holds no class probabilities.
@@ -113,25 +104,14 @@ class NeighbourScores:
         """R@k for every reported k but 1: a video of the right class is among the k nearest."""
         return {k: float(self._found_within(k).mean()) for k in self.ranks if k > 1}
 
-    def check(self) -> None:
-        """Refuse similarities that are not finite numbers.
-
-        Raises:
-            DatasetError: With a video that has such.
-        """
-        what = f"the similarities of {self.task.protocol}, {self.task.pretraining}, {self.task.view},"
-        check_finite(what, self.ids, self.similarity, _DIVERGED)
-
-    def save(self, path: Path) -> None:
-        """Write the neighbours, both lists of ids and labels and the evaluated task to ``path``."""
-        _save(
-            path,
-            self,
-            gallery_ids=np.array(self.gallery_ids),
-            gallery_labels=self.gallery_labels.astype(np.int64),
-            neighbours=self.neighbours.astype(np.int64),
-            similarity=self.similarity.astype(np.float32),
-        )
+    def arrays(self) -> dict[str, np.ndarray]:
+        """What the file has of this kind of scores only."""
+        return {
+            "gallery_ids": np.array(self.gallery_ids),
+            "gallery_labels": self.gallery_labels.astype(np.int64),
+            "neighbours": self.neighbours.astype(np.int64),
+            "similarity": self.similarity.astype(np.float32),
+        }
 
 
 #: what a protocol returns
@@ -152,31 +132,34 @@ def write_result(
     Raises:
         DatasetError: Scores are not finite; nothing is written then.
     """
-    scores.check()
-    hits_N = scores.hits()
+    task, hits_N = scores.task, scores.hits()
+    whose = f"of {task.protocol}, {task.pretraining}, {task.view},"
+    if isinstance(scores, ClassScores):
+        check_finite(f"the probabilities {whose}", scores.ids, scores.probabilities, _DIVERGED)
+    else:
+        check_finite(f"the similarities {whose}", scores.ids, scores.similarity, _DIVERGED)
     result = Result(
-        task=scores.task,
+        task=task,
         top1=float(hits_N.mean()),
-        ci95=interval(hits_N, bootstrap, scores.task.seed),
+        ci95=interval(hits_N, bootstrap, task.seed),
         coverage=len(hits_N) / scores.listed,
         n=len(hits_N),
         chance=scores.chance,
         recall=scores.recall(),
         weights=weights or {},
     )
-    scores.save(output.with_suffix(".npz"))
+    _save(output.with_suffix(".npz"), scores)
     write_json(output, result.row())
     return result
 
 
-def _save(path: Path, scores: Scores, **own: np.ndarray) -> None:
-    """Write what all scores have, the ``own`` arrays of their kind and a checksum of it all, atomically."""
-    scores.check()
+def _save(path: Path, scores: Scores) -> None:
+    """Write what all scores have, the arrays of their kind and a checksum of it all, atomically."""
     arrays = {
         "ids": np.array(scores.ids),
         "classes": np.array(scores.classes),
         "labels": scores.labels.astype(np.int64),
-        **own,
+        **scores.arrays(),
         "listed": np.array(scores.listed),
         "coverage": np.array(len(scores.ids) / scores.listed),
         "chance": np.array(scores.chance),

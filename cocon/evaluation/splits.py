@@ -4,8 +4,9 @@ import logging
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from pathlib import Path
 
-from cocon.datasets.manifest import TEST, TRAIN, Video, videos_of
+from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, videos_of
 from cocon.errors import DatasetError
 from cocon.text.terminal import printable
 
@@ -78,3 +79,13 @@ def labelled_split(videos: Sequence[Video], name: str) -> Split:
     number = {label: index for index, label in enumerate(classes)}
     train, test = ({video: number[label] for video, label in members.items()} for members in roles.values())
     return Split(name, classes, train, test)
+
+
+def dataset_name(manifest: Path) -> str:
+    """The data set that a manifest belongs to: the name of its folder, as in results/demo/manifest.csv."""
+    return manifest.resolve().parent.name
+
+
+def groups_in(manifest: Path) -> dict[str, str]:
+    """The group of each video of a manifest; empty of a video that has none."""
+    return {video.id: video.group for video in read_manifest(manifest)}

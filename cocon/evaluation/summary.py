@@ -3,15 +3,17 @@
 import json
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from statistics import mean, stdev
 from typing import Any, TypeVar
 
 from cocon.datasets.manifest import in_order
+from cocon.datasets.registry import source
 from cocon.errors import DatasetError
 from cocon.evaluation.ensemble import VIEW
 from cocon.evaluation.metrics import Result, deviation
+from cocon.evaluation.paper import OURS, SOURCES, PaperCell, Setting, cells_beside
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
 from cocon.registry.pretrainings import PRETRAININGS
@@ -22,7 +24,8 @@ from cocon.text.terminal import aligned as in_columns
 T = TypeVar("T")
 KeyT = TypeVar("KeyT")
 
-_OURS = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
+_FIRST = "run the evaluation first"
+_AGAIN = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
 _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]
 _FIGURES = ["top1", "ci95_low", "ci95_high", "coverage", "n", "chance", "seed"]
 _ORDERS = {
@@ -32,41 +35,71 @@ _ORDERS = {
 }
 
 
-def read_results(paths: Iterable[Path]) -> list[Result]:
+@dataclass(frozen=True)
+class Summary:
+    """What ``summary.json`` holds.
+
+    Attributes:
+        results: The rows.
+        seen: See :func:`seen_sentence`.
+        notes: See :func:`notes_on`.
+        setting: Which published figures are comparable; None: none are shown.
+    """
+
+    results: list[Result]
+    seen: dict[str, tuple[int, int]] = field(default_factory=dict)
+    notes: list[str] = field(default_factory=list)
+    setting: Setting | None = None
+
+    @property
+    def published(self) -> list[PaperCell]:
+        """The published figures that stand beside results of ours."""
+        return cells_beside(self.results, self.setting) if self.setting else []
+
+
+def read_results(paths: Iterable[Path]) -> dict[Path, Result]:
     """Read files of one row each, and order them: protocol, pretraining, view, split, seed.
 
     Raises:
         DatasetError: A file is missing or no row of metrics, or two files contain the same row.
     """
     sources: dict[object, Path] = {}
-    results = []
+    results = {}
     for path in paths:
-        result = result_of(path, read_document(path))
+        with reading(path, "file of metrics", DatasetError, missing=_FIRST, damaged=_AGAIN):
+            result = results[path] = Result.from_row(read_object(path))
         if result.task in sources:
             raise DatasetError(
                 f"{sources[result.task]} and {path} contain the same row ({result.task})", "pass one of them"
             )
         sources[result.task] = path
-        results.append(result)
-    return sorted(results, key=position)
+    return dict(sorted(results.items(), key=lambda entry: _position(entry[1])))
 
 
-def write_summary(
-    results: Sequence[Result], output: Path, csv: Path, more: Mapping[str, object] | None = None
-) -> None:
-    """Write ``{"rows": [...], "means": [...]}`` to ``output``, and the rows as a table to ``csv``.
-
-    Args:
-        results: The rows.
-        output: The ``.json`` file; ``means`` are those of :func:`means_over_splits`.
-        csv: The ``.csv`` file.
-        more: Further entries of the document.
-    """
+def write_summary(summary: Summary, output: Path, csv: Path) -> None:
+    """Write the rows as a table to ``csv``; to ``output`` (.json) also their means and what else there is."""
+    results = summary.results
     rows = [result.row() for result in results]
-    ranks = sorted({f"r{k}" for result in results for k in result.recall}, key=lambda name: int(name[1:]))
+    ranks = [f"r{k}" for k in sorted({k for result in results for k in result.recall})]
     flat = [{**row, "ci95_low": row["ci95"][0], "ci95_high": row["ci95"][1]} for row in rows]
     write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks])
-    write_json(output, {"rows": rows, "means": means_over_splits(results), **(more or {})})
+    document: dict[str, object] = {"rows": rows, "means": means_over_splits(results)}
+    document |= {key: value for key, value in (("seen", summary.seen), ("notes", summary.notes)) if value}
+    if summary.setting:
+        document["setting"] = summary.setting.model_dump(mode="json")
+        document["published"] = [cell.row() for cell in summary.published]
+    write_json(output, document)
+
+
+def read_summary(path: Path) -> Summary:
+    """Read what `write_summary` wrote.
+
+    Raises:
+        DatasetError: The file is missing, no summary, or has a setting that this version does not support.
+    """
+    with reading(path, "summary", DatasetError, missing=_FIRST, damaged=_AGAIN):
+        document = read_object(path)
+        return as_type(Summary, document | {"results": [Result.from_row(row) for row in document["rows"]]})
 
 
 def means_over_splits(results: Sequence[Result]) -> list[dict[str, Any]]:
@@ -107,16 +140,6 @@ def seen_sentence(seen: Mapping[str, Sequence[int]]) -> str:
     return f"Pretraining has seen test videos, without their labels: {', '.join(parts)}."
 
 
-def read_seen(path: Path) -> dict[str, tuple[int, int]]:
-    """The test videos that the encoders of a summary have seen; none if the summary does not record them.
-
-    Raises:
-        DatasetError: The file is missing or no summary.
-    """
-    with reading(path, "summary", DatasetError, missing="run the evaluation first", damaged=_OURS):
-        return as_type(dict[str, tuple[int, int]], read_object(path).get("seen") or {})
-
-
 def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[str]:
     """Sentences to read with the figures: trainings that taught little, and ensembles without some views.
 
@@ -126,9 +149,8 @@ def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[st
     """
     notes: list[str] = []
     for name in dict.fromkeys(result.task.pretraining for result in results):
-        of_splits = encoders.parent.glob(f"split*/pretrain/{name}/log.jsonl") if encoders else ()
-        for log in (encoders / name / "log.jsonl", *of_splits) if encoders else ():
-            if log.is_file():
+        for folder in [encoders, *encoders.parent.glob("split*/pretrain")] if encoders else []:
+            if (log := folder / name / "log.jsonl").is_file():
                 *_, last = log.read_text(encoding="utf-8").splitlines() or ["{}"]
                 notes += [f"{name}: {finding}" for finding in json.loads(last).get("findings", [])]
     ensembles = [result for result in results if result.weights]
@@ -144,33 +166,10 @@ def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[st
     return list(dict.fromkeys(notes))
 
 
-def read_notes(path: Path) -> list[str]:
-    """The notes that a summary records."""
-    return as_type(list[str], read_document(path).get("notes") or [])
-
-
-def read_summary(path: Path) -> list[Result]:
-    """Read what `write_summary` wrote.
-
-    Raises:
-        DatasetError: The file is missing or no summary.
-    """
-    rows = read_document(path).get("rows")
-    if not isinstance(rows, list):
-        raise DatasetError(f"{path} is not a summary", "pass the .json file written by `cocon summary`")
-    return [result_of(path, row) for row in rows]
-
-
-def result_of(path: Path, row: Mapping[str, Any]) -> Result:
-    """A row that was read from a file.
-
-    Raises:
-        DatasetError: The mapping is not a row of metrics; the message names the file.
-    """
-    try:
-        return Result.from_row(row)
-    except DatasetError as error:
-        raise DatasetError(f"{path}: {error.message}", error.hint) from error
+def format_summary(summary: Summary) -> str:
+    """All that a summary says, as text."""
+    parts = format_tables(summary.results), seen_sentence(summary.seen), "\n".join(summary.notes)
+    return "\n\n".join(filter(None, [*parts, format_cells(summary.published)]))
 
 
 def format_tables(results: Sequence[Result]) -> str:
@@ -179,22 +178,63 @@ def format_tables(results: Sequence[Result]) -> str:
     A cell of one result has half the width of its 95 % interval behind it; a cell of several is their mean,
     with their standard deviation. ``cover`` is the coverage of the row, from the smallest to the largest.
     """
-    groups = grouped(sorted(results, key=position), lambda r: (r.task.dataset, r.task.protocol))
+    groups = grouped(sorted(results, key=_position), lambda r: (r.task.dataset, r.task.protocol))
     return "\n\n".join(_format_group(*key, members) for key, members in groups.items())
 
 
 def _format_group(dataset: str, protocol: str, results: list[Result]) -> str:
-    views = sorted({result.task.view for result in results}, key=lambda view: rank("view", view))
-    table = [["pretraining", *views, "cover"]]
-    for pretraining, mine in grouped(results, lambda result: result.task.pretraining).items():
-        cells = [_cell([result for result in mine if result.task.view == view]) for view in views]
-        table.append([pretraining, *cells, f"{span([round(100 * result.coverage) for result in mine])} %"])
+    cells = grouped(results, lambda result: (result.task.pretraining, result.task.view))
+    head, *rows = by_view({place: _cell(members) for place, members in cells.items()}, _cell_text("-"))
+    for row in rows:
+        row.append(f"{span([round(100 * r.coverage) for r in results if r.task.pretraining == row[0]])} %")
     chance = _cell_text(f"{100 * mean(result.chance for result in results):.1f}")
-    table.append(["chance", *[chance] * len(views), ""])
+    table = [[*head, "cover"], *rows, ["chance", *[chance] * (len(head) - 1), ""]]
     splits = in_order({result.task.split for result in results})
     named = f"split {splits[0]}" if len(splits) == 1 else f"mean ± sd of splits {listed_splits(splits)}"
     counts = [max(result.n for result in results if result.task.split == split) for split in splits]
     return f"{dataset}: {heading(protocol)}, % ({named}, {span(counts)} test videos)\n" + aligned(table)
+
+
+def _cell(results: list[Result]) -> str:
+    accuracies = [result.top1 for result in results]
+    low, high = results[0].ci95
+    spread = stdev(accuracies) if len(results) > 1 else (high - low) / 2
+    return _cell_text(f"{100 * mean(accuracies):.1f}", f"±{100 * spread:.1f}")
+
+
+def _cell_text(number: str, interval: str = "") -> str:
+    return f"{number:>5} {interval:<5}"
+
+
+def format_cells(cells: Sequence[PaperCell]) -> str:
+    """Published figures and ours as a table in per cent, with their sources below; empty without any."""
+    if not cells:
+        return ""
+    table = [["test", "model", "sees", "network", "views", "pretrained on", "published", "ours", "cover"]]
+    for cell in cells:
+        figure = cell.published
+        name = figure.model + (f" ({figure.note})" if figure.note else "")
+        setting = [figure.judged, figure.network, str(figure.views), figure.pretrained_on or "-"]
+        cover = "" if cell.coverage is None else f"{100 * cell.coverage:.0f} %"
+        figures = [f"{100 * figure.accuracy:.1f}", _ours_text(cell), cover]
+        table.append([source(figure.dataset).title, name, *setting, *figures])
+    sources = "; ".join(SOURCES[key] for key in dict.fromkeys(cell.published.source for cell in cells))
+    return f"Fine-tuning and published figures, top-1, %\n{aligned(table)}\npublished: {sources}"
+
+
+def _ours_text(cell: PaperCell) -> str:
+    if cell.ours is None:
+        return "-" if cell.published.model in OURS else "another method"
+    spread = "" if cell.sd is None else f" ± {100 * cell.sd:.1f}"
+    return f"{100 * cell.ours:.1f}{spread} (split {', '.join(cell.splits)})"
+
+
+def by_view(texts: Mapping[tuple[str, str], str], absent: str) -> list[list[str]]:
+    """Headings and a row per pretraining, with a column per view; ``texts`` are by pretraining and view."""
+    views = sorted({view for _, view in texts}, key=lambda view: rank("view", view))
+    names = dict.fromkeys(pretraining for pretraining, _ in texts)
+    rows = [[name, *(texts.get((name, view), absent) for view in views)] for name in names]
+    return [["pretraining", *views], *rows]
 
 
 def grouped(items: Iterable[T], key: Callable[[T], KeyT]) -> dict[KeyT, list[T]]:
@@ -221,19 +261,6 @@ def listed_splits(splits: Sequence[str]) -> str:
     return f"1 to {len(splits)}" if many else ", ".join(splits)
 
 
-def _cell(results: list[Result]) -> str:
-    if not results:
-        return _cell_text("-")
-    accuracies = [result.top1 for result in results]
-    low, high = results[0].ci95
-    spread = stdev(accuracies) if len(results) > 1 else (high - low) / 2
-    return _cell_text(f"{100 * mean(accuracies):.1f}", f"±{100 * spread:.1f}")
-
-
-def _cell_text(number: str, interval: str = "") -> str:
-    return f"{number:>5} {interval:<5}"
-
-
 def aligned(table: list[list[str]]) -> str:
     """The table in columns, with a rule below the headings."""
     head, *lines = in_columns(table).split("\n")
@@ -246,18 +273,8 @@ def rank(kind: str, name: str) -> tuple[int, str]:
     return (order.index(name) if name in order else len(order), name)
 
 
-def position(result: Result) -> tuple[object, ...]:
+def _position(result: Result) -> tuple[object, ...]:
     """Sort key of a row: protocol, pretraining, view, split, seed."""
     task = result.task
     ranks = (rank(kind, getattr(task, kind)) for kind in ("protocol", "pretraining", "view"))
     return (task.dataset, *ranks, len(task.split), task.split, task.seed)
-
-
-def read_document(path: Path) -> dict[str, Any]:
-    """The JSON object that a file holds.
-
-    Raises:
-        DatasetError: The file is missing or of another kind.
-    """
-    with reading(path, "file of metrics", DatasetError, missing="run the evaluation first", damaged=_OURS):
-        return read_object(path)

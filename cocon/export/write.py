@@ -172,7 +172,7 @@ def _results(summary: Path | None, pretraining: str, views: Sequence[str]) -> li
     """The rows of this pretraining, and those of random encoders to compare with."""
     if summary is None:
         return []
-    results = read_summary(summary)
+    results = read_summary(summary).results
     evaluated = {result.task.view for result in results} - {ENSEMBLE}
     shown = [*views, ENSEMBLE] if evaluated == set(views) else views  # not an ensemble of other views
     kept = [r for r in results if r.task.pretraining in (pretraining, "random") and r.task.view in shown]

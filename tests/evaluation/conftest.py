@@ -3,6 +3,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
+from numpy.typing import ArrayLike
 
 from cocon.cli import main
 from cocon.config.schema import Clip, Network
@@ -49,6 +50,12 @@ def make_features(
     return Features(ids, noisy(), noisy(), noisy(), np.ones(len(ids), np.int32), view, "cocon", {"clip": {}})
 
 
+def features_of(ids: list[str], rows: ArrayLike, view: str = "rgb") -> Features:
+    """Features whose three arrays are all ``rows``."""
+    x_ND = np.array(rows, np.float32)
+    return Features(ids, x_ND, x_ND, x_ND, np.ones(len(ids)), view, "cocon")
+
+
 def _stripes(label: str, frame: int, size: int = 24) -> np.ndarray:
     """Moving stripes: lying for jump, standing for run, none for walk."""
     waves = 127 + 120 * np.sin(np.arange(size) * 1.3 + frame)
@@ -71,11 +78,16 @@ def shards(striped: Path) -> ShardSet:
     return ShardSet.of_folder(striped / "shards" / "mask")
 
 
-def on_masks(root: Path, command: str, output: str, *more: str) -> int:
+def run(*arguments: object) -> int:
+    """Run ``cocon``; returns its exit status."""
+    return main([str(argument) for argument in arguments])
+
+
+def on_masks(root: Path, command: str, output: str, *more: object) -> int:
     """Run a command on the shards and the encoder of ``striped``; an option in ``more`` replaces its own."""
     data = ["--manifest", f"{root}/manifest.csv", "--shards", f"{root}/shards", "--view", "mask"]
     files = ["--checkpoint", f"{root}/mask.safetensors", "--output", f"{root}/{output}"]
-    return main([command, *data, *files, "--device", "cpu", "--threads", "1", *more])
+    return run(command, *data, *files, "--device", "cpu", "--threads", 1, *more)
 
 
 def write_rows(folder: Path, results: list[Result]) -> list[Path]:

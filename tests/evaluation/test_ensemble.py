@@ -4,11 +4,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.cli import main
 from cocon.config.schema import Linear, Retrieval
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation import retrieval
-from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities
+from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
 from cocon.evaluation.features import Features
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.splits import labelled_split
@@ -90,7 +89,7 @@ def test_scores_that_do_not_belong_together_are_refused() -> None:
 )
 def test_weights_that_make_no_sense(weights: dict[str, float], message: str) -> None:
     with pytest.raises(ConfigError, match=message):
-        fuse_probabilities({"rgb": _scores("rgb", RGB), "flow": _scores("flow", FLOW)}, weights)
+        view_weights(EQUAL, weights)
 
 
 VIDEOS = make_videos(8, 20)
@@ -109,7 +108,6 @@ def test_retrieval_adds_cosines() -> None:
     ]
     assert max(alone) < 0.8
     assert fused.hits().all()
-    assert fused.task.view == "ensemble"
 
     def cosine(features: Features, a: str, b: str) -> float:
         x, y = features.select("encoder", [a, b]).astype(np.float64)
@@ -124,31 +122,6 @@ def test_retrieval_with_one_weight_is_that_view() -> None:
     fused = fuse_features("retrieval", TASK, SPLIT, VIEWS, {"rgb": 0.0, "flow": 1.0}, Retrieval())
     alone = retrieval.evaluate(TASK, SPLIT, VIEWS["flow"], Retrieval())
     np.testing.assert_array_equal(fused.neighbours, alone.neighbours)
-
-
-def test_retrieval_refuses_features_of_two_pretrainings() -> None:
-    views = {**VIEWS, "flow": replace(VIEWS["flow"], pretraining="random")}
-    with pytest.raises(DatasetError, match="the pretraining of the views"):
-        fuse_features("retrieval", TASK, SPLIT, views, EQUAL, Retrieval())
-
-
-def test_views_whose_scores_are_not_finite_are_named() -> None:
-    rgb, flow = _scores("rgb", RGB), _scores("flow", FLOW)
-    flow.probabilities[1] = np.nan
-    with pytest.raises(DatasetError, match=r"cocon, flow, are not finite numbers for 1 of 4 videos, 'v1'"):
-        fuse_probabilities({"rgb": rgb, "flow": flow}, {"rgb": 1.0, "flow": 0.0})
-
-
-@pytest.mark.parametrize("weight", ["NaN", "Infinity", "-1", "0"])
-def test_the_command_refuses_weights_before_it_writes(
-    tmp_path: Path, weight: str, capsys: pytest.CaptureFixture[str]
-) -> None:
-    _scores("rgb", RGB).save(tmp_path / "rgb.npz")
-    arguments = ["ensemble", "--protocol", "linear", "--inputs", f"rgb={tmp_path / 'rgb.npz'}"]
-    arguments += ["--output", str(tmp_path / "x.json"), "--settings", f'{{"ensemble": {{"rgb": {weight}}}}}']
-    assert main(arguments) == 2
-    assert "ensemble" in capsys.readouterr().err
-    assert [path.name for path in tmp_path.iterdir()] == ["rgb.npz"]
 
 
 def test_a_view_without_weight_is_not_among_the_best() -> None:

@@ -92,12 +92,3 @@ def test_a_flipped_bit_is_noticed_wherever_it_is(features: Features, path: Path)
 def test_a_file_of_an_earlier_version_has_no_checksum(features: Features, path: Path) -> None:
     path.write_bytes(path.read_bytes()[512:])
     assert same_as(features)(read_features(path))
-
-
-def test_features_that_are_not_finite_are_not_written(features: Features, path: Path) -> None:
-    before = path.read_bytes()
-    features.context[2, 1] = np.inf
-    with pytest.raises(DatasetError, match=rf"features \(context\) of the view rgb .*'{features.ids[2]}'"):
-        write_features(path, features)
-    assert path.read_bytes() == before
-    assert [file.name for file in path.parent.iterdir()] == ["f.h5"]

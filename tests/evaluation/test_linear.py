@@ -10,7 +10,7 @@ from cocon.evaluation.features import Features
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.splits import labelled_split
 from cocon.files import read_json
-from tests.evaluation.conftest import TASK, make_features, make_videos
+from tests.evaluation.conftest import TASK, make_features, make_videos, run
 
 VIDEOS = make_videos(6, 4)
 APART_CD = 5 * np.eye(3, 8)
@@ -62,9 +62,6 @@ def test_missing_videos_lower_the_coverage_not_the_accuracy(tmp_path: Path) -> N
     result = write_result(scores, tmp_path / "linear_split1.json", bootstrap=100)
     assert (result.top1, result.n, result.coverage, result.chance) == (1.0, 9, 0.75, 1 / 3)
     assert read_json(tmp_path / "linear_split1.json") == result.row()
-    read = ClassScores.load(tmp_path / "linear_split1.npz")
-    assert (read.task, read.ids, read.classes, read.listed) == (scores.task, scores.ids, scores.classes, 12)
-    np.testing.assert_array_equal(read.probabilities, scores.probabilities)
 
 
 def test_class_without_training_video_counts_as_wrong() -> None:
@@ -83,6 +80,28 @@ def test_class_with_one_training_video() -> None:
 @pytest.mark.parametrize("scale", [0.0, 1.0, 3e38])
 def test_a_collapsed_encoder_gives_chance(scale: float) -> None:
     scores = probe(make_features(VIDEOS, np.full((3, 5), scale), 0.0))
-    scores.check()
     np.testing.assert_allclose(scores.probabilities, 1 / 3, rtol=1e-3)
     assert scores.hits().mean() == pytest.approx(1 / 3)
+
+
+@pytest.mark.parametrize(
+    ("of_classes", "different", "top1"),
+    [
+        pytest.param([(320, 240), (240, 320), (1280, 960)], 3, 1.0, id="each class has its own"),
+        pytest.param([(240, 320), (320, 240), (320, 240)], 2, 4 / 6, id="two classes are taken for one"),
+        pytest.param([(160, 160)] * 3, 1, 1 / 3, id="one for all is chance"),
+    ],
+)
+def test_what_sizes_tell(of_classes: list[tuple[int, int]], different: int, top1: float) -> None:
+    split = labelled_split(VIDEOS, "1")
+    sizes = {video: of_classes[label] for video, label in (*split.train.items(), *split.test.items())}
+    assert linear.classes_by_size(split, sizes) == linear.FrameSize("1", different, top1, 12)
+
+
+def test_videos_without_frames_are_left_out(striped: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    given = ["--manifest", striped / "manifest.csv", "--shards", striped / "shards", "--view", "mask"]
+    assert run("sizes", *given, "--split", 1, "--output", striped / "sizes.json") == 0
+    assert read_json(striped / "sizes.json") == {"split": "1", "sizes": 1, "top1": 0.4, "n": 5}, (
+        "no run/test1"
+    )
+    assert capsys.readouterr().out == "1 sizes; 40.0 % of 5 test videos follow from them\n"

@@ -19,8 +19,8 @@ def hits(*seeds: Sequence[int], split: str = "1") -> Hits:
     return {split: {f"v{n}": np.array(column, bool) for n, column in enumerate(zip(*seeds, strict=True))}}
 
 
-def compared(mine: Hits, others: Hits, groups: dict[str, str] = ALONE, **more: int) -> PairedDifference:
-    return compare("random", mine, others, groups, seed=0, **more)
+def compared(mine: Hits, others: Hits, groups: dict[str, str] = ALONE) -> PairedDifference:
+    return compare("random", mine, others, groups, seed=0)
 
 
 def test_equal_predictions_do_not_differ() -> None:
@@ -31,11 +31,14 @@ def test_equal_predictions_do_not_differ() -> None:
 
 
 @pytest.mark.parametrize(("only_mine", "only_others"), [(9, 1), (6, 3), (5, 5), (0, 4), (12, 2)])
-def test_one_seed_is_mcnemars_exact_test(only_mine: int, only_others: int) -> None:
+def test_one_seed_is_mcnemars_exact_test(
+    only_mine: int, only_others: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("cocon.evaluation.paired.RESAMPLES", 100_000)
     both = 20
     mine = hits([1] * only_mine + [0] * only_others + [1] * both)
     others = hits([0] * only_mine + [1] * only_others + [1] * both)
-    found = compared(mine, others, resamples=100_000)
+    found = compared(mine, others)
     expected = binomtest(only_mine, only_mine + only_others, 0.5).pvalue
     assert found.p == pytest.approx(expected, abs=0.005)
     assert found.difference == pytest.approx((only_mine - only_others) / found.n)

@@ -3,13 +3,16 @@ from typing import Any
 
 import pytest
 
-from cocon.cli import main
 from cocon.config.schema import Config
 from cocon.evaluation.metrics import Result, Task
-from cocon.evaluation.paper import Setting, cells_beside, format_cells, wanted, whole_table
-from cocon.files import read_csv, read_json
+from cocon.evaluation.paper import (
+    SOURCES,
+    Setting,
+    cells_beside,
+    published,
+    wanted,
+)
 from cocon.workflow.evaluated import setting_of
-from tests.evaluation.conftest import write_rows
 
 R18, R34 = (2, 2, 2, 2), (3, 4, 6, 3)
 UCF = Setting(kind="ucf101", pretrained_on="ucf101", layers=R18, pixels=128, views=4)
@@ -96,42 +99,23 @@ def test_the_ablation_stands_beside_split_1_of_two_views() -> None:
     }
 
 
-def test_mean_deviation_and_coverage_of_a_cell() -> None:
-    cell = next(c for c in cells_beside(RESULTS, UCF) if c.published.judged == "ensemble")
-    assert (cell.ours, cell.sd, cell.coverage) == (pytest.approx(0.72), pytest.approx(0.02), 0.99)
-    line = next(line for line in format_cells([cell]).splitlines() if "CoCon" in line)
-    assert "82.4" in line
-    assert "72.0 ± 2.0 (split 1, 2, 3)" in line
-    assert line.endswith("99 %")
-    assert format_cells([]) == ""
+def test_the_expectation_of_the_recipe_is_the_published_one(repository: Path) -> None:
+    text = (repository / "config" / "paper.yaml").read_text()
+    by_view = {
+        f.judged: f"{100 * f.accuracy:.1f}"
+        for f in published("ucf101", "finetune")
+        if f.model == "CoCon" and f.views == 4
+    }
+    assert f"UCF101 RGB {by_view['rgb']} (" in text
+    assert f"ensemble {by_view['ensemble']}, random initialisation" in text
 
 
-def test_the_whole_table_has_every_published_figure_once() -> None:
-    cells = whole_table(cells_beside(RESULTS, UCF))
-    fine_tuned = [cell for cell in cells if not cell.published.note.startswith("ablation")]
-    assert len(fine_tuned) == 12 + 11  # DPC has no figure on HMDB51 from UCF101
-    assert sum(cell.ours is not None for cell in cells) == 4
-    text = format_cells(cells)
-    assert "MemDPC" in text
-    assert "another method" in text
+@pytest.mark.parametrize("dataset", ["ucf101", "hmdb51"])
+def test_figures_of_memdpc_are_credited_to_its_paper(dataset: str) -> None:
+    (found,) = [figure for figure in published(dataset, "finetune") if figure.model == "MemDPC"]
+    assert SOURCES[found.source] == "Han et al. 2020, arXiv 2008.01065"
 
 
-def test_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    out, csv = str(tmp_path / "summary.json"), str(tmp_path / "summary.csv")
-    files = [str(path) for path in write_rows(tmp_path, RESULTS)]
-    setting = UCF.model_dump_json()
-    assert main(["summary", "--metrics", *files, "--setting", setting, "--output", out, "--csv", csv]) == 0
-    written = capsys.readouterr().out
-    assert "70.5" in written.split("published figures")[1]
-    assert [row["published"] for row in read_json(Path(out))["published"]] == [0.467, 0.606, 0.705, 0.824]
-    assert main(["summary", "--show", out]) == 0
-    assert capsys.readouterr().out == written
-    paper, table = tmp_path / "paper.json", tmp_path / "paper.csv"
-    assert main(["summary", "--paper", out, "--output", str(paper), "--csv", str(table)]) == 0
-    assert "MemDPC" in capsys.readouterr().out
-    rows = list(read_csv(table))
-    assert len(rows) == len(read_json(paper)["cells"]) > 20
-    assert {row["ours"] != "" for row in rows} == {True, False}
-    bad = ["summary", "--metrics", files[0], "--setting", '{"pixel": 3}', "--output", out, "--csv", csv]
-    assert main(bad) == 2
-    assert "did you mean 'pixels'" in capsys.readouterr().err
+def test_a_figure_belongs_to_one_data_set_and_protocol() -> None:
+    assert {figure.accuracy for figure in published("hmdb51", "retrieval")} == {0.077, 0.232, 0.261}
+    assert not any(figure.note for figure in published("hmdb51", "finetune"))

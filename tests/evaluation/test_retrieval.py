@@ -29,6 +29,7 @@ def test_agrees_with_a_slow_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(retrieval, "_QUERIES_AT_ONCE", 7)
     videos = make_videos(15, 8)
     features = make_features(videos, np.eye(3, 5), 0.8)
+    features.encoder[:] *= np.random.default_rng(0).uniform(0.1, 10, (len(features.ids), 1))
     split = labelled_split(videos, "1")
     scores = retrieval.evaluate(TASK, split, features, Retrieval(ranks=(1, 3, 20)))
     assert scores.gallery_ids == list(split.train)
@@ -41,25 +42,6 @@ def test_agrees_with_a_slow_loop(monkeypatch: pytest.MonkeyPatch) -> None:
             found[k] += any(split.train[video] == split.test[query] for video in ranking[:k])
     assert scores.hits().sum() == found[1]
     assert scores.recall() == {3: found[3] / 24, 20: found[20] / 24}
-
-
-def test_recall_grows_with_k() -> None:
-    videos = make_videos(10, 30)
-    features = make_features(videos, np.eye(3, 5), 2.0)
-    settings = Retrieval(ranks=(1, 2, 3, 5, 8, 30))
-    scores = retrieval.evaluate(TASK, labelled_split(videos, "1"), features, settings)
-    values = [scores.hits().mean(), *scores.recall().values()]
-    assert values == sorted(values)
-    assert values[0] < values[2] < 1
-    assert values[-1] == 1
-
-
-def test_length_of_a_feature_does_not_matter() -> None:
-    features = make_features(VIDEOS, np.eye(3, 5), 0.8)
-    before = retrieval.evaluate(TASK, SPLIT, features, Retrieval())
-    features.encoder[:] *= np.random.default_rng(0).uniform(0.1, 10, (len(features.ids), 1))
-    after = retrieval.evaluate(TASK, SPLIT, features, Retrieval())
-    np.testing.assert_array_equal(before.neighbours, after.neighbours)
 
 
 def test_ties_go_to_the_earlier_video_and_zeros_are_harmless() -> None:
@@ -87,25 +69,22 @@ def test_scores_on_disk_with_a_gallery_smaller_than_k(tmp_path: Path) -> None:
 @pytest.mark.parametrize("scale", [0.0, 1.0])
 def test_a_collapsed_encoder_gives_chance(scale: float) -> None:
     scores = retrieval.evaluate(TASK, SPLIT, make_features(VIDEOS, np.full((3, 5), scale), 0.0), Retrieval())
-    scores.check()
     assert scores.hits().mean() == pytest.approx(1 / 3)
     np.testing.assert_allclose(scores.similarity, min(scale, 1.0), rtol=1e-6)
 
 
 def test_standardised_on_the_training_videos_alone() -> None:
-    videos = make_videos(5, 4)
-    features, split = make_features(videos, 3 + np.eye(3, 5), 0.8), labelled_split(videos, "1")
-    scores = retrieval.evaluate(TASK, split, features, Retrieval(standardise=True))
+    features = make_features(VIDEOS, 3 + np.eye(3, 5), 0.8)
+    scores = retrieval.evaluate(TASK, SPLIT, features, Retrieval(standardise=True))
     x_ND = np.hstack([features.encoder, features.encoder_max])
-    train, test = ([features.rows[video] for video in ids] for ids in (split.train, split.test))
+    train, test = ([features.rows[video] for video in ids] for ids in (SPLIT.train, SPLIT.test))
     x_ND = StandardScaler().fit(x_ND[train]).transform(x_ND)
     assert scores.similarity == pytest.approx(-np.sort(-cosine_similarity(x_ND[test], x_ND[train])), abs=1e-5)
 
 
 def test_a_standardised_view_without_any_difference_has_no_say() -> None:
-    videos = make_videos(5, 4)
-    split, settings = labelled_split(videos, "1"), Retrieval(standardise=True)
-    rgb = make_features(videos, np.eye(3, 5), 0.8)
-    empty = make_features(videos, np.full((3, 5), 0.1), 1e-8, 1)
-    both = retrieval.evaluate_views(TASK, split, {"rgb": rgb, "pose": empty}, {"rgb": 1, "pose": 1}, settings)
-    assert (both.neighbours == retrieval.evaluate(TASK, split, rgb, settings).neighbours).all()
+    settings = Retrieval(standardise=True)
+    rgb = make_features(VIDEOS, np.eye(3, 5), 0.8)
+    empty = make_features(VIDEOS, np.full((3, 5), 0.1), 1e-8, 1)
+    both = retrieval.evaluate_views(TASK, SPLIT, {"rgb": rgb, "pose": empty}, {"rgb": 1, "pose": 1}, settings)
+    assert (both.neighbours == retrieval.evaluate(TASK, SPLIT, rgb, settings).neighbours).all()

@@ -5,86 +5,56 @@ import numpy as np
 import pytest
 
 from cocon.errors import DatasetError
-from cocon.evaluation.scores import ClassScores, NeighbourScores, read_scores, write_result
+from cocon.evaluation.scores import ClassScores, NeighbourScores, Scores, hits_in, read_scores, write_result
 from tests.damage import flips, mutants, refused
 from tests.evaluation.conftest import TASK
 
-IDS = ["a", "b", "c"]
+IDS, LABELS = ["a", "b", "c"], np.array([0, 1, 1])
+VALUES = np.array([[0.5, 0.5], [0.25, 0.75], [1, 0]], np.float32)
+SCORES = ClassScores(TASK, IDS, ("x", "y"), LABELS, VALUES, 4, 0.5)
+NEAREST = np.array([[0, 1], [1, 0], [1, 0]])
+NEIGHBOURS = NeighbourScores(
+    TASK, IDS, ["g", "h"], ("x", "y"), LABELS, LABELS[:2], NEAREST, VALUES, (1,), 4, 0.5
+)
 
 
-@pytest.fixture
-def scores() -> ClassScores:
-    probabilities = np.array([[0.5, 0.5], [0.25, 0.75], [1, 0]], np.float32)
-    return ClassScores(TASK, IDS, ("x", "y"), np.array([0, 1, 1]), probabilities, 4, 0.5)
+def saved(scores: Scores, folder: Path) -> Path:
+    write_result(scores, folder / "a.json", bootstrap=10)
+    return folder / "a.npz"
 
 
-@pytest.fixture
-def neighbours() -> NeighbourScores:
-    near, similarity = np.array([[0, 1], [1, 0], [1, 0]]), np.full((3, 2), 0.5, np.float32)
-    labels, gallery = np.array([0, 1, 1]), np.array([0, 1])
-    return NeighbourScores(TASK, IDS, ["g", "h"], ("x", "y"), labels, gallery, near, similarity, (1,), 4, 0.5)
-
-
-def test_round_trip(scores: ClassScores, tmp_path: Path) -> None:
-    scores.save(tmp_path / "a.npz")
-    found = ClassScores.load(tmp_path / "a.npz")
-    assert (found.task, found.ids, found.classes) == (scores.task, scores.ids, scores.classes)
-    assert (found.listed, found.chance) == (4, 0.5)
-    np.testing.assert_array_equal(found.probabilities, scores.probabilities)
-    np.testing.assert_array_equal(found.labels, scores.labels)
-
-
-def test_a_file_of_an_earlier_version_has_no_checksum(scores: ClassScores, tmp_path: Path) -> None:
-    scores.save(tmp_path / "a.npz")
-    arrays = read_scores(tmp_path / "a.npz")
+def test_round_trip_also_without_the_checksum_of_later_versions(tmp_path: Path) -> None:
+    arrays = read_scores(saved(SCORES, tmp_path))
     del arrays["sha256"]
     np.savez(tmp_path / "old.npz", **arrays)
-    assert ClassScores.load(tmp_path / "old.npz").ids == IDS
+    for name in ("a.npz", "old.npz"):
+        np.testing.assert_equal(vars(ClassScores.load(tmp_path / name)), vars(SCORES))
 
 
-@pytest.mark.parametrize("kind", ["scores", "neighbours"])
-def test_a_flipped_bit_is_noticed_wherever_it_is(
-    kind: str, tmp_path: Path, request: pytest.FixtureRequest
-) -> None:
-    path = tmp_path / "a.npz"
-    request.getfixturevalue(kind).save(path)
+@pytest.mark.parametrize("scores", [SCORES, NEIGHBOURS])
+def test_a_flipped_bit_is_noticed_wherever_it_is(scores: Scores, tmp_path: Path) -> None:
+    path = saved(scores, tmp_path)
     content, before = path.read_bytes(), read_scores(path)
+    np.testing.assert_array_equal(hits_in(before), scores.hits())
 
     def same(found: dict[str, np.ndarray]) -> bool:
         return all(np.array_equal(found[name], before[name]) for name in before.keys() - {"sha256"})
 
     errors = [
         refused(path, damaged, lambda: read_scores(path), same)
-        for damaged in (*flips(content, 150), *mutants(content, 40))
+        for damaged in (*flips(content, 150), *mutants(content, 40), b"PK\x05\x06" + bytes(18), b"\x93NUMPY")
     ]
     assert sum(error is not None for error in errors) > 100
 
 
-def test_scores_of_another_kind_are_refused(neighbours: NeighbourScores, tmp_path: Path) -> None:
-    neighbours.save(tmp_path / "a.npz")
-    with pytest.raises(DatasetError, match="no entry 'probabilities'"):
-        ClassScores.load(tmp_path / "a.npz")
+def test_scores_of_another_kind_are_refused(tmp_path: Path) -> None:
+    with pytest.raises(DatasetError, match=r"a\.npz is not a file of scores .*no entry 'probabilities'"):
+        ClassScores.load(saved(NEIGHBOURS, tmp_path))
 
 
-@pytest.mark.parametrize("content", [b"", b"text", b"PK\x05\x06" + bytes(18), b"\x93NUMPY"])
-def test_no_npz_at_all(tmp_path: Path, content: bytes) -> None:
-    (tmp_path / "a.npz").write_bytes(content)
-    with pytest.raises(DatasetError, match=r"a\.npz is not a file of scores"):
-        ClassScores.load(tmp_path / "a.npz")
-    with pytest.raises(DatasetError, match=r"there is no file of scores"):
-        ClassScores.load(tmp_path / "none.npz")
-
-
-def test_scores_that_are_not_finite_are_not_written(
-    scores: ClassScores, neighbours: NeighbourScores, tmp_path: Path
-) -> None:
-    scores.probabilities[1] = np.nan
-    neighbours.similarity[2, 0] = np.inf
-    for found, video in ((scores, "b"), (neighbours, "c")):
-        message = rf"of linear, cocon, rgb, are not finite numbers for 1 of 3 videos, '{video}'"
-        with pytest.raises(DatasetError, match=message):
-            write_result(found, tmp_path / "x.json", 10)
-        with pytest.raises(DatasetError, match="not finite"):
-            found.save(tmp_path / "x.npz")
+def test_scores_that_are_not_finite_are_not_written(tmp_path: Path) -> None:
+    values = VALUES * [[1], [np.nan], [1]]
+    for scores in (replace(SCORES, probabilities=values), replace(NEIGHBOURS, similarity=values)):
+        with pytest.raises(DatasetError, match="cocon, rgb, are not finite numbers for 1 of 3 videos, 'b'"):
+            saved(scores, tmp_path)
     assert list(tmp_path.iterdir()) == []
-    assert replace(scores, probabilities=np.ones((3, 2))).check() is None

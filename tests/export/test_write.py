@@ -11,7 +11,7 @@ from safetensors.torch import save_file
 from cocon.cli import main
 from cocon.errors import CheckpointError, ConfigError, ShardError
 from cocon.evaluation.metrics import Result, Task
-from cocon.evaluation.summary import write_summary
+from cocon.evaluation.summary import Summary, write_summary
 from cocon.export.config import read_config
 from cocon.export.encoder import load_encoder
 from cocon.export.write import ExportJob, export
@@ -84,7 +84,7 @@ def test_the_command_writes_a_card_with_accuracies(
         for pretraining, top1 in (("random", 0.25), ("cocon", 0.5), ("cpc", 0.75))
         for view in ("rgb", "flow", "ensemble")
     ]
-    write_summary(rows, tmp_path / "summary.json", tmp_path / "summary.csv")
+    write_summary(Summary(rows), tmp_path / "summary.json", tmp_path / "summary.csv")
     paths = [str(checkpoints / f"{view}.safetensors") for view in ("rgb", "flow")]
     arguments = ["export", "--encoders", *paths, "--output", str(tmp_path / "x"), "--licence", "cc0-1.0"]
     arguments += ["--dataset", "my videos", "--summary", str(tmp_path / "summary.json")]
@@ -103,7 +103,7 @@ def test_the_command_writes_a_card_with_accuracies(
     one = ["export", "--encoders", paths[0], "--output", str(tmp_path / "y"), "--summary"]
     assert main([*one, str(tmp_path / "summary.json")]) == 0
     assert [row["view"] for row in read_config(tmp_path / "y").accuracy] == ["rgb"], "no foreign ensemble"
-    write_summary(rows[:3], tmp_path / "random.json", tmp_path / "random.csv")
+    write_summary(Summary(rows[:3]), tmp_path / "random.json", tmp_path / "random.csv")
     assert main([*one, str(tmp_path / "random.json")]) == 2
     assert "has no accuracy of 'cocon' for rgb" in capsys.readouterr().err
 
