@@ -4,15 +4,12 @@
 """
 
 import argparse
-import logging
 
 from cocon.commands.arguments import add_inference, add_shards
 from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
 from cocon.evaluation.settings import EnsembleSettings
-from cocon.files import output_file
-
-log = logging.getLogger(__name__)
+from cocon.files import output_file, prepare_for_spreadsheets, write_csv
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -33,11 +30,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Classify the videos and write the table."""
-    from cocon.evaluation.predict import predict, write_predictions
+    from cocon.evaluation.classifier import predict
     from cocon.training.devices import world
 
     with world(args.device, args.threads) as process:
-        found = predict(
+        rows = predict(
             parse_inputs(args.classifiers, "--classifiers"),
             args.shards,
             dict(parse_settings(args.settings, EnsembleSettings).ensemble.items()),
@@ -46,7 +43,5 @@ def run(args: argparse.Namespace) -> None:
             workers=args.workers,
             shard_count=args.shard_count,
         )
-    write_predictions(args.output, found)
-    if found.left_out:
-        names = ", ".join(found.left_out[:5])
-        log.warning("%d videos cannot be classified: %s", len(found.left_out), names)
+    write_csv(args.output, rows, list(rows[0]))
+    prepare_for_spreadsheets(args.output)

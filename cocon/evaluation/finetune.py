@@ -6,29 +6,26 @@ settings only, see docs/evaluation.md.
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any
 
-import numpy as np
 import torch
 import torch.nn.functional as F
-from torch import Tensor, nn
+from torch import Tensor
 
 from cocon.config.differences import defaults_of, flat
 from cocon.config.keys_read import clip_settings, training_settings
 from cocon.config.schema import Clip, Finetune
-from cocon.config.schema.training import Workers
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
 from cocon.data.sampling import centre_crop, crop_size
 from cocon.datasets.manifest import read_manifest
-from cocon.evaluation.classifier_file import ClassifierInfo, save_classifier
+from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, save_classifier
+from cocon.evaluation.encode import usable_videos
 from cocon.evaluation.labelled_clips import LabelledClip, LabelledClips, augment_clips
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.evaluation.splits import dataset_name, labelled_split
-from cocon.evaluation.windows import mean_over_windows, usable_videos
 from cocon.files import check_output, fingerprint, sha256_of
-from cocon.files.checked import check_finite
 from cocon.models.classifier import Classifier
 from cocon.shards import ShardSet, membership
 from cocon.shards.parameters import read_with
@@ -242,42 +239,6 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         result = write_result(scores, job.output, job.settings.bootstrap)
         state.remove()
     return result
-
-
-def class_probabilities(
-    classifier: nn.Module,
-    shards: ShardSet,
-    video_ids: list[str],
-    clip: Clip,
-    *,
-    device: torch.device,
-    batch_size: int,
-    workers: Workers,
-    crops: Literal[1, 10] = 1,
-) -> np.ndarray:
-    """Mean softmax over the half-overlapping windows of each video and their crops, (n, classes).
-
-    Raises:
-        DatasetError: Probabilities are not finite numbers.
-    """
-    classifier.eval()
-
-    def classify(x_BNCKHW: Tensor) -> dict[str, Tensor]:
-        return {"probabilities": classifier(x_BNCKHW).float().softmax(1)}
-
-    means, _ = mean_over_windows(
-        classify,
-        shards,
-        video_ids,
-        clip,
-        device=device,
-        batch_size=batch_size,
-        workers=workers,
-        crops=crops,
-    )
-    what = f"the probabilities of the view {shards.view}"
-    check_finite(what, video_ids, means["probabilities"], "look at these videos, or at the training's loss")
-    return means["probabilities"]
 
 
 def _description(

@@ -11,7 +11,7 @@ import torch
 from cocon.config.schema import Clip
 from cocon.data.sampling import eval_windows
 from cocon.errors import ConfigError
-from cocon.evaluation.windows import apply_to_windows, usable_videos
+from cocon.evaluation.encode import apply_to_windows, usable_videos
 from cocon.export.config import EncoderConfig, read_config
 from cocon.export.embedder import Embedder, load_embedder
 from cocon.export.embeddings import Embeddings, VideoStatus, joined
@@ -112,7 +112,6 @@ class Encoder:
         usable = set.intersection(*(set(usable_videos(part, video_ids)) for part in shards.values()))
         ids = [video for video in video_ids if video in usable]
         infos = [next(iter(shards.values())).videos[video] for video in ids]
-        windows = {view: self._windows(part, ids, batch_size) for view, part in shards.items()}
         times = [window_times(info, clip) for info in infos]
         if per_window:
             rows = [video for video, of_video in zip(ids, times, strict=True) for _ in of_video]
@@ -121,32 +120,16 @@ class Encoder:
             rows = ids
             spans_N2 = np.array([(t[0, 0], t[-1, 1]) for t in times]).reshape(-1, 2)
         vectors = {}
-        for view, of_videos in windows.items():
-            dimensions = self.config.views[view].network.features
+        for view, part in shards.items():
+            network, dimensions = self.networks[part.view], self.config.views[view].network.features
+            outputs = apply_to_windows(network, part, ids, clip, device=self.device, batch_size=batch_size)
             # The same mean as in `cocon features`.
-            means = of_videos if per_window else [w.mean(0, np.float64)[None] for w in of_videos]
+            means = [y_WD if per_window else y_WD.mean(0, np.float64)[None] for y_WD in outputs]
             x_ND = np.concatenate([np.zeros((0, dimensions)), *means])
             check_finite(f"the embeddings of the view {view}", rows, x_ND, "leave these videos out")
             vectors[view] = unit_rows(x_ND.astype(np.float32))
         statuses = {video: _status(shards, video) for video in video_ids}
         return Embeddings(rows, spans_N2[:, 0], spans_N2[:, 1], vectors, statuses)
-
-    def _windows(self, shards: ShardSet, ids: Sequence[str], batch_size: int) -> list[np.ndarray]:
-        """Features of the windows of each video, (W, D)."""
-        network = self.networks[shards.view]
-        evaluated = apply_to_windows(
-            lambda x_BNCKHW: {"": network(x_BNCKHW)},
-            shards,
-            ids,
-            self.config.clip,
-            device=self.device,
-            batch_size=batch_size,
-        )
-        rows: dict[str, list[np.ndarray]] = {video: [] for video in ids}
-        for videos, outputs in evaluated:
-            for video, y_D in zip(videos, outputs[""], strict=True):
-                rows[video].append(y_D)
-        return [np.stack(of_video) for of_video in rows.values()]
 
 
 def load_encoder(folder: str | os.PathLike[str], device: str = "auto") -> Encoder:

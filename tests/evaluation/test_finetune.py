@@ -13,7 +13,7 @@ from cocon.data.clips import read_windows
 from cocon.data.network_input import to_network_input
 from cocon.errors import CoConError, ConfigError, ShardError
 from cocon.evaluation import finetune as module
-from cocon.evaluation.classifier_file import load_classifier
+from cocon.evaluation.classifier import load_classifier
 from cocon.evaluation.finetune import ClassifierTrainer, FinetuneJob, finetune
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores
@@ -81,13 +81,13 @@ def test_steps_in_place_of_epochs(striped: Path) -> None:
         assert [row[key] for row in logs[0]] == [row[key] for row in logs[1]]
 
 
-def test_the_classifier_that_is_kept_is_the_one_that_was_tested(striped: Path) -> None:
+def test_the_classifier_that_is_kept_is_the_one_that_was_tested(striped: Path, shards: ShardSet) -> None:
     job = _job(striped, epochs=1)
     finetune(job, CPU)
     classifier, info = load_classifier(job.output.with_suffix(".safetensors"), view="mask")
     assert (info.classes, info.task.protocol, info.task.seed) == (("jump", "run", "walk"), "finetune", 3)
     scores = ClassScores.load(job.output.with_suffix(".npz"))
-    windows = read_windows(ShardSet.of_folder(striped / "shards" / "mask"), scores.ids[0], info.clip, "mask")
+    windows = read_windows(shards, scores.ids[0], info.clip, "mask")
     logits = classifier(to_network_input(torch.from_numpy(windows), "mask", info.clip))
     np.testing.assert_allclose(
         logits.softmax(1).mean(0).detach(), scores.probabilities[0], rtol=1e-4, atol=1e-6
@@ -144,7 +144,9 @@ def test_test_crops_change_the_test_and_not_the_training(striped: Path) -> None:
     ten, one = (_job(striped, epochs=1, folder=f"crops{n}", test_crops=n) for n in (10, 1))
     finetune(ten, CPU)
     finetune(one, CPU)
-    weights = [load_classifier(j.output.with_suffix(".safetensors"))[0].state_dict() for j in (ten, one)]
+    weights = [
+        load_classifier(j.output.with_suffix(".safetensors"), "mask")[0].state_dict() for j in (ten, one)
+    ]
     assert all(torch.equal(tensor, weights[1][name]) for name, tensor in weights[0].items())
     assert np.abs(_probabilities(ten) - _probabilities(one)).max() > 1e-6
 

@@ -1,0 +1,179 @@
+"""Trained classifiers: their files, and the labels that they give to videos.
+
+The files are like those of the encoders of :mod:`cocon.training.checkpoint`.
+"""
+
+import logging
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+import numpy as np
+import torch
+from pydantic import TypeAdapter
+from torch import Tensor, nn
+
+from cocon.config.schema import Clip, Network
+from cocon.config.schema.training import Workers
+from cocon.errors import CheckpointError, DatasetError
+from cocon.evaluation.encode import apply_to_windows, usable_videos
+from cocon.evaluation.ensemble import view_weights
+from cocon.evaluation.metrics import Task
+from cocon.files.checked import as_type, check_finite, distinct, reading
+from cocon.models.classifier import Classifier
+from cocon.models.network import build_network
+from cocon.shards import ShardSet
+from cocon.training.network_file import built_with, read_network, settings_in, write_network
+
+log = logging.getLogger(__name__)
+_KIND = "classifier"
+
+
+@dataclass(frozen=True)
+class ClassifierInfo:
+    """The metadata of a classifier.
+
+    Attributes:
+        task: what it was trained for: data set, pretraining, view, protocol, split and seed.
+        classes: names of the classes, in the order of the logits.
+        head: which features of the network are read.
+        network: architecture of the network below.
+        clip: the clips that it was trained on.
+    """
+
+    task: Task
+    classes: tuple[str, ...]
+    head: Literal["context", "encoder"]
+    network: Network
+    clip: Clip
+
+
+def save_classifier(path: Path, classifier: Classifier, info: ClassifierInfo) -> None:
+    """Write a classifier with all metadata needed to use it, atomically."""
+    document = TypeAdapter(ClassifierInfo).dump_python(info, mode="json")
+    write_network(path, classifier, _KIND, {"view": info.task.view, **document})
+
+
+def load_classifier(path: Path, view: str) -> tuple[Classifier, ClassifierInfo]:
+    """Build the classifier of ``view`` that a file describes, in evaluation mode, and load its weights.
+
+    Raises:
+        CheckpointError: when the file is missing, damaged, of another kind or of another view, or has weights
+            that are not finite.
+    """
+    document, tensors = read_network(path, _KIND, "run `cocon finetune` first")
+    if document["view"] != view:
+        raise CheckpointError(f"{path} is a classifier of the view '{document['view']}', not of '{view}'")
+    network = settings_in(document, path, "network", Network)
+    clip = settings_in(document, path, "clip", Clip)
+    with reading(path, "readable classifier", CheckpointError, missing="", damaged="train it again"):
+        info = as_type(ClassifierInfo, document | {"network": network, "clip": clip})
+        if info.task.view != view or not distinct(info.classes, "its classes"):
+            raise ValueError("its metadata are inconsistent")
+
+    def build() -> Classifier:
+        return Classifier(build_network(view, network), len(info.classes), 0.0, head=info.head)
+
+    return built_with(path, tensors, network.of(view), build).eval(), info
+
+
+def class_probabilities(
+    classifier: nn.Module,
+    shards: ShardSet,
+    video_ids: list[str],
+    clip: Clip,
+    *,
+    device: torch.device,
+    batch_size: int,
+    workers: Workers,
+    crops: Literal[1, 10] = 1,
+) -> np.ndarray:
+    """Mean softmax over the half-overlapping windows of each video and their crops, (n, classes).
+
+    Raises:
+        DatasetError: Probabilities are not finite numbers.
+    """
+    classifier.eval()
+
+    def classify(x_BNCKHW: Tensor) -> Tensor:
+        logits_BC: Tensor = classifier(x_BNCKHW)
+        return logits_BC.float().softmax(1)
+
+    outputs = apply_to_windows(
+        classify, shards, video_ids, clip, device=device, batch_size=batch_size, workers=workers, crops=crops
+    )
+    means_NC = np.array([p_WC.mean(0, np.float64) for p_WC in outputs], np.float32)
+    what = f"the probabilities of the view {shards.view}"
+    check_finite(what, video_ids, means_NC, "look at these videos, or at the training's loss")
+    return means_NC
+
+
+def predict(
+    classifiers: Mapping[str, Path],
+    shards: Path,
+    weights: Mapping[str, float],
+    *,
+    device: torch.device,
+    batch_size: int,
+    workers: Workers,
+    shard_count: int | None,
+) -> list[dict[str, str]]:
+    """Classify every video of the shards: the weighted mean of the views' mean softmax over windows.
+
+    Args:
+        classifiers: File of a classifier by view.
+        shards: Folder with one folder of shards per view.
+        weights: Weight by view.
+        device: Where to compute.
+        batch_size: Windows per forward pass.
+        workers: Processes that decode; 0: this one; auto: several on a GPU.
+        shard_count: Shards of a view; None: all that are there.
+
+    Returns:
+        A row of a table per video that all views have: its label, the label's probability, and those of all
+        classes.
+
+    Raises:
+        CheckpointError: A classifier is missing, something else, or has other classes than another one.
+        ConfigError: A view has no usable weight.
+        DatasetError: No video is usable in all views.
+    """
+    chosen = view_weights(classifiers, weights)
+    loaded = {view: load_classifier(path, view) for view, path in classifiers.items()}
+    (first, classes), *others = ((view, info.classes) for view, (_, info) in loaded.items())
+    for view, theirs in others:
+        if theirs != classes:
+            raise CheckpointError(
+                f"the classifiers of {first} and {view} have different classes",
+                "give classifiers of the same data set",
+            )
+    sets = {view: ShardSet.of_folder(shards / view, shard_count) for view in classifiers}
+    listed = list(dict.fromkeys(video for shard_set in sets.values() for video in shard_set.videos))
+    ids = listed
+    for shard_set in sets.values():
+        ids = usable_videos(shard_set, ids)
+    if not ids:
+        raise DatasetError(
+            f"none of the {len(listed)} videos is usable in all of: {', '.join(classifiers)}",
+            "look at the status rows of the shards: `cocon shards info`",
+        )
+    total_NC = np.zeros((len(ids), len(classes)))
+    for view, (classifier, info) in loaded.items():
+        total_NC += chosen[view] * class_probabilities(
+            classifier.to(device),
+            sets[view],
+            ids,
+            info.clip,
+            device=device,
+            batch_size=batch_size,
+            workers=workers,
+        )
+    kept = set(ids)
+    if left_out := [video for video in listed if video not in kept]:
+        log.warning("%d videos cannot be classified: %s", len(left_out), ", ".join(left_out[:5]))
+    return [
+        {"video": video, "label": classes[int(p_C.argmax())], "probability": f"{p_C.max():.4f}"}
+        | {f"p_{name}": f"{value:.4f}" for name, value in zip(classes, p_C, strict=True)}
+        for video, p_C in zip(ids, total_NC / sum(chosen.values()), strict=True)
+    ]
