@@ -44,11 +44,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the folder."""
-    from cocon.export.write import ExportJob, export
+    from cocon.export.write import export
 
-    job = ExportJob(
-        checkpoints=args.encoders,
-        output=args.output,
+    config = export(
+        args.encoders,
+        args.output,
         shards=args.shards,
         shard_count=args.shard_count,
         pooling=args.embedding,
@@ -56,5 +56,4 @@ def run(args: argparse.Namespace) -> None:
         summary=args.summary,
         licence=args.licence,
     )
-    config = export(job)
     log.info("%s: %s, %s", args.output, config.pretraining, ", ".join(config.views))

@@ -1,7 +1,6 @@
 """The model card of an exported encoder, in Markdown."""
 
 from collections.abc import Mapping, Sequence
-from string import Template
 from typing import Any
 
 from cocon.evaluation.metrics import Result
@@ -18,56 +17,6 @@ _POOLED = {
 }
 _LICENCE = "Not stated here. Ask those who trained these weights before you use them or pass them on."
 
-_CARD = Template("""\
----
-library_name: cocon
-tags: [video, self-supervised, feature-extraction]
-$front---
-
-# $name
-
-Embeddings of videos from $views, learned $labels. Each view has a network of its own.
-
-| view | encoder, width | numbers in the embedding | input | extracted by |
-| --- | --- | --- | --- | --- |
-$table
-
-## Use
-
-```python
-from cocon import load_encoder
-encoder = load_encoder("$name")
-vectors = encoder.embed(["a.mp4", "b.mp4"]).multi_view
-```
-
-Or `cocon embed a.mp4 b.mp4 --encoder $name --output embeddings.h5`. The views are extracted with the
-settings of training, which stand in `config.json`. The encoder sees half-overlapping windows of $blocks
-blocks of $frames frames, $stride of the video; the embedding of a view is $pooled, averaged over the windows
-and L2-normalised. `multi_view` is that of all views, side by side.
-
-## Training
-
-- $encoders
-- Pretraining `$pretraining`: $method
-- $run
-- Exported with $versions
-
-## Accuracy
-
-$accuracy
-
-## Limits
-
-- What the training videos did not show (other people, places, cameras) it may not tell apart.
-- A long video is the mean of its windows, in which rare moments vanish; `--per-window` keeps them.
-- Masks and poses show persons only, and these only as well as the extractor finds them.
-- Whether it serves all groups of people equally well has not been examined.
-
-## Licence
-
-$licence
-""")
-
 
 def model_card(config: EncoderConfig, results: Sequence[Result], name: str, licence: str) -> str:
     """The text of ``README.md``.
@@ -78,27 +27,65 @@ def model_card(config: EncoderConfig, results: Sequence[Result], name: str, lice
         name: of the encoder.
         licence: of the weights; empty: not decided.
     """
-    views, stride = list(config.views), config.clip.stride
-    fps = config.views[views[0]].extraction.get("fps")
-    spacing = "every frame" if stride == 1 else f"one in {stride} frames"
-    return _CARD.substitute(
-        name=name,
-        front=f"license: {licence}\n" if licence else "",
-        views=f"the view {views[0]}" if len(views) == 1 else f"{len(views)} views: {', '.join(views)}",
-        labels=_labels(config),
-        table="\n".join(_row(view, exported, config) for view, exported in config.views.items()),
-        blocks=config.clip.blocks,
-        frames=config.clip.frames_per_block,
-        stride=f"{fps / stride:g} frames a second" if fps else spacing,
-        pooled=_POOLED[config.embedding],
-        pretraining=config.pretraining,
-        encoders=_encoders(config),
-        method=_method(config.pretraining),
-        run=_run(config),
-        versions=", ".join(f"{program} {version}" for program, version in config.exported_with.items()),
-        accuracy=f"```\n{format_tables(results)}\n```" if results else "Not stated at the export.",
-        licence=licence or _LICENCE,
-    )
+    views, pooled = list(config.views), _POOLED[config.embedding]
+    blocks, frames, stride = config.clip.blocks, config.clip.frames_per_block, config.clip.stride
+    rate = "every frame" if stride == 1 else f"one in {stride} frames"
+    if fps := config.views[views[0]].extraction.get("fps"):
+        rate = f"{fps / stride:g} frames a second"
+    front = f"license: {licence}\n" if licence else ""
+    source = f"the view {views[0]}" if len(views) == 1 else f"{len(views)} views: {', '.join(views)}"
+    table = "\n".join(_row(view, exported, config) for view, exported in config.views.items())
+    versions = ", ".join(f"{program} {version}" for program, version in config.exported_with.items())
+    accuracy = f"```\n{format_tables(results)}\n```" if results else "Not stated at the export."
+    return f"""\
+---
+library_name: cocon
+tags: [video, self-supervised, feature-extraction]
+{front}---
+
+# {name}
+
+Embeddings of videos from {source}, learned {_labels(config)}. Each view has a network of its own.
+
+| view | encoder, width | numbers in the embedding | input | extracted by |
+| --- | --- | --- | --- | --- |
+{table}
+
+## Use
+
+```python
+from cocon import load_encoder
+encoder = load_encoder("{name}")
+vectors = encoder.embed(["a.mp4", "b.mp4"]).multi_view
+```
+
+Or `cocon embed a.mp4 b.mp4 --encoder {name} --output embeddings.h5`. The views are extracted with the
+settings of training, which stand in `config.json`. The encoder sees half-overlapping windows of {blocks}
+blocks of {frames} frames, {rate} of the video; the embedding of a view is {pooled}, averaged over the windows
+and L2-normalised. `multi_view` is that of all views, side by side.
+
+## Training
+
+- {_encoders(config)}
+- Pretraining `{config.pretraining}`: {_method(config.pretraining)}
+- {_run(config)}
+- Exported with {versions}
+
+## Accuracy
+
+{accuracy}
+
+## Limits
+
+- What the training videos did not show (other people, places, cameras) it may not tell apart.
+- A long video is the mean of its windows, in which rare moments vanish; `--per-window` keeps them.
+- Masks and poses show persons only, and these only as well as the extractor finds them.
+- Whether it serves all groups of people equally well has not been examined.
+
+## Licence
+
+{licence or _LICENCE}
+"""
 
 
 def _method(name: str) -> str:

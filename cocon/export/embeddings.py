@@ -83,11 +83,10 @@ def write_embeddings(path: Path, embeddings: Embeddings, about: Mapping[str, Any
     has a line per row, with the views' columns side by side.
 
     Args:
-        path: final name.
+        path: final name, see :func:`check_output`.
         embeddings: what to write.
         about: the encoder, JSON-like; the array ``encoder`` of HDF5 and npz holds it.
     """
-    check_output(path)
     if path.suffix == ".csv":
         _write_csv(path, embeddings)
         return

@@ -4,26 +4,52 @@ import logging
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import torch
+from torch import Tensor, nn
 
-from cocon.config.schema import Clip
+from cocon.config.schema import Clip, Network
 from cocon.data.sampling import eval_windows
-from cocon.errors import ConfigError
+from cocon.errors import CheckpointError, ConfigError
 from cocon.evaluation.encode import apply_to_windows, usable_videos
-from cocon.export.config import EncoderConfig, read_config
-from cocon.export.embedder import Embedder, load_embedder
+from cocon.export.config import NAME, EncoderConfig, Pooling, read_config
 from cocon.export.embeddings import Embeddings, VideoStatus, joined
 from cocon.export.extraction import Machine, extracted
-from cocon.files.checked import check_finite
+from cocon.files import sha256_of
+from cocon.files.checked import check_finite, parse_object, reading
+from cocon.models.network import ViewNetwork, aggregate_blocks, build_network, encode_blocks
 from cocon.shards import ShardSet, VideoInfo
 from cocon.text.messages import report
 from cocon.training.class_similarity import unit_rows
 from cocon.training.devices import resolve_device
+from cocon.training.network_file import built_with, check_weights, read_tensors
 
 log = logging.getLogger(__name__)
 Videos = Sequence[str | os.PathLike[str]] | Mapping[str, Path]
+
+
+class Embedder(nn.Module):
+    """The part of a view's network that an embedding needs.
+
+    Args:
+        network: its encoder, and its aggregator for the pooling ``context``, are shared, not copied.
+        pooling: which of the features of ``cocon features`` to return.
+    """
+
+    def __init__(self, network: ViewNetwork, pooling: Pooling) -> None:
+        super().__init__()
+        self.pooling = pooling
+        self.encoder = network.encoder
+        self.aggregator = network.aggregator if pooling == "context" else None
+
+    def forward(self, x_BNCKHW: Tensor) -> Tensor:
+        """Features (B, D) of clips of N blocks of K frames, not normalised."""
+        z_BNDSS = encode_blocks(self.encoder, x_BNCKHW)
+        if self.aggregator is not None:
+            return aggregate_blocks(self.aggregator, z_BNDSS).mean((2, 3))
+        return z_BNDSS.amax((1, 3, 4)) if self.pooling == "encoder_max" else z_BNDSS.mean((1, 3, 4))
 
 
 class Encoder:
@@ -81,7 +107,7 @@ class Encoder:
         if unknown := [view for view in views or () if view not in self.networks]:
             raise ConfigError(f"the encoder has no view '{unknown[0]}'", f"it has {', '.join(self.views)}")
         chosen = [view for view in self.views if views is None or view in views]
-        paths = videos_by_id(videos)
+        paths = _videos_by_id(videos)
         if videos_at_once < 1 or batch_size < 1:
             raise ConfigError("the numbers of videos and of windows at a time must be at least 1")
         machine = Machine(self.device.type, threads, interpreters or {}, quiet)
@@ -112,13 +138,11 @@ class Encoder:
         usable = set.intersection(*(set(usable_videos(part, video_ids)) for part in shards.values()))
         ids = [video for video in video_ids if video in usable]
         infos = [next(iter(shards.values())).videos[video] for video in ids]
-        times = [window_times(info, clip) for info in infos]
-        if per_window:
-            rows = [video for video, of_video in zip(ids, times, strict=True) for _ in of_video]
-            spans_N2 = np.concatenate(times) if times else np.zeros((0, 2))
-        else:
-            rows = ids
-            spans_N2 = np.array([(t[0, 0], t[-1, 1]) for t in times]).reshape(-1, 2)
+        times = [_window_times(info, clip) for info in infos]
+        if not per_window:
+            times = [np.array([[spans_W2[0, 0], spans_W2[-1, 1]]]) for spans_W2 in times]
+        rows = [video for video, of_video in zip(ids, times, strict=True) for _ in of_video]
+        spans_N2 = np.concatenate([np.zeros((0, 2)), *times])
         vectors = {}
         for view, part in shards.items():
             network, dimensions = self.networks[part.view], self.config.views[view].network.features
@@ -145,11 +169,68 @@ def load_encoder(folder: str | os.PathLike[str], device: str = "auto") -> Encode
     """
     folder = Path(folder)
     config = read_config(folder)
-    networks = {view: load_embedder(folder, view, config) for view in config.views}
+    networks = {view: _load_embedder(folder, view, config) for view in config.views}
     return Encoder(config, networks, resolve_device(device))
 
 
-def videos_by_id(videos: Videos) -> dict[str, Path]:
+def _load_embedder(folder: Path, view: str, config: EncoderConfig) -> Embedder:
+    """The network of a view, if weights and ``config.json`` belong together.
+
+    Raises:
+        CheckpointError: they do not, or the file is missing, changed or damaged.
+    """
+    again = "export the encoder again"
+    exported = config.views[view]
+    path, network = folder / exported.file, exported.network
+    if not path.is_file():
+        raise CheckpointError(f"{path} is missing", again)
+    if sha256_of(path) != exported.sha256:
+        raise CheckpointError(f"{path} is not the file that was exported (its sha256 differs)", again)
+    text, tensors = read_tensors(path, again)
+    check_weights(str(path), tensors)
+    with reading(path, "readable encoder", CheckpointError, missing=again, damaged=again):
+        meant = about(view, network, config.clip, config.embedding, exported.extraction)
+        keys = ", ".join(sorted(_different(parse_object(text), meant)))
+    if keys:
+        mismatch = f"{path} does not match the network of {view} in {NAME}"
+        raise CheckpointError(f"{mismatch}: different {keys}", again)
+    with torch.random.fork_rng(devices=[]):  # weights are drawn, and then replaced
+        return built_with(
+            path, tensors, network.of(view), lambda: Embedder(build_network(view, network), config.embedding)
+        )
+
+
+def about(
+    view: str, network: Network, clip: Clip, pooling: Pooling, extraction: Mapping[str, Any]
+) -> dict[str, Any]:
+    """The metadata in the file of a view's weights: everything else that an embedding depends on.
+
+    It is covered by a checksum, unlike ``config.json``, which users may edit.
+    """
+    document = clip.model_dump(mode="json")
+    return {
+        "format": 1,
+        "kind": "exported encoder",
+        "view": view,
+        "embedding": pooling,
+        "network": network.model_dump(mode="json"),
+        "clip": {**document, "crop": document["crop"][view]},
+        "extraction": dict(extraction),
+    }
+
+
+def _different(told: Mapping[str, Any], meant: Mapping[str, Any]) -> list[str]:
+    """Keys of ``told`` that have another value in ``meant``; keys added by a later version do not count."""
+    found = []
+    for key in told.keys() & meant.keys():
+        if isinstance(told[key], dict) and isinstance(meant[key], dict):
+            found += [f"{key}.{inner}" for inner in _different(told[key], meant[key])]
+        elif told[key] != meant[key]:
+            found.append(key)
+    return found
+
+
+def _videos_by_id(videos: Videos) -> dict[str, Path]:
     """Paths by id; the id of a bare path is the path as it was given.
 
     Raises:
@@ -170,7 +251,7 @@ def videos_by_id(videos: Videos) -> dict[str, Path]:
     return found
 
 
-def window_times(info: VideoInfo, clip: Clip) -> np.ndarray:
+def _window_times(info: VideoInfo, clip: Clip) -> np.ndarray:
     """Begin and end of the windows of a video, (W, 2) in seconds; NaN when its frame rate is unknown."""
     spans_W2 = np.array([(window[0], window[-1] + 1) for window in eval_windows(info.frames, clip)])
     return spans_W2 / (info.fps or np.nan)

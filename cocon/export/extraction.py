@@ -105,25 +105,20 @@ def extracted(
         ShardError: the extraction failed as a whole.
         CheckpointError: its result is not what the encoder was trained on (settings, weights).
     """
+    passes: dict[str, dict[str, Mapping[str, Any]]] = {}  # the views of one Python decode the videos once
+    for view, known in parameters.items():
+        python = str(machine.interpreters.get(str(known.get("backend")), sys.executable))
+        passes.setdefault(python, {})[view] = known
     with tempfile.TemporaryDirectory(prefix="cocon-embed-") as temporary:
         folder = Path(temporary)
         manifest = folder / "manifest.csv"
         write_csv(manifest, [{"id": key, "path": path} for key, path in videos.items()], ["id", "path"])
-        for python, views in _passes(parameters, machine).items():
-            _run(python, manifest, {view: parameters[view] for view in views}, machine)
+        for python, of_views in passes.items():
+            _run(python, manifest, of_views, machine)
         shards = {view: ShardSet([folder / f"{view}.h5"]) for view in parameters}
         for view, shard_set in shards.items():
             _compare(view, parameters[view], shard_set.shards[0].parameters)
         yield shards
-
-
-def _passes(parameters: Mapping[str, Mapping[str, Any]], machine: Machine) -> dict[str, list[str]]:
-    """The views by the Python that extracts them; those of one Python decode the videos once."""
-    passes: dict[str, list[str]] = {}
-    for view, known in parameters.items():
-        python = machine.interpreters.get(str(known.get("backend")), sys.executable)
-        passes.setdefault(str(python), []).append(view)
-    return passes
 
 
 def _run(python: str, manifest: Path, parameters: Mapping[str, Mapping[str, Any]], machine: Machine) -> None:

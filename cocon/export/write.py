@@ -4,7 +4,6 @@ import contextlib
 import os
 import shutil
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +14,7 @@ from cocon.evaluation.metrics import Result
 from cocon.evaluation.summary import read_summary
 from cocon.export.card import model_card
 from cocon.export.config import CARD, FORMAT, NAME, EncoderConfig, ExportedView, Normalisation, Pooling
-from cocon.export.embedder import Embedder, about
+from cocon.export.encoder import Embedder, about
 from cocon.export.extraction import settings_of
 from cocon.files import full_disk_named, sha256_of, sync_folder, write_json, write_text
 from cocon.models.network import ViewNetwork
@@ -39,57 +38,53 @@ _TRAINING = (
 )
 
 
-@dataclass(frozen=True)
-class ExportJob:
-    """The arguments of ``cocon export``.
+def export(
+    checkpoints: Sequence[Path],
+    output: Path,
+    *,
+    shards: Path | None = None,
+    shard_count: int | None = None,
+    pooling: Pooling = "encoder",
+    dataset: str = "",
+    summary: Path | None = None,
+    licence: str = "",
+) -> EncoderConfig:
+    """Write the folder of an exported encoder.
 
-    Attributes:
+    Args:
         checkpoints: one encoder per view.
         output: the folder to write; one that an export wrote is replaced.
         shards: folder with one folder of shards per view, for checkpoints without extraction metadata; for
             others, to compare.
+        shard_count: shards of a view in ``shards``; None: all that are there.
         pooling: which features an embedding is.
         dataset: name of the training data.
         summary: accuracies for the card.
         licence: of the weights, chosen by the publisher.
-        shard_count: shards of a view in ``shards``; None: all that are there.
-    """
-
-    checkpoints: Sequence[Path]
-    output: Path
-    shards: Path | None = None
-    pooling: Pooling = "encoder"
-    dataset: str = ""
-    summary: Path | None = None
-    licence: str = ""
-    shard_count: int | None = None
-
-
-def export(job: ExportJob) -> EncoderConfig:
-    """Write the folder.
 
     Raises:
         CoConError: a checkpoint is no encoder, two have the same view or do not belong together, how a view
             was extracted is unknown or contradictory, or the output folder is not an export.
     """
-    output = job.output
     # Other programs have a config.json as well, and the whole folder is replaced.
     ours = (output / NAME).is_file() and f'"format": "{FORMAT}"'.encode() in (output / NAME).read_bytes()
     if output.exists() and not ours and (not output.is_dir() or any(output.iterdir())):
         raise ConfigError(f"{output} exists and is not an exported encoder", "give another --output")
-    loaded = _load(job.checkpoints)
+    loaded = _load(checkpoints)
     _, _, first = next(iter(loaded.values()))
     pretraining = first.pretraining
-    results = _results(job.summary, pretraining, list(loaded))
-    extraction = {view: _extraction(path, info, job) for view, (path, _, info) in loaded.items()}
+    results = _results(summary, pretraining, list(loaded))
+    extraction = {
+        view: _extraction(path, info, shards, shard_count) for view, (path, _, info) in loaded.items()
+    }
     crop = {view: crop_size(info.clip, view) for view, (_, _, info) in loaded.items()}
     clip = first.clip.model_copy(update={"crop": crop})
     with _folder(output) as folder:
         views = {}
         for view, (_, network, info) in loaded.items():
             path = folder / f"{view}.safetensors"
-            document = about(view, info.network, clip, job.pooling, extraction[view])
-            weights = Embedder(network, job.pooling).state_dict()
+            document = about(view, info.network, clip, pooling, extraction[view])
+            weights = Embedder(network, pooling).state_dict()
             path.write_bytes(to_bytes({name: x.contiguous() for name, x in weights.items()}, document))
             views[view] = ExportedView(
                 file=path.name,
@@ -101,15 +96,15 @@ def export(job: ExportJob) -> EncoderConfig:
             )
         config = EncoderConfig(
             pretraining=pretraining,
-            dataset=job.dataset,
-            embedding=job.pooling,
+            dataset=dataset,
+            embedding=pooling,
             clip=clip,
             views=views,
             accuracy=[result.row() for result in results if result.task.pretraining == pretraining],
             exported_with={name: version for name, version in provenance().items() if version},
         )
         write_json(folder / NAME, config.model_dump(mode="json", by_alias=True))
-        write_text(folder / CARD, model_card(config, results, output.name, job.licence))
+        write_text(folder / CARD, model_card(config, results, output.name, licence))
     return config
 
 
@@ -138,12 +133,11 @@ def _load(paths: Sequence[Path]) -> dict[str, tuple[Path, ViewNetwork, EncoderIn
     return {view: loaded[view] for view in VIEWS if view in loaded}
 
 
-def _extraction(path: Path, info: EncoderInfo, job: ExportJob) -> dict[str, Any]:
+def _extraction(path: Path, info: EncoderInfo, folder: Path | None, count: int | None) -> dict[str, Any]:
     """The parameters of the shards that an encoder was trained on."""
-    folder = job.shards
     known: dict[str, Any] | None = info.extra.get("extraction")
     if folder is not None:
-        shards = ShardSet.of_folder(folder / info.view, job.shard_count)
+        shards = ShardSet.of_folder(folder / info.view, count)
         if shards.view != info.view:
             raise ShardError(f"the shards in {folder / info.view} hold the view '{shards.view}'")
         found = common_parameters(shards.shards)

@@ -13,7 +13,7 @@ import pytest
 from cocon.config.schema import Clip, Network
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.export.encoder import Encoder, load_encoder
-from cocon.export.write import ExportJob, export
+from cocon.export.write import export
 from cocon.shards import ShardSet
 from cocon.shards.parameters import common_parameters
 from cocon.training.checkpoint import save_encoder
@@ -100,7 +100,7 @@ def checkpoints(tmp_path_factory: pytest.TempPathFactory, checkpoint: Callable[.
 def exported(tmp_path_factory: pytest.TempPathFactory, checkpoints: Path) -> Path:
     """The exported encoder."""
     folder = tmp_path_factory.mktemp("exported") / "encoder"
-    export(ExportJob([checkpoints / "flow.safetensors", checkpoints / "rgb.safetensors"], folder))
+    export([checkpoints / "flow.safetensors", checkpoints / "rgb.safetensors"], folder)
     return folder
 
 

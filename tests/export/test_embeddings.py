@@ -6,7 +6,6 @@ import h5py
 import numpy as np
 import pytest
 
-from cocon.errors import ConfigError
 from cocon.export.embeddings import Embeddings, VideoStatus, joined, write_embeddings
 
 ODD = "caf\udce9,\n1.mp4"  # a name that is no UTF-8
@@ -77,8 +76,3 @@ def test_joined_keeps_the_order(embeddings: Embeddings) -> None:
     assert both.ids == ["a", ODD, "c"]
     assert both.multi_view.shape == (3, 5)
     assert both.skipped == {"b": "is empty"}
-
-
-def test_an_unknown_format_is_refused(embeddings: Embeddings, tmp_path: Path) -> None:
-    with pytest.raises(ConfigError, match="suffix is not a known format"):
-        write_embeddings(tmp_path / "x.parquet", embeddings, {})

@@ -13,7 +13,7 @@ from cocon.errors import CheckpointError, ConfigError
 from cocon.evaluation.features import ARRAYS, Features, read_features
 from cocon.export.config import read_config
 from cocon.export.encoder import Encoder, load_encoder
-from cocon.export.write import ExportJob, export
+from cocon.export.write import export
 from cocon.files import read_json, write_json
 from cocon.registry.encoders import ENCODERS
 from cocon.shards import ShardSet
@@ -56,7 +56,7 @@ def test_embeddings_of_videos_are_the_features_that_the_evaluation_computes(
     data: Path, checkpoints: Path, tmp_path: Path, pooling
 ) -> None:
     paths = [checkpoints / f"{view}.safetensors" for view in ("rgb", "flow")]
-    export(ExportJob(paths, tmp_path / "encoder", pooling=pooling))
+    export(paths, tmp_path / "encoder", pooling=pooling)
     encoder = cocon.load_encoder(tmp_path / "encoder", "cpu")
     embeddings = encoder.embed(videos(data, "walk/b", "walk/a", "broken", "short"), threads=1)
 
@@ -171,7 +171,7 @@ def test_other_encoders_from_checkpoint_to_embeddings(
     network = Network(encoder=name, width=4, features=8)
     path = checkpoint(tmp_path / "rgb.safetensors", "rgb", network=network)
     flow = checkpoint(tmp_path / "flow.safetensors", "flow")
-    export(ExportJob([path, flow], tmp_path / "encoder"))
+    export([path, flow], tmp_path / "encoder")
     stored = read_json(tmp_path / "encoder" / "config.json")["views"]["rgb"]["network"]
     assert stored == {"encoder": name, "width": 4, "features": 8, "dropout": 0.1, "views": {}}
     assert read_config(tmp_path / "encoder").views["rgb"].network == network
@@ -190,7 +190,7 @@ def test_another_encoder_in_the_configuration(checkpoint: Callable[..., Path], t
     path = checkpoint(
         tmp_path / "rgb.safetensors", "rgb", network=Network(encoder="s3d", width=4, features=8)
     )
-    export(ExportJob([path], tmp_path / "encoder"))
+    export([path], tmp_path / "encoder")
 
     def fail(message: str, **network: object) -> None:
         configure(tmp_path / "encoder", "views.rgb.network", {"features": 8, **network})

@@ -14,7 +14,7 @@ from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.summary import Summary, write_summary
 from cocon.export.config import read_config
 from cocon.export.encoder import load_encoder
-from cocon.export.write import ExportJob, export
+from cocon.export.write import export
 from cocon.files import read_json
 from cocon.shards import ShardSet, ShardWriter
 from cocon.shards.parameters import common_parameters
@@ -48,7 +48,7 @@ def test_the_folder_says_all_that_an_embedding_depends_on(exported: Path) -> Non
 def test_only_what_the_embedding_needs_is_exported(
     checkpoints: Path, tmp_path: Path, pooling, parts: int
 ) -> None:
-    export(ExportJob([checkpoints / "rgb.safetensors"], tmp_path / "x", pooling=pooling))
+    export([checkpoints / "rgb.safetensors"], tmp_path / "x", pooling=pooling)
     with safe_open(tmp_path / "x" / "rgb.safetensors", framework="pt") as file:
         found = {name.split(".")[0] for name in file.keys()}  # noqa: SIM118
     assert found == set(["encoder", "aggregator"][:parts])
@@ -71,7 +71,7 @@ def test_the_card_says_what_the_encoder_was_trained_with(
     checkpoint: Callable[..., Path], tmp_path: Path, pretraining: str, line: str
 ) -> None:
     path = checkpoint(tmp_path / "rgb.safetensors", "rgb", pretraining=pretraining)
-    export(ExportJob([path], tmp_path / "x"))
+    export([path], tmp_path / "x")
     card = (tmp_path / "x" / "README.md").read_text()
     assert f"- Pretraining `{pretraining}`: {line}" in card
 
@@ -113,7 +113,7 @@ def test_encoders_that_do_not_belong_together(checkpoints: Path, checkpoint, tmp
 
     def fail(other: Path, message: str) -> None:
         with pytest.raises(CheckpointError, match=message):
-            export(ExportJob([rgb, other], tmp_path / "x"))
+            export([rgb, other], tmp_path / "x")
         assert not (tmp_path / "x").exists()
 
     again = checkpoint(tmp_path / "again.safetensors", "rgb")
@@ -132,38 +132,38 @@ def test_encoders_that_do_not_belong_together(checkpoints: Path, checkpoint, tmp
 def test_the_extraction_must_be_known_and_agree(data: Path, checkpoint, tmp_path: Path) -> None:
     untold = checkpoint(tmp_path / "untold.safetensors", "rgb", extraction=None)
     with pytest.raises(CheckpointError, match="does not record how the view 'rgb' was extracted") as caught:
-        export(ExportJob([untold], tmp_path / "x"))
+        export([untold], tmp_path / "x")
     assert "--shards" in caught.value.hint
-    config = export(ExportJob([untold], tmp_path / "x", shards=data / "shards"))
+    config = export([untold], tmp_path / "x", shards=data / "shards")
     assert config.views["rgb"].extraction["short_side"] == 28
     assert config.views["rgb"].extraction == read_config(tmp_path / "x").views["rgb"].extraction
 
     told = dict(config.views["rgb"].extraction)
     other = checkpoint(tmp_path / "other.safetensors", "rgb", extraction={**told, "jpeg_quality": 95})
     with pytest.raises(CheckpointError, match=r"not trained on shards like those .*: jpeg_quality 95 -> 80"):
-        export(ExportJob([other], tmp_path / "x", shards=data / "shards"))
+        export([other], tmp_path / "x", shards=data / "shards")
     older = checkpoint(tmp_path / "older.safetensors", "rgb", extraction={**told, "opencv": "1"})
-    config = export(ExportJob([older], tmp_path / "x", shards=data / "shards"))
+    config = export([older], tmp_path / "x", shards=data / "shards")
     assert config.views["rgb"].extraction["opencv"] == "1"
     del told["short_side"]
     vague = checkpoint(tmp_path / "vague.safetensors", "rgb", extraction=told)
     with pytest.raises(CheckpointError, match="are incomplete: short_side is missing"):
-        export(ExportJob([vague], tmp_path / "x"))
+        export([vague], tmp_path / "x")
 
 
 def test_an_export_replaces_an_export_and_nothing_else(checkpoints: Path, tmp_path: Path) -> None:
-    job = ExportJob([checkpoints / "rgb.safetensors"], tmp_path / "x")
+    rgb = [checkpoints / "rgb.safetensors"]
     (tmp_path / "x").mkdir()
-    export(job)
+    export(rgb, tmp_path / "x")
     (tmp_path / "x" / "stale").touch()
-    export(job)
+    export(rgb, tmp_path / "x")
     assert not (tmp_path / "x" / "stale").exists()
     assert [path.name for path in tmp_path.iterdir()] == ["x"], "nothing temporary is left"
     (tmp_path / "y").mkdir()
     for name in ("thesis.txt", "config.json"):
         (tmp_path / "y" / name).write_text('{"format": "mine"}')
         with pytest.raises(ConfigError, match="is not an exported encoder"):
-            export(ExportJob(job.checkpoints, tmp_path / "y"))
+            export(rgb, tmp_path / "y")
     assert (tmp_path / "y" / "thesis.txt").exists()
 
 
@@ -177,7 +177,7 @@ def test_pretraining_tells_how_its_views_were_extracted(data: Path, tmp_path: Pa
     arguments += ["--views", "rgb", "--stage", "stage1", "--output-dir", tmp_path, "--log", tmp_path / "log"]
     arguments += ["--state", tmp_path / "state", "--settings", json.dumps(settings), "--device", "cpu"]
     assert main([str(argument) for argument in arguments]) == 0
-    export(ExportJob([tmp_path / "rgb.safetensors"], tmp_path / "x"))
+    export([tmp_path / "rgb.safetensors"], tmp_path / "x")
     view = read_json(tmp_path / "x" / "config.json")["views"]["rgb"]
     assert view["extraction"]["jpeg_quality"] == 80
     assert view["training"]["training_videos"] == 3
@@ -211,7 +211,7 @@ def test_the_card_says_what_chose_the_epoch(
     checkpoint: Callable[..., Path], tmp_path: Path, told: dict[str, Any], line: str
 ) -> None:
     path = checkpoint(tmp_path / "rgb.safetensors", "rgb", **told)
-    config = export(ExportJob([path], tmp_path / "x"))
+    config = export([path], tmp_path / "x")
     assert told.items() <= config.views["rgb"].training.items()
     card = (tmp_path / "x" / "README.md").read_text()
     assert f"; {line}, seed 0\n" in card
