@@ -159,6 +159,16 @@ def test_views_that_cannot_be_extracted_as_in_training(data: Path, copy: Path) -
         load_encoder(copy, "cpu").embed(videos(data, "short"), views=["rgb"], threads=1)
 
 
+def test_an_encoder_that_was_trained_on_the_codec_dct_embeds(
+    data: Path, checkpoint: Callable[..., Path], encoder: Encoder, tmp_path: Path
+) -> None:
+    told = encoder.config.views["rgb"].extraction | {"codec": "dct"}
+    export([checkpoint(tmp_path / "rgb.safetensors", "rgb", extraction=told)], tmp_path / "x")
+    short = videos(data, "short")
+    found, wanted = (each.embed(short, views=["rgb"]) for each in (load_encoder(tmp_path / "x"), encoder))
+    np.testing.assert_allclose(found.multi_view, wanted.multi_view, atol=0.02)
+
+
 def test_an_interpreter_that_is_not_there(data: Path, encoder: Encoder) -> None:
     with pytest.raises(cocon.errors.ShardError, match="none/python cannot be started"):
         encoder.embed(videos(data, "short"), views=["flow"], interpreters={"farneback": Path("none/python")})
