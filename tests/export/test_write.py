@@ -76,6 +76,12 @@ def test_the_card_says_what_the_encoder_was_trained_with(
     assert f"- Pretraining `{pretraining}`: {line}" in card
 
 
+def test_the_card_has_the_frame_rate(checkpoint: Callable[..., Path], tmp_path: Path) -> None:
+    path = checkpoint(tmp_path / "rgb.safetensors", "rgb", extraction={"short_side": 28, "fps": 12.5})
+    export([path], tmp_path / "x")
+    assert "blocks of 2 frames, 12.5 frames a second of" in (tmp_path / "x" / "README.md").read_text()
+
+
 def test_the_command_writes_a_card_with_accuracies(
     checkpoints: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
