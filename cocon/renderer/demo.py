@@ -15,8 +15,6 @@ from cocon.errors import DatasetError
 from cocon.files import file_lock, fingerprint, write_csv
 from cocon.versions import STAGES
 
-_COLUMNS = ["video", "label", "split", "group"]
-
 
 def render(settings: DemoDataset, processes: int = 1) -> None:
     """Render all clips and their truth below ``settings.root``.
@@ -45,15 +43,16 @@ def render(settings: DemoDataset, processes: int = 1) -> None:
         rendered = in_processes(partial(_make, settings, work), waiting, processes)
         for video_id in progress_of(rendered, len(waiting), len(videos), RENDERING):
             (work / f"{video_id}.done").touch()
-        rows = []
         for video in videos:
             for made, final in _files(settings, work, video):
                 if made.exists():
                     final.parent.mkdir(parents=True, exist_ok=True)
                     made.replace(final)
-            cells = f"{video.id}.mp4", video.label, video.splits["1"], video.group
-            rows.append(dict(zip(_COLUMNS, cells, strict=True)))
-        write_csv(settings.root / "videos.csv", rows, _COLUMNS)
+        rows = [
+            {"video": f"{clip.id}.mp4", "label": clip.label, "split": clip.splits["1"], "group": clip.group}
+            for clip in videos
+        ]
+        write_csv(settings.root / "videos.csv", rows, ["video", "label", "split", "group"])
         shutil.rmtree(work, ignore_errors=True)
 
 

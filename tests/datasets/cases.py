@@ -14,6 +14,8 @@ import pytest
 from cocon.config.schema import AnyDataset, FolderDataset
 from cocon.errors import DatasetError
 
+KINETICS_HEADER = "label,youtube_id,time_start,time_end,split\n"
+
 
 def put(path: Path, content: str | bytes = b"") -> Path:
     """Write a file, with the folders that lead to it."""

@@ -67,28 +67,16 @@ def test_links_are_left_out(tmp_path: Path) -> None:
     assert not (tmp_path / "out").exists()
 
 
-def test_archives_in_archives_leave_nothing_behind(tmp_path: Path) -> None:
-    outer = rar({"hmdb/wave.rar": rar({"wave/a.avi": b"a"}), "hmdb/run.rar": rar({"run/b.avi": b"b"})})
-    assert unpacked(tmp_path, outer, "outer.rar") == 2
-    assert sorted(path.name for path in tmp_path.iterdir()) == ["out", "outer.rar"]
-
-
 @pytest.mark.parametrize("kind", ["rar", "zip", "tar", "tar.gz"])
 def test_a_damaged_archive_leaves_no_half_file(tmp_path: Path, kind: str) -> None:
+    """libarchive does not compare the checksum of a stored member of a rar: rar files are pinned."""
     content = make(kind, {"x.avi": bytes(range(256)) * 100})
-    with refusal("archive cannot be unpacked", hint="--from"):
-        unpacked(tmp_path, content[: len(content) // 2])
-    assert list((tmp_path / "out").glob("*")) == []
-
-
-@pytest.mark.parametrize("kind", ["zip", "tar.gz"])
-def test_a_flipped_byte_is_noticed(tmp_path: Path, kind: str) -> None:
-    """Not in a stored member of a rar, whose checksum libarchive does not compare: rar files are pinned."""
-    content = bytearray(make(kind, {"x.avi": bytes(range(256)) * 100}))
-    content[len(content) // 3] ^= 1
-    with pytest.raises(DatasetError, match="cannot be unpacked"):
-        unpacked(tmp_path, content)
-    assert list((tmp_path / "out").glob("*")) == []
+    cut, flipped = content[: len(content) // 2], bytearray(content)
+    flipped[len(content) // 3] ^= 1
+    for damaged in (cut, flipped) if kind in ("zip", "tar.gz") else (cut,):
+        with refusal("archive cannot be unpacked", hint="--from"):
+            unpacked(tmp_path, damaged)
+        assert list((tmp_path / "out").glob("*")) == []
 
 
 def test_without_libarchive_the_error_says_what_to_do(
@@ -107,27 +95,20 @@ def test_without_the_library_its_package_is_not_enough(
     (tmp_path / "libarchive.py").write_text("raise OSError('libarchive.so: cannot open shared object file')")
     monkeypatch.delitem(sys.modules, "libarchive", raising=False)
     monkeypatch.syspath_prepend(tmp_path)
-    with pytest.raises(DatasetError, match="needs libarchive, which is not installed") as error:
+    with refusal("needs libarchive, which is not installed", hint="install it (`apt install libarchive13`"):
         check_reader("a.rar")
-    assert error.value.hint.startswith("install it (`apt install libarchive13`")
 
 
-def test_an_encrypted_zip_gets_a_sentence(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("place", "value", "cause"), [(6, 1, "x.avi is encrypted"), (8, 6, ""), (8, 14, ""), (8, 97, "")]
+)
+def test_a_zip_of_another_kind_gets_a_sentence(tmp_path: Path, place: int, value: int, cause: str) -> None:
+    """Byte 6 of a member's header has its flags, byte 8 its method; in the directory they are two later."""
     content = bytearray(make("zip", {"x.avi": b"abc" * 50}))
-    for header, flags in ((b"PK\x03\x04", 6), (b"PK\x01\x02", 8)):
-        content[content.index(header) + flags] |= 1
-    with refusal("a.zip cannot be unpacked: x.avi is encrypted", hint="another tool"):
+    content[content.index(b"PK\x03\x04") + place] = content[content.index(b"PK\x01\x02") + place + 2] = value
+    with refusal(f"a.zip cannot be unpacked: {cause}", hint="another tool"):
         unpacked(tmp_path, content, "a.zip")
-    assert not (tmp_path / "out").exists()
-
-
-@pytest.mark.parametrize("method", [6, 14, 97])
-def test_a_compression_that_is_not_known_gets_a_sentence(tmp_path: Path, method: int) -> None:
-    content = bytearray(make("zip", {"x.avi": b"abc" * 50}))
-    for header, place in ((b"PK\x03\x04", 8), (b"PK\x01\x02", 10)):
-        content[content.index(header) + place] = method
-    with pytest.raises(DatasetError, match=r"a\.zip cannot be unpacked"):
-        unpacked(tmp_path, content, "a.zip")
+    assert not (tmp_path / "out" / "x.avi").exists()
 
 
 def test_archives_without_end_in_each_other_are_refused(tmp_path: Path) -> None:

@@ -3,18 +3,14 @@
 import shutil
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
-import av
 import numpy as np
 import pytest
 
+from benchmarks.video_files import write
 from cocon.cli import main
-from cocon.datasets.check import facts_of, facts_of_all
-from cocon.datasets.findings import against_official, find
-from cocon.datasets.manifest import Facts, Video
-from cocon.datasets.registry import list_videos, source
-from tests.datasets.cases import rows_in, section
+from cocon.datasets.check import facts_of
+from tests.datasets.cases import put, rows_in
 
 Check = Callable[..., str]
 TABLE = """\
@@ -29,14 +25,7 @@ run/e.mp4,run,test
 
 def write_video(path: Path, frames: int, seed: int) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    rng = np.random.default_rng(seed)
-    with av.open(str(path), "w") as container:
-        stream = container.add_stream("mpeg4", rate=25)
-        stream.width = stream.height = 32
-        for _ in range(frames):
-            picture = rng.integers(0, 256, (32, 32, 3), np.uint8)
-            container.mux(stream.encode(av.VideoFrame.from_ndarray(picture, format="rgb24")))
-        container.mux(stream.encode(None))
+    write(path, list(np.random.default_rng(seed).integers(0, 256, (frames, 32, 32, 3), np.uint8)), "mpeg4")
 
 
 @pytest.fixture
@@ -56,13 +45,13 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.fixture
 def check(folder: Path, capsys: pytest.CaptureFixture[str]) -> Check:
-    """Runs the command, expects an exit status, and returns what is printed."""
+    """Runs the command, expects an exit status, and returns what is printed, then the messages."""
 
     def run(*options: str, status: int = 0) -> str:
         assert main(["data", "check", "mine", *options]) == status
         captured = capsys.readouterr()
-        assert ("affect the accuracies" in captured.err) == (status == 2)
-        return captured.out
+        assert ("affect the accuracies" in captured.err) == ("\nfault  " in captured.out)
+        return captured.out + captured.err
 
     return run
 
@@ -101,61 +90,98 @@ def cut_short(path: Path) -> None:
     path.write_bytes(data[: len(data) * 2 // 3])
 
 
-#: what happens to the file of walk/a
-FAULTS = {
-    "missing": Path.unlink,
-    "broken": lambda path: path.write_bytes(b"not a video at all" * 100),
-    "empty": lambda path: path.write_bytes(b""),
-    "cut short": cut_short,
-    "leak": lambda path: shutil.copy(path, "v/walk/c.mp4"),
-    "twin": lambda path: shutil.copy(path, "v/walk/b.mp4"),
-    "two labels": lambda path: shutil.copy(path, "v/run/d.mp4"),
-    "short": lambda path: write_video(path, 7, 9),
-    "folder": lambda path: path.rename("v/run/a.mp4"),
-    "unlisted": lambda path: write_video(path.with_stem("z"), 10, 9),
-}
+def copy_to(other: str) -> Callable[[Path], object]:
+    return lambda path: shutil.copy(path, other)
 
 
 @pytest.mark.parametrize(
-    ("kind", "status", "sentence"),
+    ("harm", "status", "sentence"),
     [
-        ("missing", 2, "fault  1 video has no file: v/walk/a.mp4"),
-        ("broken", 2, "fault  1 video will be skipped: v/walk/a.mp4 (cannot be opened as a video: Invalid"),
-        ("empty", 2, "fault  1 video will be skipped: v/walk/a.mp4 (is empty)"),
-        ("cut short", 0, "note   1 video will be repaired: v/walk/a.mp4 (1 frames left out"),
-        (
-            "leak",
-            2,
-            "fault  split 1 leaks: the same content is in train and test, walk/a (train) is walk/c (test)",
-        ),
-        ("twin", 0, "note   the same content has several names: walk/a = walk/b"),
-        ("two labels", 2, "some of them under two labels: run/d = walk/a"),
-        ("short", 0, "note   1 video has fewer than 8 frames: walk/a (7)"),
-        ("folder", 2, "fault  1 in the folder of another class: v/run/a.mp4 belongs to walk"),
-        ("unlisted", 0, "note   1 files are in no list: v/walk/z.mp4"),
+        (Path.unlink, 2, "fault  1 video has no file: v/walk/a.mp4"),
+        (lambda path: put(path, "no video" * 200), 2, "skipped: v/walk/a.mp4 (cannot be opened as a video: "),
+        (put, 2, "fault  1 video will be skipped: v/walk/a.mp4 (is empty)"),
+        (cut_short, 0, "note   1 video will be repaired: v/walk/a.mp4 (1 frames left out"),
+        (copy_to("v/walk/c.mp4"), 2, "split 1 leaks: the same content is in train and test, walk/a (train)"),
+        (copy_to("v/walk/b.mp4"), 0, "note   the same content has several names: walk/a = walk/b"),
+        (copy_to("v/run/d.mp4"), 2, "some of them under two labels: run/d = walk/a"),
+        (lambda path: write_video(path, 7, 9), 0, "note   1 video has fewer than 8 frames: walk/a (7)"),
+        (lambda path: path.rename("v/run/a.mp4"), 2, "folder of another class: v/run/a.mp4 belongs to walk"),
+        (lambda path: put(path.with_stem("z")), 0, "note   1 files are in no list: v/walk/z.mp4"),
     ],
 )
-def test_each_fault_has_its_sentence(check: Check, kind: str, status: int, sentence: str) -> None:
-    FAULTS[kind](Path("v/walk/a.mp4"))
+def test_each_fault_has_its_sentence(check: Check, harm: Callable, status: int, sentence: str) -> None:
+    harm(Path("v/walk/a.mp4"))
     assert sentence in check(status=status)
     assert len(rows()) == 5, "the table is written whatever is found"
 
 
 @pytest.mark.parametrize(
-    ("labels", "status", "sentence"),
+    ("table", "status", "sentence"),
     [
-        (("", "", ""), 0, "note   no video has a label: the data set can be pretrained on, not evaluated"),
-        (("walk", "", ""), 2, "fault  split '1' has no labelled test video"),
-        (("walk", "walk", "run"), 2, "fault  class 'run' has 1 train video and no test video"),
+        ("video,label,split\nwalk/a.mp4,,train", 0, "note   no video has a label: the data set can be pre"),
+        ("video,label,split\nwalk/a.mp4,,train\nwalk/b.mp4,x,test", 2, "no labelled train video"),
+        (TABLE.replace(",test", ",train"), 2, "fault  split '1' has no labelled test video"),
+        (TABLE.replace(",test", ",val"), 2, "no labelled test video; set 'evaluate_on: validation'"),
+        (TABLE.replace("run,test", "run,"), 2, "fault  class 'run' has 1 train video and no test video"),
+        (TABLE + "walk/../walk/a.mp4,walk,test", 2, "and test, walk/a (train) is walk/../walk/a (test)"),
+        (TABLE.replace("e.mp4,run", "e.mp4,R_un"), 2, "in several spellings: 'R_un' = 'run'"),
+        (TABLE.replace(",walk", ",1").replace(",run", ",1.0"), 2, "in several spellings: '1' = '1.0'"),
+        (TABLE.replace(",run", ",Kämpfen"), 2, "line 5: the label 'Kämpfen' is not written in UTF-8"),
+        (TABLE.replace("c.mp4", "c.avi"), 2, "v/walk/c.avi (there is c.mp4)"),
+        (TABLE.replace("walk/c", "v/walk/c"), 2, "v/v/walk/c.mp4 (there is v/walk/c.mp4)"),
+        (TABLE + "run/ÿ.mp4,run,train", 2, r"v/run/\xff.mp4"),  # no UTF-8
     ],
 )
-def test_labels_are_looked_at(check: Check, labels: tuple[str, ...], status: int, sentence: str) -> None:
-    a, c, d = labels
-    role = "test" if c else "train"
-    write_table(
-        "video,label,split", f"walk/a.mp4,{a},train", f"walk/c.mp4,{c},{role}", f"run/d.mp4,{d},train"
-    )
+def test_faults_of_a_table_have_their_sentences(check: Check, table: str, status: int, sentence: str) -> None:
+    Path("table.csv").write_text(table, encoding="cp1252")
     assert sentence in check("--no-decode", status=status)
+
+
+@pytest.mark.parametrize(
+    ("table", "understood"),
+    [
+        (TABLE, ""),
+        (TABLE.replace(",", ";").replace("\n", "\r\n"), "table.csv: 5 rows, separated by ';'"),
+        (TABLE.replace(",", "\t"), "table.csv: 5 rows, separated by tabs"),
+        (f"sep=,\r\n{TABLE}", "table.csv: 5 rows from line 3"),
+        (f"My videos\n\n{TABLE}", "table.csv: 5 rows from line 4"),
+        (
+            TABLE.replace("video,label,split", "filename,class,subset"),
+            "5 rows; 'filename' is read as video; 'class' is read as label; 'subset' is read as split",
+        ),
+        (TABLE.replace(",train", ",TRAINING").replace(",test", ",testing"), ""),
+        (TABLE.partition("\n")[2], "from line 1; there are no names of columns, they are read as video,"),
+        ("".join('"' + line.replace(",", '", "') + '"\n' for line in TABLE.splitlines()), ""),
+        (TABLE.replace("/", "\\"), ""),
+        (TABLE.replace(",train", "\0,train"), ""),
+    ],
+)
+def test_a_table_in_another_form_has_the_same_videos(check: Check, table: str, understood: str) -> None:
+    """As people, Windows and spreadsheets save it."""
+    output, expected = check("--no-decode"), rows()
+    put(Path("table.csv"), table)
+    message = check("--no-decode").removeprefix(output)
+    assert rows() == expected
+    assert understood in message
+    assert bool(understood) == bool(message)
+
+
+def test_a_workbook_has_the_same_videos(check: Check) -> None:
+    book = pytest.importorskip("openpyxl").Workbook()
+    for line in TABLE.splitlines():
+        book.active.append(line.split(","))
+    book.save("table.xlsx")
+    expected = check("--no-decode"), rows()
+    configure("table.csv", "table.xlsx")
+    assert (check("--no-decode"), rows()) == expected
+
+
+def test_folders_may_be_the_classes(check: Check) -> None:
+    check("--no-decode")
+    expected = rows()
+    configure(", table: table.csv", "")
+    assert "5 videos; 2 folders are classes; a quarter is tested" in check("--no-decode")
+    assert rows() == expected
 
 
 def test_listed_files_in_the_current_folder_are_listed(check: Check, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -184,46 +210,32 @@ def test_an_unlisted_file_may_have_the_name_of_a_listed_one(check: Check) -> Non
     assert "1 in the folder of another class: v/run/a.mp4 belongs to walk" in check("--no-decode", status=2)
 
 
-def test_a_name_that_is_no_utf8_can_be_printed(folder: Path, capsysbinary: Any) -> None:
-    with (folder / "table.csv").open("ab") as table:
-        table.write(b"run/\xff.mp4,run,train\n")
-    assert main(["data", "check", "mine", "--no-decode"]) == 2
-    assert rb"v/run/\xff.mp4" in capsysbinary.readouterr().out
-
-
-def test_a_second_check_reads_only_what_changed(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert main(["data", "check", "mine"]) == 0
+def test_a_second_check_reads_only_what_changed(check: Check, monkeypatch: pytest.MonkeyPatch) -> None:
+    check()
     before = rows()
-    write_video(folder / "v" / "run" / "d.mp4", 12, 99)
+    write_video(Path("v/run/d.mp4"), 12, 99)
     read = []
     monkeypatch.setattr("cocon.datasets.check.facts_of", lambda path: read.append(path) or facts_of(path))
-    assert main(["data", "check", "mine"]) == 0
+    check()
     assert read == [Path("v/run/d.mp4")]
     after = rows()
     assert after.pop("run/d")["frames"] == "12"
     assert after.items() < before.items()
 
 
-def test_without_decoding_only_the_folder_is_looked_at(folder: Path) -> None:
-    FAULTS["broken"](Path("v/walk/a.mp4"))
-    assert main(["data", "check", "mine", "--no-decode"]) == 0
+def test_without_decoding_only_the_folder_is_looked_at(check: Check) -> None:
+    put(Path("v/walk/a.mp4"), "no video")
+    check("--no-decode")
     assert {row["frames"] + row["checksum"] for row in rows().values()} == {""}
 
 
-def test_several_processes_find_the_same(folder: Path) -> None:
-    videos = [Video(path.name, path, "", "", {}) for path in sorted((folder / "v").rglob("*.mp4"))]
-    one, two = (facts_of_all(videos, folder / f"m{n}", n) for n in (1, 2))
-    assert one == two
-    assert len(one) == 5
-
-
-def test_the_last_line_of_a_killed_check_is_forgotten(folder: Path) -> None:
-    videos = [Video("a", folder / "v" / "walk" / "a.mp4", "", "", {})]
-    expected = facts_of_all(videos, folder / "memory", 1)
-    line = (folder / "memory").read_text()
-    (folder / "memory").write_text(line[: len(line) // 2])
-    assert facts_of_all(videos, folder / "memory", 1) == expected
-    assert facts_of_all(videos, folder / "memory", 1) == expected
+def test_several_processes_go_on_after_a_killed_check_and_find_the_same(check: Check) -> None:
+    check()
+    expected, memory = rows(), Path("out/mine/.checked.jsonl")
+    memory.write_text(memory.read_text()[:300])  # within the second line
+    for options in (("--processes", "2"), ()):
+        check(*options)
+        assert rows() == expected
 
 
 def test_real_clips_decode(shared_data: Path) -> None:
@@ -235,19 +247,6 @@ def test_real_clips_decode(shared_data: Path) -> None:
         assert facts.status == "ok", clip
         assert facts.frames > 30
         assert 24 <= facts.fps <= 31
-
-
-@pytest.mark.parametrize("kind", ["ucf101", "hmdb51"])
-def test_official_lists_have_the_published_figures(shared_data: Path, kind: str) -> None:
-    settings = section(kind, videos="v", lists=shared_data / "splits" / kind, splits=("1", "2", "3"))
-    videos = list_videos(settings)
-    official = source(kind).official
-    assert list(against_official(videos, official)) == []
-    sentences = " ".join(finding.sentence for finding in against_official(videos[1:], official))
-    assert f"published are {official.videos:,}" in sentences
-    assert "split 1 has" in sentences
-    facts = {video.id: Facts(status="missing") for video in videos}
-    assert [finding.serious for finding in find(settings, videos, facts, 40)] == [True]
 
 
 def test_groups_in_train_and_test_of_a_split_are_named(check: Check) -> None:
@@ -274,19 +273,13 @@ def test_what_cannot_be_pretrained_on_is_named(check: Check) -> None:
 
 
 def test_folds_are_listed_with_the_groups_that_they_test(check: Check) -> None:
-    rows = [
-        "walk/a.mp4,walk,p1",
-        "walk/b.mp4,walk,p2",
-        "walk/c.mp4,walk,p3",
-        "run/d.mp4,run,p3",
-        "run/e.mp4,run,p4",
-    ]
-    write_table("video,label,group", *rows)
+    rows = ["walk/a.mp4,walk,p1", "walk/b.mp4,walk,p2", "walk/c.mp4,walk,p3", "run/d.mp4,run,p3"]
+    write_table("video,label,group", *rows, "run/e.mp4,run,p4")
     configure("table.csv", "table.csv, folds: leave_one_group_out")
     output = check("--no-decode").splitlines()
     lines = [line.split() for line in output]
     assert ["3", "3", "2", "p3"] in lines
     assert ["4", "4", "1", "p4"] in lines
     assert "note   3 folds do not test every class: 1 (1 of 2), 2 (1 of 2), 4 (1 of 2)" in output
-    write_table("video,label,group", *rows[:-1])
+    write_table("video,label,group", *rows)
     assert "fold '3' tests all videos of the class 'run' (1)" in check("--no-decode", status=2)

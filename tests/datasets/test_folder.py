@@ -5,7 +5,6 @@ import pytest
 from cocon.datasets.findings import check_videos, without_file
 from cocon.datasets.manifest import glance
 from cocon.datasets.registry import list_videos
-from cocon.datasets.splits import check_labels
 from cocon.errors import DatasetError
 from tests.datasets.cases import dataset, put, refusal
 
@@ -16,6 +15,7 @@ walk/b.mp4,walk,test
 run/c.mp4,run,train
 run/d.avi,run,test
 """
+TWO_SPLITS = "video,label,split_2,group,split_1\na.mp4,walk,test,g1,train\n"
 
 
 def test_rows_become_videos(tmp_path: Path) -> None:
@@ -27,15 +27,10 @@ def test_rows_become_videos(tmp_path: Path) -> None:
 
 
 def test_a_table_from_a_spreadsheet(tmp_path: Path) -> None:
-    """Byte order mark, blanks, capitals, CRLF, other columns, a group column, 'val'."""
-    rows = [
-        "\ufeff Video , LABEL,Split,group,note",
-        " a.mp4 ,walk,Train,g1,x",
-        "b.mp4,walk,TEST,g2,",
-        "c.mp4,,val,g3,",
-        "",
-    ]
-    videos = list_videos(dataset(tmp_path, "\r\n".join(rows)))
+    """Byte order mark, blanks, capitals, CRLF, other columns, a group column, 'val', commas at the end."""
+    header = "\ufeff Video , LABEL,Split,group,note,,"
+    rows = [" a.mp4 ,walk,Train,g1,x,,,", "b.mp4,walk,TEST,g2,", "c.mp4,,val,g3,", ",,,,", ""]
+    videos = list_videos(dataset(tmp_path, "\r\n".join([header, *rows])))
     assert [(v.id, v.label, v.group, v.splits["1"]) for v in videos] == [
         ("a", "walk", "g1", "train"),
         ("b", "walk", "g2", "test"),
@@ -63,16 +58,28 @@ def test_a_table_from_a_spreadsheet(tmp_path: Path) -> None:
         (GOOD + "walk/e.mp4,,test\n", "line 6: the test video walk/e.mp4 has no label"),
         (GOOD + "walk/e.mp4,Walk,train\n", "has the labels 'Walk' and 'walk'"),
         (GOOD + "walk/a.mp4,walk,train\n", "2 videos have the id 'walk/a'"),
+        (TWO_SPLITS + "x.mp4,walk,tset,g9,train", "line 3: 'tset' is not a split"),
+        (TWO_SPLITS + "x.mp4,,test,g9,train", "line 3: the test video x.mp4 has no label"),
+        ("video,label,split_1,split_3\na.mp4", "the column 'split_3' and no column 'split_2'"),
+        ("video,label,split_2\na.mp4", "the column 'split_2' and no column 'split_1'"),
+        ("video,label,split_0,split_1\na.mp4", "has the column 'split_0'"),
+        ("video,label,split,split_1\na.mp4", "has the columns 'split' and 'split_1'"),
+        ("video,label,split_1,Split 01\na.mp4", "has two columns of one split"),
+        ("video,lable,split_1,split_2\na.mp4", "no column 'label'; rename the column 'lable'"),
+        ("video,label,splitt\na.mp4", "no column 'split'; rename the column 'splitt'"),
         (GOOD + "walk/e.mp4,#N/A,train\n", "line 6: the label '#N/A' is a spreadsheet's error"),
         (GOOD + "walk/e.mp4,#BEZUG!,train\n", "line 6: the label '#BEZUG!' is a spreadsheet's error"),
         ("a.mp4,walk,walk,train\n", "the first line of the table is a row: a.mp4,walk,walk,train"),
     ],
 )
-def test_one_sentence_says_what_is_wrong_and_one_what_to_do(
-    tmp_path: Path, table: str, sentence: str
-) -> None:
+def test_a_table_that_is_wrong_gets_a_sentence_and_a_hint(tmp_path: Path, table: str, sentence: str) -> None:
     with refusal(sentence):
         list_videos(dataset(tmp_path, table))
+
+
+def test_a_group_is_written_in_one_way(tmp_path: Path) -> None:
+    with refusal("has the groups 'G1' and 'g1'", hint="write one group in one way everywhere"):
+        list_videos(dataset(tmp_path, TWO_SPLITS + "x.mp4,walk,test,G1,train"))
 
 
 def test_folder_and_table_must_be_there(tmp_path: Path) -> None:
@@ -105,31 +112,6 @@ def test_a_file_that_is_written_otherwise_is_named(
     assert "table" in error.value.hint
 
 
-@pytest.mark.parametrize(
-    ("table", "sentence"),
-    [
-        (GOOD + "jump/e.mp4,jump,test\n", "class 'jump' has 1 test video and no train video"),
-        (GOOD + "jump/e.mp4,jump,train\njump/f.mp4,jump,train\n", "2 train videos and no test video"),
-        ("video,label,split\na.mp4,walk,train\n", "no labelled test video"),
-        ("video,label,split\na.mp4,,train\nb.mp4,x,test\n", "no labelled train video"),
-        ("video,label,split\na.mp4,,train\nb.mp4,,train\n", "no labelled train video"),
-    ],
-)
-def test_an_evaluation_needs_labels_and_pretraining_does_not(
-    tmp_path: Path, table: str, sentence: str
-) -> None:
-    settings = dataset(tmp_path, table)
-    videos = list_videos(settings)
-    with refusal(sentence):
-        check_labels(settings, videos)
-
-
-def test_a_split_that_is_not_there_is_named(tmp_path: Path) -> None:
-    settings = dataset(tmp_path, GOOD, splits=("1", "2"))
-    with pytest.raises(DatasetError, match="no split '2'"):
-        check_labels(settings, list_videos(settings))
-
-
 def test_a_back_slash_may_belong_to_a_name(tmp_path: Path) -> None:
     (tmp_path / "a\\b.mp4").touch()
     table = "video,label,split\na\\b.mp4,x,train\na\\c.mp4,x,test\n"
@@ -141,12 +123,6 @@ def test_labels_that_look_the_same_are_one_class(tmp_path: Path) -> None:
     rows = "e.mp4,\u00e9,train\nf.mp4,e\u0301,test\n"
     labels = {video.label for video in list_videos(dataset(tmp_path, GOOD + rows))}
     assert labels == {"walk", "run", "\u00e9"}
-
-
-def test_cells_after_the_last_column_may_be_empty(tmp_path: Path) -> None:
-    """As spreadsheets leave them, with rows of commas."""
-    videos = list_videos(dataset(tmp_path, "video,label,split,,\na.mp4,walk,train,,,\n,,,,\n"))
-    assert [(video.id, video.label) for video in videos] == [("a", "walk")]
 
 
 @pytest.mark.parametrize(
@@ -182,6 +158,5 @@ def test_a_link_that_leads_to_itself_is_missing_and_its_neighbours_are_not(tmp_p
 
 def test_many_more_shards_than_videos(tmp_path: Path) -> None:
     assert len(list_videos(dataset(tmp_path, GOOD, shards=100))) == 4
-    with pytest.raises(DatasetError, match="1,000 shards for 4 videos") as error:
+    with refusal("1,000 shards for 4 videos", hint="set shards to 1"):
         list_videos(dataset(tmp_path, GOOD, shards=1000))
-    assert error.value.hint == "set shards to 1"

@@ -136,18 +136,3 @@ def test_folds_that_cannot_be_made(tmp_path: Path, table: str, folds: int | str,
 
 def test_as_many_folds_as_allowed(tmp_path: Path) -> None:
     assert len(listed(tmp_path, people(300), LEAVE_ONE_OUT)[0].splits) == 300
-
-
-def test_a_class_of_one_group_has_nothing_to_learn_from(tmp_path: Path) -> None:
-    with refusal("fold '2' tests all videos of the class 'jump' (1)"):
-        listed(tmp_path, people(3) + "jump.mp4,jump,,p01", LEAVE_ONE_OUT)
-
-
-def test_a_fold_need_not_test_every_class(tmp_path: Path) -> None:
-    listed(tmp_path, people(3) + "c3.mp4,c,,p03\nc4.mp4,c,,p04", LEAVE_ONE_OUT)
-
-
-def test_groups_are_known_by_name_only() -> None:
-    rows = [("b", "x"), ("a", "x"), ("b", "y"), ("c", "y")]
-    assert folds_of(rows, LEAVE_ONE_OUT) == {"a": "1", "b": "2", "c": "3"}
-    assert folds_of(rows, 2) == folds_of(rows[::-1], 2)

@@ -16,10 +16,9 @@ from cocon.datasets import hmdb51, kinetics400, ucf101
 from cocon.datasets.get import get
 from cocon.datasets.published import Archive
 from cocon.datasets.registry import list_videos
-from cocon.errors import DatasetError
 from cocon.files import download, read_json
 from cocon.files.download import Pin
-from tests.datasets.cases import public, put, refusal, section, tarred, zipped
+from tests.datasets.cases import KINETICS_HEADER, public, put, refusal, section, tarred, zipped
 from tests.datasets.rar import hmdb51_archives, rar
 from tests.http_server import FileServer, serving
 
@@ -97,8 +96,8 @@ def test_hmdb51_is_a_rar_of_rars(hmdb: Hmdb51Dataset, server: FileServer) -> Non
     receipt = get(hmdb)
     assert (receipt["videos"], receipt["listed"]) == (6, 6)
     assert contents(hmdb.videos) == HMDB_VIDEOS
-    left = sorted(contents(hmdb.videos.parent / "archives"))
-    assert left == ["hmdb51_org.rar.json", "test_train_splits.rar.json"]
+    left = sorted(path.name for path in (hmdb.videos.parent / "archives").iterdir())
+    assert left == ["hmdb51_org.rar.json", "test_train_splits.rar.json"], "inner archives leave nothing"
     assert any(wanted for _, wanted in server.asked), "the connection broke and was resumed"
     asked = len(server.asked)
     assert get(hmdb) == receipt
@@ -129,15 +128,17 @@ def test_a_killed_unpacking_goes_on_without_a_download(
 
 
 def test_an_archive_put_in_place_is_used_and_kept(hmdb: Hmdb51Dataset, server: FileServer) -> None:
-    archive = put(hmdb.videos.parent / "archives" / "hmdb51_org.rar", server.files["/hmdb51_org.rar"])
-    get(hmdb)
-    assert {path for path, _ in server.asked} == {"/test_train_splits.rar"}
+    """That is what the error says to do when no address answers."""
+    store, content = hmdb.videos.parent / "archives", server.files.pop("/hmdb51_org.rar")
+    with refusal("no address has hmdb51_org", "404", hint=f"put it into {store}"):
+        get(hmdb)
+    archive, asked = put(store / "hmdb51_org.rar", content), len(server.asked)
+    assert get(hmdb)["videos"] == 6
+    assert len(server.asked) == asked
     assert archive.is_file()
 
 
-def test_another_archive_of_that_name_is_refused_but_can_be_forced(
-    hmdb: Hmdb51Dataset, server: FileServer
-) -> None:
+def test_another_archive_of_that_name_is_refused_but_can_be_forced(hmdb: Hmdb51Dataset) -> None:
     other = rar({name: b"another edition" for names in HMDB_NAMES.values() for name in names})
     archive = put(hmdb.videos.parent / "archives" / "hmdb51_org.rar", other)
     with refusal("not the published archive: it has", hint="--from"):
@@ -147,28 +148,15 @@ def test_another_archive_of_that_name_is_refused_but_can_be_forced(
     assert set(contents(hmdb.videos).values()) == {b"another edition"}
 
 
-def test_when_no_address_answers_the_error_says_what_to_put_where(
-    hmdb: Hmdb51Dataset, server: FileServer
-) -> None:
-    del server.files["/hmdb51_org.rar"]
-    with refusal("no address has hmdb51_org", "404", hint=f"put it into {hmdb.videos.parent / 'archives'}"):
-        get(hmdb)
-
-
-def test_a_full_disk_is_noticed_before_the_download(
-    hmdb: Hmdb51Dataset, server: FileServer, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(module.shutil, "disk_usage", lambda path: SimpleNamespace(free=10))
-    with pytest.raises(DatasetError, match="GB are free"):
-        get(hmdb)
-    assert server.asked == []
-
-
+@pytest.mark.parametrize("sentence", ["GB are free", "reading rar archives needs"])
 def test_what_cannot_be_unpacked_is_not_downloaded(
-    hmdb: Hmdb51Dataset, server: FileServer, monkeypatch: pytest.MonkeyPatch
+    hmdb: Hmdb51Dataset, server: FileServer, monkeypatch: pytest.MonkeyPatch, sentence: str
 ) -> None:
-    monkeypatch.setitem(sys.modules, "libarchive", None)
-    with pytest.raises(DatasetError, match="reading rar archives needs"):
+    if "rar" in sentence:
+        monkeypatch.setitem(sys.modules, "libarchive", None)
+    else:
+        monkeypatch.setattr(module.shutil, "disk_usage", lambda path: SimpleNamespace(free=10))
+    with refusal(sentence):
         get(hmdb)
     assert server.asked == []
 
@@ -179,18 +167,13 @@ def test_a_folder_of_the_users_own(tmp_path: Path) -> None:
     own = tmp_path / "own"
     for name in HMDB_NAMES["wave"]:
         put(own / "x" / "wave" / name, content_of(name))
-    (own / "shake_hands.zip").write_bytes(zipped({n: content_of(n) for n in HMDB_NAMES["shake_hands"]}))
-    (own / "splits.RAR").write_bytes(lists)
+    put(own / "splits.RAR", lists)
     settings = public("hmdb51", tmp_path / "data")
+    with refusal("3 of 6 listed videos were in no archive"):
+        get(settings, own=[own])
+    put(own / "shake_hands.zip", zipped({n: content_of(n) for n in HMDB_NAMES["shake_hands"]}))
     assert get(settings, own=[own])["videos"] == 6
     assert contents(settings.videos) == HMDB_VIDEOS
-
-
-def test_what_lacks_videos_is_an_error(tmp_path: Path) -> None:
-    _, lists = hmdb51_archives(HMDB_VIDEOS, HMDB_LISTS)
-    (tmp_path / "splits.rar").write_bytes(lists)
-    with pytest.raises(DatasetError, match="6 of 6 listed videos were in no archive"):
-        get(public("hmdb51", tmp_path / "data"), own=[tmp_path / "splits.rar"])
 
 
 @pytest.mark.parametrize("lacking", ["nothing", "first server", "libarchive"])
@@ -220,10 +203,9 @@ def test_kinetics400_is_many_tars_of_which_videos_are_missing(
     server: FileServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     base = f"http://127.0.0.1:{server.server_port}"
-    header = "label,youtube_id,time_start,time_end,split\n"
     for name in ("train", "val"):
         rows = "".join(f"tai chi,-{name}{n:02d},1,11,{name}\n" for n in range(20))
-        server.add(f"/annotations/{name}.csv", (header + rows).encode())
+        server.add(f"/annotations/{name}.csv", (KINETICS_HEADER + rows).encode())
         clips = {f"./-{name}{n:02d}_000001_000011.mp4": f"{name}{n}".encode() for n in range(19)}
         server.add(f"/{name}/part_0.tar.gz", tarred(clips))
         server.add(f"/{name}/k400_{name}_path.txt", f"{base}/{name}/part_0.tar.gz\n".encode())
@@ -254,9 +236,7 @@ def kinetics(tmp_path: Path) -> Path:
     """A folder as the publisher's scripts make it, with a broken clip in ``train`` and no replacement."""
     own = tmp_path / "own"
     for name in ("train", "val"):
-        put(
-            own / f"{name}.csv", f"label,youtube_id,time_start,time_end,split\ntai chi,-{name}0,1,11,{name}\n"
-        )
+        put(own / f"{name}.csv", f"{KINETICS_HEADER}tai chi,-{name}0,1,11,{name}\n")
         put(own / name / f"-{name}0_000001_000011.mp4", b"broken")
     return own
 
@@ -291,10 +271,9 @@ def test_two_files_of_one_name_must_be_the_same(kinetics: Path) -> None:
     (kinetics / "a.tar.gz").write_bytes(tarred({f"x/{KINETICS_CLIP}": b"broken"}))
     assert taken(kinetics) == b"broken"
     (kinetics / "a.tar.gz").write_bytes(tarred({f"x/{KINETICS_CLIP}": b"brokem"}))
-    with pytest.raises(DatasetError, match="1 name stands for two files that differ") as error:
+    pair = f"{kinetics / 'train' / KINETICS_CLIP} (6 bytes) and x/{KINETICS_CLIP} of {kinetics / 'a.tar.gz'}"
+    with refusal("1 name stands for two files that differ", pair):
         taken(kinetics)
-    assert f"{kinetics / 'train' / KINETICS_CLIP} (6 bytes)" in error.value.message
-    assert f"x/{KINETICS_CLIP} of {kinetics / 'a.tar.gz'} (6 bytes)" in error.value.message
     put(kinetics / "replacement" / KINETICS_CLIP, b"whole")
     assert taken(kinetics) == b"whole", "a replacement settles it"
 
@@ -304,7 +283,7 @@ def test_the_wrong_one_of_two_archives_can_be_left_out(kinetics: Path) -> None:
     (kinetics / "train" / KINETICS_CLIP).unlink()
     for name, content in (("a", b"wrong"), ("b", b"right")):
         (kinetics / f"{name}.tar.gz").write_bytes(tarred({f"x/{KINETICS_CLIP}": content}))
-    with pytest.raises(DatasetError, match="two files that differ"):
+    with refusal("two files that differ"):
         taken(kinetics)
     (kinetics / "a.tar.gz").unlink()
     assert taken(kinetics) == b"right"
@@ -312,16 +291,15 @@ def test_the_wrong_one_of_two_archives_can_be_left_out(kinetics: Path) -> None:
 
 def test_two_lists_of_one_name_must_be_the_same(kinetics: Path) -> None:
     put(kinetics / "old" / "train.csv", "label\n")
-    with pytest.raises(DatasetError, match=r"(?s)two files that differ.*train\.csv"):
+    with refusal("two files that differ", "train.csv"):
         taken(kinetics)
 
 
 def test_a_file_in_its_place_is_not_replaced_by_another(kinetics: Path) -> None:
     """The folder that is given may be the one that the videos belong in."""
-    settings = section("kinetics400", videos=kinetics, lists=kinetics)
-    (kinetics / "a.tar.gz").write_bytes(tarred({KINETICS_CLIP: b"shorter"[:4]}))
-    with pytest.raises(DatasetError, match="two files that differ"):
-        get(settings, own=[kinetics])
+    put(kinetics / "a.tar.gz", tarred({KINETICS_CLIP: b"less"}))
+    with refusal("two files that differ"):
+        get(section("kinetics400", videos=kinetics, lists=kinetics), own=[kinetics])
     assert (kinetics / "train" / KINETICS_CLIP).read_bytes() == b"broken"
 
 

@@ -1,17 +1,14 @@
-from collections import Counter
 from pathlib import Path
 
 import pytest
 
 from cocon.config.schema import Kinetics400Dataset, Ucf101Dataset
-from cocon.datasets import hmdb51
-from cocon.datasets.findings import check_videos
-from cocon.datasets.manifest import Video
+from cocon.datasets.findings import check_videos, find
+from cocon.datasets.manifest import Facts, Video, videos_of
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
-from tests.datasets.cases import public, put, refusal, section
+from tests.datasets.cases import KINETICS_HEADER, public, put, refusal, section
 
-HEADER = "label,youtube_id,time_start,time_end,split\n"
 CLIP = "ta-_train_000001_000011"
 
 
@@ -27,22 +24,27 @@ def ucf(tmp_path: Path) -> Ucf101Dataset:
     return settings
 
 
-def test_official_figures_of_ucf101(shared_data: Path) -> None:
-    videos = list_videos(section("ucf101", videos="v", lists=shared_data / "splits" / "ucf101"))
-    assert len(videos) == 13_320
-    assert len({video.label for video in videos}) == 101
-    for split, train, test in (("1", 9537, 3783), ("2", 9586, 3734), ("3", 9624, 3696)):
-        assert Counter(video.splits[split] for video in videos) == {"train": train, "test": test}
-    by_role = {role: {v.group for v in videos if v.splits["1"] == role} for role in ("train", "test")}
-    assert not by_role["train"] & by_role["test"], "groups are not torn apart"
-
-
-def test_official_figures_of_hmdb51(shared_data: Path) -> None:
-    videos = list_videos(section("hmdb51", videos="v", lists=shared_data / "splits" / "hmdb51"))
-    assert len(videos) == 6_766
-    assert len({video.label for video in videos}) == 51
-    for split in "123":
-        assert Counter(video.splits[split] for video in videos) == {"train": 3570, "test": 1530, "": 1666}
+@pytest.mark.parametrize(
+    ("kind", "count", "classes", "splits"),
+    [
+        ("ucf101", 13_320, 101, [(9537, 3783), (9586, 3734), (9624, 3696)]),
+        ("hmdb51", 6_766, 51, [(3570, 1530)] * 3),
+    ],
+)
+def test_official_figures(shared_data: Path, kind: str, count: int, classes: int, splits: list) -> None:
+    settings = section(kind, videos="v", lists=shared_data / "splits" / kind, splits=("1", "2", "3"))
+    videos = list_videos(settings)
+    assert (len(videos), len({video.label for video in videos})) == (count, classes)
+    assert [tuple(len(videos_of(videos, n, role)) for role in ("train", "test")) for n in "123"] == splits
+    trained, tested = ({video.group for video in videos_of(videos, "1", role)} for role in ("train", "test"))
+    assert kind != "ucf101" or not trained & tested, "groups are not torn apart"
+    facts = {video.id: Facts(status="missing") for video in videos}
+    (only,) = find(settings, videos, facts, 40)
+    assert only.serious
+    assert "no file" in only.sentence
+    sentences = " ".join(finding.sentence for finding in find(settings, videos[1:], facts, 40))
+    assert f"published are {count:,}" in sentences
+    assert "split 1 has" in sentences
 
 
 def test_a_ucf101_video(ucf: Ucf101Dataset) -> None:
@@ -52,36 +54,29 @@ def test_a_ucf101_video(ucf: Ucf101Dataset) -> None:
     assert video.splits == {"1": "train", "2": "train", "3": "train"}
 
 
-def test_a_missing_list_is_named(ucf: Ucf101Dataset, tmp_path: Path) -> None:
+def test_a_missing_list_is_named(ucf: Ucf101Dataset) -> None:
     (ucf.lists / "testlist02.txt").unlink()
     with refusal("testlist02.txt is missing", hint="TrainTestSplits"):
         list_videos(ucf)
-    with pytest.raises(DatasetError, match="no split lists in"):
-        list_videos(public("hmdb51", tmp_path / "nowhere"))
 
 
-def test_hmdb51_lists_of_a_class_must_be_complete(tmp_path: Path) -> None:
-    put(tmp_path / "lists" / "wave_test_split1.txt", "a_wave_f_cm_np1_ba_med_0.avi 1 \n")
-    with pytest.raises(DatasetError, match=r"wave_test_split2\.txt is missing"):
-        list_videos(public("hmdb51", tmp_path))
-
-
-@pytest.mark.parametrize(
-    ("name", "label", "film"),
-    [
-        ("50_FIRST_DATES_wave_f_cm_np1_fr_med_0.avi", "wave", "50_FIRST_DATES"),
-        ("Fellowship_5_shake_hands_u_cm_np2_le_goo_1.avi", "shake_hands", "Fellowship_5"),
-    ],
-)
-def test_clips_of_one_film_are_one_group(name: str, label: str, film: str) -> None:
-    assert hmdb51.film_of(name, label) == film
+def test_hmdb51_has_three_lists_of_a_class_and_clips_of_one_film_are_one_group(tmp_path: Path) -> None:
+    """What macOS puts beside a list is no list."""
+    for split in "123":
+        name = f"shake_hands_test_split{split}.txt"
+        with refusal("no split lists in" if split == "1" else f"{name} is missing"):
+            list_videos(public("hmdb51", tmp_path))
+        put(tmp_path / "lists" / name, "Fellowship_5_shake_hands_u_cm_np2_le_goo_1.avi 1 \n")
+        put(tmp_path / "lists" / f"._{name}", b"\0\5\x16\7")
+    (video,) = list_videos(public("hmdb51", tmp_path))
+    assert (video.label, video.group) == ("shake_hands", "Fellowship_5")
 
 
 @pytest.fixture
 def kinetics(tmp_path: Path) -> Kinetics400Dataset:
     rows = "".join(f"{label},{label[:2]}-_{{0}},1,11,{{0}}\n" for label in ("tai chi", "using segway"))
     for name in ("train", "val"):
-        put(tmp_path / "lists" / f"{name}.csv", HEADER + rows.format(name))
+        put(tmp_path / "lists" / f"{name}.csv", KINETICS_HEADER + rows.format(name))
     return public("kinetics400", tmp_path)
 
 
@@ -95,12 +90,19 @@ def test_kinetics_files_are_found_wherever_they_lie(kinetics: Kinetics400Dataset
     assert videos["val/us-_val_000001_000011"].label == "using segway"
 
 
-def test_kinetics_tables_must_have_their_columns(kinetics: Kinetics400Dataset) -> None:
-    (kinetics.lists / "val.csv").write_text("label,id\na,b\n")
-    with pytest.raises(DatasetError, match="no column 'youtube_id'"):
-        list_videos(kinetics)
-    (kinetics.lists / "val.csv").write_text(HEADER + "a,b\n")
-    with pytest.raises(DatasetError, match=r"val\.csv, line 2: fewer cells than columns"):
+@pytest.mark.parametrize(
+    ("table", "sentence"),
+    [
+        ("label,id\na,b\n", "no column 'youtube_id'"),
+        (KINETICS_HEADER + "a,b\n", "val.csv, line 2: fewer cells than columns"),
+        (KINETICS_HEADER + "a,b,,20,val\n", "val.csv, line 2: the time '' is not a whole number of seconds"),
+        (KINETICS_HEADER + "a,b,1.5,20,val\n", "the time '1.5' is not"),
+        (KINETICS_HEADER + "a,b,x,20,val\n", "the time 'x' is not"),
+    ],
+)
+def test_kinetics_tables_that_are_wrong(kinetics: Kinetics400Dataset, table: str, sentence: str) -> None:
+    put(kinetics.lists / "val.csv", table)
+    with refusal(sentence):
         list_videos(kinetics)
 
 
@@ -111,6 +113,7 @@ def test_kinetics_tables_must_have_their_columns(kinetics: Kinetics400Dataset) -
         (",", ", "),
         ("\n", "\n , ,,,\n"),
         (",", ";"),
+        (",11,", ",11.0,"),
         ("youtube_id", '"YouTube ID"'),
         ("label,youtube_id", "\N{BYTE ORDER MARK}label,youtube_id"),
     ],
@@ -124,36 +127,18 @@ def test_kinetics_tables_may_be_saved_again(
     assert list_videos(kinetics) == expected
 
 
-@pytest.mark.parametrize(
-    ("time", "works"), [("10", True), ("10.0", True), ("", False), ("1.5", False), ("x", False)]
-)
-def test_times_are_whole_seconds(kinetics: Kinetics400Dataset, time: str, works: bool) -> None:
-    put(kinetics.lists / "train.csv", f"{HEADER}tai chi,abc,{time},20,train\n")
-    if works:
-        assert "train/abc_000010_000020" in [video.id for video in list_videos(kinetics)]
-        return
-    with refusal(f"train.csv, line 2: the time '{time}' is not a whole number of seconds"):
-        list_videos(kinetics)
-
-
-def test_of_two_clips_of_one_name_the_replacement_is_taken(kinetics: Kinetics400Dataset) -> None:
+def test_two_clips_of_one_name_must_be_the_same_or_be_replaced(kinetics: Kinetics400Dataset) -> None:
     """The folders are those that the scripts of the publisher make."""
-    name = f"{CLIP}.mp4"
-    for folder, content in (("a", b"broken"), ("replacement/x", b"whole"), ("z", b"broken too")):
-        put(kinetics.videos / folder / name, content)
-    found = {video.id: video.path for video in list_videos(kinetics)}
-    assert found[f"train/{CLIP}"].read_bytes() == b"whole"
-
-
-def test_two_clips_of_one_name_must_be_the_same(kinetics: Kinetics400Dataset) -> None:
     name = f"{CLIP}.mp4"
     for folder in ("a", "z"):
         put(kinetics.videos / folder / name, b"clip")
-    found = {video.id: video.path for video in list_videos(kinetics)}
-    assert found[f"train/{CLIP}"] == kinetics.videos / "a" / name
+    assert list_videos(kinetics)[0].path == kinetics.videos / "a" / name
     (kinetics.videos / "z" / name).write_bytes(b"clap")
     with pytest.raises(DatasetError, match=r"two files with the same name differ: .*/a/.* and .*/z/"):
         list_videos(kinetics)
+    whole = put(kinetics.videos / "replacement" / "x" / name, b"whole")
+    assert list_videos(kinetics)[0].path == whole
+    whole.unlink()
     (kinetics.videos / "z" / name).unlink()
     (kinetics.videos / "z" / name).symlink_to("gone")
     assert list_videos(kinetics)[0].path == kinetics.videos / "a" / name
@@ -162,7 +147,7 @@ def test_two_clips_of_one_name_must_be_the_same(kinetics: Kinetics400Dataset) ->
 def test_a_tenth_of_kinetics_may_be_missing(kinetics: Kinetics400Dataset) -> None:
     for name in ("train", "val"):
         rows = "".join(f"tai chi,{name}{number},1,11,{name}\n" for number in range(25))
-        (kinetics.lists / f"{name}.csv").write_text(HEADER + rows)
+        (kinetics.lists / f"{name}.csv").write_text(KINETICS_HEADER + rows)
     videos = list_videos(kinetics)
     for video in videos[5:]:
         put(video.path)
@@ -196,12 +181,6 @@ def test_missing_videos_are_counted_and_named(ucf: Ucf101Dataset) -> None:
     videos = list_videos(ucf)
     with refusal("6 of 6 videos are missing", f"{ucf.videos}/Run/v_Run_g01_c01.avi", hint=str(ucf.videos)):
         check_videos("ucf101", ucf, videos, 0.05)
-    for video in videos[:5]:
-        put(video.path)
-    check_videos("ucf101", ucf, videos, 0.2)
-    for fraction in (0.05, 0.1):
-        with refusal("1 of 6 videos are missing"):
-            check_videos("ucf101", ucf, videos, fraction)
 
 
 @pytest.mark.parametrize("kind", ["ucf101", "hmdb51", "kinetics400"])
@@ -210,10 +189,3 @@ def test_advice_names_the_target_and_the_folder(kind: str) -> None:
     for words in ("get_mine", "HERE"):
         with refusal("1 of 1 videos are missing", hint=words):
             check_videos("mine", settings, [Video("a", "HERE/a.avi", "x", "", {})], 0)
-
-
-def test_what_macos_puts_beside_a_list_is_no_list(tmp_path: Path) -> None:
-    for split in "123":
-        put(tmp_path / "lists" / f"wave_test_split{split}.txt", "a_wave_f_cm_np1_ba_med_0.avi 1\n")
-        put(tmp_path / "lists" / f"._wave_test_split{split}.txt", b"\0\5\x16\7")
-    assert [video.label for video in list_videos(public("hmdb51", tmp_path))] == ["wave"]

@@ -31,17 +31,22 @@ more/f.mp4,,train,,train
 """
 
 
+@pytest.fixture
+def videos(tmp_path: Path) -> list[Video]:
+    return list_videos(dataset(tmp_path, TABLE))
+
+
 def pretrained(videos: list[Video], split: str) -> list[str]:
     return [video.id for video in pretraining_videos(videos, split)]
 
 
-def test_columns_are_splits_wherever_they_stand(tmp_path: Path) -> None:
+def test_columns_are_splits_wherever_they_stand(tmp_path: Path, videos: list[Video]) -> None:
     settings = dataset(tmp_path, TABLE)
-    videos = {video.id: video for video in list_videos(settings)}
-    assert videos["walk/a"].splits == {"1": "train", "2": "test"}
-    assert videos["run/e"].splits == {"1": "", "2": ""}, "it takes part in none"
-    assert evaluated_splits(settings, list(videos.values())) == ("1", "2")
-    check_labels(settings, list(videos.values()))
+    by_id = {video.id: video for video in videos}
+    assert by_id["walk/a"].splits == {"1": "train", "2": "test"}
+    assert by_id["run/e"].splits == {"1": "", "2": ""}, "it takes part in none"
+    assert evaluated_splits(settings, videos) == ("1", "2")
+    check_labels(settings, videos)
 
 
 def test_a_single_split_is_what_it_always_was(tmp_path: Path) -> None:
@@ -51,38 +56,10 @@ def test_a_single_split_is_what_it_always_was(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("header", "sentence"),
-    [
-        ("video,label,split_1,split_3", "the column 'split_3' and no column 'split_2'"),
-        ("video,label,split_2", "the column 'split_2' and no column 'split_1'"),
-        ("video,label,split_0,split_1", "has the column 'split_0'"),
-        ("video,label,split,split_1", "has the columns 'split' and 'split_1'"),
-        ("video,label,split_1,Split 01", "has two columns of one split"),
-        ("video,lable,split_1,split_2", "no column 'label'; rename the column 'lable'"),
-        ("video,label,splitt", "no column 'split'; rename the column 'splitt'"),
-    ],
-)
-def test_columns_that_contradict_each_other(tmp_path: Path, header: str, sentence: str) -> None:
-    table = f"{header}\na.mp4,x{',train' * (header.count(',') - 1)}\n"
-    with refusal(sentence):
-        list_videos(dataset(tmp_path, table))
-
-
-@pytest.mark.parametrize(
-    ("row", "sentence"),
-    [
-        ("x.mp4,walk,tset,g9,train", "line 8: 'tset' is not a split"),
-        ("x.mp4,,test,g9,train", "line 8: the test video x.mp4 has no label"),
-    ],
-)
-def test_cells_of_any_split_are_looked_at(tmp_path: Path, row: str, sentence: str) -> None:
-    with pytest.raises(DatasetError, match=sentence):
-        list_videos(dataset(tmp_path, f"{TABLE}{row}\n"))
-
-
-@pytest.mark.parametrize(
     ("table", "sentence"),
     [
+        (TABLE + "e.mp4,jump,test,g1,", "class 'jump' has 1 test video and no train video"),
+        (TABLE + "e.mp4,jump,train,g1,\nf.mp4,jump,train,g1,", "2 train videos and no test video"),
         (TABLE.replace(",test,g1", ",none,g1"), "split '2' has no labelled test video"),
         (TABLE.replace(",train,g2", ",none,g2"), "split '2' has no labelled train video"),
         (TABLE.replace("walk,train", "walk,none"), "class 'walk' has 1 test video and no train video in"),
@@ -99,13 +76,6 @@ def test_every_split_trains_and_tests_every_class(tmp_path: Path, table: str, se
     with refusal(sentence):
         check_labels(settings, videos)
     check_labels(dataset(tmp_path, table, splits=("1",)), videos)
-
-
-def test_a_group_is_written_in_one_way(tmp_path: Path) -> None:
-    settings = dataset(tmp_path, TABLE.replace("c.mp4,run,train,g2", "c.mp4,run,train,G2"))
-    with pytest.raises(DatasetError, match="has the groups 'G2' and 'g2'") as error:
-        list_videos(settings)
-    assert error.value.hint == "write one group in one way everywhere"
 
 
 @pytest.mark.parametrize(
@@ -125,11 +95,12 @@ def test_folds_are_a_number_or_leave_one_group_out(tmp_path: Path, folds: str, s
     assert "1 problem:" in error.value.message
 
 
-def test_what_encoders_are_pretrained_on(tmp_path: Path) -> None:
-    videos = list_videos(dataset(tmp_path, TABLE))
+def test_what_encoders_are_pretrained_on(tmp_path: Path, videos: list[Video]) -> None:
     assert pretrained(videos, "1") == ["more/f", "run/d", "walk/a"]
     assert pretrained(videos, "2") == ["more/f", "run/c", "walk/b"]
     assert pretrained(videos, "common") == ["more/f"]
+    with refusal("no video is a training video in every split", hint="each"):
+        pretraining_videos(videos[1:], "common")
     assert pretrained(videos, "all") == [video.id for video in videos]
     expected = {"each": ("1", "2"), "common": ("common",), "all": ("all",), "2": ("2",)}
     for name, splits in expected.items():
@@ -138,16 +109,7 @@ def test_what_encoders_are_pretrained_on(tmp_path: Path) -> None:
     assert pretraining_splits(several, []) == ("1",), "as in the paper"
 
 
-def test_nothing_in_common_says_what_to_do(tmp_path: Path) -> None:
-    videos = [video for video in list_videos(dataset(tmp_path, TABLE)) if video.id != "more/f"]
-    with refusal("no video is a training video in every split", hint="each"):
-        pretraining_videos(videos, "common")
-    with pytest.raises(DatasetError, match="no split '3'; there are: 1, 2"):
-        pretraining_videos(videos, "3")
-
-
-def test_test_videos_that_the_encoders_have_seen(tmp_path: Path) -> None:
-    videos = list_videos(dataset(tmp_path, TABLE))
+def test_test_videos_that_the_encoders_have_seen(videos: list[Video]) -> None:
     by_split = {name: pretraining_videos(videos, name) for name in ("1", "2", "common", "all")}
     splits = ("1", "2")
     assert seen_in_pretraining(videos, splits, [by_split["1"], by_split["2"]]) == {}
@@ -157,14 +119,19 @@ def test_test_videos_that_the_encoders_have_seen(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("split", ["1", "common", "all"])
-def test_a_table_of_one_split_gives_the_same_pretraining(tmp_path: Path, split: str) -> None:
-    videos = list_videos(dataset(tmp_path, TABLE))
+def test_a_table_of_one_split_pretrains_the_same(tmp_path: Path, videos: list[Video], split: str) -> None:
     write_manifest(tmp_path / "part.csv", limited_to(videos, split))
     part = read_manifest(tmp_path / "part.csv")
     assert {tuple(video.splits) for video in part} == {(split,)}
     assert pretrained(part, split) == pretrained(videos, split)
-    with pytest.raises(DatasetError, match="no split '7'"):
-        limited_to(videos, "7")
+
+
+def test_a_split_that_is_not_there_is_named(tmp_path: Path, videos: list[Video]) -> None:
+    for use in (pretraining_videos, limited_to):
+        with pytest.raises(DatasetError, match="no split '3'; there are: 1, 2"):
+            use(videos, "3")
+    with pytest.raises(DatasetError, match="no split '3'"):
+        check_labels(dataset(tmp_path, TABLE, splits=("1", "3")), videos)
 
 
 def test_ten_comes_after_nine(tmp_path: Path) -> None:
@@ -194,18 +161,9 @@ def test_validation_videos_are_tested_in_place_of_the_test_videos(tmp_path: Path
         )
 
 
-@pytest.mark.parametrize(
-    ("pretrain_split", "labelled"),
-    [
-        ("each", {"walk/a", "walk/b", "run/c", "run/d", "run/e"}),
-        ("all", {"run/e"}),
-        ("common", {"run/e"}),
-        ("1", {"run/e"}),
-    ],
-)
-def test_tables_of_pretraining_hide_labels_of_what_the_encoders_are_tested_on(
-    tmp_path: Path, pretrain_split: str, labelled: set[str]
-) -> None:
+@pytest.mark.parametrize("pretrain_split", ["each", "all", "common", "1"])
+def test_pretraining_has_no_labels_of_its_test_videos(tmp_path: Path, pretrain_split: str) -> None:
+    labelled = {"walk/a", "walk/b", "run/c", "run/d", "run/e"} if pretrain_split == "each" else {"run/e"}
     settings = dataset(tmp_path, TABLE, pretrain_split=pretrain_split)
     videos = list_videos(settings)
     known = with_labels_to_choose_by(settings, videos)

@@ -17,7 +17,7 @@ from cocon.datasets.demo import ACTIONS, list_videos, truth_path
 from cocon.errors import DatasetError
 from cocon.files import read_csv, sha256_of
 from cocon.renderer import demo as dataset
-from cocon.renderer.clip import ClipKey, make_clip, write_video
+from cocon.renderer.clip import ClipKey, make_clip, person_of
 from cocon.renderer.demo import render
 from cocon.renderer.truth import Truth
 
@@ -74,16 +74,6 @@ def test_validation_people_leave_the_others_as_they_are(tmp_path):
         settings(tmp_path, train_subjects=300, test_subjects=201)
 
 
-def test_same_key_same_bytes_other_seed_other_bytes(tmp_path):
-    def video(seed: int, name: str) -> bytes:
-        frames, _ = make_clip(ClipKey(seed, "wave", 2, 1, 6, 64), flow_every=6)
-        write_video(tmp_path / name, frames)
-        return (tmp_path / name).read_bytes()
-
-    assert video(0, "a.mp4") == video(0, "b.mp4")
-    assert video(0, "a.mp4") != video(1, "c.mp4")
-
-
 def _rendered(root: Path, ids: list[str], repetitions: int) -> dict[str, list[str]]:
     """Checksums of each clip's files, made one after the other in the given order, so many times."""
     chosen = settings(root, frames=24, size=160, truth_flow_every=8)
@@ -108,19 +98,19 @@ def test_two_renderings_are_equal_byte_for_byte(tmp_path):
     assert {name: len(set(sums)) for name, sums in first.items()} == dict.fromkeys(first, 1)
 
 
-def test_people_keep_their_body_and_change_their_clothes():
-    first, second = ClipKey(0, "walk", 1, 1, 8, 64), ClipKey(0, "kick", 1, 2, 8, 64)
-    draw = [key.chance("person", key.subject).random() for key in (first, second)]
-    clothes = [key.of_clip("clothes").random() for key in (first, second)]
-    assert draw[0] == draw[1]
-    assert clothes[0] != clothes[1]
+def test_people_keep_their_body_and_change_their_clothes_and_a_seed_has_other_people():
+    keys = ClipKey(0, "walk", 1, 1, 8, 64), ClipKey(0, "kick", 1, 2, 8, 64), ClipKey(1, "walk", 1, 1, 8, 64)
+    (body, clothes), (same_body, other_clothes), (other_body, _) = map(person_of, keys)
+    assert body.height == same_body.height != other_body.height
+    assert not np.array_equal(clothes.colours, other_clothes.colours)
 
 
-def test_joints_lie_on_the_person(clips):
+def test_masks_are_people_sized_and_joints_lie_on_them(clips):
     distances = []
     for frames, truth in clips.values():
         assert truth.joints.shape == (len(frames), 17, 2)
         for mask, joints, visible in zip(truth.mask, truth.joints, truth.joints_visible, strict=True):
+            assert 0.008 < mask.mean() < 0.35
             away = cv2.distanceTransform((~mask).astype(np.uint8), cv2.DIST_L2, 5)
             x, y = np.rint(joints[visible]).astype(int).T
             distances += list(away[y, x])
@@ -134,13 +124,6 @@ def test_left_is_left(clips):
     left, right = truth.joints[:, 5::2], truth.joints[:, 6::2]
     order = np.sign(np.median(left[..., 0] - right[..., 0], axis=1))
     assert abs(order.sum()) == len(order)
-
-
-def test_masks_are_people_sized(clips):
-    for _, truth in clips.values():
-        share = truth.mask.mean((1, 2))
-        assert (share > 0.008).all()
-        assert (share < 0.35).all()
 
 
 def test_true_flow_warps_the_next_frame_onto_this_one(clips):
@@ -180,11 +163,10 @@ def test_truth_survives_the_disk(clips, tmp_path):
 
 def test_interrupted_render_is_resumed_and_nothing_half_done_is_seen(tmp_path, monkeypatch):
     chosen = settings(tmp_path / "demo", frames=3, size=32)
-    make = dataset._make
-    made: list[str] = []
+    make, made, limit = dataset._make, [], 7
 
     def interrupted(*task):
-        if len(made) == 7:
+        if len(made) == limit:
             raise KeyboardInterrupt
         made.append(make(*task))
         return made[-1]
@@ -193,12 +175,10 @@ def test_interrupted_render_is_resumed_and_nothing_half_done_is_seen(tmp_path, m
     with pytest.raises(KeyboardInterrupt):
         render(chosen)
     assert not (tmp_path / "demo").exists()
-    resumed: list[str] = []
-    monkeypatch.setattr(dataset, "_make", lambda *task: resumed.append(task[-1].id) or make(*task))
+    limit = None
     render(chosen)
     videos = list_videos(chosen)
-    assert len(resumed) == len(videos) - 7
-    assert not set(made) & set(resumed)
+    assert made == [video.id for video in videos], "each once"
     assert all(video.path.exists() and truth_path(chosen, video.id).exists() for video in videos)
     assert [path.name for path in tmp_path.iterdir()] == ["demo"]
     table = read_csv(tmp_path / "demo" / "videos.csv")

@@ -55,12 +55,8 @@ def test_limb_and_align_reach_their_target():
 
 
 def test_interpolation_passes_through_keys_without_overshoot():
-    keys = [
-        (0.0, Posture()),
-        (0.5, Posture(root=(0, -0.3, 0))),
-        (1.0, Posture(root=(0, -0.3, 0))),
-        (2.0, Posture()),
-    ]
+    low = Posture(root=(0, -0.3, 0))
+    keys = [(0.0, Posture()), (0.5, low), (1.0, low), (2.0, Posture())]
     heights = interpolate(keys, np.linspace(0, 2, 201))["root"][:, 1]
     assert heights[50] == pytest.approx(-0.3)
     assert np.allclose(heights[50:101], -0.3)
