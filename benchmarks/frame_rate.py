@@ -1,4 +1,4 @@
-"""Does the recipe ``small`` lose accuracy by storing 10 frames a second, as JPEG, in place of all, as dct?
+"""Does the recipe ``small`` lose accuracy by storing 10 frames a second in place of all?
 
     python -m benchmarks.frame_rate [--seeds 2] [DATASET ...]
 
@@ -20,8 +20,8 @@ from cocon.files import write_json
 from cocon.workflow.paths import Paths
 
 RECIPES = {
-    "ten": {"extraction": {"fps": 10, "rgb": {"codec": "jpeg"}}, "clip": {"stride": 1}},
-    "all": {"extraction": {"fps": 0, "rgb": {"codec": "dct"}}, "clip": {"stride": 3}},
+    "ten": {"extraction": {"fps": 10}, "clip": {"stride": 1}},
+    "all": {"extraction": {"fps": 0}, "clip": {"stride": 3}},
 }
 
 

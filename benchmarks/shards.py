@@ -4,7 +4,7 @@
 
 Extracts the four views of some videos with the default sizes and stores them
 
-- as shards (and once more with rgb as ``dct`` instead of ``jpeg``),
+- as shards,
 - as a folder with one JPEG per frame, flow_x and flow_y apart,
 - in LMDB, one value per video and view with its JPEGs,
 - in HDF5 with one variable-length array of bytes per frame.
@@ -25,7 +25,7 @@ import statistics
 import tempfile
 import time
 import zlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from pathlib import Path
 
 import cv2
@@ -65,7 +65,6 @@ def frames_of(path: Path) -> int:
 def write_shards(videos: dict[str, Path], folder: Path) -> dict[str, Shard]:
     settings = {
         "rgb": RgbExtraction(),
-        "rgb_dct": RgbExtraction(codec="dct"),
         "flow": FlowExtraction(backend="dis"),
         "mask": MaskExtraction(),
         "pose": PoseExtraction(),
@@ -73,7 +72,7 @@ def write_shards(videos: dict[str, Path], folder: Path) -> dict[str, Shard]:
     outputs = []
     for name, section in settings.items():
         backend = getattr(section, "backend", None)
-        extractor = extractor_class(name.removesuffix("_dct"), backend)(section)
+        extractor = extractor_class(name, backend)(section)
         outputs.append(Output(extractor, folder / f"{name}.h5"))
     extract(videos, outputs)
     return {name: Shard(folder / f"{name}.h5") for name in settings}
@@ -186,6 +185,10 @@ class VariableLength:
 Reader = Callable[[str, Sequence[int]], list[np.ndarray]]
 
 
+def all_views(shards: Collection[Shard]) -> Reader:
+    return lambda video_id, indices: [shard.read(video_id, indices) for shard in shards]
+
+
 def times(readers: dict[str, Reader], lengths: dict[str, int], clips: int, seed: int) -> dict[str, float]:
     """Median CPU seconds per clip and reader; the readers take turns with every clip."""
     cv2.setNumThreads(1)
@@ -246,17 +249,10 @@ def main() -> None:
             "HDF5, variable length": (VariableLength(folder / "vlen.h5", jpegs), folder / "vlen.h5"),
             "LMDB of JPEG lists": (Lmdb(folder / "lmdb", jpegs), folder / "lmdb"),
         }
-
-        def ours(rgb: str) -> Reader:
-            order = [shards[rgb], shards["flow"], shards["mask"], shards["pose"]]
-            return lambda video_id, indices: [shard.read(video_id, indices) for shard in order]
-
-        readers: dict[str, Reader] = {"shards": ours("rgb"), "shards, rgb as dct": ours("rgb_dct")}
+        readers: dict[str, Reader] = {"shards": all_views(shards.values())}
         readers |= {name: store.read for name, (store, _) in others.items()}
         frames = sum(video.frames for video in shards["rgb"].videos.values())
-        rest = [folder / f"{view}.h5" for view in ("flow", "mask", "pose")]
-        sizes = {"shards": size_of(folder / "rgb.h5", *rest)}
-        sizes["shards, rgb as dct"] = size_of(folder / "rgb_dct.h5", *rest)
+        sizes = {"shards": size_of(*(shard.path for shard in shards.values()))}
         sizes |= {name: size_of(path) for name, (_, path) in others.items()}
         clips = 25 if options.quick else 200
         speeds = {n: clips_per_second(readers, lengths, clips, n) for n in (1, 2)}
@@ -276,22 +272,17 @@ class Unchecked(Shard):
 class WithCrc32(Unchecked):
     """A shard whose frames are checked by zlib instead."""
 
-    def _frames(self, video_id: str, indices: Sequence[int] | np.ndarray) -> list[memoryview]:
-        frames = super()._frames(video_id, indices)
-        for frame in frames:
+    def stored(self, video_id: str, indices: Sequence[int] | np.ndarray) -> Iterator[bytes]:
+        for frame in super().stored(video_id, indices):
             zlib.crc32(frame)
-        return frames
+            yield frame
 
 
 def cost_of_checks(shards: dict[str, Shard], lengths: dict[str, int], clips: int) -> dict[str, float]:
     """By checksum: the part by which it lengthens the reading of all four views."""
-
-    def reader(kind: type[Shard]) -> Reader:
-        opened = [kind(shards[view].path) for view in CHANNELS]
-        return lambda video_id, indices: [shard.read(video_id, indices) for shard in opened]
-
     kinds = {"none": Unchecked, "xxh64": Shard, "crc32": WithCrc32}
-    found = times({name: reader(kind) for name, kind in kinds.items()}, lengths, clips, 5)
+    readers = {name: all_views([kind(each.path) for each in shards.values()]) for name, kind in kinds.items()}
+    found = times(readers, lengths, clips, 5)
     return {name: found[name] / found["none"] - 1 for name in ("xxh64", "crc32")}
 
 
@@ -326,7 +317,6 @@ def report(
         print(f"{name:<24} {row} {size:9.0f} bytes a frame")
     best = {n: max(speed[name] for name in others) for n, speed in speeds.items()}
     ratios = {n: speed["shards"] / best[n] for n, speed in speeds.items()}
-    with_dct = {n: speed["shards, rgb as dct"] / best[n] for n, speed in speeds.items()}
     figures = {
         name: {
             **{f"clips_per_second_{n}": round(speed[name], 1) for n, speed in speeds.items()},
@@ -339,7 +329,6 @@ def report(
             {
                 "ratio": round(min(ratios.values()), 3),
                 "ratio_by_workers": {str(n): round(ratio, 3) for n, ratio in ratios.items()},
-                "ratio_with_dct": {str(n): round(ratio, 3) for n, ratio in with_dct.items()},
                 "checks": {name: round(part, 4) for name, part in checks.items()},
                 "clips": clips,
                 "milliseconds": {name: round(value, 2) for name, value in views.items()},

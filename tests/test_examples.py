@@ -11,8 +11,9 @@ import yaml
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.folder import list_videos
-from cocon.shards import Shard, ShardWriter, VideoRecord
+from cocon.shards import Shard
 from cocon.shards.codecs import PictureCodec, encode_as
+from tests.shards.written import PICTURES, recorded, write_shard
 
 REPOSITORY = Path(__file__).parent.parent
 
@@ -61,47 +62,23 @@ def test_a_folder_without_such_names_is_refused(tmp_path: Path) -> None:
     assert not list(tmp_path.glob("*.csv"))
 
 
-FRAMES = {"a": 3, "b": 0, "c": 2}
-"""Of the videos of a shard; one without frames was skipped."""
-
-
-def write_shard(path: Path, view: str, codec: PictureCodec, channels: int) -> None:
-    noise = np.random.default_rng(0)
-    with ShardWriter(path, view=view, video_ids=list(FRAMES), parameters={}, codec=codec) as writer:
-        for video, count in FRAMES.items():
-            if not count:
-                writer.skip(video, "is empty")
-                continue
-            pictures = noise.integers(0, 256, (count, 18, 24, channels), np.uint8)
-            coded = [encode_as(codec, picture, 90) for picture in pictures]
-            writer.add(VideoRecord(video, 18, 24, 36, 48, 25.0, frames=coded))
-        writer.finish(max_failed_fraction=1)
-
-
 @pytest.mark.parametrize(
-    ("view", "codec", "channels"), [("flow", "delta", 2), ("rgb", "jpeg", 3), ("rgb", "dct", 3)]
+    ("view", "codec", "channels"), [("flow", "delta", 2), ("mask", "delta", 1), ("rgb", "jpeg", 3)]
 )
 def test_a_shard_is_read_with_and_without_cocon(
     tmp_path: Path, view: str, codec: PictureCodec, channels: int
 ) -> None:
-    path = tmp_path / "00000.h5"
-    write_shard(path, view, codec, channels)
-    done = run("read_a_shard.py", str(path))
-    assert done.returncode == 0, done.stderr
-    frames = {video: Shard(path).read(video, range(count)) for video, count in FRAMES.items() if count}
+    coded = [encode_as(codec, np.dstack(PICTURES[first : first + channels]), 90) for first in range(5)]
+    path = write_shard(tmp_path / "00000.h5", view, codec, {"a": coded[:3], "b": "is empty", "c": coded[3:]})
+    frames = {"a": Shard(path).read("a", range(3)), "c": Shard(path).read("c", range(2))}
     means = [f"{video} {x.shape} mean {x.mean():.1f}" for video, x in frames.items()]
-    alone = ["docs/shard_format.md describes dct"] if codec == "dct" else ["with h5py alone:", *means]
-    assert done.stdout.splitlines() == [means[0], "b was skipped: is empty", means[1], *alone]
+    printed = run("read_a_shard.py", str(path)).stdout.splitlines()
+    assert printed == [means[0], "b was skipped: is empty", means[1], "with h5py alone:", *means]
+    with_h5py = runpy.run_path(str(REPOSITORY / "examples" / "read_a_shard.py"))["with_h5py"]
+    np.testing.assert_equal(dict(with_h5py(path)), frames)
 
 
-@pytest.mark.parametrize(("view", "codec", "channels"), [("mask", "delta", 1), ("rgb", "jpeg", 3)])
-def test_every_pixel_is_the_same_without_cocon(
-    tmp_path: Path, view: str, codec: PictureCodec, channels: int
-) -> None:
-    path = tmp_path / "00000.h5"
-    write_shard(path, view, codec, channels)
-    names = runpy.run_path(str(REPOSITORY / "examples" / "read_a_shard.py"))
-    read = dict(names["with_h5py"](path))
-    assert list(read) == ["a", "c"]
-    for video, frames in names["with_cocon"](path):
-        np.testing.assert_array_equal(read[video], frames)
+def test_a_shard_of_dct_is_read_with_cocon(tmp_path: Path) -> None:
+    done = run("read_a_shard.py", str(recorded("dct", tmp_path / "00000.h5")))
+    assert done.stdout.startswith("45x70 (2, 45, 70, 3) mean ")
+    assert done.stdout.endswith("docs/shard_format.md describes dct\n")

@@ -11,7 +11,7 @@ from cocon.errors import ShardError
 from cocon.files import output_file
 from cocon.registry.views import VIEWS
 from cocon.shards import Shard, VideoInfo, nobody
-from cocon.shards.header import DamagedShardError
+from cocon.shards.format import DamagedShardError
 from cocon.shards.reader import verify
 from cocon.text.terminal import printable, say
 

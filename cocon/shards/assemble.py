@@ -8,33 +8,31 @@ import json
 import os
 import struct
 import zlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping
 from pathlib import Path
-from types import TracebackType
 from typing import Any, BinaryIO, Self
 
 import h5py
 import numpy as np
 from xxhash import xxh64_intdigest
 
+from cocon.errors import ShardError
 from cocon.files import sync_folder
-from cocon.shards.codecs import is_of
+from cocon.shards.codecs import codec_of, with_nobody_counted
 from cocon.shards.format import (
+    COLUMNS,
     FORMAT,
     KEYPOINT_SHAPE,
-    NUMBERS,
+    USER_BLOCK,
     VERSION,
-    Codec,
     FileState,
+    ShardFile,
+    ShardHeader,
     Status,
     VideoInfo,
-    columns,
 )
-from cocon.shards.header import SIZE, ShardFile, ShardHeader
-from cocon.shards.nobody import count
 
 _INDEX = np.dtype([("length", "<i8"), ("checksum", "<u8")])
-
 _CHUNK = 1 << 20
 
 
@@ -47,18 +45,20 @@ class VideoSpool:
     Args:
         video_id: id of the video.
         path: the file.
-        codec: how frames are coded.
+        codecs: that the video may have, one for all its frames.
         source: the file that the video is read from.
         keep: called with the row of the finished video.
-
-    Attributes:
-        frames: how many were appended.
     """
 
     def __init__(
-        self, video_id: str, path: Path, codec: Codec, source: FileState, keep: Callable[[VideoInfo], None]
+        self,
+        video_id: str,
+        path: Path,
+        codecs: set[str],
+        source: FileState,
+        keep: Callable[[VideoInfo], None],
     ) -> None:
-        self._id, self._path, self._codec, self._source, self._keep = video_id, path, codec, source, keep
+        self._id, self._path, self._codecs, self._source, self._keep = video_id, path, codecs, source, keep
         self._part = path.with_name(f"{path.name}.part")
         self._index = bytearray()
         self._crc32 = 0
@@ -79,14 +79,12 @@ class VideoSpool:
             frame: a coded picture; for the codec ``keypoints`` an array (persons, 17, 3) with x and y as
                 fractions of the source's width and height, and the score.
         """
-        if self._codec == "keypoints":
+        if "keypoints" in self._codecs:
             frame = np.asarray(frame, "<f2").reshape(-1, *KEYPOINT_SHAPE).tobytes()
-        elif not isinstance(frame, bytes) or not is_of(self._codec, frame):
-            raise ValueError(f"this frame does not belong in a {self._codec} shard")
-        self.append_stored(frame)
-
-    def append_stored(self, frame: bytes) -> None:
-        """Append the next frame as stored in another shard of this codec."""
+        elif isinstance(frame, bytes) and (codec := codec_of(frame)) in self._codecs:
+            self._codecs = {codec}
+        else:
+            raise ValueError(f"this frame does not belong in a {' or '.join(sorted(self._codecs))} shard")
         self._file.write(frame)
         self._crc32 = zlib.crc32(frame, self._crc32)
         self._index += struct.pack("<qQ", len(frame), xxh64_intdigest(frame))
@@ -118,9 +116,7 @@ class VideoSpool:
         sizes = self.frames, height, width, source_height, source_width
         self._keep(VideoInfo(self._id, *sizes, fps, status, reason, self._crc32, *self._source))
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         try:
             self._file.close()
         except OSError:
@@ -132,149 +128,113 @@ class VideoSpool:
 
 def read_index(path: Path, frames: int) -> np.ndarray | None:
     """``length`` and ``checksum`` of the frames of a spooled video; None when it is missing or incomplete."""
-    try:
-        with path.open("rb") as file:
-            size = os.fstat(file.fileno()).st_size
-            begin = size - frames * _INDEX.itemsize
-            if begin < 0:
-                return None
-            file.seek(begin)
-            index = np.frombuffer(file.read(), _INDEX)
-    except FileNotFoundError:
+    begin = (path.stat().st_size if path.exists() else 0) - frames * _INDEX.itemsize
+    if begin < 0:
         return None
-    return index if len(index) == frames and index["length"].sum() == begin else None
+    index = np.fromfile(path, _INDEX, offset=begin)
+    return index if index["length"].sum() == begin else None
 
 
-def write_tables(
-    target: BinaryIO,
-    view: str,
-    codec: Codec,
-    parameters: dict[str, Any],
-    rows: Sequence[VideoInfo],
-    indices: Sequence[np.ndarray],
-) -> ShardHeader:
-    """Write everything but the frames; returns the user block, which lacks its checksum.
+def assemble(
+    path: Path, view: str, codec: str, parameters: dict[str, Any], videos: Mapping[VideoInfo, Path]
+) -> None:
+    """Write a shard.
 
-    ``indices`` are those of the usable rows' spooled videos.
+    Args:
+        path: the file.
+        view: name of the view.
+        codec: of the frames. ``dct`` becomes ``jpeg`` if no video has that codec.
+        parameters: whatever produced the frames.
+        videos: all rows in their order, each with the file that it was spooled to.
+
+    Raises:
+        ShardError: a spooled video is damaged; it is removed, so that the next run extracts it again.
     """
-    index = np.concatenate([np.empty(0, _INDEX), *indices])
+    spooled = {row: file for row, file in videos.items() if row.usable}
+    if codec == "dct" and not any(map(_holds_dct, spooled.values())):
+        codec = "jpeg"
+    indices = []
+    for row, file in spooled.items():
+        if (index := read_index(file, row.frames)) is None:
+            raise _lost(row, file)
+        indices.append(index)
+    attributes = {"view": view, "codec": codec, "parameters": json.dumps(parameters, sort_keys=True)}
+    tables, header = _tables(attributes, list(videos), np.concatenate([np.empty(0, _INDEX), *indices]))
+    with path.open("wb") as target:
+        target.write(header.to_bytes() + tables[USER_BLOCK:])
+        target.seek(header.position)
+        for (row, file), index in zip(spooled.items(), indices, strict=True):
+            if _copy(file, int(index["length"].sum()), target) != row.crc32:
+                raise _lost(row, file)
+        target.truncate(header.file_size)
+        target.seek(0)
+        target.write(header._replace(crc32=header.checksum(ShardFile(path))).to_bytes())
+
+
+def _holds_dct(spooled: Path) -> bool:
+    with spooled.open("rb") as file:
+        return codec_of(file.read(1)) == "dct"
+
+
+def _lost(row: VideoInfo, spooled: Path) -> ShardError:
+    spooled.unlink(missing_ok=True)
+    return ShardError(
+        f"the work on video '{row.id}' in {spooled.parents[1]} is damaged", "run the command again"
+    )
+
+
+def _copy(source: Path, size: int, target: BinaryIO) -> int:
+    """Append the first ``size`` bytes of ``source``, piece by piece; returns their CRC-32."""
+    crc = 0
+    with source.open("rb") as file:
+        while piece := file.read(min(_CHUNK, size - file.tell())):
+            target.write(piece)
+            crc = zlib.crc32(piece, crc)
+    return crc
+
+
+def _tables(
+    attributes: dict[str, str], rows: list[VideoInfo], index: np.ndarray
+) -> tuple[bytes, ShardHeader]:
+    """The file up to its frames, and the user block, which lacks its checksum.
+
+    They are made in memory, since HDF5 crashes when the disk is full. The frames are the last thing in the
+    file and are not written, so they take no memory.
+    """
     offsets, checksums = np.concatenate([[0], index["length"]]).cumsum(), index["checksum"]
-    tables = SparseFile()
+    rows = with_nobody_counted(rows, attributes["view"], attributes["codec"], offsets, checksums)
+    memory, size = _Memory(), int(offsets[-1])
     # The oldest layout of HDF5 keeps no times: the same videos give the same bytes.
-    with h5py.File(
-        target.name, "w", libver="earliest", userblock_size=SIZE, driver="fileobj", fileobj=tables
-    ) as file:
-        texts = {
-            "format": FORMAT,
-            "view": view,
-            "codec": codec,
-            "parameters": json.dumps(parameters, sort_keys=True),
-        }
-        for name, text in texts.items():
+    with h5py.File(memory, "w", libver="earliest", userblock_size=USER_BLOCK) as file:
+        for name, text in {"format": FORMAT, **attributes}.items():
             file.attrs[name] = np.bytes_(text.encode())
         file.attrs["version"] = VERSION
+        for name, type_ in COLUMNS.items():
+            values = [getattr(row, name) for row in rows]
+            if type_ == "S":
+                values = [value.encode("utf-8", "surrogateescape") for value in values]
+            file[f"videos/{name}"] = np.array(values, type_)
         file["frames/offsets"] = offsets
         file["frames/xxh64"] = checksums
-        data = _reserve(file["frames"], int(offsets[-1]))
-        _write_table(file, rows)
-        file["videos/nobody"] = np.array(count(view, codec, rows, offsets, checksums), np.int64)
-        position = int(data.get_offset()) if offsets[-1] else SIZE  # an empty data set has no position
-    tables.save(target)
-    header = ShardHeader(VERSION, 0, tables.size, position, int(offsets[-1]))
-    target.seek(0)
-    target.write(header.to_bytes())
-    return header
+        data = _reserve(file["frames"], size)
+        position = int(data.get_offset()) if size else USER_BLOCK  # an empty data set has no position
+    return memory.getvalue(), ShardHeader(VERSION, 0, memory.size, position, size)
 
 
 def _reserve(group: h5py.Group, size: int) -> h5py.h5d.DatasetID:
     """Create a contiguous data set ``data`` of this size, allocated in the file but not written."""
     settings = h5py.h5p.create(h5py.h5p.DATASET_CREATE)
-    settings.set_layout(h5py.h5d.CONTIGUOUS)
     settings.set_alloc_time(h5py.h5d.ALLOC_TIME_EARLY)
     settings.set_fill_time(h5py.h5d.FILL_TIME_NEVER)
     settings.set_obj_track_times(False)
     return h5py.h5d.create(group.id, b"data", h5py.h5t.STD_U8LE, h5py.h5s.create_simple((size,)), settings)
 
 
-def _write_table(file: h5py.File, rows: Sequence[VideoInfo]) -> None:
-    """Store the rows column by column under ``videos/``, strings as fixed-length UTF-8 bytes."""
-    for column in columns(VERSION):
-        values = [getattr(row, column.name) for row in rows]
-        type_ = NUMBERS.get(str(column.type), "S")
-        if type_ == "S":
-            values = [value.encode("utf-8", "surrogateescape") for value in values]
-        file[f"videos/{column.name}"] = np.array(values, type_)
+class _Memory(io.BytesIO):
+    """A file in memory that notes the size which HDF5 gives it, and holds only what was written."""
 
+    size = 0
 
-def copy_frames(source: Path, size: int, target: BinaryIO) -> int:
-    """Append the first ``size`` bytes of ``source``, piece by piece; returns their CRC-32."""
-    crc = 0
-    with source.open("rb") as file:
-        while size > 0 and (piece := file.read(min(_CHUNK, size))):
-            target.write(piece)
-            crc = zlib.crc32(piece, crc)
-            size -= len(piece)
-    return crc
-
-
-def seal(target: BinaryIO, header: ShardHeader) -> None:
-    """Add the checksum to the user block of an otherwise complete file."""
-    target.flush()
-    target.seek(0)
-    target.write(header._replace(crc32=header.checksum(ShardFile(Path(target.name)))).to_bytes())
-
-
-class SparseFile:
-    """A file object for HDF5 to write its tables into; gaps of gigabytes between them take no memory.
-
-    HDF5 crashes when the disk is full; with this it never writes to the disk.
-    """
-
-    def __init__(self) -> None:
-        self._writes: list[tuple[int, bytes]] = []
-        self._position = 0
-        self.size = 0
-
-    def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
-        """Move to a position; as of a file."""
-        base = {io.SEEK_SET: 0, io.SEEK_CUR: self._position, io.SEEK_END: self.size}[whence]
-        self._position = base + offset
-        return self._position
-
-    def tell(self) -> int:
-        """The position."""
-        return self._position
-
-    def truncate(self, size: int) -> int:
-        """Set the size; what is beyond it is not saved."""
-        self.size = size
-        return size
-
-    def flush(self) -> None:
-        """Do nothing: writes are not buffered."""
-
-    def write(self, data: memoryview) -> int:
-        """Write at the position; returns the number of bytes."""
-        piece = bytes(data)
-        self._writes.append((self._position, piece))
-        self._position += len(piece)
-        self.size = max(self.size, self._position)
-        return len(piece)
-
-    def readinto(self, buffer: memoryview) -> int:
-        """Read at the position, zeros where nothing was written; returns the number of bytes."""
-        view, begin = memoryview(buffer).cast("B"), self._position
-        view[:] = bytes(len(view))
-        for position, piece in self._writes:
-            low, high = max(begin, position), min(begin + len(view), position + len(piece))
-            if low < high:
-                view[low - begin : high - begin] = piece[low - position : high - position]
-        self._position += len(view)
-        return len(view)
-
-    def save(self, file: BinaryIO) -> None:
-        """Write the same content to a file on the disk, with holes where nothing was written."""
-        for position, piece in self._writes:
-            file.seek(position)
-            file.write(piece)
-        file.truncate(self.size)
+    def truncate(self, size: int | None = None, /) -> int:
+        self.size = size or 0
+        return self.size

@@ -1,185 +1,129 @@
-"""Codecs: frames to bytes and back. The first byte of a coded picture identifies its codec.
+"""Codecs: frames to bytes and back, as ``docs/shard_format.md`` specifies. A picture's first byte tells its
+codec.
 
-``jpeg``: most compatible. ``dct``: JPEG's transform without JPEG's slow entropy coding. ``delta``: lossless.
-``docs/shard_format.md`` specifies them.
-
-``delta`` stores every row of the picture (its pixels with their channels side by side) as the difference from
-the row above, modulo 256, packed by LZ4. It is read several times faster than JPEG. Flow, masks and other
-smooth pictures become about as small as JPEG of quality 95 makes them, photographs do not.
+``jpeg`` is the most compatible. ``delta`` is lossless: it stores every row of the picture (its pixels with
+their channels side by side) as the difference from the row above, modulo 256, packed by LZ4. It is read
+several times faster than JPEG. Flow, masks and other smooth pictures become about as small as JPEG of quality
+95 makes them, photographs do not. ``keypoints`` are drawn as heatmaps when they are read. ``dct`` is only
+read; who asks for it gets JPEG.
 """
 
+import math
 import struct
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import cache
 from typing import Literal
 
 import lz4.block
 import numpy as np
+from xxhash import xxh64_intdigest
 
-from cocon.shards import dct
-from cocon.shards.format import KEYPOINT_SHAPE
+from cocon.registry.views import VIEWS
+from cocon.shards.format import KEYPOINT_SHAPE, VideoInfo
 
 PictureCodec = Literal["jpeg", "dct", "delta"]
 
-_KINDS: dict[PictureCodec, int] = {"jpeg": 0xFF, "dct": ord("T"), "delta": ord("D")}
+_FIRST_BYTES = {b"\xff": "jpeg", b"T": "dct", b"D": "delta"}
 #: begins a frame of dct or delta: kind, channels, quality (0: it has no meaning), reserved, height, width
-_HEADER = struct.Struct("<3Bx2H")
-#: a coefficient of dct that needs more than 8 bits: its index and value
-_WIDE = np.dtype([("index", "<u4"), ("value", "<i2")])
+_HEADER = struct.Struct("<c2Bx2H")
 #: LZ4-HC's effort: 9 saves 8 % more of a flow field in four times the time, reading is the same
 _LEVEL = 6
-_decompress = lz4.block.decompress  # looked up once: small frames take a microsecond
+
+
+def codec_of(data: bytes) -> str | None:
+    """The codec whose pictures begin as ``data`` does, if there is one."""
+    return _FIRST_BYTES.get(data[:1])
 
 
 def encode(frame_HWC: np.ndarray, quality: int) -> bytes:
-    """Encode one ``uint8`` frame (H, W, C) as JPEG.
-
-    Three channels become a colour image, one a grey image; any other number of channels is stacked from
-    top to bottom in one grey image of size (C * H, W).
-    """
-    import cv2
-
-    _check(frame_HWC)
-    if frame_HWC.shape[2] == 3:
-        image = frame_HWC[:, :, ::-1]
-    else:
-        image = frame_HWC.transpose(2, 0, 1).reshape(-1, frame_HWC.shape[1])
-    ok, data = cv2.imencode(".jpg", np.ascontiguousarray(image), [cv2.IMWRITE_JPEG_QUALITY, quality])
-    if not ok:
-        raise ValueError(f"JPEG cannot hold a frame of size {frame_HWC.shape}")
-    return bytes(data.tobytes())
+    """Encode one ``uint8`` frame (H, W, C) as JPEG."""
+    return encode_as("jpeg", frame_HWC, quality)
 
 
 def encode_as(codec: PictureCodec, frame_HWC: np.ndarray, quality: int) -> bytes:
     """Encode one ``uint8`` frame (H, W, C).
 
     Args:
-        codec: which codec.
-        frame_HWC: the frame; three channels for ``dct``.
+        codec: which codec; ``dct`` stands for ``jpeg``.
+        frame_HWC: the frame. In JPEG three channels become a colour image; any other number is stacked from
+            top to bottom in one grey image of size (C * H, W).
         quality: JPEG's scale, 1 to 100; without meaning for ``delta``.
     """
-    if codec == "delta":
-        _check(frame_HWC)
-        difference_HWC = frame_HWC.copy()
-        difference_HWC[1:] -= frame_HWC[:-1]
-        body, quality = _pack(difference_HWC), 0
-    elif codec == "dct":
-        values = dct.transform(frame_HWC, quality).reshape(-1)
-        index = np.flatnonzero(np.abs(values) > 127)
-        wide = np.empty(len(index), _WIDE)
-        wide["index"], wide["value"] = index, values[index]
-        values[index] = 0
-        body = len(wide).to_bytes(4, "little") + wide.tobytes() + _pack(values.astype(np.int8))
-    else:
-        return encode(frame_HWC, quality)
-    height, width, channels = frame_HWC.shape
-    return _HEADER.pack(_KINDS[codec], channels, quality, height, width) + body
-
-
-def _check(frame_HWC: np.ndarray) -> None:
     if frame_HWC.dtype != np.uint8 or frame_HWC.ndim != 3:
         raise ValueError(f"expected uint8 (H, W, C), got {frame_HWC.dtype} {frame_HWC.shape}")
+    height, width, channels = frame_HWC.shape
+    if codec == "delta":
+        difference_HWC = frame_HWC.copy()
+        difference_HWC[1:] -= frame_HWC[:-1]
+        body = lz4.block.compress(difference_HWC, "high_compression", compression=_LEVEL, store_size=False)
+        return _HEADER.pack(b"D", channels, 0, height, width) + bytes(body)
+    import cv2
 
-
-def _pack(values: np.ndarray) -> bytes:
-    return bytes(lz4.block.compress(values, mode="high_compression", compression=_LEVEL, store_size=False))
-
-
-def _unpack(data: bytes | memoryview, position: int, size: int) -> bytes:
-    """The ``size`` bytes that the LZ4 block behind ``position`` holds.
-
-    Raises:
-        ValueError: when it is damaged or holds another number of bytes.
-    """
-    try:
-        unpacked: bytes = _decompress(data[position:], size)
-    except lz4.block.LZ4BlockError as error:
-        raise ValueError("the LZ4 block is damaged") from error
-    if len(unpacked) != size:
-        raise ValueError(f"the LZ4 block holds {len(unpacked)} bytes, not {size}")
-    return unpacked
-
-
-def is_of(codec: PictureCodec, data: bytes | memoryview) -> bool:
-    """Whether ``data`` begins as this codec's frames begin."""
-    return len(data) > 0 and data[0] == _KINDS[codec]
+    image = frame_HWC[:, :, ::-1] if channels == 3 else frame_HWC.transpose(2, 0, 1).reshape(-1, width)
+    ok, data = cv2.imencode(".jpg", np.ascontiguousarray(image), [cv2.IMWRITE_JPEG_QUALITY, quality])
+    if not ok:
+        raise ValueError(f"JPEG cannot hold a frame of size {frame_HWC.shape}")
+    return bytes(data.tobytes())
 
 
 def decode(data: bytes, channels: int) -> np.ndarray:
-    """Decode a frame of any codec; returns ``uint8`` (H, W, channels).
+    """Decode a picture of any codec; returns ``uint8`` (H, W, channels).
 
     Raises:
-        ValueError: when ``data`` is no such frame.
+        ValueError: when ``data`` is no such picture.
     """
-    if is_of("jpeg", data):
-        return _decode_jpeg(data, channels)
+    if codec_of(data) == "jpeg":
+        return np.ascontiguousarray(_decode_jpeg(data, channels))
     *_, height, width = _header(data)
     out_HWC = np.empty((height, width, channels), np.uint8)
     decode_into([data], out_HWC[None])
     return out_HWC
 
 
-def decode_into(frames: Sequence[bytes | memoryview], out_THWC: np.ndarray) -> None:
-    """Decode frames of one video into an array: ``uint8`` (T, H, W, C), C-contiguous.
+def decode_into(frames: Sequence[bytes], out_THWC: np.ndarray) -> None:
+    """Decode pictures of one video into an array: ``uint8`` (T, H, W, C), C-contiguous.
 
     Raises:
-        ValueError: when one is not a coded frame, or has another size or coding than the others.
+        ValueError: when one is not a coded picture, or has another size or coding than the others.
     """
-    if len(frames) == 0:
+    if not frames:
         return
-    heads = {bytes(data[: _HEADER.size]) for data in frames}
-    if len({head[:1] for head in heads}) > 1 or b"" in heads:
-        raise ValueError("not a coded picture")
-    if frames[0][0] not in (_KINDS["dct"], _KINDS["delta"]):
+    if (codec := codec_of(frames[0])) == "jpeg":
         for data, out_HWC in zip(frames, out_THWC, strict=True):
-            picture = _decode_jpeg(data, out_HWC.shape[2])
-            if picture.shape != out_HWC.shape:
-                raise ValueError(f"a picture of size {picture.shape}, not {out_HWC.shape}")
-            out_HWC[:] = picture
+            picture_HWC = _decode_jpeg(data, out_HWC.shape[2])
+            if picture_HWC.shape != out_HWC.shape:
+                raise ValueError(f"a picture of size {picture_HWC.shape}, not {out_HWC.shape}")
+            out_HWC[:] = picture_HWC
         return
-    kind, channels, quality, height, width = _header(frames[0])
+    _, channels, quality, height, width = _header(frames[0])
     if (height, width, channels) != out_THWC.shape[1:]:
         raise ValueError(f"a picture of size {(height, width, channels)}, not {out_THWC.shape[1:]}")
-    if len(heads) > 1:
+    if len({data[: _HEADER.size] for data in frames}) > 1:
         raise ValueError("its frames differ in size or quality")
-    from cocon.shards.kernels import integrate
+    bodies = (data[_HEADER.size :] for data in frames)
+    try:
+        if codec == "dct":
+            from cocon.shards import dct
 
-    # Frame by frame, so that what one step writes is still in the cache when the next one reads it.
-    if kind == _KINDS["delta"]:
-        for data, rows_HX in zip(frames, out_THWC.reshape(len(out_THWC), height, -1), strict=True):
-            integrate(np.frombuffer(_unpack(data, _HEADER.size, rows_HX.size), np.uint8), rows_HX)
-    elif channels != 3:
-        raise ValueError(f"a picture of dct has 3 channels, not {channels}")
-    else:
-        _decode_dct(frames, quality, out_THWC)
+            return dct.decode(bodies, quality, out_THWC)
+        add_up, size = _compiled(_add_up), height * width * channels
+        # Frame by frame, so that what one step writes is still in the cache when the next one reads it.
+        for body, rows_HX in zip(bodies, out_THWC.reshape(len(frames), height, -1), strict=True):
+            if len(differences := lz4.block.decompress(body, size)) != size:
+                raise ValueError(f"the LZ4 block holds {len(differences)} bytes, not {size}")
+            add_up(np.frombuffer(differences, np.uint8), rows_HX)
+    except lz4.block.LZ4BlockError as error:
+        raise ValueError("the LZ4 block is damaged") from error
 
 
-def _header(data: bytes | memoryview) -> tuple[int, ...]:
-    """The fields of ``_HEADER``; raises ValueError when there are fewer than eight bytes."""
-    if len(data) < _HEADER.size:
-        raise ValueError("the frame is truncated")
+def _header(data: bytes) -> tuple[int, ...]:
+    if len(data) < _HEADER.size or not codec_of(data):
+        raise ValueError("not a coded picture")
     return _HEADER.unpack_from(data)
 
 
-def _decode_dct(frames: Sequence[bytes | memoryview], quality: int, out_THW3: np.ndarray) -> None:
-    """Raises ValueError for damaged data."""
-    from cocon.shards.kernels import decode_dct
-
-    luma, chroma = dct.blocks_of(*out_THW3.shape[1:3])
-    size, begin = 64 * (luma + 2 * chroma), _HEADER.size + 4
-    ends = [begin + int.from_bytes(data[_HEADER.size : begin], "little") * _WIDE.itemsize for data in frames]
-    if any(end > len(data) for data, end in zip(frames, ends, strict=True)):
-        raise ValueError("the frame is truncated")
-    wide = np.frombuffer(b"".join([data[begin:end] for data, end in zip(frames, ends, strict=True)]), _WIDE)
-    if len(wide) and wide["index"].max() >= size:
-        raise ValueError("a coefficient lies outside of the frame")
-    index, value, last = wide["index"].astype(np.int64), wide["value"].astype(np.int16), 0
-    for data, end, out_HW3 in zip(frames, ends, out_THW3, strict=True):
-        first, last = last, last + (end - begin) // _WIDE.itemsize
-        low_N = np.frombuffer(_unpack(data, end, size), np.int8)
-        decode_dct(low_N, first, last, index, value, dct.scales(quality), out_HW3)
-
-
-def _decode_jpeg(data: bytes | memoryview, channels: int) -> np.ndarray:
+def _decode_jpeg(data: bytes, channels: int) -> np.ndarray:
     import cv2
 
     flag = cv2.IMREAD_COLOR_RGB if channels == 3 else cv2.IMREAD_GRAYSCALE
@@ -190,11 +134,31 @@ def _decode_jpeg(data: bytes | memoryview, channels: int) -> np.ndarray:
     if image is None:
         raise ValueError("not a JPEG image")
     if channels == 3:
-        return np.asarray(image)
+        return image
     if image.shape[0] % channels:
         raise ValueError(f"a picture of {image.shape[0]} rows does not hold {channels} channels")
-    stacked_CHW = image.reshape(channels, -1, image.shape[1])
-    return np.ascontiguousarray(stacked_CHW.transpose(1, 2, 0))
+    return image.reshape(channels, -1, image.shape[1]).transpose(1, 2, 0)
+
+
+@cache
+def _compiled(loop: Callable[..., None]) -> Callable[..., None]:
+    """An inner loop, compiled at the first frame that needs it: numba takes half a second to import."""
+    from numba import njit
+
+    kernel: Callable[..., None] = njit(cache=True, nogil=True, error_model="numpy")(loop)
+    return kernel
+
+
+def _add_up(difference_N: np.ndarray, out_HX: np.ndarray) -> None:
+    """Each row becomes the sum of the rows of differences down to it, modulo 256; both ``uint8``."""
+    height, width = out_HX.shape
+    total_X = np.zeros(width, np.uint8)
+    for y in range(height):
+        source_X, out_X = difference_N[y * width : (y + 1) * width], out_HX[y]
+        for x in range(width):
+            value = np.uint8(total_X[x] + source_X[x])
+            total_X[x] = value
+            out_X[x] = value
 
 
 def render_heatmaps(
@@ -213,9 +177,62 @@ def render_heatmaps(
         width: px.
         sigma: of the Gaussians, px.
     """
-    from cocon.shards.kernels import draw_gaussians
-
     heat_THWJ = np.zeros((len(counts_T), height, width, KEYPOINT_SHAPE[0]), np.uint8)
     if len(points_NJ3):
-        draw_gaussians(points_NJ3, np.cumsum([0, *counts_T]), float(sigma), heat_THWJ)
+        _compiled(_draw_gaussians)(points_NJ3, np.cumsum([0, *counts_T]), float(sigma), heat_THWJ)
     return heat_THWJ
+
+
+def _draw_gaussians(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, out_THWJ: np.ndarray) -> None:
+    """Draw persons ``first_T[t]`` to ``first_T[t + 1]`` into frame t."""
+    frames, height, width, joints = out_THWJ.shape
+    scale = np.float32(-0.5 / (sigma * sigma))
+    radius = math.ceil(sigma * math.sqrt(2 * math.log(510.0)))  # 255 exp(-r^2 / 2 sigma^2) = .5
+    across = np.empty(2 * radius + 1, np.float32)
+    for t in range(frames):
+        for n in range(first_T[t], first_T[t + 1]):
+            for j in range(joints):
+                peak = np.float32(255) * min(max(points_NJ3[n, j, 2], np.float32(0)), np.float32(1))
+                x = points_NJ3[n, j, 0] * width - np.float32(0.5)
+                y = points_NJ3[n, j, 1] * height - np.float32(0.5)
+                near = -radius - 1 < x < width + radius and -radius - 1 < y < height + radius
+                if not (peak > 0 and near):  # false for NaN, too
+                    continue
+                column, row = round(x), round(y)
+                for k in range(2 * radius + 1):
+                    distance = np.float32(column - radius + k) - x
+                    across[k] = math.exp(scale * distance * distance)
+                for v in range(max(0, row - radius), min(height, row + radius + 1)):
+                    distance = np.float32(v) - y
+                    down = peak * np.float32(math.exp(scale * distance * distance))
+                    for u in range(max(0, column - radius), min(width, column + radius + 1)):
+                        value = np.uint8(down * across[u - column + radius] + np.float32(0.5))
+                        out_THWJ[t, v, u, j] = max(out_THWJ[t, v, u, j], value)
+
+
+def with_nobody_counted(
+    rows: Sequence[VideoInfo], view: str, codec: str, offsets: np.ndarray, checksums: np.ndarray | None
+) -> list[VideoInfo]:
+    """The rows with their numbers of frames without anybody, where the view shows persons.
+
+    Frames are not decoded: one without keypoints has no bytes, and all empty masks of a size have the same.
+
+    Args:
+        rows: of all videos of a shard.
+        view: name of the view.
+        codec: of its frames.
+        offsets: ``int64`` (frames + 1), of each frame.
+        checksums: ``uint64`` (frames), XXH64 of each; None: not known.
+    """
+    frames_V = np.array([row.frames for row in rows], np.int64)
+    if codec == "keypoints":
+        empty_F = np.diff(offsets) == 0
+    elif VIEWS[view].content == "silhouette" and codec == "delta" and checksums is not None:
+        sizes = {(row.height, row.width) for row in rows if row.usable}
+        sums = {size: xxh64_intdigest(encode_as("delta", np.zeros((*size, 1), "u1"), 0)) for size in sizes}
+        expected_V = np.array([sums.get((row.height, row.width), 0) for row in rows], np.uint64)
+        empty_F = checksums == np.repeat(expected_V, frames_V)
+    else:
+        return list(rows)
+    of_videos = np.split(empty_F, np.cumsum(frames_V))
+    return [replace(row, nobody=int(empty.sum())) for row, empty in zip(rows, of_videos, strict=False)]

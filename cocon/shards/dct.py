@@ -1,14 +1,17 @@
-"""The transform of the codec ``dct``, which gives the same picture as JPEG.
+"""Decodes the codec ``dct``, in which earlier releases could store rgb. Nothing writes it.
 
-JPEG's colour space, chroma at half resolution, 8 x 8 cosine transform and quantisation (ITU-T T.81, with the
-tables of annex K), but the coefficients are packed by LZ4, frequency by frequency, instead of by a Huffman
-code: 45 % more bytes, and no bit-by-bit decoding.
+It has JPEG's colour space, chroma at half resolution, 8 x 8 cosine transform and quantisation (ITU-T T.81),
+but the coefficients are packed by LZ4, frequency by frequency; see ``docs/shard_format.md``. Encoders were
+trained on these very pixels, so the order of the sums and every rounding have to stay.
 """
 
 import math
+from collections.abc import Iterable
 from functools import cache
 
+import lz4.block
 import numpy as np
+from numba import njit
 
 _ANNEX_K_LUMA = """
     16 11 10 16  24  40  51  61   12 12 14 19  26  58  60  55   14 13 16 24  40  57  69  56
@@ -18,10 +21,35 @@ _ANNEX_K_CHROMA = """
     17 18 24 47 99 99 99 99   18 21 26 66 99 99 99 99   24 26 56 99 99 99 99 99
     47 66 99 99 99 99 99 99   99 99 99 99 99 99 99 99   99 99 99 99 99 99 99 99
     99 99 99 99 99 99 99 99   99 99 99 99 99 99 99 99"""
+#: a coefficient that needs more than 8 bits
+_WIDE = np.dtype([("index", "<u4"), ("value", "<i2")])
 
-_TO_YCC = np.array(
-    [[0.299, 0.587, 0.114], [-0.168736, -0.331264, 0.5], [0.5, -0.418688, -0.081312]], np.float32
-)
+_kernel = njit(cache=True, nogil=True, fastmath=True)
+_f4, _i2 = np.float32, np.int16
+_C1, _C2, _C3, _C5, _C6, _C7 = (_f4(math.cos(k * math.pi / 16)) for k in (1, 2, 3, 5, 6, 7))
+#: red from Cr, green from Cb and Cr, blue from Cb (JFIF, ITU-R BT.601)
+_RED_V, _GREEN_U, _GREEN_V, _BLUE_U = _f4(1.402), _f4(-0.344136), _f4(-0.714136), _f4(1.772)
+
+
+def decode(bodies: Iterable[bytes], quality: int, out_THW3: np.ndarray) -> None:
+    """Decode what follows the headers of frames into a ``uint8`` array.
+
+    Raises:
+        ValueError, LZ4BlockError: one is damaged.
+    """
+    _, height, width, channels = out_THW3.shape
+    if channels != 3:
+        raise ValueError(f"a picture of dct has 3 channels, not {channels}")
+    blocks = math.ceil(height / 8) * math.ceil(width / 8) + 2 * math.ceil(height / 16) * math.ceil(width / 16)
+    for body, out_HW3 in zip(bodies, out_THW3, strict=True):
+        wide = np.frombuffer(body, _WIDE, int.from_bytes(body[:4], "little"), 4)
+        narrow = np.frombuffer(lz4.block.decompress(body[4 + wide.nbytes :], 64 * blocks), np.int8)
+        values_KB = narrow.reshape(64, blocks).astype(np.float32)
+        try:
+            values_KB.put(wide["index"], wide["value"])
+        except IndexError as error:
+            raise ValueError("a coefficient lies outside of the frame") from error
+        _picture(values_KB, _scales(quality), out_HW3)
 
 
 def quantisation(quality: int) -> np.ndarray:
@@ -37,55 +65,89 @@ def quantisation(quality: int) -> np.ndarray:
 
 
 @cache
-def scales(quality: int) -> np.ndarray:
-    """The decoder's scale per coefficient: the steps times the norm of the cosines; (2, 64)."""
+def _scales(quality: int) -> np.ndarray:
+    """What the coefficients are multiplied with: the steps times the norm of the cosines; (2, 64)."""
     norm_8 = np.full(8, 0.5)
     norm_8[[0, 4]] = math.sqrt(1 / 8)  # frequency 4 has cos(pi / 4) in it
     return (quantisation(quality) * np.outer(norm_8, norm_8).reshape(-1)).astype(np.float32)
 
 
-@cache
-def _basis() -> np.ndarray:
-    """The orthonormal cosine basis, (frequency, sample)."""
-    frequency, sample = np.mgrid[:8, :8]
-    basis = np.cos((2 * sample + 1) * frequency * math.pi / 16) / 2
-    basis[0] /= math.sqrt(2)
-    result: np.ndarray = basis.astype(np.float32)
-    return result
+@_kernel
+def _picture(values_KB: np.ndarray, scales_2K: np.ndarray, out_HW3: np.ndarray) -> None:
+    """The coefficients of all blocks of Y, Cb and Cr to red, green and blue.
+
+    What chroma adds to luma is linear in it, so it is found at half the resolution and then doubled, first
+    across, then down: 3/4 of the nearer sample and 1/4 of the farther one. It counts 32nds.
+    """
+    height, width, _ = out_HW3.shape
+    half_height, half_width = (height + 1) // 2, (width + 1) // 2
+    luma_HW, end = _plane(values_KB, 0, scales_2K[0], height, width)
+    blue_YX, end = _plane(values_KB, end, scales_2K[1], half_height, half_width)
+    red_YX, end = _plane(values_KB, end, scales_2K[1], half_height, half_width)
+    add_Y3W = np.empty((half_height, 3, 2 * half_width), np.int16)
+    half_3X = np.empty((3, half_width + 2), np.int16)  # with both edges repeated
+    for y in range(half_height):
+        for x in range(half_width):  # + 8192.5 - 8192 rounds, because a positive number is cut off
+            u, v = _f4(32) * (_f4(blue_YX[y, x]) - _f4(128)), _f4(32) * (_f4(red_YX[y, x]) - _f4(128))
+            half_3X[0, x + 1] = _i2(_RED_V * v + _f4(8192.5)) - 8192
+            half_3X[1, x + 1] = _i2(_GREEN_U * u + _GREEN_V * v + _f4(8192.5)) - 8192
+            half_3X[2, x + 1] = _i2(_BLUE_U * u + _f4(8192.5)) - 8192
+        for c in range(3):
+            half_3X[c, 0], half_3X[c, -1] = half_3X[c, 1], half_3X[c, -2]
+            for x in range(half_width):
+                add_Y3W[y, c, 2 * x] = _i2(3 * half_3X[c, x + 1] + half_3X[c, x] + 2) >> 2
+                add_Y3W[y, c, 2 * x + 1] = _i2(3 * half_3X[c, x + 1] + half_3X[c, x + 2] + 2) >> 2
+    for y in range(height):
+        near_3W, far_3W = add_Y3W[y // 2], add_Y3W[min(max(y // 2 - 1 + 2 * (y % 2), 0), half_height - 1)]
+        out_X = out_HW3[y].reshape(-1)
+        for x in range(width):
+            for c in range(3):
+                level = _i2(luma_HW[y, x] + (_i2(3 * near_3W[c, x] + far_3W[c, x] + 64) >> 7))
+                out_X[3 * x + c] = min(max(level, _i2(0)), _i2(255))
 
 
-def blocks_of(height: int, width: int) -> tuple[int, int]:
-    """Blocks of the luma plane, and of each chroma plane."""
-    return -(-height // 8) * -(-width // 8), -(-height // 16) * -(-width // 16)
+@_kernel
+def _plane(
+    values_KB: np.ndarray, first: int, scale_K: np.ndarray, height: int, width: int
+) -> tuple[np.ndarray, int]:
+    """The ``uint8`` plane whose blocks begin at ``first``, padded to whole blocks, and where they end."""
+    down, across = (height + 7) // 8, (width + 7) // 8
+    end, unscaled_8 = first + down * across, np.ones(8, np.float32)
+    blocks_KB = np.ascontiguousarray(values_KB[:, first:end])
+    for b in range(1, down * across):  # frequency 0 is stored as differences
+        blocks_KB[0, b] += blocks_KB[0, b - 1]
+    for u in range(8):
+        _transform(blocks_KB[u:], 8, scale_K[u::8])
+    for y in range(8):
+        _transform(blocks_KB[8 * y :], 1, unscaled_8)
+    pixels_KB = np.minimum(np.maximum(blocks_KB + _f4(128.5), _f4(0)), _f4(255)).astype(np.uint8)
+    plane = np.empty((down, 8, across, 8), np.uint8)
+    for row, y in np.ndindex(down, 8):
+        for column in range(across):
+            for x in range(8):
+                plane[row, y, column, x] = pixels_KB[8 * y + x, row * across + column]
+    return plane.reshape(8 * down, -1), end
 
 
-def transform(frame_HW3: np.ndarray, quality: int) -> np.ndarray:
-    """The coefficients of a ``uint8`` rgb frame, ``int32`` (64, blocks); ``quality`` is on JPEG's scale."""
-    import cv2
+@_kernel
+def _transform(lines_KB: np.ndarray, step: int, scale_8: np.ndarray) -> None:
+    """The inverse cosine transform of every block's values in eight rows, ``step`` apart, in place.
 
-    if frame_HW3.dtype != np.uint8 or frame_HW3.ndim != 3 or frame_HW3.shape[2] != 3:
-        raise ValueError(f"expected uint8 (H, W, 3), got {frame_HW3.dtype} {frame_HW3.shape}")
-    height, width = frame_HW3.shape[:2]
-    ycc_HW3 = cv2.transform(frame_HW3.astype(np.float32), _TO_YCC)
-    luma_step, chroma_step = quantisation(quality)
-    planes = [_coefficients(ycc_HW3[..., 0] - 128, luma_step)]
-    even_HW3 = cv2.copyMakeBorder(ycc_HW3, 0, height % 2, 0, width % 2, cv2.BORDER_REPLICATE)
-    half = (even_HW3.shape[1] // 2, even_HW3.shape[0] // 2)
-    half_HW3 = cv2.resize(even_HW3, half, interpolation=cv2.INTER_AREA)
-    planes += [_coefficients(half_HW3[..., channel], chroma_step) for channel in (1, 2)]
-    return np.concatenate(planes, axis=1)
-
-
-def _coefficients(plane_HW: np.ndarray, step_K: np.ndarray) -> np.ndarray:
-    """Quantised coefficients of one plane, ``int32`` (64, blocks); the first row holds differences."""
-    import cv2
-
-    height, width = plane_HW.shape
-    padded = cv2.copyMakeBorder(plane_HW, 0, -height % 8, 0, -width % 8, cv2.BORDER_REPLICATE)
-    down, across = padded.shape[0] // 8, padded.shape[1] // 8
-    rows = (padded.reshape(-1, 8) @ _basis().T).reshape(down, 8, 8 * across)
-    transformed = (_basis() @ rows).reshape(down, 8, across, 8)  # block row, v, block column, u
-    exact_KB = transformed.transpose(1, 3, 0, 2).reshape(64, -1) / step_K[:, None]
-    values_KB: np.ndarray = np.rint(exact_KB).astype(np.int32)
-    values_KB[0] = np.diff(values_KB[0], prepend=0)
-    return values_KB
+    The sum over cosines is split into even and odd frequencies, which have the same values, and opposite
+    values, in the second half of the samples.
+    """
+    s0, s1, s2, s3, s4, s5, s6, s7 = scale_8
+    v0, v1, v2, v3 = lines_KB[0], lines_KB[step], lines_KB[2 * step], lines_KB[3 * step]
+    v4, v5, v6, v7 = lines_KB[4 * step], lines_KB[5 * step], lines_KB[6 * step], lines_KB[7 * step]
+    for b in range(len(v0)):
+        f0, f1, f2, f3 = v0[b] * s0, v1[b] * s1, v2[b] * s2, v3[b] * s3
+        f4, f5, f6, f7 = v4[b] * s4, v5[b] * s5, v6[b] * s6, v7[b] * s7
+        outer, inner = f2 * _C2 + f6 * _C6, f2 * _C6 - f6 * _C2
+        even0, even3 = f0 + f4 + outer, f0 + f4 - outer
+        even1, even2 = f0 - f4 + inner, f0 - f4 - inner
+        odd0 = _C1 * f1 + _C3 * f3 + _C5 * f5 + _C7 * f7
+        odd1 = _C3 * f1 - _C7 * f3 - _C1 * f5 - _C5 * f7
+        odd2 = _C5 * f1 - _C1 * f3 + _C7 * f5 + _C3 * f7
+        odd3 = _C7 * f1 - _C5 * f3 + _C3 * f5 - _C1 * f7
+        v0[b], v1[b], v2[b], v3[b] = even0 + odd0, even1 + odd1, even2 + odd2, even3 + odd3
+        v7[b], v6[b], v5[b], v4[b] = even0 - odd0, even1 - odd1, even2 - odd2, even3 - odd3

@@ -1,25 +1,22 @@
-"""Contents of a shard: names, types, the records for writing and reading, and the state of a source file.
+"""What a shard consists of: its rows and records, its file, and the user block that makes damage visible.
 
-``docs/shard_format.md`` is the specification. Frames and videos are defined here, the user block in
-:mod:`cocon.shards.header`, the limits in :mod:`cocon.shards.reader`, codecs in :mod:`cocon.shards.codecs`.
+``docs/shard_format.md`` is the specification; the codecs are in :mod:`cocon.shards.codecs`.
 """
-
-from __future__ import annotations
 
 import math
 import os
 import re
+import stat
+import struct
 import zlib
 from collections.abc import Sequence
-from dataclasses import Field, dataclass, field, fields
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Literal, NamedTuple
+from typing import Literal, NamedTuple, Self, get_type_hints
 
 import numpy as np
 
-_SHA256 = re.compile(r"[0-9a-fA-F]{64}")
-_LATEST = 2**63 - 1
-_SECOND, _ROUNDING = 1_000_000_000, 1_000  # ns
+from cocon.errors import ShardError
 
 FORMAT = "cocon-shard"
 VERSION = 3
@@ -29,14 +26,30 @@ READABLE = (2, 3)
 Codec = Literal["jpeg", "dct", "delta", "keypoints"]
 Status = Literal["ok", "repaired", "skipped"]
 
-NUMBERS = {"int": "<i8", "float": "<f8"}
-"""How columns of the video table are stored, by their type; all others are strings."""
-
 KEYPOINT_SHAPE = (17, 3)
 """Per person: 17 COCO keypoints x (x / source width, y / source height, score)."""
 
 PERSON_BYTES = 2 * math.prod(KEYPOINT_SHAPE)
 """A person's keypoints in half precision."""
+
+USER_BLOCK = 512
+"""Bytes before the HDF5 superblock, which HDF5 skips; see :class:`ShardHeader`."""
+
+_MAGIC, _HDF5 = b"CoConSh\n", b"\x89HDF\r\n\x1a\n"
+_FIELDS = struct.Struct("<8sIIQQQ")
+#: most bytes besides the frames; a larger file is no shard. One with 100,000 videos has a tenth of it
+_TABLES = 1 << 30
+_SHA256 = re.compile(r"[0-9a-fA-F]{64}")
+_LATEST, _SECOND, _ROUNDING = 2**63 - 1, 1_000_000_000, 1_000  # ns
+
+
+class DamagedShardError(ShardError):
+    """A damaged shard, which has to be made again."""
+
+    def __init__(
+        self, message: str, hint: str = "delete the file and run the workflow again; it makes the shard again"
+    ) -> None:
+        super().__init__(message, hint)
 
 
 class FileState(NamedTuple):
@@ -53,13 +66,13 @@ class FileState(NamedTuple):
     sha256: str = ""
 
     @classmethod
-    def of(cls, path: Path) -> FileState:
+    def of(cls, path: Path) -> Self:
         """The state of a file by its directory entry, without reading it; :data:`UNKNOWN` when it is
         missing."""
         try:
             state = os.stat(path)
         except OSError:
-            return UNKNOWN
+            return cls()
         return cls(state.st_size, min(state.st_mtime_ns, _LATEST))
 
     @property
@@ -67,7 +80,7 @@ class FileState(NamedTuple):
         """Whether there is a size and a time to compare."""
         return self.size != 0 or self.modified != 0
 
-    def contradicts(self, other: FileState) -> bool:
+    def contradicts(self, other: Self) -> bool:
         """Whether two descriptions contradict each other.
 
         If both have checksums, only these are compared. Otherwise size and time must agree; unknown values
@@ -77,23 +90,18 @@ class FileState(NamedTuple):
             return self.sha256 != other.sha256
         return self.known and other.known and not self.same_state(other)
 
-    def same_state(self, other: FileState) -> bool:
-        """Whether size and time are the same; see :func:`same_time`."""
-        return self.size == other.size and same_time(self.modified, other.modified)
+    def same_state(self, other: Self) -> bool:
+        """Whether size and time are the same.
+
+        Times are equal to the microsecond, since some file systems and unpackers round; or one has no
+        fraction of a second, as tar, zip and scp keep it, and the other is in that second.
+        """
+        ours, theirs = self.modified, other.modified
+        in_second = ours // _SECOND == theirs // _SECOND and 0 in (ours % _SECOND, theirs % _SECOND)
+        return self.size == other.size and (abs(ours - theirs) < _ROUNDING or in_second)
 
 
 UNKNOWN = FileState()
-
-
-def same_time(one: int, other: int) -> bool:
-    """Whether two times of a file, ns since 1970, are one: tar, zip and scp keep whole seconds only.
-
-    They are equal to the microsecond, since some file systems and unpackers round; or one has no fraction of
-    a second and the other is in that second.
-    """
-    if abs(one - other) < _ROUNDING:
-        return True
-    return one // _SECOND == other // _SECOND and (one % _SECOND == 0 or other % _SECOND == 0)
 
 
 def sha256_in(text: str | None) -> str:
@@ -106,7 +114,8 @@ class VideoInfo:
     """One row of a shard's video table.
 
     ``frames`` is 0 when the video was skipped. ``nobody`` counts the frames in which no person was found; -1:
-    the view does not show persons, or the count is not known.
+    the view does not show persons, or the count is not known. Older shards lack the columns that have a
+    default.
     """
 
     id: str
@@ -119,9 +128,9 @@ class VideoInfo:
     status: Status
     reason: str
     crc32: int
-    source_bytes: int = field(default=0, metadata={"since": 3})
-    source_modified: int = field(default=0, metadata={"since": 3})
-    source_sha256: str = field(default="", metadata={"since": 3})
+    source_bytes: int = 0
+    source_modified: int = 0
+    source_sha256: str = ""
     nobody: int = -1
 
     @property
@@ -135,13 +144,10 @@ class VideoInfo:
         return FileState(self.source_bytes, self.source_modified, self.source_sha256)
 
 
-def columns(version: int) -> list[Field[Any]]:
-    """The columns that every video table in a version of the format has; ``nobody`` may be added."""
-    return [
-        column
-        for column in fields(VideoInfo)
-        if column.metadata.get("since", 0) <= version and column.name != "nobody"
-    ]
+COLUMNS = {
+    name: {int: "<i8", float: "<f8"}.get(kind, "S") for name, kind in get_type_hints(VideoInfo).items()
+}
+"""How the columns of the video table are stored: as numbers, or as strings of fixed length."""
 
 
 @dataclass(frozen=True)
@@ -169,13 +175,6 @@ class VideoRecord:
         if (self.frames is None) == (self.keypoints is None):
             raise ValueError("a video has either frames or keypoints")
 
-    @property
-    def content(self) -> Sequence[bytes] | Sequence[np.ndarray]:
-        """The frames or the keypoints."""
-        content = self.frames if self.frames is not None else self.keypoints
-        assert content is not None
-        return content
-
 
 def shard_of(video_id: str, shards: int) -> int:
     """The shard that a video belongs to.
@@ -183,3 +182,114 @@ def shard_of(video_id: str, shards: int) -> int:
     It depends on the id alone, so that adding or removing a video changes one shard and no other.
     """
     return zlib.crc32(video_id.encode("utf-8", "surrogateescape")) % shards
+
+
+class ShardFile:
+    """An open shard, closed with its last user. Reads state their position: threads and forks may share it.
+
+    A file that is truncated, or gone on the server, raises an error; with a memory map it would be a signal.
+
+    Raises:
+        ShardError: it is missing or cannot be opened, is a folder, a pipe or a device, or has no longer the
+            ``identity`` (inode, size, time) that it had when it was first opened.
+    """
+
+    def __init__(self, path: Path, identity: tuple[int, ...] = ()) -> None:
+        self.path = path
+        try:
+            # A pipe would block without a writer; for files it changes nothing.
+            self._descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
+            state = os.fstat(self._descriptor)
+        except OSError as error:
+            if isinstance(error, FileNotFoundError) and not identity:
+                raise ShardError(f"there is no shard {path}", "run the extraction first") from error
+            raise ShardError(f"{path} cannot be opened ({error.strerror})") from error
+        self.size = state.st_size
+        self.identity = state.st_ino, state.st_size, state.st_mtime_ns
+        if identity and identity != self.identity:
+            raise ShardError(f"{path} was replaced after it was opened", "run the command again")
+        if not stat.S_ISREG(state.st_mode):
+            raise ShardError(f"{path} is {'a folder' if path.is_dir() else 'not a regular file'}")
+
+    def __del__(self) -> None:
+        if hasattr(self, "_descriptor"):
+            os.close(self._descriptor)
+
+    def read(self, size: int, position: int) -> bytes:
+        """The bytes from a position on; raises ShardError."""
+        try:
+            data = os.pread(self._descriptor, size, position)
+        except OSError as error:
+            raise ShardError(
+                f"{self.path} cannot be read ({error.strerror})",
+                "it may have been replaced, or the file server may be unavailable: run the command again",
+            ) from error
+        if len(data) < size:
+            raise ShardError(f"{self.path} was cut off while it was being read")
+        return data
+
+
+class ShardHeader(NamedTuple):
+    """The content of the user block.
+
+    It has the checksum of everything but the frames, which have their own. So HDF5 parses no byte that has
+    not been checked.
+
+    Attributes:
+        version: of the format.
+        crc32: of the whole file without ``frames/data`` and without this number itself.
+        file_size: bytes.
+        position: of ``frames/data``, from the beginning of the file.
+        size: bytes of ``frames/data``.
+    """
+
+    version: int
+    crc32: int
+    file_size: int
+    position: int
+    size: int
+
+    @classmethod
+    def read(cls, file: ShardFile) -> Self:
+        """Read and check the user block, and the checksum of everything but the frames.
+
+        Raises:
+            ShardError: the file cannot be read, is no shard, of an unknown version, truncated or damaged.
+        """
+        path, size = file.path, file.size
+        block = file.read(min(USER_BLOCK, size), 0)
+        versions = "version " + " or ".join(map(str, READABLE))
+        if not block.startswith(_MAGIC):
+            what = f"an HDF5 file, but not a shard of {versions}" if block[:8] == _HDF5 else "not a shard"
+            raise ShardError(
+                f"{path} is {what}",
+                "give shards only; if this is the place of one, delete the file and run the workflow again",
+            )
+        if len(block) < USER_BLOCK:
+            raise DamagedShardError(f"{path} is cut off")
+        header = cls(*_FIELDS.unpack_from(block)[1:])
+        if header.version not in READABLE:
+            raise ShardError(
+                f"{path} has format version {header.version}; this program reads {versions}",
+                "use the version of this program that wrote it, or extract it again",
+            )
+        if size != header.file_size:
+            raise DamagedShardError(f"{path} has {size} bytes instead of {header.file_size}")
+        if not USER_BLOCK <= header.position <= header.position + header.size <= size:
+            raise DamagedShardError(f"{path} is damaged: its frames lie outside of the file")
+        if size - header.size > _TABLES:
+            raise DamagedShardError(f"{path} is damaged: {size - header.size} of its bytes are not frames")
+        if header.checksum(file) != header.crc32:
+            raise DamagedShardError(f"{path} is damaged: the checksum of its tables is wrong")
+        return header
+
+    def checksum(self, file: ShardFile) -> int:
+        """CRC-32 of a file without its frames and without the place of this checksum in the user block."""
+        end, crc32 = self.position + self.size, 0
+        for begin, stop in ((0, 12), (16, self.position), (end, self.file_size)):
+            crc32 = zlib.crc32(file.read(stop - begin, begin), crc32)
+        return crc32
+
+    def to_bytes(self) -> bytes:
+        """The user block."""
+        return _FIELDS.pack(_MAGIC, *self).ljust(USER_BLOCK, b"\0")

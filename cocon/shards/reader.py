@@ -4,19 +4,16 @@ The checksum of the user block finds accidents. What a stranger may have written
 well: nothing outside the file is read, and no number takes more memory than the file justifies.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import math
 import zlib
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import replace
 from functools import cached_property, lru_cache
 from itertools import accumulate
 from pathlib import Path
-from typing import Any, get_args
+from typing import Any, Self, get_args
 
 import h5py
 import numpy as np
@@ -24,31 +21,28 @@ from xxhash import xxh64_intdigest
 
 from cocon.errors import ShardError
 from cocon.registry.views import VIEWS
-from cocon.shards.codecs import decode_into, render_heatmaps
+from cocon.shards.codecs import decode_into, render_heatmaps, with_nobody_counted
 from cocon.shards.format import (
+    COLUMNS,
     FORMAT,
     KEYPOINT_SHAPE,
-    NUMBERS,
     PERSON_BYTES,
     Codec,
+    DamagedShardError,
+    ShardFile,
+    ShardHeader,
     Status,
     VideoInfo,
-    columns,
 )
-from cocon.shards.header import DamagedShardError, ShardFile, ShardHeader
-from cocon.shards.nobody import count
 
 log = logging.getLogger(__name__)
 
 #: px; a Gaussian of this width covers any picture
 _LARGEST_SIGMA = 1 << 16
-
+#: pixels; a picture of 8K has half of that
+_LARGEST_PICTURE = 1 << 26
 #: a few open files per process, however many shards there are
 _opened = lru_cache(maxsize=128)(ShardFile)
-
-LARGEST_PICTURE = 1 << 26
-"""Pixels. A picture of 8K has half of that."""
-
 _UNREADABLE = (AttributeError, KeyError, MemoryError, OSError, RuntimeError, TypeError, ValueError)
 
 
@@ -85,30 +79,26 @@ class Shard:
             raise ValueError("its attributes do not match its version")
         if view not in VIEWS or codec not in get_args(Codec):
             raise ValueError(f"the view '{view}' or the codec '{codec}' is unknown")
-        data = _column(file, "frames/data", header)
-        if (data.dtype, data.shape) != (np.uint8, (header.size,)) or (
-            header.size and data.id.get_offset() != header.position
-        ):
+        data = _column(file, "frames/data", "u1", header)
+        if len(data) != header.size or (header.size and data.id.get_offset() != header.position):
             raise ValueError("frames/data differs from the user block")
         settings = json.loads(parameters)
         if not isinstance(settings, dict):
             raise ValueError("its parameters are not a mapping")
         rows = _rows(file, header)
-        offsets = _numbers(file, "frames/offsets", "<i8", header)
-        checksums = _numbers(file, "frames/xxh64", "<u8", header) if header.version > 2 else None
+        offsets = _column(file, "frames/offsets", "<i8", header)[:]
+        checksums = _column(file, "frames/xxh64", "<u8", header)[:] if header.version > 2 else None
         frames = sum(row.frames for row in rows)
         if len(offsets) != frames + 1 or (checksums is not None and len(checksums) != frames):
             raise ValueError("the offsets or checksums do not fit the frames")
         if offsets[0] != 0 or offsets[-1] != header.size or np.any(offsets[1:] < offsets[:-1]):
             raise ValueError("the offsets are not in order")
-        if "videos/nobody" in file:
-            empty = _numbers(file, "videos/nobody", "<i8", header).tolist()
-        else:  # written by 0.1.0 or 0.2.0
-            empty = count(view, codec, rows, offsets, checksums)
+        if "videos/nobody" not in file:  # written by 0.1.0 or 0.2.0
+            rows = with_nobody_counted(rows, view, codec, offsets, checksums)
         self.view: str = view
         self.codec: str = codec
         self.parameters: dict[str, Any] = settings
-        self.videos = {row.id: replace(row, nobody=number) for row, number in zip(rows, empty, strict=True)}
+        self.videos = {row.id: row for row in rows}
         self._first = dict(zip(self.videos, accumulate([0, *(row.frames for row in rows)]), strict=False))
         self._starts = offsets + header.position  # of each frame in the file, and the end of the last one
         self._checksums = checksums
@@ -121,45 +111,30 @@ class Shard:
             raise ShardError(f"video '{video_id}' was skipped: {info.reason}")
         return info
 
-    def stored(self, video_id: str, indices: Iterable[int]) -> Iterator[bytes]:
+    def stored(self, video_id: str, indices: Sequence[int] | np.ndarray) -> Iterator[bytes]:
         """The stored bytes of frames, verified; arguments and errors as in :meth:`read`."""
-        self._info(video_id)
-        yield from self._stored(_opened(self.path, self._identity), video_id, indices)
+        numbers = np.asarray(indices, np.int64).reshape(-1).tolist()
+        return self._stored(self._info(video_id), numbers, _opened(self.path, self._identity))
 
-    def all_stored(self) -> Iterator[tuple[VideoInfo, Iterator[bytes]]]:
-        """Each video with the stored bytes of its frames, verified.
-
-        The file is closed at the end: one that is open keeps its space on the disk when it is deleted.
-        """
-        file = ShardFile(self.path, self._identity)
-        for row in self.videos.values():
-            yield row, self._stored(file, row.id, range(row.frames))
-
-    def _stored(self, file: ShardFile, video_id: str, indices: Iterable[int]) -> Iterator[bytes]:
-        info, first = self.videos[video_id], self._first[video_id]
-        for number in indices:
+    def _stored(self, info: VideoInfo, numbers: Iterable[int], file: ShardFile) -> Iterator[bytes]:
+        first = self._first[info.id]
+        for number in numbers:
             if not 0 <= number < info.frames:
-                raise IndexError(f"video '{video_id}' has frames 0 to {info.frames - 1}, not {number}")
+                raise IndexError(f"video '{info.id}' has frames 0 to {info.frames - 1}, not {number}")
             begin, end = self._starts[first + number : first + number + 2].tolist()
             data = file.read(end - begin, begin)
             if self._checksums is not None and xxh64_intdigest(data) != self._checksums[first + number]:
-                raise self._damaged(video_id, f"frame {number}", "its checksum is wrong")
+                raise self._damaged(info.id, f"frame {number}", "its checksum is wrong")
             yield data
-
-    def _frames(self, video_id: str, indices: Sequence[int] | np.ndarray) -> list[bytes]:
-        return list(self.stored(video_id, np.asarray(indices, np.int64).reshape(-1).tolist()))
 
     def _points(self, video_id: str, indices: Sequence[int] | np.ndarray) -> tuple[np.ndarray, list[int]]:
         """The persons of all these frames, ``float32`` (N, 17, 3), and how many each frame has."""
         if self.codec != "keypoints":
             raise ShardError(f"{self.path} holds the view '{self.view}', which has no keypoints")
-        frames = self._frames(video_id, indices)
-        try:
-            points_NJ3 = np.frombuffer(b"".join(frames), "<f2").reshape(-1, *KEYPOINT_SHAPE)
-            if any(len(data) % PERSON_BYTES for data in frames):
-                raise ValueError("a part of a person")
-        except ValueError as error:
-            raise self._damaged(video_id, "a frame", error) from error
+        frames = list(self.stored(video_id, indices))
+        if any(len(data) % PERSON_BYTES for data in frames):
+            raise self._damaged(video_id, "a frame", "a part of a person")
+        points_NJ3 = np.frombuffer(b"".join(frames), "<f2").reshape(-1, *KEYPOINT_SHAPE)
         return points_NJ3.astype(np.float32), [len(data) // PERSON_BYTES for data in frames]
 
     def _damaged(self, video_id: str, which: str, reason: object) -> ShardError:
@@ -186,7 +161,7 @@ class Shard:
         if self.codec == "keypoints":
             points_NJ3, counts_T = self._points(video_id, indices)
             return render_heatmaps(points_NJ3, counts_T, info.height, info.width, self._sigma())
-        frames = self._frames(video_id, indices)
+        frames = list(self.stored(video_id, indices))
         frames_THWC = np.empty((len(frames), info.height, info.width, VIEWS[self.view].channels), np.uint8)
         try:
             decode_into(frames, frames_THWC)
@@ -232,7 +207,7 @@ class ShardSet:
     @classmethod
     def of_folder(
         cls, folder: Path, count: int | None = None, *, warn: Callable[[str], object] = log.warning
-    ) -> ShardSet:
+    ) -> Self:
         """The shards of a folder, for instance of ``results/demo/shards/rgb``.
 
         Args:
@@ -283,56 +258,48 @@ def verify(path: Path) -> list[VideoInfo]:
         ShardError: naming the first error.
     """
     shard = Shard(path)
-    for row, frames in shard.all_stored():
+    file = ShardFile(shard.path, shard._identity)  # not kept open: when deleted, it would keep its space
+    for row in shard.videos.values():
         crc32 = 0
-        for data in frames:
+        for data in shard._stored(row, range(row.frames), file):
             crc32 = zlib.crc32(data, crc32)
         if crc32 != row.crc32:
             raise DamagedShardError(f"{path}: the checksum of video '{row.id}' is wrong")
     return list(shard.videos.values())
 
 
-def _column(file: h5py.File, name: str, header: ShardHeader) -> h5py.Dataset:
-    """A list that is stored in one piece in the file itself; its content is not read."""
+def _column(file: h5py.File, name: str, type_: str, header: ShardHeader) -> h5py.Dataset:
+    """A list of a type that is stored in one piece in the file itself; its content is not read."""
     for part in accumulate(name.split("/"), "{}/{}".format):
         if not isinstance(file.get(part, getlink=True), h5py.HardLink):
             raise ValueError(f"{part} is not in this file")
     found = file[name]
     if not isinstance(found, h5py.Dataset) or found.ndim != 1:
         raise ValueError(f"{name} is not a list")
+    if (found.dtype.kind if type_ == "S" else found.dtype) != type_:
+        raise ValueError(f"{name} has another type than {type_}")
     if found.chunks or found.external or found.is_virtual or found.nbytes > header.file_size:
         raise ValueError(f"{name} is not stored in one piece in the file itself")
     return found
 
 
-def _numbers(file: h5py.File, name: str, type_: str, header: ShardHeader) -> np.ndarray:
-    found = _column(file, name, header)
-    if found.dtype != np.dtype(type_):
-        raise ValueError(f"{name} has another type than {type_}")
-    values: np.ndarray = found[:]
-    return values
-
-
 def _rows(file: h5py.File, header: ShardHeader) -> list[VideoInfo]:
     """The rows of the video table, in their order; raises ValueError for the first impossible one."""
-    table = []
-    for column in columns(header.version):
-        name = f"videos/{column.name}"
-        if type_ := NUMBERS.get(str(column.type)):
-            table.append(_numbers(file, name, type_, header).tolist())
-            continue
-        found = _column(file, name, header)
-        if found.dtype.kind != "S":
-            raise ValueError(f"{name} is not a list of strings of fixed length")
-        table.append([text.decode("utf-8", "surrogateescape") for text in found[:].tolist()])
-    rows = [VideoInfo(*row) for row in zip(*table, strict=True)]
+    table = {}
+    for name, type_ in COLUMNS.items():
+        if name == "id" or f"videos/{name}" in file:  # ids first: the group may be a link to another file
+            values = _column(file, f"videos/{name}", type_, header)[:].tolist()
+            table[name] = (
+                [text.decode("utf-8", "surrogateescape") for text in values] if type_ == "S" else values
+            )
+    rows = [VideoInfo(**dict(zip(table, row, strict=True))) for row in zip(*table.values(), strict=True)]
     repeated = [video_id for video_id, number in Counter(row.id for row in rows).items() if number > 1]
     if repeated:
         raise ValueError(f"the video '{repeated[0]}' is listed twice")
     for row in rows:
         if min(row.frames, row.source_height, row.source_width, row.source_bytes) < 0:
             raise ValueError(f"the row of video '{row.id}' has a negative number")
-        if row.usable and not (min(row.height, row.width) > 0 and row.height * row.width <= LARGEST_PICTURE):
+        if row.usable and not (min(row.height, row.width) > 0 and row.height * row.width <= _LARGEST_PICTURE):
             raise ValueError(f"video '{row.id}' has pictures of {row.height} x {row.width} px")
         if row.status not in get_args(Status) or not math.isfinite(row.fps):
             raise ValueError(f"the row of video '{row.id}' has an unknown status or rate")

@@ -8,24 +8,26 @@ import shutil
 import warnings
 import zlib
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict
 from operator import index
 from pathlib import Path
-from types import TracebackType
 from typing import Any, Self
 
 import numpy as np
 
+from cocon.config.differences import flat
+from cocon.config.schema import Extraction
 from cocon.errors import CoConError, ShardError
 from cocon.files import atomic_path, file_lock, fingerprint, no_room, read_json, write_json, write_text
-from cocon.shards.assemble import VideoSpool, copy_frames, read_index, seal, write_tables
+from cocon.shards.assemble import VideoSpool, assemble, read_index
 from cocon.shards.format import UNKNOWN, VERSION, Codec, FileState, VideoInfo, VideoRecord
-from cocon.shards.parameters import VERSIONS, essential
 from cocon.shards.reader import Shard, verify
 
 #: the reason of a row without a file
 MISSING = "file is missing"
+#: parameters that are versions of programs, not settings
+VERSIONS = ("opencv",)
 _ROWS = "rows"
 _DATA = "data"
 _SETTINGS = "settings.json"
@@ -46,7 +48,8 @@ class ShardWriter:
         view: name of the view.
         video_ids: all ids of the shard, in their final order.
         parameters: whatever produced the frames; stored as the attribute ``parameters`` (JSON).
-        codec: how frames are coded, see :data:`cocon.shards.format.Codec`.
+        codec: how frames are coded, see :data:`cocon.shards.format.Codec`. With ``dct`` new videos
+            are JPEG, and those that exist are reused in either codec.
         sources: the state of every video's file by id, stored with it, so that work from another version of a
             video is not reused; a missing entry means unknown. Programs for 0.1.0 give a list with size and
             time (ns) of every file, or anything else that identifies their state.
@@ -70,6 +73,7 @@ class ShardWriter:
         self.path = Path(path)
         self.view = view
         self.codec: Codec = codec
+        self._codecs: set[str] = {"dct", "jpeg"} if codec == "dct" else {codec}
         self.parameters = parameters
         self.video_ids = list(video_ids)
         states = _states(sources, video_ids)
@@ -95,12 +99,12 @@ class ShardWriter:
             self._rows = self._resume()
             self._take_over()
             self._entered = stack.pop_all()
+        if self.codec == "dct" and self.pending:
+            log.warning("%s: the codec dct is no longer written; new videos are stored as JPEG", self.path)
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        self._entered.__exit__(kind, error, trace)
+    def __exit__(self, *error: Any) -> None:
+        self._entered.__exit__(*error)
 
     @contextlib.contextmanager
     def _full_disk_is_said(self) -> Iterator[None]:
@@ -147,10 +151,11 @@ class ShardWriter:
         settings = self.work / _SETTINGS
         if not settings.exists():
             return self._renamed(rows)
-        return self._compared(json.loads(settings.read_text())) == self._compared(self._settings)
-
-    def _compared(self, settings: dict[str, Any]) -> str:
-        return fingerprint({**settings, "parameters": essential(self.view, settings["parameters"])})
+        theirs, ours = (
+            fingerprint(each | {"parameters": essential(self.view, each["parameters"])})
+            for each in (read_json(settings), self._settings)
+        )
+        return theirs == ours
 
     def _renamed(self, rows: Sequence[VideoInfo]) -> bool:
         """Take over a work folder of 0.2.0, which numbers the videos and has one key for all."""
@@ -175,10 +180,8 @@ class ShardWriter:
             return
         with contextlib.suppress(ShardError):
             old = Shard(place)
-            if (old.view, old.codec) != (self.view, self.codec):
-                return
-            ours, theirs = (essential(self.view, each.parameters) for each in (self, old))
-            if any(ours.get(key) != theirs.get(key) for key in {*ours, *theirs} - {*VERSIONS}):
+            different = differing(self.view, self.parameters, old.parameters) - {*VERSIONS}
+            if old.view != self.view or old.codec not in self._codecs or different:
                 return
             made = place.stat().st_mtime_ns
             for video_id in pending:
@@ -187,7 +190,10 @@ class ShardWriter:
                     continue
                 # Format 2 does not know its videos' files: they are right if they are older.
                 if row.source.same_state(source) if row.source.known else source.modified < made:
-                    self._store(row, old.stored(row.id, range(row.frames)), VideoSpool.append_stored)
+                    pictures = self.codec != "keypoints"
+                    self._store(
+                        row, old.stored(row.id, range(row.frames)) if pictures else old.keypoints(row.id)
+                    )
 
     @property
     def pending(self) -> list[str]:
@@ -203,25 +209,20 @@ class ShardWriter:
         Call :meth:`VideoSpool.append` for every frame and :meth:`VideoSpool.commit` at the end; without
         that, the video stays pending.
         """
-        return VideoSpool(
-            video_id, self._file(_DATA, video_id), self.codec, self._sources[video_id], self._keep
-        )
+        file = self._file(_DATA, video_id)
+        return VideoSpool(video_id, file, self._codecs, self._sources[video_id], self._keep)
 
     def add(self, record: VideoRecord) -> None:
         """Keep one finished video whose frames are in memory."""
-        if (record.keypoints is not None) != (self.codec == "keypoints"):
+        frames = record.keypoints if self.codec == "keypoints" else record.frames
+        if frames is None:
             raise ValueError(f"video '{record.id}' does not belong in a {self.codec} shard")
-        self._store(record, record.content, VideoSpool.append)
+        self._store(record, frames)
 
-    def _store(
-        self,
-        record: VideoRecord | VideoInfo,
-        frames: Iterable[Any],
-        append: Callable[[VideoSpool, Any], None],
-    ) -> None:
+    def _store(self, record: VideoRecord | VideoInfo, frames: Iterable[bytes | np.ndarray]) -> None:
         with self.video(record.id) as spool:
             for frame in frames:
-                append(spool, frame)
+                spool.append(frame)
             spool.commit(
                 height=record.height,
                 width=record.width,
@@ -259,17 +260,19 @@ class ShardWriter:
         """
         if self.pending:
             raise ShardError(f"{len(self.pending)} videos of {self.path} have not been extracted")
-        self._check_failures(max_failed_fraction, frozenset(known_missing))
+        videos = {self._rows[video_id]: self._file(_DATA, video_id) for video_id in self.video_ids}
+        self._check_failures(videos, max_failed_fraction, frozenset(known_missing))
         with self._full_disk_is_said(), atomic_path(self.path) as temporary:
-            self._assemble(temporary)
+            assemble(temporary, self.view, self.codec, self.parameters, videos)
             rows = verify(temporary)
         if self._remembers:
             remember(self.path)
         shutil.rmtree(self.work)
         return rows
 
-    def _check_failures(self, allowed: float, known_missing: frozenset[str]) -> None:
-        rows = [self._rows[video_id] for video_id in self.video_ids]
+    def _check_failures(
+        self, rows: Iterable[VideoInfo], allowed: float, known_missing: frozenset[str]
+    ) -> None:
         counted = [row for row in rows if not (row.id in known_missing and row.reason == MISSING)]
         skipped = [row for row in counted if not row.usable]
         if len(skipped) > allowed * len(counted):
@@ -282,27 +285,23 @@ class ShardWriter:
                 "repair or remove these videos, or raise max_failed_fraction",
             )
 
-    def _assemble(self, path: Path) -> None:
-        rows = [self._rows[video_id] for video_id in self.video_ids]
-        indices = {row.id: self._index(row) for row in rows if row.usable}
-        with path.open("wb") as file:
-            header = write_tables(file, self.view, self.codec, self.parameters, rows, list(indices.values()))
-            file.seek(header.position)
-            for video_id, index in indices.items():
-                row = self._rows[video_id]
-                if copy_frames(self._file(_DATA, row.id), int(index["length"].sum()), file) != row.crc32:
-                    raise self._lost(row)
-            seal(file, header)
 
-    def _index(self, row: VideoInfo) -> np.ndarray:
-        index = read_index(self._file(_DATA, row.id), row.frames)
-        if index is None:
-            raise self._lost(row)
-        return index
+def essential(view: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
+    """The parameters that differ from the defaults of the configuration, keys of sections joined by a point.
 
-    def _lost(self, row: VideoInfo) -> ShardError:
-        self._file(_ROWS, row.id).unlink(missing_ok=True)
-        return ShardError(f"the work on video '{row.id}' in {self.work} is damaged", "run the command again")
+    A key added by a later version of the program is at its default in shards without it.
+    """
+    section = getattr(Extraction(), view, None)
+    defaults = flat(section.model_dump(mode="json", by_alias=True)) if section else {}
+    return {
+        key: value for key, value in flat(parameters).items() if key not in defaults or defaults[key] != value
+    }
+
+
+def differing(view: str, ours: Mapping[str, Any], theirs: Mapping[str, Any]) -> set[str]:
+    """The :func:`essential` keys in which two sets of parameters of a view differ."""
+    ours, theirs = essential(view, ours), essential(view, theirs)
+    return {key for key in {*ours, *theirs} if ours.get(key) != theirs.get(key)}
 
 
 def _states(sources: Any, video_ids: Sequence[str]) -> Mapping[str, FileState]:

@@ -7,19 +7,8 @@ from pathlib import Path
 from typing import Any
 
 import h5py
-import numpy as np
 
-from cocon.shards.codecs import encode_as
 from cocon.shards.format import VERSION
-from tests.shards.written import write_shard
-
-PICTURES = np.random.default_rng(0).integers(0, 256, (3, 12, 16, 1), np.uint8)
-
-
-def write(path: Path) -> Path:
-    """A shard of masks: a and b of three frames, c skipped."""
-    frames = [encode_as("delta", picture, 0) for picture in PICTURES]
-    return write_shard(path, "mask", "delta", {"a": frames, "b": frames, "c": "broken"}, parameters={})
 
 
 def sealed(content: bytes) -> bytes:

@@ -24,7 +24,7 @@ def shards(tmp_path: Path) -> Path:
     mask[:, WIDTH // 2 :] = 255
     flow = np.full((HEIGHT, WIDTH, 2), (228, 128), np.uint8)
     pictures = {"rgb": np.full((HEIGHT, WIDTH, 3), 100, np.uint8), "flow": flow, "mask": mask}
-    codecs: dict[str, PictureCodec] = {"rgb": "dct", "flow": "delta", "mask": "delta"}
+    codecs: dict[str, PictureCodec] = {"rgb": "jpeg", "flow": "delta", "mask": "delta"}
     for view in ("rgb", "flow", "mask", "pose"):
         frame = PERSON if view == "pose" else encode_as(codecs[view], pictures[view], 95)
         videos = {"a b": [frame] * FRAMES, "c": "no frame can be decoded"}
@@ -56,7 +56,7 @@ def test_a_file_that_cannot_be_read_is_not_to_be_deleted(
             raise PermissionError(13, "Permission denied")
         return opening(path, flags)
 
-    monkeypatch.setattr("cocon.shards.header.os.open", refuse)
+    monkeypatch.setattr(os, "open", refuse)
     (shards / "rgb" / "folder.h5").mkdir()
     with h5py.File(shards / "rgb" / "features.h5", "w") as file:
         file["ids"] = [1]

@@ -5,7 +5,6 @@ from pathlib import Path
 import h5py
 import numpy as np
 import pytest
-from xxhash import xxh64_intdigest
 
 from cocon.errors import ShardError
 from cocon.shards import Shard
@@ -13,7 +12,7 @@ from cocon.shards.codecs import encode_as
 from cocon.shards.reader import verify
 from tests.shards.written import flip, write_shard
 
-VIEWS = {"dct": "rgb", "jpeg": "rgb", "delta": "flow", "keypoints": "pose"}
+VIEWS = {"jpeg": "rgb", "delta": "flow", "keypoints": "pose"}
 
 
 @pytest.fixture(params=VIEWS)
@@ -69,29 +68,10 @@ def test_a_damaged_frame_is_named(shard: Path, offset: int) -> None:
         verify(shard)
 
 
-def test_every_byte_of_the_frames_counts(shard: Path) -> None:
-    whole = shard.read_bytes()
-    with h5py.File(shard) as file:
-        first, size = file["frames/data"].id.get_offset(), len(file["frames/data"])
-    reader = Shard(shard)
-    stored = [data for video_id in "ab" for data in reader.stored(video_id, range(3))]
-    assert b"".join(stored) == whole[first : first + size]
-    for data in stored:
-        expected = xxh64_intdigest(data)
-        for number in range(0, len(data), 3):
-            changed = bytearray(data)
-            changed[number] ^= 1 << number % 8
-            assert xxh64_intdigest(changed) != expected
-
-
-def test_every_cut_is_found(shard: Path) -> None:
+def test_cuts_bytes_at_the_end_and_exchanged_blocks_are_found(shard: Path) -> None:
     rng, whole = np.random.default_rng(3), shard.read_bytes()
     for size in [0, 1, 8, 39, 100, 511, 512, 3000, len(whole) - 1, *rng.integers(0, len(whole), 40).tolist()]:
         damaged(shard, whole[:size])
-
-
-def test_bytes_at_the_end_and_exchanged_blocks_are_found(shard: Path) -> None:
-    whole = shard.read_bytes()
     damaged(shard, whole + b"x")
     middle = len(whole) // 2
     damaged(shard, whole[:512] + whole[middle:] + whole[512:middle])

@@ -13,9 +13,9 @@ import pytest
 
 from cocon.errors import ShardError
 from cocon.shards import Shard
-from cocon.shards.reader import LARGEST_PICTURE, verify
-from tests.shards.hostile import edit, replace, sealed, write
-from tests.shards.written import write_shard
+from cocon.shards.reader import verify
+from tests.shards.hostile import edit, replace, sealed
+from tests.shards.written import MASKS, write_shard
 
 
 def refused(path: Path) -> str:
@@ -29,7 +29,7 @@ def refused(path: Path) -> str:
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
-    return write(tmp_path / "0.h5")
+    return write_shard(tmp_path / "0.h5", "mask", "delta", {"a": MASKS[:3], "b": MASKS[:3], "c": "broken"})
 
 
 def test_the_editor_leaves_a_shard_whole(path: Path) -> None:
@@ -98,27 +98,8 @@ def attribute(name: str, value: Any) -> Callable[[h5py.File], None]:
     return lambda file: file.attrs.__setitem__(name, value)
 
 
-def group_for(name: str) -> Callable[[h5py.File], None]:
-    def change(file: h5py.File) -> None:
-        del file[name]
-        file.create_group(name)
-
-    return change
-
-
 def without(name: str) -> Callable[[h5py.File], None]:
     return lambda file: file.__delitem__(name)
-
-
-def unallocated(file: h5py.File) -> None:
-    """2^40 numbers that take no byte of the file."""
-    del file["videos/frames"]
-    file.create_dataset("videos/frames", (1 << 40,), np.int64)
-
-
-def huge_picture(file: h5py.File) -> None:
-    for side in ("height", "width"):
-        replace(f"videos/{side}", np.array([65535] * 3))(file)
 
 
 INT = np.int64
@@ -127,7 +108,7 @@ WRONG: dict[str, Callable[[h5py.File], Any]] = {
     "huge frames": replace("videos/frames", np.array([1 << 40, 3, 0], INT)),
     "frames whose sum overflows": replace("videos/frames", np.array([2**63 - 1, 2**63 - 1, 8], INT)),
     "huge height": replace("videos/height", np.array([1 << 40, 12, 0], INT)),
-    "huge picture": huge_picture,
+    "huge picture": replace("videos/width", np.array([1 << 23, 16, 0], INT)),
     "negative width": replace("videos/width", np.array([16, -16, 0], INT)),
     "no height": replace("videos/height", np.array([0, 12, 0], INT)),
     "negative source": replace("videos/source_bytes", np.array([-1, 0, 0], INT)),
@@ -145,12 +126,13 @@ WRONG: dict[str, Callable[[h5py.File], Any]] = {
     "too few offsets": replace("frames/offsets", np.array([0], INT)),
     "no offsets": replace("frames/offsets", np.array([], INT)),
     "too few checksums": replace("frames/xxh64", np.array([1], np.uint64)),
-    "group for a table": group_for("videos/id"),
+    "group for a table": lambda file: (file.pop("videos/id"), file.create_group("videos/id")),
     "table for a group": replace("videos", [1, 2, 3]),
     "no table": without("videos/id"),
+    "no column": without("videos/height"),
     "no frames": without("frames"),
     "frames of another type": replace("frames/data", np.zeros(8, np.int16)),
-    "table without content": unallocated,
+    "table without content": replace("videos/frames", None, shape=(1 << 40,), dtype=INT),
     "view as a number": attribute("view", 3),
     "view as a list": attribute("view", ["mask", "rgb"]),
     "unknown view": attribute("view", np.bytes_(b"depth")),
@@ -221,7 +203,3 @@ def test_random_changes(path: Path) -> None:
             outcomes.add("refused")
     assert outcomes == {"read", "refused"}
     assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before < 200_000, "kB"
-
-
-def test_limits_leave_room_for_what_the_extraction_makes() -> None:
-    assert LARGEST_PICTURE >= 7680 * 4320

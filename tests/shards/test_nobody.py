@@ -31,7 +31,7 @@ def test_the_shard_counts_frames_without_anybody(tmp_path: Path, view: str, cont
         assert file["videos/nobody"][:].tolist() == [0, 3]
     rows = Shard(path).videos.values()
     assert nobody.share(rows) == 0.75
-    edit(path, lambda file: file.__delitem__("videos/nobody"))  # as release 0.2.0 wrote it
+    edit(path, lambda file: file.pop("videos/nobody"))  # as release 0.2.0 wrote it
     assert list(Shard(path).videos.values()) == list(rows)
 
 

@@ -5,7 +5,6 @@ import zlib
 from pathlib import Path
 from typing import Any
 
-import cv2
 import h5py
 import numpy as np
 import pytest
@@ -13,59 +12,48 @@ from xxhash import xxh64_intdigest
 
 from cocon.shards import Shard
 from cocon.shards.codecs import encode_as
-from tests.shards.written import write_shard
-
-HEIGHT, WIDTH = 45, 70
+from tests.shards.written import MASKS, PICTURES, recorded, write_shard
 
 
-def snippets(repository: Path) -> dict[str, str]:
-    """By codec: the Python under its heading."""
-    text = (repository / "docs" / "shard_format.md").read_text()
-    parts = re.split(r"^### `(\w+)`$", text, flags=re.M)[1:]
-    found = dict(zip(parts[::2], parts[1::2], strict=True))
-    return {codec: re.search(r"```python\n(.*?)```", part, re.S).group(1) for codec, part in found.items()}  # type: ignore[union-attr]
+def snippet(repository: Path, codec: str) -> dict[str, Any]:
+    """Run the Python that reads a frame, then that under the codec's heading; returns their variables."""
+    text, names = (repository / "docs" / "shard_format.md").read_text(), {}
+    for heading in ("## Frames", f"### `{codec}`"):
+        exec(re.findall(rf"^{heading}$.*?```python\n(.*?)```", text, re.S | re.M)[0], names)
+    return names
 
 
-@pytest.mark.parametrize(("codec", "view"), [("delta", "flow"), ("dct", "rgb"), ("jpeg", "rgb")])
-def test_pictures(
-    repository: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, codec: str, view: str
-) -> None:
-    noise = np.random.default_rng(0).uniform(0, 255, (8, 9, 3 if view == "rgb" else 2)).astype(np.float32)
-    picture = cv2.resize(noise, (WIDTH, HEIGHT), interpolation=cv2.INTER_LINEAR).astype(np.uint8)
-    path = tmp_path / f"results/demo/shards/{view}/00000.h5"
-    write_shard(path, view, codec, {"a": [encode_as(codec, picture, 90)]}, (HEIGHT, WIDTH))
+@pytest.fixture
+def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(tmp_path)
-    names: dict[str, Any] = {}
-    exec(snippets(repository)[codec], names)
-    read = Shard(path).read("a", [0])[0]
-    assert names["picture"].shape == read.shape
-    # rounding may go the other way: before the sum in one, after it in the other
-    np.testing.assert_allclose(names["picture"].astype(int), read, atol=2 if codec == "dct" else 0)
-    if codec == "delta":
-        np.testing.assert_array_equal(read, picture)
+    return tmp_path / "00000.h5"
 
 
-def test_keypoints(repository: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    persons = np.random.default_rng(0).uniform(0, 1, (2, 17, 3)).astype(np.float32)
-    path = tmp_path / "results/demo/shards/pose/00000.h5"
-    write_shard(path, "pose", "keypoints", {"a": [persons]}, (HEIGHT, WIDTH))
-    monkeypatch.chdir(tmp_path)
-    names: dict[str, Any] = {}
-    exec(snippets(repository)["keypoints"], names)
-    np.testing.assert_array_equal(names["persons"], Shard(path).keypoints("a")[0])
+@pytest.mark.parametrize(("codec", "view", "channels"), [("delta", "flow", 2), ("jpeg", "rgb", 3)])
+def test_pictures(repository: Path, path: Path, codec: Any, view: str, channels: int) -> None:
+    write_shard(path, view, codec, {"a": [encode_as(codec, np.dstack(PICTURES[:channels]), 90)]})
+    np.testing.assert_array_equal(snippet(repository, codec)["picture"], Shard(path).read("a", [0])[0])
 
 
-def test_user_block(tmp_path: Path) -> None:
+@pytest.mark.parametrize("video", ["1x1", "1x9", "9x1", "15x17", "16x16", "45x70", "90x121", "squares"])
+def test_dct(repository: Path, path: Path, video: str) -> None:
+    """The specification is the decoder's slow twin: they differ by the rounding of colours."""
+    old = Shard(recorded("dct", path.with_name("dct.h5")))
+    picture = old.read(video, [0])[0]
+    write_shard(path, "rgb", "dct", {"a": list(old.stored(video, [0]))}, picture.shape[:2])
+    off = np.abs(snippet(repository, "dct")["picture"].astype(int) - picture)
+    assert off.mean() < 0.1
+    assert off.max() <= 1
+
+
+def test_keypoints(repository: Path, path: Path) -> None:
+    write_shard(path, "pose", "keypoints", {"a": [np.random.default_rng(0).uniform(0, 1, (2, 17, 3))]})
+    np.testing.assert_array_equal(snippet(repository, "keypoints")["persons"], Shard(path).keypoints("a")[0])
+
+
+def test_user_block(path: Path) -> None:
     """Read by the table of the specification: the place of the frames, and the checksum of all the rest."""
-    path = tmp_path / "0.h5"
-    write_shard(
-        path,
-        "mask",
-        "delta",
-        {"a": [encode_as("delta", np.zeros((HEIGHT, WIDTH, 1), np.uint8), 0)]},
-        (HEIGHT, WIDTH),
-    )
-    content = path.read_bytes()
+    content = write_shard(path, "mask", "delta", {"a": MASKS[:1]}).read_bytes()
     size, position, of_data = np.frombuffer(content, "<u8", 3, 16).tolist()
     version, crc = np.frombuffer(content, "<u4", 2, 8).tolist()
     assert content[:8] == b"CoConSh\n"
@@ -81,5 +69,5 @@ def test_user_block(tmp_path: Path) -> None:
         assert file["frames/xxh64"][0] == xxh64_intdigest(data[:].tobytes())
         for name, text in {"format": b"cocon-shard", "view": b"mask", "codec": b"delta"}.items():
             assert file.attrs[name] == text
-        assert file.attrs["version"] == 3
+        assert (file.attrs["version"], file["videos/id"][0], file["videos/frames"][0]) == (3, b"a", 1)
         assert file["videos/crc32"][0] == zlib.crc32(data[:].tobytes())

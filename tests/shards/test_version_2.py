@@ -3,7 +3,6 @@
 Masks of 6 x 8 px: three frames of walk/a, one of a video whose name is no UTF-8, and one without a file.
 """
 
-import gzip
 import pickle
 from pathlib import Path
 
@@ -15,16 +14,14 @@ from cocon.errors import ShardError
 from cocon.shards import Shard, ShardSet
 from cocon.shards.format import UNKNOWN
 from cocon.shards.reader import verify
-from tests.shards.written import flip
+from tests.shards.written import flip, recorded
 
 PICTURES = (np.arange(3 * 6 * 8) * 5 % 256).astype(np.uint8).reshape(3, 6, 8, 1)
 
 
 @pytest.fixture
 def shard(tmp_path: Path) -> Path:
-    path = tmp_path / "00000.h5"
-    path.write_bytes(gzip.decompress((Path(__file__).parent / "version_2.h5.gz").read_bytes()))
-    return path
+    return recorded("version_2", tmp_path / "00000.h5")
 
 
 def test_it_is_read(shard: Path) -> None:

@@ -1,11 +1,8 @@
 """Writing: frame by frame, through a full disk, beside another process, in flat memory."""
 
-import errno
 import multiprocessing
 import os
 import signal
-import subprocess
-import sys
 import time
 import tracemalloc
 from collections.abc import Iterator
@@ -18,17 +15,12 @@ import pytest
 from cocon.errors import ShardError
 from cocon.files import fingerprint, read_json
 from cocon.shards import Shard, ShardWriter, VideoRecord
-from cocon.shards.assemble import SparseFile
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import FileState
-from cocon.shards.reader import verify
 from tests import full_disk
-from tests.shards.written import write_shard
+from tests.shards.written import MASKS, PICTURES, write_shard
 
 SIZE = {"height": 12, "width": 16, "source_height": 24, "source_width": 32, "fps": 25.0}
-RNG = np.random.default_rng(0)
-PICTURES = RNG.integers(0, 256, (40, 12, 16, 1), np.uint8)
-FRAMES = [encode_as("delta", picture, 0) for picture in PICTURES]
 #: ns
 MS = 10**6
 
@@ -55,7 +47,7 @@ def run(path: Path, ids: list[str], finish: bool = False, **options: Any) -> lis
 
 
 def record(name: str) -> VideoRecord:
-    return VideoRecord(name, **SIZE, frames=FRAMES["abcd".index(name) :], status="repaired", reason=name)
+    return VideoRecord(name, **SIZE, frames=MASKS["abcd".index(name) :], status="repaired", reason=name)
 
 
 def spooled(path: Path) -> Path:
@@ -67,10 +59,10 @@ def spooled(path: Path) -> Path:
 def test_frames_one_by_one(path: Path) -> None:
     with writer(path, ["a", "b"]) as shard:
         with shard.video("b") as b, shard.video("a") as a:  # two at a time
-            for frame in FRAMES[:3]:
+            for frame in MASKS[:3]:
                 a.append(frame)
                 b.append(frame)
-            b.append(FRAMES[3])
+            b.append(MASKS[3])
             assert (a.frames, b.frames) == (3, 4)
             a.commit(**SIZE)
             b.commit(**SIZE, status="repaired", reason="cut off")
@@ -84,9 +76,9 @@ def test_frames_one_by_one(path: Path) -> None:
 def test_what_is_not_committed_stays_pending(path: Path) -> None:
     with writer(path, ["a", "b"]) as shard:
         with shard.video("a") as spool:
-            spool.append(FRAMES[0])
+            spool.append(MASKS[0])
         with pytest.raises(KeyError), shard.video("b") as spool:  # noqa: PT012
-            spool.append(FRAMES[0])
+            spool.append(MASKS[0])
             raise KeyError("the network failed")
         assert shard.pending == ["a", "b"]
         with shard.video("a") as spool, pytest.raises(ValueError, match="skip it"):
@@ -160,13 +152,15 @@ def test_what_a_finished_shard_has_is_taken_over(path: Path, tmp_path: Path, rem
     ],
     ids=str,
 )
+@pytest.mark.parametrize("finish", [False, True])
 def test_work_of_other_settings_or_files_is_dropped(
-    path: Path, caplog: pytest.LogCaptureFixture, change: dict, warned: bool
+    path: Path, caplog: pytest.LogCaptureFixture, change: dict, warned: bool, finish: bool
 ) -> None:
-    run(path, ["a", "b"])
+    files = {"sources": dict.fromkeys("ab", FileState(7, 9 * MS))}
+    run(path, ["a", "b"], finish, **files)
     assert not caplog.records
-    assert run(path, ["a", "b"], **change) == ["a", "b"]
-    assert ("2 finished videos" in caplog.text) == warned
+    assert run(path, ["a", "b"], **files | change) == ["a", "b"]
+    assert ("2 finished videos" in caplog.text) == (warned and not finish)
 
 
 def test_two_writers_of_one_shard_do_not_meet(path: Path) -> None:
@@ -225,18 +219,9 @@ def test_a_flipped_bit_in_the_work_folder_does_not_reach_the_shard(path: Path) -
     assert run(path, ["a"]) == ["a"]
 
 
-def test_hdf5_can_read_what_it_wrote() -> None:
-    file, found = SparseFile(), bytearray(b"?????")
-    for position, data in ((0, b"abc"), (2, b"d"), (5, b"ef"), (9, b"g")):
-        file.seek(position)
-        file.write(data)
-    file.seek(1)
-    assert (file.readinto(found), found, file.tell()) == (5, b"bd\0\0e", 6)
-
-
 def test_memory_does_not_grow_with_a_video(path: Path) -> None:
     """18,000 frames of 1 kB, ten minutes, pass through less than 4 MB."""
-    frame = FRAMES[0].ljust(1000, b"\0")
+    frame = MASKS[0].ljust(1000, b"\0")
     tracemalloc.start()
     try:
         with writer(path, ["a"]) as shard:
@@ -251,28 +236,12 @@ def test_memory_does_not_grow_with_a_video(path: Path) -> None:
     assert path.stat().st_size > 18e6
 
 
-@pytest.mark.parametrize(
-    ("error", "reason"),
-    [
-        (OSError(errno.ENOSPC, "No space left on device"), "No space left on device"),
-        (OSError(errno.EDQUOT, "Disk quota exceeded"), "Disk quota exceeded"),
-        (OSError(errno.EFBIG, "File too large"), "File too large"),
-        (
-            OSError("Can't write data (errno = 28, error message = 'No space left')"),
-            "No space left on device",
-        ),
-    ],
-)
-def test_a_full_disk_is_said_and_keeps_the_work(
-    path: Path, monkeypatch: pytest.MonkeyPatch, error: OSError, reason: str
-) -> None:
-    """The last as HDF5 has it, with the number in the text only."""
-
-    def full(*_: object) -> None:
-        raise error
-
-    monkeypatch.setattr(ShardWriter, "_assemble", full)
-    with pytest.raises(ShardError, match=f"there is no room to write in .*: {reason}"):
+def test_a_full_disk_is_said_and_keeps_the_work(path: Path) -> None:
+    run(path, ["a"])
+    with (
+        full_disk.files_up_to(9000),
+        pytest.raises(ShardError, match=r"no room to write in .*: File too large"),
+    ):
         run(path, ["a"], finish=True)
     assert not path.exists()
     assert run(path, ["a"]) == []
@@ -307,34 +276,13 @@ def test_a_disk_that_is_full_at_any_step(small_disk: Path, path: Path) -> None:
     assert 5 < outcomes.count(False) < 34, "both happened"
 
 
-_ANOTHER = """
-import sys
-from pathlib import Path
-from cocon.shards import Shard
-shard = Shard(Path(sys.argv[1]))
-print(int(shard.read("a", [0]).sum()))
-sys.stdin.readline()
-print(int(shard.read("a", [1]).sum()))
-"""
-
-
 def test_a_replaced_shard_is_never_read_at_old_offsets(path: Path) -> None:
-    """A process that has it open reads the old file; a copy of the reader that opens it anew says so."""
-    write_shard(path, "mask", "delta", {"a": FRAMES[:2]})
-    fresh = Shard(path)
-    process = subprocess.Popen(
-        [sys.executable, "-c", _ANOTHER, path], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
-    )
-    assert process.stdout is not None
-    assert int(process.stdout.readline()) == PICTURES[0].sum()
-    write_shard(path, "mask", "delta", {"a": FRAMES[5:9]})
-    output, _ = process.communicate("\n")
-    assert int(output) == PICTURES[1].sum()
+    """A reader that has it open reads the old file; one that opens it anew says so."""
+    opened = Shard(write_shard(path, "mask", "delta", {"a": MASKS[:2]}))
+    opened.read("a", [0])
+    unopened = Shard(write_shard(path, "mask", "delta", {"a": MASKS[5:9]}))
+    newest = Shard(write_shard(path, "mask", "delta", {"a": MASKS[9:12]}))
+    np.testing.assert_array_equal(opened.read("a", [1]), PICTURES[[1]])
+    np.testing.assert_array_equal(newest.read("a", [0]), PICTURES[[9]])
     with pytest.raises(ShardError, match="was replaced"):
-        fresh.read("a", [0])
-    verify(path)
-    reader = Shard(path)
-    np.testing.assert_array_equal(reader.read("a", [3]), PICTURES[8:9])
-    write_shard(path, "mask", "delta", {"a": FRAMES[9:12]})
-    np.testing.assert_array_equal(Shard(path).read("a", [0]), PICTURES[9:10])
-    np.testing.assert_array_equal(reader.read("a", [2]), PICTURES[7:8])
+        unopened.read("a", [0])

@@ -1,11 +1,17 @@
-"""Small shards, whole or with a flipped bit."""
+"""Small shards: written today or by an earlier release, whole or with a flipped bit."""
 
+import gzip
 from pathlib import Path
 from typing import Any
 
 import h5py
+import numpy as np
 
 from cocon.shards import Shard, ShardWriter, VideoRecord
+from cocon.shards.codecs import encode_as
+
+PICTURES = np.random.default_rng(0).integers(0, 256, (40, 12, 16, 1), np.uint8)
+MASKS = [encode_as("delta", picture, 0) for picture in PICTURES]
 
 
 def write_shard(
@@ -21,6 +27,13 @@ def write_shard(
             else:
                 writer.add(VideoRecord(video_id, *size, 2 * size[0], 2 * size[1], fps, **{kind: content}))
         assert writer.finish(max_failed_fraction=0.5) == list(Shard(path).videos.values())
+    return path
+
+
+def recorded(name: str, path: Path) -> Path:
+    """Unpack a shard that this program does not write any more."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(gzip.decompress(Path(__file__).with_name(f"{name}.h5.gz").read_bytes()))
     return path
 
 

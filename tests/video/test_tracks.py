@@ -1,7 +1,7 @@
 import numpy as np
 import pytest
 
-from cocon.shards.tracks import Tracks, overlaps
+from cocon.video.tracks import Tracks, overlaps
 
 
 def box(x, y=0.0, width=40.0, height=100.0):
