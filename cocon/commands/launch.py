@@ -6,10 +6,13 @@ is requeued.
 """
 
 import argparse
+import os
 import signal
 
 from cocon.errors import ConfigError
-from cocon.machine.launch import Layout, launch
+from cocon.machine import slurm
+from cocon.machine.gpu_lease import become, take
+from cocon.machine.process_group import run_together
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -23,7 +26,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> None:
-    """Run the command, and exit with its status."""
+    """Run the command, and exit with its status; outside of SLURM a single process is this one.
+
+    Every process receives the signals itself, a run has all the remaining time to save its state, and its
+    exit code 75 is passed on.
+    """
     for name in ("nodes", "processes", "threads"):
         if getattr(args, name) < 1:
             raise ConfigError(f"--{name} must be at least 1")
@@ -35,5 +42,18 @@ def run(args: argparse.Namespace) -> None:
         )
     # srun has its signals from SLURM, and time to pass them on; an exception here would kill it at once.
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    layout = Layout(args.nodes, args.processes, args.threads, gpu=args.gpus > 0)
-    raise SystemExit(launch(layout, args.command_line))
+    threads = max(1, args.threads // args.processes)
+    os.environ.update(OMP_NUM_THREADS=str(threads), LOCAL_WORLD_SIZE=str(args.processes))
+    if (job := os.environ.get("SLURM_JOB_ID")) is not None:
+        gpus = args.gpus // args.nodes
+        step = slurm.step(job, args.nodes, args.processes, threads, gpus, args.command_line)
+        raise SystemExit(slurm.run_step(job, step))
+    if args.nodes > 1:
+        raise ConfigError(
+            f"{args.nodes} nodes are requested, but this is not a SLURM job",
+            "run Snakemake with --workflow-profile profiles/slurm, or set nodes: 1 under jobs in config.yaml",
+        )
+    take(args.gpus)
+    if args.processes == 1:
+        become(args.command_line)
+    raise SystemExit(run_together(args.processes, args.command_line))

@@ -9,7 +9,7 @@ CUDA_VISIBLE_DEVICES, it chooses among those. In a SLURM job without GPUs, no de
 import argparse
 
 from cocon.errors import ConfigError
-from cocon.machine.gpu_lease import run_with_lease
+from cocon.machine.gpu_lease import become, take
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -24,4 +24,5 @@ def run(args: argparse.Namespace) -> None:
     """Replace this process by the command."""
     if args.gpus < 0:
         raise ConfigError("--gpus must be at least 0")
-    run_with_lease(args.gpus, args.command_line)
+    take(args.gpus)
+    become(args.command_line)

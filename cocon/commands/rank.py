@@ -5,8 +5,13 @@ by the command.
 """
 
 import argparse
+import os
 
-from cocon.machine.launch import run_as_rank
+from cocon.errors import CoConError
+from cocon.machine.gpu_lease import become, respect_scheduler
+
+#: SLURM's variable for each of torch.distributed's
+_NAMES = {"RANK": "SLURM_PROCID", "LOCAL_RANK": "SLURM_LOCALID", "WORLD_SIZE": "SLURM_STEP_NUM_TASKS"}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -18,4 +23,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Replace this process by the command."""
-    run_as_rank(args.gpus, args.command_line)
+    for ours, theirs in _NAMES.items():
+        if theirs not in os.environ:
+            raise CoConError(f"{theirs} is not set", "'cocon launch' starts this command, with srun")
+        os.environ[ours] = os.environ[theirs]
+    respect_scheduler(args.gpus)
+    become(args.command_line)

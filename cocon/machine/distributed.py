@@ -92,9 +92,7 @@ class _Sum(torch.autograd.Function):
     @staticmethod
     @once_differentiable
     def backward(ctx: Any, grad: Tensor) -> Tensor:
-        total = grad.contiguous().clone()
-        dist.all_reduce(total)
-        return total
+        return _Sum.forward(ctx, grad)
 
 
 class _Gather(torch.autograd.Function):

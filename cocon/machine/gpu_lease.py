@@ -57,15 +57,6 @@ def visible_devices(environment: Mapping[str, str] = os.environ) -> list[str]:
     return names[: names.index("-1")] if "-1" in names else [name for name in names if name]
 
 
-def lease_folder(environment: Mapping[str, str] = os.environ) -> Path:
-    """Where the lock files lie: shared by all users of a machine, but separate for every SLURM job.
-
-    SLURM may number the devices of every job from 0, so that equal names mean different devices.
-    """
-    job = environment.get("SLURM_JOB_ID", "")
-    return Path(tempfile.gettempdir()) / f"cocon-gpus{'-' if job else ''}{job}"
-
-
 def acquire(count: int, devices: Sequence[str], folder: Path) -> Lease:
     """Wait until ``count`` of the devices are free, and take them, all at once.
 
@@ -119,18 +110,6 @@ def _lock(path: Path, *, wait: bool) -> Lock | None:
     return lock
 
 
-def run_with_lease(count: int, command: Sequence[str]) -> None:
-    """Replace this process by ``command``, with ``count`` leased GPUs in CUDA_VISIBLE_DEVICES; never returns.
-
-    On a machine without a GPU the command runs unchanged.
-
-    Raises:
-        CoConError: there is no such command, or there are too few GPUs.
-    """
-    take(count)
-    become(command)
-
-
 def take(count: int) -> None:
     """Lease ``count`` GPUs for as long as this process or one that it starts has the locks open.
 
@@ -141,7 +120,10 @@ def take(count: int) -> None:
     """
     devices = respect_scheduler(count)
     if count and devices:
-        lease = acquire(count, devices, lease_folder())
+        # One folder for all users, but one per SLURM job: SLURM may number the devices of every job from 0.
+        job = os.environ.get("SLURM_JOB_ID")
+        name = f"cocon-gpus-{job}" if job else "cocon-gpus"
+        lease = acquire(count, devices, Path(tempfile.gettempdir(), name))
         for lock in lease.locks:
             os.set_inheritable(lock.descriptor, True)
         os.environ["CUDA_VISIBLE_DEVICES"] = ",".join(lease.devices)

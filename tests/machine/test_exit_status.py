@@ -6,6 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
+import torch
 
 from cocon.cli import main
 from cocon.errors import CoConError
@@ -40,6 +41,7 @@ def fails_with(error: BaseException) -> int:
             "'v/é.mp4' has letters that file names",
         ),
         (MemoryError(), "not enough memory"),
+        (torch.OutOfMemoryError("CUDA out of memory"), "not enough memory\n  hint: use smaller batches"),
         (RuntimeError("DefaultCPUAllocator: can't allocate memory"), "not enough memory"),
         (RuntimeError("inline_container.cc . unexpected pos 1 vs 0"), "a file cannot be written: No space"),
         (CoConError("\x1b[2Jfile\nis bad"), "\\x1b[2Jfile\nis bad"),
@@ -60,21 +62,13 @@ def test_a_bug_keeps_its_traceback(error: Exception) -> None:
 
 
 def test_a_traceback_is_shown_and_not_executed() -> None:
-    code = "import cocon.machine.exit_status as b; b.run(lambda: {}['\\x1b[2J\\udcff'], 'test')"
+    code = (
+        "import cocon.machine.exit_status as b\ndef bug(): raise ValueError('\\x1b\\udcff')\nb.run(bug, '')"
+    )
     result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)
     assert result.returncode == 1
     assert result.stderr.startswith("Traceback (most recent call last):\n")
-    assert result.stderr.splitlines()[-1] == r"KeyError: '\x1b[2J\udcff'"
-    code = "import cocon.machine.exit_status as b; b.run(lambda: exec('raise ValueError(chr(27))'), 'test')"
-    result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)
-    assert result.stderr.splitlines()[-1] == r"ValueError: \x1b"
-
-
-def test_memory_of_a_gpu(monkeypatch: pytest.MonkeyPatch) -> None:
-    torch = pytest.importorskip("torch")
-    told = explain(torch.OutOfMemoryError("CUDA out of memory"))
-    assert told is not None
-    assert told.hint.startswith("use smaller batches")
+    assert result.stderr.splitlines()[-1] == r"ValueError: \x1b\xff"
 
 
 def test_an_error_has_its_own_status_and_notes(capsys: pytest.CaptureFixture[str]) -> None:
@@ -185,7 +179,4 @@ def test_both_programs_document_every_status(capsys: pytest.CaptureFixture[str])
 def test_the_boundary_is_light() -> None:
     heavy = "[m for m in ('torch', 'h5py', 'numpy') if m in sys.modules]"
     code = f"import sys, cocon.machine.exit_status; print({heavy})"
-    result = subprocess.run(
-        [sys.executable, "-c", code], capture_output=True, text=True, check=True, cwd=ROOT
-    )
-    assert result.stdout.strip() == "[]"
+    assert subprocess.check_output([sys.executable, "-c", code], text=True, cwd=ROOT) == "[]\n"

@@ -6,11 +6,8 @@ import sys
 import time
 from pathlib import Path
 
-import pytest
-
-from cocon.errors import CoConError
 from cocon.machine import gpu_lease
-from cocon.machine.gpu_lease import acquire, lease_folder, visible_devices
+from cocon.machine.gpu_lease import acquire, visible_devices
 from cocon.machine.host import gpu_count
 
 #: notes its devices and when it had them, then works for a while
@@ -83,20 +80,6 @@ def test_without_a_gpu_or_for_none_the_command_runs_as_it_is(tmp_path):
     assert lease(tmp_path, *told, "0,1", gpus=0, devices="0,1").wait(30) == 0
 
 
-def test_more_devices_than_there_are_is_an_error_and_not_a_wait(tmp_path):
-    job = lease(tmp_path, "true", gpus=4)
-    assert job.wait(30) == 2
-    assert "4 GPUs are requested, 3 are visible" in job.stderr.read()
-    with pytest.raises(CoConError):
-        acquire(2, ["0"], tmp_path)
-
-
-def test_an_unknown_command_is_named(tmp_path):
-    job = lease(tmp_path, "no-such-command")
-    assert job.wait(30) == 2
-    assert "'no-such-command' cannot be run" in job.stderr.read()
-
-
 def test_devices_are_those_that_cuda_may_see():
     assert visible_devices({"CUDA_VISIBLE_DEVICES": "2, 0"}) == ["2", "0"]
     assert visible_devices({"CUDA_VISIBLE_DEVICES": "MIG-1,-1,3"}) == ["MIG-1"]
@@ -123,7 +106,6 @@ def test_jobs_of_a_cluster_do_not_share_names(tmp_path):
     assert first.stderr.readline() == "GPU 0\n"
     assert lease(tmp_path, "true", devices="0", SLURM_JOB_ID="8").wait(30) == 0
     first.kill()
-    assert lease_folder({"SLURM_JOB_ID": "7"}) != lease_folder({"SLURM_JOB_ID": "8"}) != lease_folder({})
 
 
 def test_devices_are_shared_by_all_users_whatever_the_umask(tmp_path):

@@ -5,9 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from cocon.errors import CoConError
-from cocon.machine.launch import Layout, rank_of, step
-
 # One write per process, for torchrun's children are unbuffered: print would let their words mix.
 SHOW = (
     "import os; names = 'RANK', 'WORLD_SIZE', 'OMP_NUM_THREADS'; "
@@ -36,41 +33,35 @@ def test_processes_of_one_machine_share_its_threads() -> None:
     assert sorted(done.stdout.splitlines()) == ["0 2 2", "1 2 2"]
 
 
-def test_several_nodes_need_a_cluster() -> None:
-    done = cocon("launch", "--nodes", "2", "--", "true")
-    assert done.returncode == 2
-    assert "2 nodes are requested, but this is not a SLURM job" in done.stderr
-    assert "--workflow-profile profiles/slurm" in done.stderr
-
-
-def test_fewer_gpus_than_processes() -> None:
-    done = cocon("launch", "--processes", "4", "--gpus", "1", "--", "true")
-    assert done.returncode == 2
-    assert "4 processes need 4 GPUs, but --gpus is 1" in done.stderr
-
-
 def test_a_process_each_has_a_gpu(tmp_path: Path) -> None:
     variables = {"CUDA_VISIBLE_DEVICES": "0,1,2", "TMPDIR": str(tmp_path)}
     command = ["--processes", "2", "--gpus", "2", "--", "sh", "-c", "echo $CUDA_VISIBLE_DEVICES"]
     assert cocon("launch", *command, **variables).stdout.split() == ["0,1"] * 2
 
 
-def test_a_job_step_has_a_process_per_gpu_and_meets_nowhere_if_alone() -> None:
-    line = step(Layout(threads=4, gpu=True), "7", ["true"])
-    assert {"--ntasks=1", "--cpus-per-task=4", "--nodes=1"} <= set(line)
-    assert line[-4:] == ["--gpus", "1", "--", "true"]
-
-
-def test_ranks() -> None:
-    slurm = {"SLURM_PROCID": "3", "SLURM_LOCALID": "1", "SLURM_STEP_NUM_TASKS": "4"}
-    assert rank_of(slurm) == {"RANK": "3", "LOCAL_RANK": "1", "WORLD_SIZE": "4"}
-    with pytest.raises(CoConError, match="SLURM_PROCID is not set"):
-        rank_of({})
-
-
 def test_a_slurm_job_without_gpus_sees_none() -> None:
     show = ["sh", "-c", 'echo "[$CUDA_VISIBLE_DEVICES]"']
     assert cocon("lease", "--gpus", "0", "--", *show, SLURM_JOB_ID="7").stdout == "[]\n"
-    refused = cocon("lease", "--gpus", "1", "--", *show, SLURM_JOB_ID="7")
-    assert refused.returncode == 2
-    assert "SLURM has assigned 0 to this job" in refused.stderr
+
+
+def test_a_process_of_a_slurm_step_has_its_rank() -> None:
+    step = {"SLURM_PROCID": "3", "SLURM_LOCALID": "1", "SLURM_STEP_NUM_TASKS": "4"}
+    assert cocon("rank", "--", "sh", "-c", "echo $RANK $LOCAL_RANK $WORLD_SIZE", **step).stdout == "3 1 4\n"
+
+
+@pytest.mark.parametrize(
+    ("line", "variables", "message"),
+    [
+        ("launch --nodes 2 -- true", {}, "2 nodes are requested, but this is not a SLURM job"),
+        ("launch --processes 4 --gpus 1 -- true", {}, "4 processes need 4 GPUs, but --gpus is 1"),
+        ("launch --processes 2 -- no-such", {}, "cocon launch: 'no-such' cannot be run: No such file"),
+        ("lease -- no-such", {"CUDA_VISIBLE_DEVICES": ""}, "'no-such' cannot be run"),
+        ("lease --gpus 4 -- true", {"CUDA_VISIBLE_DEVICES": "0,1,2"}, "4 GPUs are requested, 3 are visible"),
+        ("lease -- true", {"SLURM_JOB_ID": "7"}, "SLURM has assigned 0 to this job"),
+        ("rank -- true", {}, "SLURM_PROCID is not set"),
+    ],
+)
+def test_mistakes_are_explained(line: str, variables: dict[str, str], message: str) -> None:
+    done = cocon(*line.split(), **variables)
+    assert done.returncode == 2
+    assert message in done.stderr

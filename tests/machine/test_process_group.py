@@ -1,6 +1,5 @@
 """The processes of one machine, started, signalled and ended as one; tests/training has real trainings."""
 
-import os
 import signal
 import subprocess
 import sys
@@ -103,11 +102,3 @@ def test_nobody_outlives_a_launcher_that_is_killed() -> None:
     process.kill()
     process.communicate(timeout=30)
     assert_they_end(numbers)
-
-
-def test_a_command_that_does_not_exist() -> None:
-    line = [sys.executable, "-m", "cocon", "launch", "--processes", "2", "--", "no-such-command"]
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("SLURM_")}
-    done = subprocess.run(line, env=environment, capture_output=True, text=True, timeout=60)
-    assert done.returncode == 2
-    assert done.stderr == "cocon launch: 'no-such-command' cannot be run: No such file or directory\n"

@@ -6,6 +6,15 @@ import pytest
 
 from cocon.errors import CoConError
 from cocon.machine.slurm import ask, cancel_orphans
+from tests.machine.test_launch import cocon
+
+
+def pretend(folder: Path, monkeypatch: pytest.MonkeyPatch, **commands: str) -> None:
+    """Put programs of these names on the path, each a line for the shell."""
+    for name, command in commands.items():
+        (folder / name).write_text(f"#!/bin/sh\n{command}\n")
+        (folder / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(folder), prepend=":")
 
 
 def test_an_unknown_command_and_a_failing_one_are_named() -> None:
@@ -15,16 +24,9 @@ def test_an_unknown_command_and_a_failing_one_are_named() -> None:
         ask("ls", "/nowhere")
 
 
-def test_without_slurm_orphans_cannot_be_found(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(CoConError, match="there is no 'squeue'"):
-        cancel_orphans(tmp_path)
-
-
 def test_orphans_are_the_rules_of_this_folder(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    folder, programs = tmp_path / "with | a bar", tmp_path / "bin"
+    folder = tmp_path / "with | a bar"
     folder.mkdir()
-    programs.mkdir()
     (tmp_path / "link").symlink_to(folder, target_is_directory=True)
     queue = [
         f"1|rule_extract_wildcards_demo_rgb_00000|{folder}",
@@ -33,14 +35,22 @@ def test_orphans_are_the_rules_of_this_folder(monkeypatch: pytest.MonkeyPatch, t
         f"4_1|rule_probes|{folder}",
     ]
     (tmp_path / "queue").write_text("\n".join(queue))
-    commands = {
-        "squeue": f"cat {tmp_path}/queue",
-        "scancel": f"echo $* > {tmp_path}/cancelled; : > {tmp_path}/queue",
-    }
-    for name, command in commands.items():
-        (programs / name).write_text(f"#!/bin/sh\n{command}\n")
-        (programs / name).chmod(0o755)
-    monkeypatch.setenv("PATH", str(programs), prepend=":")
+    scancel = f"echo $* > {tmp_path}/cancelled; : > {tmp_path}/queue"
+    pretend(tmp_path, monkeypatch, squeue=f"cat {tmp_path}/queue", scancel=scancel)
     assert cancel_orphans(tmp_path / "link") == ["1", "4_1"]
     assert (tmp_path / "cancelled").read_text() == "1 4_1\n"
     assert cancel_orphans(folder) == []
+
+
+@pytest.mark.parametrize(("status", "state"), [(75, "RUNNING"), (75, "COMPLETING"), (1, "RUNNING")])
+def test_a_step_that_has_saved_its_state_requeues_its_job_unless_that_is_cancelled(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, status: int, state: str
+) -> None:
+    refuse = "echo disabled >&2; exit 1"
+    pretend(tmp_path, monkeypatch, srun=f"echo $*; exit {status}", squeue=f"echo {state}", scontrol=refuse)
+    done = cocon("launch", "-q", "--threads", "4", "--gpus", "1", "--", "true", SLURM_JOB_ID="7")
+    assert done.returncode == status
+    assert {"--ntasks=1", "--cpus-per-task=4", "--nodes=1"} <= set(done.stdout.split())
+    assert done.stdout.endswith(" -m cocon rank --quiet --gpus 1 -- true\n")
+    asked = "the job is not requeued: 'scontrol requeue 7' failed: disabled" in done.stderr
+    assert asked == ((status, state) == (75, "RUNNING"))

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from cocon.machine.workers import worker_pool
 from tests.machine.test_process_group import assert_they_end
 
 ROOT = Path(__file__).parents[2]
@@ -23,6 +22,8 @@ def sleep(folder):
     time.sleep(60)
 
 def command():
+    with worker_pool(1) as pool:
+        assert list(pool.map(abs, [-1, 2])) == [1, 2]
     with worker_pool(2) as pool:
         for finished in as_completed([pool.submit(sleep, sys.argv[1]) for _ in range(8)]):
             finished.result()
@@ -61,8 +62,3 @@ def test_workers_end_with_the_command(
     assert process.returncode == status
     assert told is None or error == told
     assert_they_end(pids)
-
-
-def test_results_come_back() -> None:
-    with worker_pool(1) as pool:
-        assert list(pool.map(abs, [-1, 2])) == [1, 2]
