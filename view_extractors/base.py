@@ -1,7 +1,7 @@
 """The interface of a backend: a network that several views can share, and an extractor per view."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass
 from pathlib import Path
@@ -15,7 +15,7 @@ from cocon.former_names import in_module
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import Codec
 from cocon.versions import extraction_version
-from cocon.video import VideoError
+from cocon.video import Instant, VideoError
 
 #: px; OpenCV maps pictures up to 32,766, and two channels of flow are one JPEG of at most 65,500
 MAX_SIDE = 32750
@@ -184,6 +184,20 @@ class Extractor(ABC):
 
 
 __getattr__ = in_module(__name__)
+
+
+def network_key(extractor: Extractor) -> tuple[type[SharedNetwork], BaseModel | None] | None:
+    """Extractors with the same key share a network."""
+    return (extractor.network, extractor.options) if extractor.network else None
+
+
+def work_of(
+    extractor: Extractor, batch: Sequence[Instant], found: Sequence[Any]
+) -> tuple[Callable[[Sequence[Any]], list[Any]], Sequence[Any]]:
+    """The method that processes a batch, and its argument: pairs, or what was ``found`` in the frames."""
+    if extractor.motion and batch[0].pair:
+        return extractor.process_pairs, [instant.pair for instant in batch]
+    return extractor.process, found
 
 
 @dataclass(frozen=True)

@@ -7,9 +7,10 @@ video says whether it is ok, repaired (what is missing) or skipped (why).
 import argparse
 import contextlib
 import importlib.util
-from collections.abc import Iterator, Sequence
+import math
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from pathlib import Path
-from typing import Any
 
 from pydantic import BaseModel
 
@@ -17,26 +18,19 @@ from cocon.config.schema import Extraction
 from cocon.errors import CoConError
 from cocon.files import output_file, write_json
 from cocon.machine.exit_status import run
+from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS, Backend
 from cocon.shards import shard_of
 from cocon.text.messages import Parser, of_command
 from cocon.text.terminal import aligned, say
 from cocon.versions import __version__
-from view_extractors.arguments import (
-    add_fps,
-    add_machine_arguments,
-    extractor_of,
-    from_manifest,
-    from_names,
-    resources_of,
-)
-from view_extractors.base import Output
+from view_extractors.base import Output, Resources
 from view_extractors.pipeline import estimate
 from view_extractors.pipeline.progress import ConsoleProgress
-from view_extractors.pipeline.run import extract
-from view_extractors.registry import default_backend, section_of, to_install
+from view_extractors.pipeline.run import extract, from_manifest, from_names
+from view_extractors.registry import default_backend, extractor_of, section_of, to_install
 from view_extractors.scoring import comparison
-from view_extractors.scoring.score import score, table
+from view_extractors.scoring.score import score
 
 _EXAMPLES = """examples:
   view-extractors flow my.mp4 --output flow.h5
@@ -62,45 +56,34 @@ def main(arguments: Sequence[str] | None = None) -> int:
     def command() -> None:
         options = _parser().parse_args(arguments)
         with of_command(options, f"view-extractors {__version__}", arguments):
+            for name in ("threads", "batch_size"):
+                if (number := getattr(options, name, None)) is not None and number < 1:
+                    raise CoConError(f"--{name.replace('_', '-')} must be at least 1")
             options.run(options)
 
     return run(command, "error", goes_on="the same command resumes after the finished videos")
 
 
 def _parser() -> argparse.ArgumentParser:
-    parser = _Parser(
-        "view-extractors", description=__doc__, epilog="\n".join([views_in_short(), "", _EXAMPLES, _EXIT])
-    )
+    keeping_lines = argparse.RawDescriptionHelpFormatter
+    epilog = "\n".join([_views_in_short(), "", _EXAMPLES, _EXIT])
+    parser = Parser("view-extractors", description=__doc__, epilog=epilog, formatter_class=keeping_lines)
     parser.add_argument("--version", action="version", version=f"view-extractors {__version__}")
-    commands = parser.add_subparsers(required=True, metavar="COMMAND", parser_class=_Parser)
+    commands = parser.add_subparsers(required=True, metavar="COMMAND")
+    add = partial(commands.add_parser, formatter_class=keeping_lines)
     for view in BACKENDS:
-        text, epilog = description(view), "\n".join([_SETTINGS, *_keys(section_of(view)), "", _EXIT])
-        _add_view(commands.add_parser(view, help=text, description=text, epilog=epilog), view)
-    estimate.add_arguments(commands.add_parser("estimate", help=estimate.HELP, description=estimate.__doc__))
-    backends = commands.add_parser("backends", help="list backends, and how to install the missing ones")
-    backends.set_defaults(run=_backends)
-    comparison.add_arguments(
-        commands.add_parser("compare", help=comparison.HELP, description=comparison.__doc__)
-    )
-    scoring = commands.add_parser("score", help="score shards against the truth of the demo")
-    scoring.add_argument("--shards", type=Path, required=True, help="folder with one folder per view")
-    scoring.add_argument(
-        "--shard-count",
-        type=int,
-        metavar="N",
-        help="number of shards per view: 00000.h5 and so on; default: all",
-    )
-    scoring.add_argument("--truth", type=Path, required=True, help="folder with one .npz file per video")
-    scoring.add_argument("--output", type=output_file, help="also write the figures to this JSON file")
-    scoring.set_defaults(run=_score)
+        text, epilog = _description(view), "\n".join([_SETTINGS, *_keys(section_of(view)), "", _EXIT])
+        _add_view(add(view, help=text, description=text, epilog=epilog), view)
+    estimating = add("estimate", help=estimate.HELP, description=estimate.__doc__)
+    estimate.add_arguments(estimating)
+    _add_fps(estimating)
+    _add_device(estimating.add_argument_group("machine").add_argument)
+    add("backends", help="list backends, and how to install the missing ones").set_defaults(run=_backends)
+    comparing = add("compare", help=comparison.HELP, description=comparison.__doc__)
+    comparison.add_arguments(comparing)
+    _add_device(comparing.add_argument_group("machine").add_argument)
+    _add_score(add("score", help="score shards against the truth of the demo"))
     return parser
-
-
-class _Parser(Parser):
-    """A parser that keeps the line breaks of descriptions and epilogs."""
-
-    def __init__(self, prog: str, **options: Any) -> None:
-        super().__init__(prog, formatter_class=argparse.RawDescriptionHelpFormatter, **options)
 
 
 def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
@@ -149,9 +132,44 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
         metavar=("VIEW", "JSON"),
         help="settings of a view given with --also",
     )
-    add_fps(parser)
+    _add_fps(parser)
     parser.add_argument("--brighten", action="store_true", help="amplify dark frames, for all views")
-    add_machine_arguments(parser)
+    machine = parser.add_argument_group("machine").add_argument
+    machine(
+        "--threads",
+        type=int,
+        default=available_cores(),
+        metavar="N",
+        help="CPU threads of the network; decoding and writing have their own threads, but with 1 the "
+        "stages take turns on one core, unless the network is on a GPU (default: all cores, %(default)s)",
+    )
+    _add_device(machine)
+
+
+def _add_fps(parser: argparse.ArgumentParser) -> None:
+    def rate(text: str) -> float:
+        if not 0 <= float(text) < math.inf:
+            raise ValueError(text)
+        return float(text)
+
+    about = "frames per second that are stored, the same ones in every view (default 0: all)"
+    parser.add_argument("--fps", type=rate, default=0.0, metavar="F", help=about)
+
+
+def _add_device(add: Callable[..., object]) -> None:
+    add(
+        "--device",
+        choices=("auto", "cpu", "cuda"),
+        default="auto",
+        help="device of the networks; auto (the default): a GPU if there is one",
+    )
+    add(
+        "--batch-size",
+        type=int,
+        metavar="B",
+        help="frames that a network processes at once (default: 64 on a GPU, else 16); fewer if frames are "
+        "large, and halved if the GPU's memory is too small",
+    )
 
 
 def _extract(options: argparse.Namespace) -> None:
@@ -162,19 +180,22 @@ def _extract(options: argparse.Namespace) -> None:
         )
     if not 0 <= options.shard < options.shards:
         raise CoConError(f"--shard {options.shard} is not one of {options.shards} (they count from 0)")
-    resources = resources_of(options)
-    videos = from_manifest(options.manifest) if options.manifest else from_names(options.videos)
+    rows = from_manifest(options.manifest) if options.manifest else {}
+    videos = from_names(options.videos) | {key: row.path for key, row in rows.items()}
+    was_there = {key: row.there for key, row in rows.items() if row.there is not None}
+    if 2 * sum(not there for there in was_there.values()) > len(rows):
+        was_there = {}  # most were missing: the manifest was made before the videos arrived
     outputs = _outputs(options)
     with contextlib.closing(ConsoleProgress()) as progress:
         extract(
             {key: path for key, path in videos.items() if shard_of(key, options.shards) == options.shard},
             outputs,
             max_failed_fraction=options.max_failed_fraction,
-            resources=resources,
+            resources=Resources(options.threads, options.device),
             batch_size=options.batch_size,
             progress=progress,
-            was_there=videos.was_there,
-            checksums=videos.checksums,
+            was_there=was_there,
+            checksums={key: row.source.sha256 for key, row in rows.items() if row.source.sha256},
             remember=options.remember,
             fps=options.fps,
             brighten=options.brighten,
@@ -195,19 +216,31 @@ def _outputs(options: argparse.Namespace) -> list[Output]:
     return [Output(extractor_of(view, settings.get(view, "{}")), path) for view, path in paths.items()]
 
 
+def _add_score(parser: argparse.ArgumentParser) -> None:
+    parser.set_defaults(run=_score)
+    add = parser.add_argument
+    add("--shards", type=Path, required=True, help="folder with one folder per view")
+    about = "number of shards per view: 00000.h5 and so on; default: all"
+    add("--shard-count", type=int, metavar="N", help=about)
+    add("--truth", type=Path, required=True, help="folder with one .npz file per video")
+    add("--output", type=output_file, help="also write the figures to this JSON file")
+
+
 def _score(options: argparse.Namespace) -> None:
+    """Print the figures, one line each; with ``--output`` write them as JSON."""
     figures = score(options.shards, options.truth, options.shard_count)
-    say(table(figures))
+    rows = [(view, name, f"{value:.4g}") for view, entry in figures.items() for name, value in entry.items()]
+    say(aligned(rows, left=2))
     if options.output:
         write_json(options.output, figures)
 
 
-def description(view: str) -> str:
+def _description(view: str) -> str:
     """What a view is: the first line of its settings' docstring in the schema."""
     return (section_of(view).__doc__ or "").partition("\n")[0]
 
 
-def views_in_short() -> str:
+def _views_in_short() -> str:
     """A line per view: its description and the names of its backends."""
     lines = ["views and their backends (*: default, -: not installed, see view-extractors backends):"]
     for view, backends in BACKENDS.items():
@@ -215,7 +248,7 @@ def views_in_short() -> str:
             f"{name}{'*' * (name == default_backend(view))}{'-' * bool(to_install(entry))}"
             for name, entry in backends.items()
         ]
-        lines += [f"  {view:<6} {description(view)}", f"  {'':<6} {', '.join(names)}"]
+        lines += [f"  {view:<6} {_description(view)}", f"  {'':<6} {', '.join(names)}"]
     return "\n".join(lines)
 
 

@@ -6,11 +6,13 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
 
+from cocon.config.load import parse_settings
 from cocon.config.schema import Extraction, ViewExtraction
 from cocon.errors import CoConError
 from cocon.installation import PKG_RESOURCES, how_to_install
 from cocon.registry.backends import BACKENDS, Backend
-from view_extractors.base import Extractor
+from view_extractors.base import Extractor, Resources
+from view_extractors.networks.devices import uses_gpu
 
 _ALSO_NEEDED = {"detectron2": ("model_zoo/model_zoo.py", "pkg_resources", PKG_RESOURCES)}
 """Package -> a file in it, a module that the file imports in some versions, and how to get the module."""
@@ -75,6 +77,19 @@ def extractor_class(view: str, backend: str | None = None) -> type[Extractor]:
     found: type[Extractor] = resolve_name(backends[backend].path)
     assert issubclass(found, Extractor)
     return found
+
+
+def extractor_of(view: str, settings: str) -> Extractor:
+    """The extractor of a view with the settings given on the command line."""
+    backends_of(view)  # raises an error for an unknown view
+    section = parse_settings(settings, section_of(view))
+    return extractor_class(view, getattr(section, "backend", None))(section)
+
+
+def on_gpu(extractor: Extractor, resources: Resources) -> bool:
+    """Whether an extractor's inference runs on a GPU."""
+    entry = BACKENDS.get(extractor.view, {}).get(extractor.backend)
+    return entry is not None and entry.may_use_gpu(resources.device) and uses_gpu(resources)
 
 
 def to_install(backend: Backend) -> str:

@@ -92,9 +92,7 @@ def test_second_process_on_one_output_keeps_out(folder):
 
 
 def test_two_processes_in_one_folder_do_not_meet(folder):
-    settings = ("--settings", "{short_side: 24}")
-    names = ("one.h5", "two.h5")
-    processes = [start(folder, "rgb", "videos", "--output", name, *settings) for name in names]
+    processes = [start(folder, "rgb", "videos", "--output", name) for name in ("one.h5", "two.h5")]
     for process in processes:
         _, error = process.communicate(timeout=60)
         assert process.returncode == 0, error

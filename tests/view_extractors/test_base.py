@@ -1,9 +1,8 @@
 import numpy as np
 import pytest
 
-from cocon.config.schema import RgbExtraction
 from cocon.video import VideoError
-from view_extractors.base import MAX_SIDE, Extractor, resize, scaled_size
+from view_extractors.base import MAX_SIDE, resize, scaled_size
 
 
 def test_sizes():
@@ -17,13 +16,3 @@ def test_sizes():
     assert resize(np.zeros((10, 20, 3), np.uint8), (5, 9)).shape == (5, 9, 3)
     checks = np.indices((8, 8)).sum(axis=0).astype(np.uint8) % 2 * 200
     assert (resize(checks, (4, 4)) == 100).all(), "shrinking averages areas"
-
-
-def test_results_that_are_stored_frames_already_stay_as_they_are():
-    class Plain(Extractor):
-        view, backend, section = "rgb", "plain", RgbExtraction
-
-        def process(self, batch):
-            return [b"frame"] * len(batch)
-
-    assert Plain(RgbExtraction()).store(b"frame") == b"frame"

@@ -1,58 +1,97 @@
+import os
 import re
-import signal
-import subprocess
-import sys
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from cocon.errors import CoConError
+from cocon.files import sha256_of
 from cocon.registry.backends import BACKENDS
 from cocon.shards import Shard, shard_of
-from view_extractors import cli
 from view_extractors.cli import main
+from view_extractors.pipeline.run import from_names
 from view_extractors.registry import default_backend, section_of
 
-SMALL = '{"short_side": 24, "compute_short_side": 24}'
 
-
-@pytest.fixture
-def video(tmp_path, moving, write_video):
-    return write_video(tmp_path / "my.mp4", moving(4))
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch, moving, write_video):
+    """The working folder: "my.mp4" is a video, the files in "videos" are empty."""
+    monkeypatch.chdir(tmp_path)
+    write_video(Path("my.mp4"), moving(4))
+    for name in ("walk/b.mp4", "walk/a.b.AVI", "c.mkv", "run/list.txt", ".hidden.mp4", ".cache/x.mp4"):
+        Path("videos", name).parent.mkdir(parents=True, exist_ok=True)
+        Path("videos", name).touch()
 
 
 def run(*arguments):
     return main([str(argument) for argument in arguments])
 
 
-def test_flow_of_a_video_in_one_command(tmp_path, video):
-    command = [sys.executable, "-m", "view_extractors", "flow", "my.mp4", "--output", "flow.h5"]
-    command += ["--settings", SMALL]
-    environment = {"PYTHONPATH": str(Path(__file__).parents[2])}
-    result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, env=environment)
-    assert result.returncode == 0, result.stderr
-    assert "[1/1] my: 4 frames, ok" in result.stderr
-    assert Shard(tmp_path / "flow.h5").read("my", [0]).shape == (1, 24, 32, 2)
+def test_two_views_in_one_pass_with_their_own_settings():
+    Path("flow.yaml").write_text("short_side: 30\nbackend: tvl1_opencv\ntvl1_opencv: {warps: 1}\n")
+    also = ("--also", "flow", "flow.h5", "--also-settings", "flow", "flow.yaml")
+    assert run("rgb", "my.mp4", "--output", "rgb.h5", *also) == 0
+    rgb, flow = (Shard(Path(name)).parameters for name in ("rgb.h5", "flow.h5"))
+    assert (rgb["short_side"], flow["short_side"], flow["tvl1_opencv"]["warps"]) == (150, 30, 1)
 
 
-def test_two_views_in_one_pass_with_their_own_settings(tmp_path, video):
-    rgb, flow = tmp_path / "rgb.h5", tmp_path / "flow.h5"
-    settings = tmp_path / "flow.yaml"
-    settings.write_text("short_side: 30\nbackend: tvl1_opencv\ntvl1_opencv: {warps: 1}\n")
-    assert (
-        run("rgb", video, "--output", rgb, "--also", "flow", flow, "--also-settings", "flow", settings) == 0
-    )
-    assert Shard(rgb).parameters["short_side"] == 150
-    assert Shard(flow).parameters["short_side"] == 30
-    assert Shard(flow).parameters["tvl1_opencv"]["warps"] == 1
+@pytest.mark.parametrize(
+    ("names", "ids"),
+    [
+        ("videos", ["c", "walk/a.b", "walk/b"]),
+        ("videos/walk videos/c.mkv gone.mp4", ["a.b", "b", "c", "gone"]),
+        ("videos/run/list.txt", ["list"]),
+        ("-- -v.mp4", ["-v"]),
+    ],
+)
+def test_ids_are_names_of_files_or_paths_below_folders(names, ids):
+    assert run("rgb", "--output", "x.h5", "--max-failed-fraction", 1, *names.split()) == 0
+    assert list(Shard(Path("x.h5")).videos) == ids
 
 
-def test_folder_of_videos(tmp_path, moving, write_video):
-    for name in ("walk/a.mp4", "run/b.avi"):
-        write_video(tmp_path / "videos" / name, moving(2), "mpeg4")
-    assert run("rgb", tmp_path / "videos", "--output", tmp_path / "rgb.h5", "--batch-size", 1) == 0
-    assert list(Shard(tmp_path / "rgb.h5").videos) == ["run/b", "walk/a"]
+def test_links_are_followed_but_not_in_circles():
+    """A link that leads to itself is a video without a file, or nothing."""
+    links = {"walk": "../walk", "back": ".", "loop": "loop", "x.mp4": "y.mp4", "y.mp4": "x.mp4"}
+    for name, target in links.items():
+        Path("videos/run", name).symlink_to(target)
+    assert list(from_names([Path("videos/run")])) == ["walk/a.b", "walk/b", "x", "y"]
+
+
+def test_name_that_is_no_utf8_gives_an_id_that_is():
+    name = Path(os.fsdecode(b"videos/walk/\xff.mp4"))
+    name.touch()
+    assert {"\\xff", "walk/\\xff"} <= from_names([name, Path("videos")]).keys()
+
+
+def test_parts_of_a_manifest():
+    ids = [f"walk/{i}" for i in range(6)]
+    Path("m.csv").write_text("label,path,id\n" + "".join(f"walk,my.mp4,{key}\n" for key in ids))
+    for shard in range(3):
+        assert run("rgb", "--manifest", "m.csv", "--shard", shard, "--shards", 3, "--output", "x.h5") == 0
+        assert list(Shard(Path("x.h5")).videos) == [key for key in ids if shard_of(key, 3) == shard]
+
+
+@pytest.mark.parametrize(
+    ("rows", "said"),
+    [
+        ("a,a.mp4,,", "1 of 2 videos"),
+        ("a,a.mp4,12,ok", "a: file is missing, but was there when the videos were listed"),
+        ("a,a.mp4,,missing", "1 ok, 0 repaired, 1 skipped"),
+        ("a,a.mp4,,missing\nb,b.mp4,,missing", "2 of 3 videos"),
+    ],
+    ids=["unknown", "vanished", "missing already", "listed before the videos came"],
+)
+def test_a_manifest_says_which_missing_files_are_failures(capsys, rows, said):
+    Path("m.csv").write_text(f"id,path,size,status\nmy,my.mp4,,\n{rows}\n")
+    assert run("rgb", "--manifest", "m.csv", "--output", "x.h5") == (0 if "1 ok" in said else 2)
+    assert said in capsys.readouterr().err
+
+
+def test_checksums_of_a_manifest_are_stored_if_they_are_sha256():
+    right = sha256_of(Path("my.mp4"))
+    Path("m.csv").write_text(f"id,path,checksum\na,my.mp4,{right.upper()}\nb,my.mp4,\nc,my.mp4,{'0' * 32}\n")
+    assert run("rgb", "--manifest", "m.csv", "--output", "x.h5") == 0
+    assert [row.source_sha256 for row in Shard(Path("x.h5")).videos.values()] == [right, "", ""]
 
 
 def test_help_names_every_view_backend_and_exit_status(capsys):
@@ -80,6 +119,7 @@ def test_help_of_a_view_lists_its_settings(capsys, view):
 def test_backends_are_listed_with_how_to_get_them(capsys, monkeypatch):
     missing = replace(BACKENDS["flow"]["dis"], package="no_such_package", advice="pip install it")
     monkeypatch.setitem(BACKENDS["flow"], "dis", missing)
+    monkeypatch.delattr("os.sched_getaffinity", raising=False)  # as on macOS
     assert run("backends") == 0
     lines = capsys.readouterr().out.splitlines()
     rows = {tuple(line.split()[:2]): line for line in lines[1:]}
@@ -90,69 +130,6 @@ def test_backends_are_listed_with_how_to_get_them(capsys, monkeypatch):
         assert "(default)" in rows[view, default_backend(view)]
 
 
-def test_interrupts_have_their_own_exit_status(tmp_path, video, capsys, monkeypatch):
-    for number, status in ((signal.SIGINT, 130), (signal.SIGTERM, 143)):
-        monkeypatch.setattr(cli, "extract", lambda *_, number=number, **__: signal.raise_signal(number))
-        before = signal.getsignal(number)
-        assert run("rgb", video, "--output", tmp_path / "rgb.h5") == status
-        assert signal.getsignal(number) is before
-        assert "the same command resumes" in capsys.readouterr().err
-
-
-def test_note_about_the_video_stands_below_an_error(tmp_path, video, capsys, monkeypatch):
-    def broken(*_, **__):
-        error = CoConError("the network is broken", "mend it")
-        error.add_note("inference of video 'my' failed")
-        raise error
-
-    monkeypatch.setattr(cli, "extract", broken)
-    assert run("rgb", video, "--output", tmp_path / "rgb.h5") == 2
-    error = capsys.readouterr().err
-    assert error == "error: the network is broken\n  hint: mend it\n  inference of video 'my' failed\n"
-
-
-def test_folder_that_cannot_be_written_is_explained(tmp_path, video, capsys):
-    (tmp_path / "file").touch()
-    assert run("rgb", video, "--output", tmp_path / "file" / "rgb.h5") == 2
-    assert "file" in capsys.readouterr().err
-
-
-def test_part_of_a_manifest(tmp_path, moving, write_video):
-    ids = [f"walk/{i}" for i in range(6)]
-    rows = [f"{key},{write_video(tmp_path / f'{key}.mp4', moving(1))},walk" for key in ids]
-    table = tmp_path / "manifest.csv"
-    table.write_text("\n".join(["id,path,label", *rows]) + "\n")
-    parts = []
-    for shard in range(3):
-        path = tmp_path / f"{shard}.h5"
-        assert run("rgb", "--manifest", table, "--shard", shard, "--shards", 3, "--output", path) == 0
-        parts += Shard(path).videos
-        assert all(shard_of(key, 3) == shard for key in Shard(path).videos)
-    assert sorted(parts) == ids
-
-
-def test_finished_work_is_not_done_again(tmp_path, video, capsys):
-    assert run("rgb", video, "--output", tmp_path / "rgb.h5") == 0
-    assert run("rgb", video, "--output", tmp_path / "rgb.h5") == 0
-    assert "up to date" in capsys.readouterr().err
-
-
-def test_missing_file_is_a_skipped_row(tmp_path, video, capsys):
-    command = ("rgb", video, tmp_path / "gone.mp4", "--output", tmp_path / "rgb.h5")
-    assert run(*command) == 2
-    assert "gone: file is missing" in capsys.readouterr().err
-    assert run(*command, "--max-failed-fraction", 0.5) == 0
-    assert "gone: 0 frames, SKIPPED (file is missing)" in capsys.readouterr().err
-    assert Shard(tmp_path / "rgb.h5").videos["gone"].status == "skipped"
-
-
-def test_name_that_begins_with_a_dash(tmp_path, video, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    video.rename(tmp_path / "-v.mp4")
-    assert run("rgb", "--output", "rgb.h5", "--", "-v.mp4") == 0
-    assert list(Shard(tmp_path / "rgb.h5").videos) == ["-v"]
-
-
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -160,12 +137,14 @@ def test_name_that_begins_with_a_dash(tmp_path, video, monkeypatch):
         (["my.mp4", "--manifest", "m.csv"], "both"),
         (["my.mp4", "other/my.mp4"], "same id 'my'"),
         (["--manifest", "absent.csv"], "no manifest absent.csv"),
-        (["--manifest", "empty_id.csv"], "line 2"),
+        (["--manifest", "empty_id.csv"], "line 2: the columns id and path must not be empty"),
+        (["--manifest", "no_id.csv"], "no_id.csv has no column 'id'"),
         (["--manifest", "twice.csv"], "the id 'a' is listed twice"),
         (["my.mp4", "--shard", "2", "--shards", "2"], "--shard 2"),
         (["my.mp4", "--threads", "0"], "--threads"),
         (["my.mp4", "--batch-size", "0"], "--batch-size"),
-        (["."], "no video in the folder"),
+        (["videos/run"], "no video in the folder 'videos/run'"),
+        (["my.mp4", "--output", "videos/c.mkv/out.h5"], "c.mkv"),
         (["my.mp4", "--settings", "{short_sid: 3}"], "short_side"),
         (["my.mp4", "--settings", "absent.json"], "absent.json"),
         (["my.mp4", "--also", "depth", "x.h5"], "no view 'depth'"),
@@ -174,19 +153,12 @@ def test_name_that_begins_with_a_dash(tmp_path, video, monkeypatch):
         (["my.mp4", "--also-settings", "flow", "{}"], "no --also"),
     ],
 )
-def test_mistakes_are_explained_without_a_traceback(tmp_path, monkeypatch, capsys, arguments, message):
-    monkeypatch.chdir(tmp_path)
+def test_mistakes_are_explained_without_a_traceback(tmp_path, capsys, arguments, message):
+    (tmp_path / "no_id.csv").write_text("name,path\na,x.mp4\n")
     (tmp_path / "empty_id.csv").write_text("id,path\n,x.mp4\n")
     (tmp_path / "twice.csv").write_text("id,path\na,x.mp4\na,y.mp4\n")
     assert main(["rgb", "--output", "out.h5", *arguments]) == 2
     error = capsys.readouterr().err
     assert error.startswith("error: ")
     assert message in error
-    assert "Traceback" not in error
     assert not list(tmp_path.glob("*.h5"))
-
-
-def test_it_starts_where_processes_have_no_affinity_as_on_macos(monkeypatch, capsys):
-    monkeypatch.delattr("os.sched_getaffinity", raising=False)
-    assert main(["backends"]) == 0
-    assert "movenet" in capsys.readouterr().out

@@ -16,25 +16,26 @@ from cocon.registry.backends import BACKENDS, Backend
 from cocon.registry.views import VIEWS
 from cocon.versions import EXTRACTION
 from cocon.workflow.extraction import backend_of, passes
-from view_extractors.base import Resources
-from view_extractors.pipeline import inference
+from view_extractors import registry
+from view_extractors.base import Resources, network_key
 from view_extractors.registry import default_backend, extractor_class, section_of
 
 ENTRIES = [entry for backends in BACKENDS.values() for entry in backends.values()]
 
 
-def test_every_view_has_an_extractor():
+def test_every_view_and_every_environment_has_an_entry(repository: Path):
     assert set(BACKENDS) == set(VIEWS)
+    files = {path.stem for path in (repository / "workflow" / "envs").glob("*.yml")}
+    assert files == {entry.environment for entry in ENTRIES} - {""}
 
 
 @pytest.mark.parametrize("entry", ENTRIES, ids=lambda entry: f"{entry.view}-{entry.name}")
-def test_every_entry_leads_to_a_class_that_says_the_same(entry: Backend, repository: Path):
+def test_every_entry_leads_to_a_class_that_says_the_same(entry: Backend):
     found = extractor_class(entry.view, entry.name)
     assert (found.view, found.backend) == (entry.view, entry.name)
     assert found.section is section_of(entry.view)
     assert found.section().short_side > 0
     assert f"{entry.view}/{entry.name}" in EXTRACTION
-    assert not entry.environment or (repository / "workflow" / "envs" / f"{entry.environment}.yml").is_file()
     assert not entry.package or bool(entry.advice) != (entry.package in EXTRA_OF), "one way to get it"
 
 
@@ -67,7 +68,7 @@ def test_jobs_extract_together_what_shares_a_network(mask: str, pose: str, chang
         {"extraction": {"mask": {"backend": mask}, "pose": {"backend": pose, **changes}}}
     )
     keys = [
-        inference.network_key(extractor_class(view, name)(getattr(recipe.extraction, view)))
+        network_key(extractor_class(view, name)(getattr(recipe.extraction, view)))
         for view, name in (("mask", mask), ("pose", pose))
     ]
     together = keys[0] is not None and keys[0] == keys[1]
@@ -84,11 +85,11 @@ def test_jobs_extract_together_what_shares_a_network(mask: str, pose: str, chang
     ],
 )
 def test_which_device_gives_a_backend_the_gpu(monkeypatch, view, backend, by_device):
-    monkeypatch.setattr(inference, "uses_gpu", lambda resources: True)
+    monkeypatch.setattr(registry, "uses_gpu", lambda resources: True)
     extractor = extractor_class(view, backend)(section_of(view)())
     for device, expected in by_device.items():
         assert BACKENDS[view][backend].may_use_gpu(device) == expected
-        assert inference.on_gpu(extractor, Resources(device=device)) == expected
+        assert registry.on_gpu(extractor, Resources(device=device)) == expected
 
 
 def test_an_interpreter_can_be_given_for_what_needs_a_package_or_a_gpu():
@@ -96,11 +97,6 @@ def test_an_interpreter_can_be_given_for_what_needs_a_package_or_a_gpu():
     assert set(get_args(names)) <= {entry.name for entry in ENTRIES}
     assert {"tvl1", "raft", "movenet", "blazepose", "detectron2", "mmpose"} <= set(get_args(names))
     assert not {"decode", "tvl1_opencv", "dis", "farneback"} & set(get_args(names))
-
-
-def test_every_environment_belongs_to_an_entry(repository: Path):
-    files = {path.stem for path in (repository / "workflow" / "envs").glob("*.yml")}
-    assert files == {entry.environment for entry in ENTRIES} - {""}
 
 
 def test_every_entry_is_documented(repository: Path):
@@ -117,12 +113,8 @@ def test_unknown_names_are_explained():
         extractor_class("flow", "magic")
 
 
-def test_neither_torch_nor_a_pose_network_is_loaded_for_flow():
+def test_neither_torch_nor_a_pose_network_is_loaded_for_flow(repository: Path):
     code = "import sys, view_extractors.cli, view_extractors.flow.tvl1_opencv; print(*sys.modules)"
-    root = Path(__file__).parents[2]
-    result = subprocess.run(
-        [sys.executable, "-c", code], cwd=root, capture_output=True, text=True, check=True
-    )
-    loaded = set(result.stdout.split())
+    loaded = set(subprocess.check_output([sys.executable, "-c", code], cwd=repository, text=True).split())
     assert "view_extractors.pipeline.run" in loaded
     assert not {"torch", "ai_edge_litert", "view_extractors.networks.blazepose"} & loaded

@@ -6,10 +6,13 @@ multiplication by the frames of a published data set, of a manifest, or by numbe
 
 import argparse
 import contextlib
+import copy
+import itertools
 import json
 import tempfile
-from collections.abc import Iterator, Sequence
-from dataclasses import asdict, replace
+import time
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import asdict, dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -24,22 +27,55 @@ from cocon.errors import CoConError
 from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS
 from cocon.text.terminal import aligned, duration, say
-from cocon.video import VideoError, open_video
+from cocon.video import Instant, VideoError, open_video
 from cocon.video.decoder import share_kept
-from view_extractors.arguments import (
-    add_fps,
-    add_machine_arguments,
-    extractor_of,
-    from_manifest,
-    resources_of,
-)
-from view_extractors.pipeline.costs import Cost, measure
+from view_extractors.base import Extractor, Pending, Resources, SharedNetwork, finished, network_key, work_of
+from view_extractors.pipeline.run import from_manifest
+from view_extractors.pipeline.stages import GPU_BATCH
+from view_extractors.registry import extractor_of, on_gpu
 
 HELP = "estimate hours and bytes of an extraction, from a short measurement on this machine"
 
 _SAMPLE_FRAMES = 120
 #: videos of a manifest that are opened to learn how long they are, and that are measured
 _OPENED, _MEASURED = 20, 3
+#: seconds that the measurement of one view may take, without its first batch
+_PATIENCE = 3.0
+#: frames at once, so that the slowest methods do not take much longer than that
+_CPU_BATCH = 4
+#: frames of a sample that are used
+_FRAMES = 240
+
+
+@dataclass(frozen=True)
+class Cost:
+    """What one frame of a view costs.
+
+    Attributes:
+        view: name of the view.
+        backend: its method.
+        on_gpu: whether inference runs on a GPU.
+        shares: the view whose pass decodes and infers for this one as well; empty: it has its own pass.
+        decode: seconds on one core.
+        inference: seconds on one core, or on one GPU.
+        write: seconds on one core: scaling and encoding.
+        bytes: that are stored.
+    """
+
+    view: str
+    backend: str
+    on_gpu: bool
+    shares: str
+    decode: float
+    inference: float
+    write: float
+    bytes: float
+
+    def seconds(self, cores: int, gpus: int) -> float:
+        """Per frame, when jobs of one thread keep all cores busy, and on GPUs one job each."""
+        if self.on_gpu:
+            return max((self.decode + self.write) / cores, self.inference / gpus)
+        return (self.decode + self.inference + self.write) / cores
 
 
 def published() -> dict[str, Extent]:
@@ -61,7 +97,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar=("VIEW", "JSON"),
         help="settings of a view",
     )
-    add_fps(parser)
     add("--json", action="store_true", help="print JSON instead of a table")
     what = parser.add_argument_group("videos").add_argument
     what("--dataset", choices=sorted(published()), help="a published data set")
@@ -91,7 +126,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="N",
         help="number of GPUs, if networks run on GPUs (default %(default)s)",
     )
-    add_machine_arguments(parser, threads=False)
 
 
 def run(options: argparse.Namespace) -> None:
@@ -104,11 +138,11 @@ def run(options: argparse.Namespace) -> None:
     if min(options.cores, options.gpus) < 1:
         raise CoConError("--cores and --gpus must be at least 1")
     amount, samples = _amount(options)
-    with contextlib.ExitStack() as stack:
+    with tempfile.TemporaryDirectory() as folder:
         if not samples:
-            folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-            samples = [write_sample(folder / "sample.mkv", _SAMPLE_FRAMES, amount.size, amount.codec)]
-        costs = measure(extractors, samples, resources_of(options), options.batch_size, options.fps)
+            samples = [write_sample(Path(folder, "sample.mkv"), _SAMPLE_FRAMES, amount.size, amount.codec)]
+        resources = Resources(device=options.device)
+        costs = measure(extractors, samples, resources, options.batch_size, options.fps)
     document = _document(options, amount, costs)
     say(json.dumps(document, indent=2) if options.json else _table(document))
 
@@ -137,7 +171,7 @@ def _amount(options: argparse.Namespace) -> tuple[Extent, list[Path]]:
 
 
 def _of_manifest(table: Path, fps: float) -> tuple[Extent, list[Path]]:
-    paths = list(from_manifest(table).values())
+    paths = [row.path for row in from_manifest(table).values()]
     frames: dict[Path, float] = {}
     size = (0, 0)
     for path in _spread(paths, _OPENED):
@@ -155,6 +189,86 @@ def _of_manifest(table: Path, fps: float) -> tuple[Extent, list[Path]]:
 def _spread(paths: Sequence[Path], count: int) -> list[Path]:
     """So many of the paths, at even distances."""
     return [paths[i] for i in np.linspace(0, len(paths) - 1, min(count, len(paths))).astype(int)]
+
+
+def measure(
+    extractors: Sequence[Extractor],
+    samples: Sequence[Path],
+    resources: Resources,
+    batch_size: int | None,
+    fps: float = 0.0,
+) -> list[Cost]:
+    """Decode, infer and encode frames of the samples, each extractor for a few seconds.
+
+    Costs are those of a stored frame, of which a second has at most ``fps``; 0: all are stored.
+
+    Raises:
+        VideoError: a sample cannot be decoded.
+        CoConError: a backend is not installed.
+    """
+    began = time.perf_counter()
+    videos = []
+    for path in samples:
+        with open_video(path) as video:
+            videos.append(list(itertools.islice(video.instants(fps, pairs=bool(fps)), _FRAMES)))
+    decode = (time.perf_counter() - began) / sum(map(len, videos))
+    networks: dict[Any, tuple[str, SharedNetwork]] = {}
+    costs = []
+    for extractor in extractors:
+        extractor.prepare(resources)
+        gpu, key = on_gpu(extractor, resources), network_key(extractor)
+        shares, network = networks.get(key, ("", None))
+        if key and network is None:
+            network = key[0](key[1], resources)
+            networks[key] = (extractor.view, network)
+        frames = (batch_size or GPU_BATCH) if gpu else min(batch_size or _CPU_BATCH, _CPU_BATCH)
+        _spent(extractor, network, [videos[0][:frames]], frames)  # the first batch may compile something
+        spent = _spent(extractor, network, videos, frames)
+        own_decode, infer = (0, 0) if shares else (decode, spent["infer"])
+        stages = own_decode, infer + spent["process"], spent["write"]
+        costs.append(Cost(extractor.view, extractor.backend, gpu, shares, *stages, spent["bytes"]))
+    return costs
+
+
+def _spent(
+    extractor: Extractor, network: SharedNetwork | None, videos: Sequence[list[Instant]], batch_size: int
+) -> dict[str, float]:
+    """Send batches through an extractor for a while; per frame, seconds of each step and stored bytes."""
+    total = dict.fromkeys(("frames", "infer", "process", "write", "bytes"), 0.0)
+
+    def timed(step: str, work: Callable[..., list[Any]], *arguments: Any) -> list[Any]:
+        began = time.perf_counter()
+        results = work(*arguments)
+        total[step] += time.perf_counter() - began
+        return results
+
+    def store(results: list[Any]) -> None:
+        stored = timed("write", list, map(extractor.store, results))
+        # Keypoints are stored as half-precision floats.
+        total["bytes"] += sum(len(data) if isinstance(data, bytes) else 2 * np.size(data) for data in stored)
+
+    end = time.perf_counter() + _PATIENCE
+    for instants in videos:
+        pending: list[Pending] = []
+        extractor = copy.copy(extractor)
+        extractor.start(*instants[0].frame.shape[:2])
+        if network:
+            network.start()
+        for first in range(0, len(instants), batch_size):
+            batch = instants[first : first + batch_size]
+            frames = [instant.frame for instant in batch]
+            found = timed("infer", network.infer, frames) if network else frames
+            results = timed("process", *work_of(extractor, batch, found))
+            pending += [result for result in results if isinstance(result, Pending)]
+            store([result for result in results if not isinstance(result, Pending)])
+            total["frames"] += len(batch)
+            if time.perf_counter() > end:
+                break
+        # Some backends do much of their work here, on buffered frames; a GPU has done it by then.
+        store(timed("process", finished, pending + timed("process", extractor.finish)))
+        if time.perf_counter() > end:
+            break
+    return {name: value / total["frames"] for name, value in total.items()}
 
 
 def _document(options: argparse.Namespace, amount: Extent, costs: Sequence[Cost]) -> dict[str, Any]:

@@ -119,8 +119,7 @@ class ConsoleProgress(Progress):
         self._videos = videos
         self._began = self._spoke = time.monotonic()
         if videos and has_bars():
-            self._bar = tqdm(unit=" frames", dynamic_ncols=True)
-            self._describe()
+            self._bar = tqdm(desc=f"0 of {videos} videos", unit=" frames", dynamic_ncols=True)
 
     def frames(self, count: int, expected: int) -> None:
         """Add a number of finished frames; the video's file declares ``expected`` frames, 0: no number."""
@@ -143,7 +142,8 @@ class ConsoleProgress(Progress):
         else:
             if reason:
                 self._log(f"{video_id}: {frames} frames, {status}", level)
-            self._describe()
+            self._bar.total = self.total_frames
+            self._bar.set_description(f"{self._done} of {self._videos} videos")
 
     def batches_halved(self, size: int) -> None:
         """The GPU's memory was too small."""
@@ -157,7 +157,13 @@ class ConsoleProgress(Progress):
         """All shards are written."""
         self.close()
         if summary.videos:
-            log.info(describe(summary))
+            seconds = max(summary.seconds, 1e-3)
+            shares = ", ".join(f"{name} {100 * busy / seconds:.0f} %" for name, busy in summary.busy.items())
+            log.info(
+                f"{summary.ok} ok, {summary.repaired} repaired, {summary.skipped} skipped; "
+                f"{summary.frames:,} frames in {duration(seconds)}, {summary.frames / seconds:.1f} frames/s\n"
+                f"at work: {shares} of the time; bottleneck: {summary.bottleneck}"
+            )
         for view, share in summary.nobody.items():
             if share is not None:
                 level = logging.WARNING if share > nobody.MANY else logging.INFO
@@ -180,11 +186,6 @@ class ConsoleProgress(Progress):
         left = max(0, self._videos - self._done - (current > 0))
         return round(self._finished_frames + current + left * mean)
 
-    def _describe(self) -> None:
-        if self._bar is not None:
-            self._bar.total = self.total_frames
-            self._bar.set_description(f"{self._done} of {self._videos} videos")
-
     def _line(self, text: str, level: int = logging.INFO) -> None:
         self._spoke = time.monotonic()
         seconds = max(self._spoke - self._began, 1e-3)
@@ -196,14 +197,3 @@ class ConsoleProgress(Progress):
     @staticmethod
     def _log(text: str, level: int = logging.INFO) -> None:
         log.log(level, "%s", printable(text))
-
-
-def describe(summary: Summary) -> str:
-    """The summary of a run, in two lines."""
-    seconds = max(summary.seconds, 1e-3)
-    shares = ", ".join(f"{stage} {100 * busy / seconds:.0f} %" for stage, busy in summary.busy.items())
-    return (
-        f"{summary.ok} ok, {summary.repaired} repaired, {summary.skipped} skipped; {summary.frames:,} frames "
-        f"in {duration(seconds)}, {summary.frames / seconds:.1f} frames/s\n"
-        f"at work: {shares} of the time; bottleneck: {summary.bottleneck}"
-    )

@@ -1,17 +1,17 @@
-"""One pass over videos that writes one shard per view and skips finished work."""
+"""One pass over videos, named or in a manifest, that writes one shard per view and skips finished work."""
 
 import contextlib
 import logging
 import os
-import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 import cv2
 
-from cocon.errors import ShardError
-from cocon.files import check_output, no_room, sha256_of
+from cocon.datasets.manifest import Video, read_manifest
+from cocon.errors import CoConError, ShardError
+from cocon.files import VIDEO_SUFFIXES, check_output, no_room, sha256_of, videos_below
 from cocon.shards import Shard, ShardWriter, nobody
 from cocon.shards.format import FileState
 from cocon.shards.parameters import essential
@@ -21,6 +21,52 @@ from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.stages import Stages
 
 log = logging.getLogger(__name__)
+
+
+def from_names(names: Sequence[Path]) -> dict[str, Path]:
+    """The paths of videos by id, from files and folders.
+
+    The id of a file is its name without the suffix; that of a file in a folder is its path from there,
+    without the suffix: ``walk/a`` for ``videos/walk/a.mp4``, when the folder is ``videos``.
+
+    Raises:
+        CoConError: two videos would have the same id, or a folder has none.
+    """
+    videos: dict[str, Path] = {}
+    for name in names:
+        if name.is_dir():
+            found = [(path.relative_to(name).with_suffix(""), path) for path in videos_below(name)]
+            if not found:
+                raise CoConError(
+                    f"there is no video in the folder '{name}'",
+                    f"a video's name ends in one of {' '.join(VIDEO_SUFFIXES)}",
+                )
+        else:
+            found = [(Path(name.stem), name)]
+        for short, path in found:
+            # A name that is not UTF-8 still gives an id that can be written as text.
+            video_id = os.fsencode(short.as_posix()).decode("utf-8", "backslashreplace")
+            if video_id in videos:
+                raise CoConError(
+                    f"'{videos[video_id]}' and '{path}' would have the same id '{video_id}'",
+                    "give a --manifest with the columns id and path",
+                )
+            videos[video_id] = path
+    return videos
+
+
+def from_manifest(table: Path) -> dict[str, Video]:
+    """The rows of a CSV table with the columns ``id`` and ``path``, by id.
+
+    Raises:
+        CoConError: the table is missing, is no such table, a cell is empty, or an id occurs twice.
+    """
+    rows: dict[str, Video] = {}
+    for row in read_manifest(table):
+        if row.id in rows:
+            raise CoConError(f"{table}: the id '{row.id}' is listed twice", "rename or delete one of the two")
+        rows[row.id] = row
+    return rows
 
 
 def extract(
@@ -73,21 +119,21 @@ def extract(
         OutputError: an output cannot be written; no video has been read.
     """
     resources, progress = resources or Resources(), progress or Progress()
+    was_there, checksums = was_there or {}, checksums or {}
     cv2.setNumThreads(resources.threads)
     wanted = []
     sources = {video_id: FileState.of(path) for video_id, path in videos.items()}
     decoding = {key: value for key, value in (("fps", fps), ("brighten", brighten)) if value}
     for output in outputs:
-        if _up_to_date(output, sources, checksums or {}, decoding):
+        if _up_to_date(output, sources, checksums, decoding):
             progress.up_to_date(output.path)
         else:
             check_output(output.path)
             wanted.append(output)
-    if wanted and checksums:
-        sources = {
-            video_id: _read(videos[video_id], checksums.get(video_id, ""), source)
-            for video_id, source in sources.items()
-        }
+    for video_id, source in sources.items():
+        if wanted and source.known and (listed := checksums.get(video_id)):
+            _check_content(videos[video_id], listed)
+            sources[video_id] = source._replace(sha256=listed)
     summary = Summary()
     writers: dict[ShardWriter, Extractor] = {}
     with contextlib.ExitStack() as stack, _full_disk_explained(writers):
@@ -105,12 +151,9 @@ def extract(
             log.debug("%s: %d of %d videos to do", output.path, len(writer.pending), len(sources))
             writers[writer] = output.extractor
         if any(writer.pending for writer in writers):
-            stages = Stages(writers, resources, batch_size, progress, summary, was_there or {}, fps, brighten)
-            began = time.perf_counter()
-            stages.run(videos)
-            summary.seconds = time.perf_counter() - began
+            summary = Stages(writers, resources, batch_size, progress, was_there, fps, brighten).run(videos)
+        missing = [video_id for video_id, there in was_there.items() if not there]
         for writer in writers:
-            missing = [name for name, there in (was_there or {}).items() if not there]
             summary.nobody[writer.view] = nobody.share(writer.finish(max_failed_fraction, missing))
     progress.finish(summary)
     return summary
@@ -133,17 +176,14 @@ def _full_disk_explained(writers: Collection[ShardWriter]) -> Iterator[None]:
         ) from error
 
 
-def _read(path: Path, expected: str, source: FileState) -> FileState:
-    """Add the checksum of the file's content, if the file exists and there is a checksum to compare with."""
-    if not expected or not source.known:
-        return source
+def _check_content(path: Path, expected: str) -> None:
+    """Refuse a file that has another sha256 than in the list of videos."""
     found = sha256_of(path)
     if found != expected:
         raise ShardError(
             f"{path} is not the file in the list of videos: its sha256 is {found}, not {expected}",
             "get the file again, or write the list again (`cocon data check`)",
         )
-    return source._replace(sha256=found)
 
 
 def _up_to_date(

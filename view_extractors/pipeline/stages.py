@@ -1,6 +1,6 @@
 """The three stages of a run: decode, infer, write; see :func:`view_extractors.pipeline.run.extract`.
 
-:func:`prefetched` decodes ahead of inference, :class:`WriterThread` writes behind it. Both keep the order,
+:func:`prefetched` decodes ahead of inference, :func:`written_behind` writes behind it. Both keep the order,
 hold a bounded number of items, pass errors to the caller's thread and leave no thread running. With no room
 they start none: the same code then runs one stage after the other.
 """
@@ -9,26 +9,29 @@ import contextlib
 import copy
 import itertools
 import logging
+import sys
 import threading
+import time
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 from queue import SimpleQueue
-from types import TracebackType
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, TypeVar
 
 from cocon.shards import ShardWriter
 from cocon.shards.assemble import VideoSpool
 from cocon.shards.writer import MISSING
 from cocon.video import Instant, VideoError, VideoMissingError, open_video
 from cocon.video.decoder import share_kept
-from view_extractors.base import Extractor, Resources, finished
-from view_extractors.pipeline.inference import FittingBatches, frames_at_once, network_key, on_gpu, work_of
+from view_extractors.base import Extractor, Resources, finished, network_key, work_of
 from view_extractors.pipeline.progress import Progress, Summary
+from view_extractors.registry import on_gpu
 
 log = logging.getLogger(__name__)
 
+#: frames in a batch by default: few leave a GPU mostly idle, and a CPU gains nothing by many
+CPU_BATCH, GPU_BATCH = 16, 64
 #: batches that wait between two stages
 _DEPTH = 2
 #: instead, where inference runs on a GPU: bytes of the frames whose results are pending or wait to be written
@@ -73,9 +76,6 @@ class WorkItem:
     reason: str = ""
     skipped: bool = False
     refused: dict[ShardWriter, str] = field(default_factory=dict)
-
-    def __post_init__(self) -> None:
-        self.writers = {writer: copy.copy(extractor) for writer, extractor in self.writers.items()}
 
     @contextlib.contextmanager
     def named_in_errors(self, stage: str) -> Iterator[None]:
@@ -131,86 +131,76 @@ class WorkItem:
             )
 
 
+@dataclass
 class Stages:
     """The stages of one run, with its networks.
 
-    Args:
+    Attributes:
         writers: the shards to write, with their extractors.
         resources: threads and device.
         batch_size: largest number of frames in a batch; None: more on a GPU.
         progress: its methods are called at every step.
-        summary: is filled.
         was_there: whether a video's file was there when the videos were listed, where that is known.
         fps: frames per second that are stored; 0: all.
         brighten: amplify dark frames.
     """
 
-    def __init__(
-        self,
-        writers: Mapping[ShardWriter, Extractor],
-        resources: Resources,
-        batch_size: int | None,
-        progress: Progress,
-        summary: Summary,
-        was_there: Mapping[str, bool],
-        fps: float,
-        brighten: bool,
-    ) -> None:
-        self._fps, self._brighten = fps, brighten
-        self._writers = writers
-        self._resources = resources
-        self._progress = progress
-        self._summary = summary
-        self._was_there = was_there
-        self._fitting = FittingBatches(progress.batches_halved)
-        for extractor in writers.values():
-            extractor.prepare(resources)
-        keys = {key for key in map(network_key, writers.values()) if key}
-        self._networks = {key: key[0](key[1], resources) for key in keys}
+    writers: Mapping[ShardWriter, Extractor]
+    resources: Resources
+    batch_size: int | None
+    progress: Progress
+    was_there: Mapping[str, bool]
+    fps: float
+    brighten: bool
+
+    def __post_init__(self) -> None:
+        for extractor in self.writers.values():
+            extractor.prepare(self.resources)
+        keys = {key for key in map(network_key, self.writers.values()) if key}
+        self._networks = {key: key[0](key[1], self.resources) for key in keys}
+        self._on_gpu = any(on_gpu(extractor, self.resources) for extractor in self.writers.values())
+        self._batch_size = self.batch_size or (GPU_BATCH if self._on_gpu else CPU_BATCH)
+        self._fitting = self._batch_size
         self._map: Callable[..., Iterable[Any]] = map
         self._open = contextlib.ExitStack()
-        self._on_gpu = any(on_gpu(extractor, resources) for extractor in writers.values())
-        self._batch_size = batch_size or frames_at_once(self._on_gpu)
-        overlap = resources.threads > 1 or self._on_gpu
-        self._depth = _DEPTH if overlap else 0
-        order = "at the same time" if overlap else "in turn"
-        log.debug("%d threads, device %s; the stages run %s", resources.threads, resources.device, order)
+        self._summary = Summary()
 
-    def run(self, videos: Mapping[str, Path]) -> None:
+    def run(self, videos: Mapping[str, Path]) -> Summary:
         """Send the videos that a writer lacks through the stages."""
-        pending = {writer: set(writer.pending) for writer in self._writers}
-        todo = [video_id for video_id in videos if any(video_id in ids for ids in pending.values())]
-        items = (
-            WorkItem(
-                video_id, videos[video_id], {w: e for w, e in self._writers.items() if video_id in pending[w]}
-            )
-            for video_id in todo
-        )
-        self._progress.start(len(todo))
+        began, threads = time.perf_counter(), self.resources.threads
+        depth = _DEPTH if threads > 1 or self._on_gpu else 0
+        order = "at the same time" if depth else "in turn"
+        log.debug("%d threads, device %s; the stages run %s", threads, self.resources.device, order)
+        pending = {writer: set(writer.pending) for writer in self.writers}
+        self.progress.start(len(set().union(*pending.values())))
         with contextlib.ExitStack() as stack:
-            if self._resources.threads > 2:  # all but the core that inference keeps busy
-                self._map = stack.enter_context(ThreadPoolExecutor(self._resources.threads - 1)).map
+            if threads > 2:  # all but the core that inference keeps busy
+                self._map = stack.enter_context(ThreadPoolExecutor(threads - 1)).map
             stack.enter_context(self._open)
-            room = _PENDING_BYTES if self._on_gpu else self._depth
-            sink = stack.enter_context(WriterThread(self._write, room))
-            for item, batch in stack.enter_context(prefetched(self._decode(items), self._depth)):
+            put = stack.enter_context(written_behind(self._write, _PENDING_BYTES if self._on_gpu else depth))
+            for item, batch in stack.enter_context(prefetched(self._decode(videos, pending), depth)):
                 with self._summary.at_work("inference"), item.named_in_errors("inference"):
                     results = self._infer(item, batch)
                 weight = max([_bytes(batch), *map(_size, results)]) if self._on_gpu else 1
-                sink.put((item, len(batch), results), weight)
+                put((item, len(batch), results), weight)
+        self._summary.seconds = time.perf_counter() - began
+        return self._summary
 
-    def _decode(self, items: Iterator[WorkItem]) -> Generator[tuple[WorkItem, list[Instant]], None, None]:
+    def _decode(
+        self, videos: Mapping[str, Path], pending: Mapping[ShardWriter, set[str]]
+    ) -> Generator[tuple[WorkItem, list[Instant]], None, None]:
         """Batches of RGB frames; an empty one ends its video."""
-        for item in items:
+        for video_id, path in videos.items():
+            lacking = [writer for writer, ids in pending.items() if video_id in ids]
+            if not lacking:
+                continue
+            item = WorkItem(video_id, path, {writer: copy.copy(self.writers[writer]) for writer in lacking})
             with item.named_in_errors("decoding"):
                 try:
                     yield from self._batches(item)
                 except VideoMissingError:
-                    there = self._was_there.get(item.id, False)
-                    item.skipped = True
-                    item.reason = (
-                        f"{MISSING}, but was there when the videos were listed" if there else MISSING
-                    )
+                    vanished = f"{MISSING}, but was there when the videos were listed"
+                    item.skipped, item.reason = True, vanished if self.was_there.get(video_id) else MISSING
                 except VideoError as error:
                     item.skipped, item.reason = True, error.message
                 yield item, []
@@ -219,8 +209,8 @@ class Stages:
         with contextlib.ExitStack() as stack:
             with self._summary.at_work("decode"):
                 video = stack.enter_context(open_video(item.path))
-            pairs = bool(self._fps) and any(extractor.motion for extractor in item.writers.values())
-            instants, share = video.instants(self._fps, pairs=pairs), share_kept(video.rate, self._fps)
+            pairs = bool(self.fps) and any(extractor.motion for extractor in item.writers.values())
+            instants, share = video.instants(self.fps, pairs=pairs), share_kept(video.rate, self.fps)
             while batch := self._batch(instants):
                 if not any(item.size):
                     item.start(video.height, video.width, video.rate * share)
@@ -235,7 +225,7 @@ class Stages:
             if batch:
                 room = max(1, _BATCH_BYTES // _bytes(batch))
                 batch += itertools.islice(instants, min(self._batch_size, room) - 1)
-            return [instant.brightened() for instant in batch] if self._brighten else batch
+            return [instant.brightened() for instant in batch] if self.brighten else batch
 
     def _infer(self, item: WorkItem, batch: Sequence[Instant]) -> list[list[Any]]:
         """The results of a batch, per writer of the item."""
@@ -251,11 +241,33 @@ class Stages:
             item.started = True
             for network in used.values():
                 network.start()
-        found = {key: self._fitting(network.infer, frames) for key, network in used.items()}
+        found = {key: self._in_parts(network.infer, frames) for key, network in used.items()}
         return [
-            self._fitting(*work_of(extractor, batch, found[key] if key else frames))
+            self._in_parts(*work_of(extractor, batch, found[key] if key else frames))
             for extractor, key in zip(extractors, keys, strict=True)
         ]
+
+    def _in_parts(self, function: Callable[[Sequence[Any]], list[Any]], batch: Sequence[Any]) -> list[Any]:
+        """The results for a batch, in parts that fit the GPU's memory; the size that fitted is kept.
+
+        The results do not change: no backend's result depends on how frames are cut into batches, and one
+        that raises keeps its state (see :meth:`view_extractors.base.Extractor.process`).
+        """
+        results: list[Any] = []
+        while part := batch[: self._fitting]:
+            try:
+                results += function(part)
+                batch = batch[len(part) :]
+                continue
+            except Exception as error:
+                torch = sys.modules.get("torch")  # only imported where a backend uses it
+                if len(part) == 1 or torch is None or not isinstance(error, torch.OutOfMemoryError):
+                    raise
+            # The exception has been released by now, and with it the memory of the failed call.
+            self._fitting = len(part) // 2
+            torch.cuda.empty_cache()
+            self.progress.batches_halved(self._fitting)
+        return results
 
     def _write(self, inferred: tuple[WorkItem, int, list[list[Any]]]) -> None:
         """Encode and write the results of so many frames; with 0 frames the video ends and is committed."""
@@ -272,11 +284,11 @@ class Stages:
                 item.commit()
                 self._open.close()
         if frames:
-            self._progress.frames(frames, item.expected_frames)
+            self.progress.frames(frames, item.expected_frames)
             self._summary.frames += frames
         else:
             self._summary.count(*item.outcome)
-            self._progress.video(item.id, *item.outcome)
+            self.progress.video(item.id, *item.outcome)
 
 
 def _bytes(batch: Sequence[Instant]) -> int:
@@ -335,54 +347,49 @@ def prefetched(items: Generator[T, None, None], depth: int) -> Iterator[Iterator
         thread.join()
 
 
-class WriterThread(Generic[T]):
-    """Calls ``consume`` for every item in a thread of its own, while items of up to ``room`` in weight wait.
+@contextlib.contextmanager
+def written_behind(consume: Callable[[T], None], room: int) -> Iterator[Callable[[T, int], None]]:
+    """Call ``consume`` for every item in a thread of its own, while items of up to ``room`` in weight wait.
 
-    An error of ``consume`` is raised by the next :meth:`put`, or when the context is left; after it, items
-    are dropped. Leaving the context, whether or not by an error, first consumes what was put.
+    The context gives ``put(item, weight)``, which waits for room; a single item always has it, however heavy.
+    An error of ``consume`` is raised by the next ``put``, or when the context is left; after it, items are
+    dropped. Leaving the context, whether or not by an error, first consumes what was put.
     """
+    if room == 0:
+        yield lambda item, weight: consume(item)
+        return
+    waiting: SimpleQueue[Any] = SimpleQueue()
+    used = 0
+    changed = threading.Condition()
+    errors: list[BaseException] = []
 
-    def __init__(self, consume: Callable[[T], None], room: int) -> None:
-        self._consume = consume
-        self._waiting: SimpleQueue[Any] = SimpleQueue()
-        self._room, self._used = room, 0
-        self._changed = threading.Condition()
-        self._error: BaseException | None = None
-        self._thread = threading.Thread(target=self._work, name="writer", daemon=True) if room else None
+    def put(item: T, weight: int) -> None:
+        nonlocal used
+        with changed:
+            changed.wait_for(lambda: not used or used + weight <= room)
+            used += weight
+        if errors:
+            raise errors[0]
+        waiting.put((item, weight))
 
-    def __enter__(self) -> Self:
-        if self._thread:
-            self._thread.start()
-        return self
-
-    def put(self, item: T, weight: int = 1) -> None:
-        """Hand over an item; waits for room, which a single item always has, however heavy."""
-        if self._thread is None:
-            self._consume(item)
-            return
-        with self._changed:
-            self._changed.wait_for(lambda: not self._used or self._used + weight <= self._room)
-            self._used += weight
-        if self._error is not None:
-            raise self._error
-        self._waiting.put((item, weight))
-
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        if self._thread:
-            self._waiting.put((_END, 0))
-            self._thread.join()
-        if self._error is not None and error is None:
-            raise self._error
-
-    def _work(self) -> None:
-        for item, weight in iter(self._waiting.get, (_END, 0)):
+    def work() -> None:
+        nonlocal used
+        for item, weight in iter(waiting.get, _END):
             try:
-                if self._error is None:
-                    self._consume(item)
+                if not errors:
+                    consume(item)
             except BaseException as error:
-                self._error = error
-            with self._changed:
-                self._used -= weight
-                self._changed.notify_all()
+                errors.append(error)
+            with changed:
+                used -= weight
+                changed.notify_all()
+
+    thread = threading.Thread(target=work, name="writer", daemon=True)
+    thread.start()
+    try:
+        yield put
+    finally:
+        waiting.put(_END)
+        thread.join()
+    if errors:
+        raise errors[0]

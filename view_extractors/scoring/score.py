@@ -1,5 +1,7 @@
 """Scores extracted views against the truth of the demo's renderer.
 
+A truth has the arrays of :class:`cocon.renderer.truth.Truth`; it is the renderer's own result, and trusted.
+
 Of several persons, one counts in a frame if at least half of the 17 joints are in sight: inside the picture
 and not behind another person. The smaller person of a video is the one whose torso is smallest in the mean
 over its frames.
@@ -7,24 +9,35 @@ over its frames.
 
 import math
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
+from zipfile import ZipFile
 
+import cv2
 import numpy as np
 
 from cocon.errors import CoConError
+from cocon.files.checked import read_npz, reading
 from cocon.registry.views import COCO_KEYPOINTS
 from cocon.shards import Shard, ShardSet, VideoInfo
-from cocon.text.terminal import aligned
+from cocon.video.decoder import period_of
 from view_extractors.flow.base import bytes_to_flow, rescale_flow
-from view_extractors.scoring.truth import JOINTS, PCK_RADIUS, Truth, is_of_several, load, torso, true_masks
 
 Figures = dict[str, float]
+Truth = dict[str, np.ndarray]
 
+JOINTS = len(COCO_KEYPOINTS)
+PCK_RADIUS = 0.2
+"""A keypoint is correct if it is nearer than this to its joint, in torsos."""
 MATCH_RADIUS = 0.5
 """A person is found if the mean distance of the keypoints from the joints is smaller, in torsos."""
 COVERED = 0.5
 """A mask has found a person if it covers this part of the person's visible part."""
+_SHOULDERS = [COCO_KEYPOINTS.index("left_shoulder"), COCO_KEYPOINTS.index("right_shoulder")]
+_HIPS = [COCO_KEYPOINTS.index("left_hip"), COCO_KEYPOINTS.index("right_hip")]
+_NOT_BY_FRAME = ("size", "flow", "flow_index")
+_AGAIN = "render the videos again"
+_reading = partial(reading, what="file of the truth", error=CoConError, missing=_AGAIN, damaged=_AGAIN)
 _EXCHANGE = {"left": "right", "right": "left"}
 #: where the joint of the other side stands
 OTHER_SIDE = [
@@ -52,7 +65,7 @@ def score(shards: Path, truth: Path, shard_count: int | None = None) -> dict[str
             shard_set = ShardSet.of_folder(Path(shards) / view, shard_count)
             files = [(info, Path(truth) / f"{info.id}.npz") for info in shard_set.videos.values()]
             pairs = [(info, path) for info, path in files if info.usable and path.is_file()]
-            several = [pair for pair in pairs if view in MEASURES_OF_SEVERAL and is_of_several(pair[1])]
+            several = [pair for pair in pairs if view in MEASURES_OF_SEVERAL and _is_of_several(pair[1])]
             alone = [pair for pair in pairs if pair not in several]
             if alone:
                 figures[view] = {"videos": float(len(alone)), **measure(shard_set, alone)}
@@ -72,10 +85,73 @@ def of_several(view: str) -> str:
     return f"{view}, several persons"
 
 
-def table(figures: dict[str, Figures]) -> str:
-    """The figures as an aligned table, one line each."""
-    rows = [(view, name, f"{value:.4g}") for view, entry in figures.items() for name, value in entry.items()]
-    return aligned(rows, left=2)
+def _is_of_several(path: Path) -> bool:
+    """Whether a file of the truth has an axis of persons.
+
+    Raises:
+        CoConError: it is not a truth file.
+    """
+    with _reading(path), ZipFile(path) as members:
+        return "persons_packed.npy" in members.namelist()
+
+
+def _load(path: Path, shards: ShardSet, info: VideoInfo, names: tuple[str, ...]) -> Truth:
+    """Some arrays of a truth, of the frames that are stored.
+
+    Args:
+        path: the file.
+        shards: of a view.
+        info: of the same video in them.
+        names: of the arrays.
+
+    Raises:
+        CoConError: it is not a truth file, or belongs to another rendering.
+    """
+    with _reading(path):
+        arrays = read_npz(path)
+        truth = {name: arrays[name] for name in names}
+        frames = len(arrays["joints" if "joints" in names else "mask_packed"])
+    if fps := shards.shards[0].parameters.get("fps"):
+        rate = info.fps * frames / info.frames
+        stored_S = np.unique([period_of(frame / rate, fps) for frame in range(frames)], return_index=True)[1]
+        truth = {name: array if name in _NOT_BY_FRAME else array[stored_S] for name, array in truth.items()}
+        if "flow" in truth:
+            _, index_F, rows_F = np.intersect1d(stored_S, truth["flow_index"], return_indices=True)
+            truth |= {"flow_index": index_F, "flow": truth["flow"][rows_F]}
+        frames = len(stored_S)
+    if frames != info.frames:
+        raise CoConError(
+            f"{path} has {frames} frames, the shard {info.frames}",
+            "the videos were rendered again: extract their views again",
+        )
+    return truth
+
+
+def _true_masks(packed_HB: np.ndarray, truth: Truth, info: VideoInfo) -> np.ndarray:
+    """Masks at the stored size: where at least half of the area belongs to the person.
+
+    Args:
+        packed_HB: ``mask_packed`` or ``persons_packed``, (..., H, W / 8).
+        truth: with ``size``.
+        info: has the stored size.
+
+    Returns:
+        Bool (..., h, w).
+    """
+    height, width = truth["size"].tolist()
+    masks_NHW = np.unpackbits(packed_HB, axis=-1, count=width).reshape(-1, height, width)
+    size = (info.width, info.height)
+    stored_NHW = [
+        cv2.resize(mask.astype(np.float32), size, interpolation=cv2.INTER_AREA) > 0.5 for mask in masks_NHW
+    ]
+    return np.reshape(stored_NHW, (*packed_HB.shape[:-2], info.height, info.width))
+
+
+def torso(joints_J2: np.ndarray) -> float:
+    """Size of the torso in the units of the joints."""
+    (left, right), (left_hip, right_hip) = joints_J2[_SHOULDERS], joints_J2[_HIPS]
+    lines = ((left + right - left_hip - right_hip) / 2, left - right_hip, right - left_hip)
+    return float(max(np.linalg.norm(line) for line in lines))
 
 
 def score_pose(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
@@ -87,15 +163,19 @@ def score_pose(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures
     """
     detected, correct = [], []
     for info, path in pairs:
-        truth = load(path, shards, info, ("joints", "joints_visible"))
+        truth = _load(path, shards, info, ("joints", "joints_visible"))
         found = shards.keypoints(info.id)
         for persons, joints, visible in zip(found, truth["joints"], truth["joints_visible"], strict=True):
             detected.append(len(persons) > 0)
             if len(persons):
                 best = persons[persons[:, :, 2].mean(axis=1).argmax()]
-                distance = np.linalg.norm(_in_pixels(best, info) - joints, axis=1)
-                correct += list((distance < PCK_RADIUS * torso(joints))[visible])
+                correct += list(_near(_in_pixels(best, info), joints)[visible])
     return {"frames": float(len(detected)), "detection rate": _mean(detected), "PCK@0.2": _mean(correct)}
+
+
+def _near(found_J2: np.ndarray, joints_J2: np.ndarray) -> np.ndarray:
+    """Which keypoints are correct, bool (17,)."""
+    return np.asarray(np.linalg.norm(found_J2 - joints_J2, axis=1) < PCK_RADIUS * torso(joints_J2))
 
 
 def _in_pixels(keypoints: np.ndarray, info: VideoInfo) -> np.ndarray:
@@ -107,14 +187,14 @@ def score_mask(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures
     """Intersection over union at the stored size, both masks cut at .5, mean over frames with a person."""
     ratios = []
     for info, path in pairs:
-        truth = load(path, shards, info, ("mask_packed", "size"))
+        truth = _load(path, shards, info, ("mask_packed", "size"))
         ratios += _overlaps(shards.read(info.id, np.arange(info.frames))[..., 0] > 127, truth, info)
     return {"frames": float(len(ratios)), "IoU": _mean(ratios)}
 
 
 def _overlaps(found_THW: np.ndarray, truth: Truth, info: VideoInfo) -> list[float]:
     """Intersection over union of each frame that has a person."""
-    masks = zip(true_masks(truth["mask_packed"], truth, info), found_THW, strict=True)
+    masks = zip(_true_masks(truth["mask_packed"], truth, info), found_THW, strict=True)
     return [(true & found).sum() / (true | found).sum() for true, found in masks if true.any()]
 
 
@@ -126,8 +206,8 @@ def score_flow(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures
     bounds = {video_id: _bound(shard) for shard in shards.shards for video_id in shard.videos}
     sums = np.zeros(6)
     for info, path in pairs:
-        truth = load(path, shards, info, ("flow_index", "flow", "mask_packed", "size"))
-        person_THW = true_masks(truth["mask_packed"], truth, info)[truth["flow_index"]]
+        truth = _load(path, shards, info, ("flow_index", "flow", "mask_packed", "size"))
+        person_THW = _true_masks(truth["mask_packed"], truth, info)[truth["flow_index"]]
         found_FHW2 = bytes_to_flow(shards.read(info.id, truth["flow_index"]), bounds[info.id])
         for found, raw, person in zip(found_FHW2, truth["flow"], person_THW, strict=True):
             true = rescale_flow(raw.astype(np.float32) / 64, (info.height, info.width))
@@ -150,17 +230,6 @@ def _bound(shard: Shard) -> float:
     return bound
 
 
-@dataclass(frozen=True)
-class _Person:
-    """The result for one person who counts in one frame; joint arrays are bool (17,)."""
-
-    smaller: bool
-    found: bool
-    correct_J: np.ndarray
-    inside_J: np.ndarray
-    in_sight_J: np.ndarray
-
-
 def score_poses_of_several(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
     """How many persons are found, and PCK@0.2 of those.
 
@@ -169,44 +238,38 @@ def score_poses_of_several(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]
     not; ``in sight`` leaves hidden ones out. ``lost persons as wrong`` counts the joints of persons who are
     not found, too, as wrong.
     """
-    frames = false = 0
-    persons: list[_Person] = []
+    false, found, smaller_found = [], [], []  # per frame; per person
+    correct, in_sight, smaller_correct, with_lost = [], [], [], []  # per joint
     for info, path in pairs:
-        truth = load(path, shards, info, ("joints", "joints_inside", "joints_visible"))
+        truth = _load(path, shards, info, ("joints", "joints_inside", "joints_visible"))
         smallest = _smallest(truth)
         for t, found_FJ3 in enumerate(shards.keypoints(info.id)):
             joints_PJ2, inside_PJ = truth["joints"][t], truth["joints_inside"][t]
             found_FJ2 = _in_pixels(found_FJ3, info)
             matches = match(joints_PJ2, inside_PJ, found_FJ2)
-            frames += 1
-            false += len(found_FJ2) - len(matches)
+            false.append(len(found_FJ2) - len(matches))
             for person in _counting(truth, t):
+                found.append(person in matches)
                 near_J = np.zeros(JOINTS, bool)
                 if person in matches:
-                    distance_J = np.linalg.norm(found_FJ2[matches[person]] - joints_PJ2[person], axis=1)
-                    near_J = distance_J < PCK_RADIUS * torso(joints_PJ2[person])
-                in_sight_J = truth["joints_visible"][t, person]
-                persons.append(
-                    _Person(person == smallest, person in matches, near_J, inside_PJ[person], in_sight_J)
-                )
-    there = [person for person in persons if person.found]
-    small = [person for person in persons if person.smaller]
+                    near_J = _near(found_FJ2[matches[person]], joints_PJ2[person])
+                    correct += list(near_J[inside_PJ[person]])
+                    in_sight += list(near_J[truth["joints_visible"][t, person]])
+                with_lost += list(near_J[inside_PJ[person]])
+                if person == smallest:
+                    smaller_found.append(person in matches)
+                    smaller_correct += list(near_J[inside_PJ[person]]) if person in matches else []
     return {
-        "frames": float(frames),
-        "persons": float(len(persons)),
-        "persons found": _mean([person.found for person in persons]),
-        "persons found, the smaller": _mean([person.found for person in small]),
-        "false persons per frame": false / max(frames, 1),
-        "PCK@0.2": _pck(there),
-        "PCK@0.2, in sight": _pck(there, in_sight=True),
-        "PCK@0.2, the smaller": _pck([person for person in small if person.found]),
-        "PCK@0.2, lost persons as wrong": _pck(persons),
+        "frames": float(len(false)),
+        "persons": float(len(found)),
+        "persons found": _mean(found),
+        "persons found, the smaller": _mean(smaller_found),
+        "false persons per frame": _mean(false),
+        "PCK@0.2": _mean(correct),
+        "PCK@0.2, in sight": _mean(in_sight),
+        "PCK@0.2, the smaller": _mean(smaller_correct),
+        "PCK@0.2, lost persons as wrong": _mean(with_lost),
     }
-
-
-def _pck(persons: Sequence[_Person], in_sight: bool = False) -> float:
-    """Part of the joints inside the picture, or of those in sight, that are correct."""
-    return _mean([hit for p in persons for hit in p.correct_J[p.in_sight_J if in_sight else p.inside_J]])
 
 
 def match(joints_PJ2: np.ndarray, inside_PJ: np.ndarray, found_FJ2: np.ndarray) -> dict[int, int]:
@@ -251,8 +314,8 @@ def score_masks_of_several(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]
     of_smaller: list[float] = []
     for info, path in pairs:
         names = ("mask_packed", "size", "persons_packed", "joints", "joints_visible")
-        truth = load(path, shards, info, names)
-        persons_TPHW = true_masks(truth["persons_packed"], truth, info)
+        truth = _load(path, shards, info, names)
+        persons_TPHW = _true_masks(truth["persons_packed"], truth, info)
         found_THW = shards.read(info.id, np.arange(info.frames))[..., 0] > 127
         smallest = _smallest(truth)
         ratios += _overlaps(found_THW, truth, info)

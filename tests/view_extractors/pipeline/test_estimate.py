@@ -1,4 +1,3 @@
-import itertools
 import json
 import time
 from concurrent.futures import Future
@@ -12,9 +11,7 @@ from cocon.video import decode
 from tests.view_extractors.pipeline.conftest import MeanMask, MeanPose
 from view_extractors.base import Pending, Resources, resize, scaled_size
 from view_extractors.cli import main
-from view_extractors.pipeline import costs
-from view_extractors.pipeline.costs import Cost, measure
-from view_extractors.pipeline.estimate import published, write_sample
+from view_extractors.pipeline.estimate import Cost, measure, published, write_sample
 from view_extractors.rgb.decode import Rgb
 
 SMALL = ("--settings", "rgb", "{short_side: 16}")
@@ -62,7 +59,7 @@ class PendingMask(LateMask):
 
 @pytest.fixture(autouse=True)
 def no_patience(monkeypatch):
-    monkeypatch.setattr(costs, "_PATIENCE", 0.05)
+    monkeypatch.setattr("view_extractors.pipeline.estimate._PATIENCE", 0.05)
 
 
 @pytest.fixture
@@ -100,7 +97,9 @@ def test_bytes_and_shared_networks(video):
 
 
 @pytest.mark.parametrize("late", [LateMask, PendingMask])
-def test_work_at_the_end_of_a_video_counts(video, late):
+@pytest.mark.parametrize("patience", [0, 10])
+def test_work_at_the_end_of_a_video_counts(video, monkeypatch, late, patience):
+    monkeypatch.setattr("view_extractors.pipeline.estimate._PATIENCE", patience)
     (mask,) = measure([late(MaskExtraction())], [video], Resources(), batch_size=4)
     assert mask.bytes == 10
     assert mask.inference >= 0.001
@@ -168,7 +167,8 @@ def test_rendered_sample_has_the_detail_of_real_clips(tmp_path):
     frames = list(decode(sample))
     assert len(frames) == 4
     assert frames[0].shape == (256, 340, 3)
-    assert np.abs(np.diff(np.stack(frames).astype(int), axis=0)).mean() > 2, "the camera moves"
+    assert np.abs(np.diff(np.stack(frames).astype(int), axis=0)).mean(axis=(1, 2, 3)).min() > 2, (
+        "the camera moves"
+    )
     stored = [len(encode(resize(frame, scaled_size(256, 340, 150)), 90)) for frame in frames]
     assert 7_000 < np.mean(stored) < 13_000
-    assert all(not np.array_equal(a, b) for a, b in itertools.pairwise(frames))

@@ -4,7 +4,7 @@ from pathlib import Path
 import pytest
 
 from view_extractors.pipeline import progress as module
-from view_extractors.pipeline.progress import ConsoleProgress, Summary, describe
+from view_extractors.pipeline.progress import ConsoleProgress, Summary
 
 
 def tell(progress):
@@ -17,7 +17,6 @@ def tell(progress):
     progress.video("c", 5, "cut short: 5 of 9 coded frames are there")
     progress.up_to_date(Path("x.h5"))
     progress.finish(Summary(1, 1, 1, 21, 2.0, {"decode": 0.5, "inference": 1.9, "write": 0.1}))
-    progress.close()
 
 
 @pytest.mark.usefixtures("as_program")
@@ -86,23 +85,11 @@ def test_total_is_estimated_from_what_is_done_and_what_files_promise():
     assert progress.total_frames == 30 + 2 * 15
 
 
-def test_nothing_to_do_says_nothing(capsys):
-    progress = ConsoleProgress()
-    progress.start(0)
-    progress.finish(Summary())
-    assert capsys.readouterr().err == ""
-
-
 def test_frames_without_anybody_are_a_warning_when_there_are_many(caplog):
+    """Where no video was extracted there is no summary."""
     caplog.set_level("INFO")
     ConsoleProgress().finish(Summary(nobody={"rgb": None, "mask": 0.03, "pose": 0.53}))
     few, many = caplog.records
     assert (few.levelname, few.message) == ("INFO", "mask: nobody found in 3.0 % of the frames")
     assert many.levelname == "WARNING"
     assert "pose: nobody found in 53 % of the frames; look at some" in many.message
-
-
-def test_summary_names_the_bottleneck():
-    summary = Summary(ok=2, frames=100, seconds=10.0, busy={"decode": 9.0, "inference": 2.0, "write": 3.0})
-    assert describe(summary).endswith("bottleneck: decode")
-    assert summary.videos == 2

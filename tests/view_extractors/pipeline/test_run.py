@@ -4,14 +4,13 @@ import os
 import numpy as np
 import pytest
 
-from cocon.config.schema import FlowExtraction, MaskExtraction, PoseExtraction, RgbExtraction
+from cocon.config.schema import RgbExtraction
 from cocon.errors import ShardError
 from cocon.files import sha256_of
 from cocon.shards import Shard
 from cocon.shards.reader import verify
-from tests.view_extractors.pipeline.conftest import Mean, MeanMask, MeanPose
+from tests.view_extractors.pipeline.conftest import Mean, all_views
 from view_extractors.base import Output, Resources
-from view_extractors.flow.tvl1_opencv import Tvl1OpenCv
 from view_extractors.pipeline.progress import Progress
 from view_extractors.pipeline.run import extract
 from view_extractors.rgb.decode import Rgb
@@ -31,11 +30,6 @@ class Recorder(Progress):
         self.fresh.append(path.name)
 
 
-class Killed(Progress):
-    def video(self, video_id, frames, reason):
-        raise KeyboardInterrupt
-
-
 @pytest.fixture
 def videos(tmp_path, moving, write_video):
     counts = {"a": 5, "b": 1, "c": 21}
@@ -51,12 +45,6 @@ def rgb(path, **settings):
     return Output(Rgb(RgbExtraction(**{"short_side": 24, **settings})), path)
 
 
-def small_flow(path):
-    return Output(
-        Tvl1OpenCv(FlowExtraction(backend="tvl1_opencv", short_side=24, compute_short_side=24)), path
-    )
-
-
 def recorded(videos, outputs, **options):
     recorder = Recorder()
     extract(videos, outputs, progress=recorder, **options)
@@ -69,7 +57,7 @@ def run_again(videos, path, **options):
 
 
 def test_every_view_has_the_frames_of_the_video(tmp_path, videos):
-    extract(videos, [rgb(tmp_path / "rgb.h5"), small_flow(tmp_path / "flow.h5")])
+    extract(videos, all_views(tmp_path))
     for name, channels in (("rgb", 3), ("flow", 2)):
         shard = Shard(tmp_path / f"{name}.h5")
         assert shard.view == name
@@ -84,29 +72,24 @@ def test_every_view_has_the_frames_of_the_video(tmp_path, videos):
 
 
 def test_views_of_one_network_share_its_work_and_its_bytes(tmp_path, videos):
-    def outputs(folder):
-        return [
-            Output(MeanMask(MaskExtraction(short_side=8)), tmp_path / folder / "mask.h5"),
-            Output(MeanPose(PoseExtraction(short_side=8)), tmp_path / folder / "pose.h5"),
-        ]
-
+    together = all_views(tmp_path / "together")[2:]
     Mean.created = Mean.started = Mean.seen = 0
-    extract(videos, outputs("together"))
+    extract(videos, together)
     assert (Mean.created, Mean.started, Mean.seen) == (1, 3, 27)
-    for output in outputs("apart"):
-        extract(videos, [output], batch_size=3)
-    for view in ("mask", "pose"):  # the rows hold the checksums of the frames
-        together, apart = (tmp_path / folder / f"{view}.h5" for folder in ("together", "apart"))
-        assert verify(together) == verify(apart)
-        assert len({row.crc32 for row in verify(together)}) == 3
+    for shared, apart in zip(together, all_views(tmp_path / "apart")[2:], strict=True):
+        extract(videos, [apart], batch_size=3)
+        assert verify(shared.path) == verify(apart.path), "the rows hold the checksums of the frames"
+        assert len({row.crc32 for row in verify(shared.path)}) == 3
 
 
 def test_bad_videos_become_rows_with_reasons(tmp_path, videos, bad_videos):
-    recorder = recorded(videos | bad_videos, [rgb(tmp_path / "rgb.h5")], max_failed_fraction=0.4)
+    (tmp_path / "loop.mp4").symlink_to("loop.mp4")
+    absent = {"gone": bad_videos["gone"], "loop": tmp_path / "loop.mp4", "long": tmp_path / ("x" * 300)}
+    recorder = recorded(videos | bad_videos | absent, [rgb(tmp_path / "rgb.h5")], max_failed_fraction=0.5)
     rows = Shard(tmp_path / "rgb.h5").videos
-    statuses = dict.fromkeys("abc", "ok") | {"gone": "skipped", "text": "skipped", "cut": "repaired"}
+    statuses = dict.fromkeys("abc", "ok") | dict.fromkeys([*absent, "text"], "skipped") | {"cut": "repaired"}
     assert {name: row.status for name, row in rows.items()} == statuses
-    assert rows["gone"].reason == "file is missing"
+    assert {rows[name].reason for name in absent} == {"file is missing"}
     assert "cannot be opened" in rows["text"].reason
     assert 0 < rows["cut"].frames < 40
     assert recorder.rows == {name: (row.frames, row.reason) for name, row in rows.items()}
@@ -115,12 +98,7 @@ def test_bad_videos_become_rows_with_reasons(tmp_path, videos, bad_videos):
 @pytest.mark.parametrize("shape", [(16, 8192), (8192, 16)])
 def test_a_video_that_is_too_long_and_narrow_is_skipped_before_inference(tmp_path, write_video, shape):
     videos = {"v": write_video(tmp_path / "v.mkv", [np.zeros((*shape, 3), np.uint8)] * 3, "ffv1", "bgr0")}
-    outputs = [
-        Output(Rgb(RgbExtraction()), tmp_path / "rgb.h5"),
-        Output(Tvl1OpenCv(FlowExtraction()), tmp_path / "flow.h5"),
-        Output(MeanMask(MaskExtraction()), tmp_path / "mask.h5"),
-        Output(MeanPose(PoseExtraction()), tmp_path / "pose.h5"),
-    ]
+    outputs = all_views(tmp_path, 75)
     Mean.started = Mean.seen = 0
     recorder = recorded(videos, outputs, max_failed_fraction=1.0)
     assert (Mean.started, Mean.seen, recorder.frame_count) == (0, 0, 0)
@@ -135,74 +113,31 @@ def test_a_video_that_is_too_long_and_narrow_is_skipped_before_inference(tmp_pat
 def test_a_view_that_cannot_store_a_video_does_not_hold_up_the_others(tmp_path, videos, write_video, threads):
     long = [np.full((16, 8192, 3), value, np.uint8) for value in (10, 20, 30)]
     videos["long"] = write_video(tmp_path / "long.mkv", long, "ffv1", "bgr0")
-
-    def outputs(folder):
-        return [
-            Output(Rgb(RgbExtraction(short_side=16)), tmp_path / folder / "rgb.h5"),
-            Output(MeanMask(MaskExtraction(short_side=75)), tmp_path / folder / "mask.h5"),
-            Output(MeanPose(PoseExtraction(short_side=16)), tmp_path / folder / "pose.h5"),
-        ]
-
-    together = outputs("together")
+    together = all_views(tmp_path / "together", 16, mask_side=75)
     resources = Resources(threads, "cpu")
     recorder = recorded(videos, together, max_failed_fraction=0.25, resources=resources)
     found = {output.extractor.view: verify(output.path) for output in together}
     assert [row.status for row in found["rgb"]] == [row.status for row in found["pose"]] == ["ok"] * 4
     assert [row.status for row in found["mask"]] == ["ok"] * 3 + ["skipped"]
     assert recorder.rows["long"] == (3, found["mask"][-1].reason)
-    for output in outputs("apart"):
+    for output in all_views(tmp_path / "apart", 16, mask_side=75):
         extract(videos, [output], max_failed_fraction=0.25, resources=resources)
         assert verify(output.path) == found[output.extractor.view], "the same whoever shares the decoder"
 
 
-def test_videos_that_were_missing_already_are_no_failures(tmp_path, videos):
-    """Files that were missing for the manifest; what was there then, and what is no video, does count."""
-    for name in ("planned", "vanished"):
-        videos[name] = tmp_path / f"{name}.mp4"
+def test_videos_that_were_missing_already_are_no_failures(tmp_path, path, videos):
+    """What was there when the videos were listed does count."""
+    videos |= {name: tmp_path / f"{name}.mp4" for name in ("planned", "vanished")}
     was_there = {"planned": False, "vanished": True, "a": False}
-    with pytest.raises(ShardError, match=r"1 of 4 videos .* failed") as error:
-        extract(videos, [rgb(tmp_path / "rgb.h5")], was_there=was_there)
-    reason = "file is missing, but was there when the videos were listed"
-    assert f"vanished: {reason}" in error.value.message
-    assert "planned" not in error.value.message
-    extract(videos, [rgb(tmp_path / "rgb.h5")], max_failed_fraction=0.25, was_there=was_there)
-    rows = Shard(tmp_path / "rgb.h5").videos
-    assert rows["planned"].reason == "file is missing"
-    assert rows["vanished"].reason == reason
-    assert rows["a"].status == "ok"
-
-
-def test_link_that_leads_to_itself_is_a_missing_file(tmp_path, videos):
-    (tmp_path / "x.mp4").symlink_to("x.mp4")
-    videos["x"] = tmp_path / "x.mp4"
-    videos["long"] = tmp_path / ("x" * 300)
-    extract(videos, [rgb(tmp_path / "rgb.h5")], max_failed_fraction=0.5)
-    rows = Shard(tmp_path / "rgb.h5").videos
-    assert {rows["x"].reason, rows["long"].reason} == {"file is missing"}
-
-
-def test_too_many_failures_raise_and_leave_no_shard(tmp_path, videos):
-    videos["gone"] = tmp_path / "gone.mp4"
-    with pytest.raises(ShardError, match="gone: file is missing"):
-        extract(videos, [rgb(tmp_path / "rgb.h5")], max_failed_fraction=0.2)
-    assert not (tmp_path / "rgb.h5").exists()
-    recorder = recorded(videos, [rgb(tmp_path / "rgb.h5")], max_failed_fraction=0.25)
-    assert set(recorder.rows) == {"gone"}, "what succeeded is kept"
-
-
-def test_interrupted_run_goes_on(tmp_path, videos):
-    outputs = [rgb(tmp_path / "rgb.h5"), small_flow(tmp_path / "flow.h5")]
-    with pytest.raises(KeyboardInterrupt):
-        extract(videos, outputs, progress=Killed())
-    assert not list(tmp_path.glob("*.h5"))
-    recorder = recorded(videos, outputs)
-    assert set(recorder.rows) == {"b", "c"}
-    extract(videos, [rgb(tmp_path / "whole" / "rgb.h5")])
-    assert verify(tmp_path / "whole" / "rgb.h5") == verify(tmp_path / "rgb.h5")
+    with pytest.raises(ShardError, match=r"1 of 4 videos .* failed .*\n +vanished: .* but was there"):
+        extract(videos, [rgb(path)], was_there=was_there)
+    assert not path.exists()
+    assert run_again(videos, path, was_there=was_there) == ["vanished"], "what succeeded is kept"
+    rows = Shard(path).videos
+    assert (rows["a"].status, rows["planned"].reason) == ("ok", "file is missing")
 
 
 def test_finished_shard_is_left_alone_until_something_changes(path, videos, moving, write_video):
-
     def run(**settings):
         recorder = recorded(videos, [rgb(path, **settings)])
         return recorder.fresh, len(recorder.rows)
@@ -232,13 +167,8 @@ def test_a_video_in_place_of_another_is_noticed_however_old_it_is(
     assert run_again(videos, path) == []
     os.utime(videos["a"], ns=(0, videos["a"].stat().st_mtime_ns + 5_000_000))
     assert run_again(videos, path) == ["a"]
-
-
-def test_videos_that_tar_unpacked_again_are_the_same(path, videos):
-    os.utime(videos["a"], ns=(0, 1_700_000_000_123_456_789))
-    assert run_again(videos, path) == ["a", "b", "c"]
-    os.utime(videos["a"], (0, 1_700_000_000))  # tar keeps whole seconds
-    assert run_again(videos, path) == []
+    os.utime(videos["a"], (0, int(videos["a"].stat().st_mtime)))
+    assert run_again(videos, path) == [], "unpacked again by tar, which keeps whole seconds"
 
 
 def test_a_video_that_comes_late_is_noticed(tmp_path, path, videos):

@@ -1,18 +1,18 @@
 """Stages that work at the same time: same bytes, bounded, and stopped without a trace."""
 
+import re
 import signal
 import threading
 
-import numpy as np
 import pytest
+import torch
 
-from cocon.config.schema import FlowExtraction, MaskExtraction, PoseExtraction, RgbExtraction
+from cocon.config.schema import RgbExtraction
 from cocon.shards import Shard
-from tests.view_extractors.pipeline.conftest import MeanMask, MeanPose
+from tests.view_extractors.pipeline.conftest import all_views
 from view_extractors.base import Output, Resources
-from view_extractors.flow.tvl1_opencv import Tvl1OpenCv
 from view_extractors.pipeline import stages
-from view_extractors.pipeline.progress import Progress
+from view_extractors.pipeline.progress import ConsoleProgress
 from view_extractors.pipeline.run import extract
 from view_extractors.rgb.decode import Rgb
 
@@ -52,25 +52,12 @@ def watch(videos, folder, on_process=None, on_store=None, threads=1, **options):
     return extract(videos, [output], resources=Resources(threads), **options)
 
 
-def all_views(folder):
-    tvl1 = {"warps": 1, "outer_iterations": 1, "inner_iterations": 5}
-    flow = FlowExtraction.model_validate(
-        {"short_side": 12, "compute_short_side": 20, "backend": "tvl1_opencv", "tvl1_opencv": tvl1}
-    )
-    return [
-        Output(Rgb(RgbExtraction(short_side=16)), folder / "rgb.h5"),
-        Output(Tvl1OpenCv(flow), folder / "flow.h5"),
-        Output(MeanMask(MaskExtraction(short_side=8)), folder / "mask.h5"),
-        Output(MeanPose(PoseExtraction(short_side=8)), folder / "pose.h5"),
-    ]
-
-
 def test_bytes_do_not_depend_on_threads_and_batches(tmp_path, videos, bad_videos):
     gone = bad_videos.pop("gone")
     videos = {**bad_videos, **videos, "gone": gone}
     written = {}
     for name, threads, batch in (("in_turns", 1, 16), ("small", 1, 3), ("beside", 2, 4), ("pool", 5, 2)):
-        outputs = all_views(tmp_path / name)
+        outputs = all_views(tmp_path / name, 12)
         summary = extract(
             videos, outputs, resources=Resources(threads), batch_size=batch, max_failed_fraction=0.5
         )
@@ -105,11 +92,13 @@ def test_next_video_is_decoded_and_inferred_while_the_last_is_written(tmp_path, 
 
 def test_one_cpu_thread_means_one_thread(tmp_path, videos):
     seen = set()
-    watched = Watched(lambda _: seen.add(threading.get_ident()), lambda _: seen.add(threading.get_ident()))
-    extract(videos, [Output(watched, tmp_path / "x.h5")], resources=Resources(1))
-    assert seen == {threading.get_ident()}
-    extract(videos, [Output(watched, tmp_path / "y.h5")], resources=Resources(2))
-    assert len(seen) == 2
+
+    def note(_):
+        seen.add(threading.get_ident())
+
+    for threads in (1, 2):
+        watch(videos, tmp_path / str(threads), note, note, threads)
+        assert len(seen | {threading.get_ident()}) == threads
 
 
 def test_decoding_does_not_run_far_ahead_of_writing(tmp_path, moving, write_video, monkeypatch):
@@ -134,20 +123,37 @@ def test_decoding_does_not_run_far_ahead_of_writing(tmp_path, moving, write_vide
     assert max(waits) <= 8 * 4
 
 
-def test_large_frames_come_in_small_batches(tmp_path, videos, monkeypatch):
-    sizes = []
-    monkeypatch.setattr(stages, "_BATCH_BYTES", 3 * 220 * 64 * 3)
-    watch({"c": videos["c"]}, tmp_path, lambda b: sizes.append(len(b)))
-    assert sizes == [3] * 7
-
-
-@pytest.mark.parametrize(("gpu", "given", "largest"), [(False, None, 16), (True, None, 64), (True, 3, 3)])
-def test_batches_are_larger_on_a_gpu(tmp_path, moving, write_video, monkeypatch, gpu, given, largest):
+@pytest.mark.parametrize(
+    ("gpu", "given", "room", "largest"),
+    [(False, None, 99, 16), (True, None, 99, 64), (True, 3, 99, 3), (False, None, 5, 5)],
+)
+def test_batches_are_larger_on_a_gpu_and_smaller_for_large_frames(
+    tmp_path, moving, write_video, monkeypatch, gpu, given, room, largest
+):
     video, sizes = write_video(tmp_path / "long.mkv", moving(70, 16, 16), "ffv1", "bgr0"), []
     monkeypatch.setattr(stages, "on_gpu", lambda extractor, resources: gpu)
+    monkeypatch.setattr(stages, "_BATCH_BYTES", room * 16 * 16 * 3)
     watch({"long": video}, tmp_path, lambda batch: sizes.append(len(batch)), batch_size=given)
-    assert max(sizes) == largest
-    assert sum(sizes) == 70
+    assert (max(sizes), sum(sizes)) == (largest, 70)
+
+
+@pytest.mark.usefixtures("as_program")
+def test_batches_are_halved_until_they_fit_a_gpu_and_stay_so(tmp_path, videos, capsys):
+    video, sizes, room = {"c": videos["c"]}, [], 3
+
+    def infer(batch):
+        sizes.append(len(batch))
+        if len(batch) > room:
+            raise torch.OutOfMemoryError
+
+    watch(video, tmp_path / "halved", infer, batch_size=10, progress=ConsoleProgress())
+    assert sizes == [10, 5, *[2] * 10, 1]
+    assert re.findall(r"GPU memory is short: batches of (\d+) frames", capsys.readouterr().err) == ["5", "2"]
+    watch(video, tmp_path / "whole")
+    assert (tmp_path / "halved" / "x.h5").read_bytes() == (tmp_path / "whole" / "x.h5").read_bytes()
+    room = 0
+    with pytest.raises(torch.OutOfMemoryError):
+        watch(video, tmp_path, infer)
 
 
 @pytest.mark.parametrize("threads", [1, 2])
@@ -179,58 +185,32 @@ def test_bug_names_its_video_and_keeps_what_is_finished(tmp_path, videos, monkey
 
 
 @pytest.mark.parametrize("threads", [1, 2])
-def test_interruption_keeps_what_is_finished(tmp_path, videos, threads):
-    def interrupt(batch):
-        if len(batch[0]) == 220:
-            signal.raise_signal(signal.SIGINT)
-
-    with pytest.raises(KeyboardInterrupt):
-        watch(videos, tmp_path, interrupt, threads=threads)
-    assert watch(videos, tmp_path).videos == 2
-
-
-def test_error_in_the_middle_of_a_video_leaves_nothing_of_it(tmp_path, videos):
+def test_interruption_keeps_finished_videos_and_nothing_of_the_begun_one(tmp_path, videos, threads):
     batches = []
 
     def interrupt(batch):
         batches.append(batch)
-        if len(batches) == 6:
-            raise KeyboardInterrupt
+        if len(batches) == 9:  # the fifth of c
+            signal.raise_signal(signal.SIGINT)
 
     with pytest.raises(KeyboardInterrupt):
-        watch({"c": videos["c"]}, tmp_path, interrupt, batch_size=2)
-    watch({"c": videos["c"]}, tmp_path)
-    assert Shard(tmp_path / "x.h5").videos["c"].frames == 21
+        watch(videos, tmp_path, interrupt, threads=threads, batch_size=2)
+    assert watch(videos, tmp_path).videos == 2
+    watch(videos, tmp_path / "whole")
+    assert (tmp_path / "x.h5").read_bytes() == (tmp_path / "whole" / "x.h5").read_bytes()
 
 
 def test_summary_tells_how_the_time_was_divided(tmp_path, videos):
-    class Told(Progress):
-        def finish(self, summary):
-            self.summary = summary
-
-    told = Told()
-    summary = watch(videos, tmp_path, lambda batch: threading.Event().wait(0.05), progress=told)
-    assert told.summary is summary
+    summary = watch(videos, tmp_path, lambda batch: threading.Event().wait(0.05))
     assert summary.frames == 31
     assert set(summary.busy) == {"decode", "inference", "write"}
     assert 0.25 < summary.busy["inference"] < sum(summary.busy.values()) <= summary.seconds
     assert summary.bottleneck == "inference"
 
 
-class TellsRate(MeanPose):
-    """Writes the video's frames per second in place of a keypoint's score."""
-
-    def start(self, height, width):
-        super().start(height, width)
-        self.rate = self.fps
-
-    def process(self, batch):
-        return [np.full((1, 17, 3), self.rate / 100, np.float32) for _ in batch]
-
-
-def test_extractors_know_the_frame_rate_when_a_video_begins(tmp_path, moving, write_video):
-    rates = {"slow": 10, "fast": 50}
-    videos = {name: write_video(tmp_path / f"{name}.mp4", moving(3), rate=rates[name]) for name in rates}
-    extract(videos, [Output(TellsRate(PoseExtraction()), tmp_path / "pose.h5")])
-    shard = Shard(tmp_path / "pose.h5")
-    assert {name: round(100 * float(shard.keypoints(name)[0][0, 0, 2])) for name in videos} == rates
+def test_extractors_know_the_frame_rate_when_a_video_begins(tmp_path, moving, write_video, monkeypatch):
+    videos = {str(rate): write_video(tmp_path / f"{rate}.mp4", moving(3), rate=rate) for rate in (10, 50)}
+    start, rates = Rgb.start, []
+    monkeypatch.setattr(Rgb, "start", lambda self, *size: (rates.append(self.fps), start(self, *size)))
+    watch(videos, tmp_path)
+    assert rates == [10, 50]

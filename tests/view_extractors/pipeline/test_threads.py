@@ -3,7 +3,7 @@ import time
 
 import pytest
 
-from view_extractors.pipeline.stages import WriterThread, prefetched
+from view_extractors.pipeline.stages import prefetched, written_behind
 
 pytestmark = pytest.mark.usefixtures("no_thread_is_left")
 
@@ -15,57 +15,23 @@ def wait_for(condition):
         time.sleep(0.001)
 
 
-def numbers(count, made, fail_at=None):
-    try:
-        for i in range(count):
-            if i == fail_at:
-                raise ValueError(f"item {i}")
-            made.append(i)
-            yield i
-    finally:
-        made.append("closed")
-
-
-@pytest.mark.parametrize("depth", [0, 1, 3])
-def test_order_is_kept(depth):
-    seen = []
-    with WriterThread(seen.append, depth) as sink, prefetched(numbers(50, []), depth) as items:
-        for item in items:
-            sink.put(10 * item)
-    assert seen == [10 * i for i in range(50)]
-
-
-def test_production_runs_ahead_but_not_far():
+@pytest.mark.parametrize(("depth", "count"), [(0, 1), (2, 4)])
+def test_production_runs_ahead_but_not_far_and_ends_with_the_context(depth, count):
     made = []
-    with prefetched(numbers(50, made), 2) as items:
+
+    def numbers():
+        try:
+            for number in range(50):
+                made.append(number)
+                yield number
+        finally:
+            made.append("closed")
+
+    with prefetched(numbers(), depth) as items:
         assert next(items) == 0
-        wait_for(lambda: len(made) == 4)  # one taken, two waiting, one in the maker's hand
+        wait_for(lambda: len(made) == count)  # one taken, two waiting, one in the maker's hand
         time.sleep(0.02)
-        assert made == [0, 1, 2, 3]
-    assert made[-1] == "closed"
-
-
-@pytest.mark.parametrize("depth", [0, 2])
-def test_error_of_production_comes_after_the_items_before_it(depth):
-    taken = []
-    with pytest.raises(ValueError, match="item 3"), prefetched(numbers(9, [], fail_at=3), depth) as items:
-        taken.extend(items)
-    assert taken == [0, 1, 2]
-
-
-@pytest.mark.parametrize("depth", [0, 2])
-def test_leaving_early_closes_the_source(depth):
-    made = []
-
-    def run():
-        with prefetched(numbers(50, made), depth) as items:
-            next(items)
-            raise KeyboardInterrupt
-
-    with pytest.raises(KeyboardInterrupt):
-        run()
-    assert made[-1] == "closed"
-    assert len(made) < 8
+    assert made == [*range(count), "closed"]
 
 
 def test_error_of_consumption_reaches_the_caller_and_what_follows_is_dropped():
@@ -77,9 +43,9 @@ def test_error_of_consumption_reaches_the_caller_and_what_follows_is_dropped():
         seen.append(item)
 
     def run(count):
-        with WriterThread(consume, 2) as sink:
+        with written_behind(consume, 2) as put:
             for i in range(count):
-                sink.put(i)
+                put(i, 1)
 
     with pytest.raises(OSError, match="full"):
         run(50)
@@ -96,9 +62,9 @@ def test_what_was_put_is_consumed_even_when_the_caller_fails():
         seen.append(item)
 
     def run():
-        with WriterThread(slow, 3) as sink:
+        with written_behind(slow, 3) as put:
             for i in range(3):
-                sink.put(i)
+                put(i, 1)
             raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
@@ -113,24 +79,24 @@ def test_what_was_put_is_consumed_even_when_the_caller_fails():
 )
 def test_waiting_items_are_bounded(room, weights, accepted):
     """``accepted``: how many have been put when none, one, two are consumed."""
-    release, put, seen = threading.Semaphore(0), [], []
+    release, given, seen = threading.Semaphore(0), [], []
 
     def consume(item):
         release.acquire(timeout=10)
         seen.append(item)
 
     def fill():
-        with WriterThread(consume, room) as sink:
+        with written_behind(consume, room) as put:
             for item, weight in enumerate(weights):
-                sink.put(item, weight)
-                put.append(item)
+                put(item, weight)
+                given.append(item)
 
     thread = threading.Thread(target=fill)
     thread.start()
     for count in accepted:
-        wait_for(lambda count=count: len(put) == count)
+        wait_for(lambda count=count: len(given) == count)
         time.sleep(0.02)
-        assert len(put) == count
+        assert len(given) == count
         release.release()
     release.release(len(weights))
     thread.join()

@@ -6,13 +6,12 @@ import pytest
 
 from cocon.config.schema import MaskExtraction, PoseExtraction
 from cocon.errors import AssetError
-from cocon.files import write_csv
 from cocon.registry.backends import BACKENDS
-from view_extractors.base import Extractor, Resources
+from tests.view_extractors.scoring.truths import save_truth
+from view_extractors.base import Extractor
 from view_extractors.cli import main
 from view_extractors.flow.dis import Dis
 from view_extractors.scoring import comparison
-from view_extractors.scoring.comparison import Comparison, VideosWithTruth, compare, table
 
 FRAMES, HEIGHT, WIDTH = 4, 96, 128
 
@@ -20,31 +19,21 @@ FRAMES, HEIGHT, WIDTH = 4, 96, 128
 @pytest.fixture
 def known(tmp_path, moving, write_video):
     """Two videos that move left by 2 px, with their truth, and the manifest."""
-    rows = []
+    flow = np.zeros((2, HEIGHT, WIDTH, 2), np.int16)
+    flow[..., 0] = -2 * 64
+    mask = np.zeros((FRAMES, HEIGHT, WIDTH), bool)
+    mask[:, 30:60, 40:80] = True
+    joints, rows = np.zeros((FRAMES, 17, 2), np.float32), "id,path\nunknown,nowhere.mp4\n"
     for name in ("a", "b"):
         path = write_video(tmp_path / "videos" / f"{name}.mp4", moving(FRAMES, HEIGHT, WIDTH, step=2))
-        rows.append({"id": name, "path": str(path)})
-        flow = np.zeros((2, HEIGHT, WIDTH, 2), np.int16)
-        flow[..., 0] = -2 * 64
-        mask = np.zeros((FRAMES, HEIGHT, WIDTH), bool)
-        mask[:, 30:60, 40:80] = True
-        (tmp_path / "truth").mkdir(exist_ok=True)
-        np.savez_compressed(
-            tmp_path / "truth" / f"{name}.npz",
-            mask_packed=np.packbits(mask, axis=-1),
-            size=np.array([HEIGHT, WIDTH], np.int32),
-            flow_index=np.array([0, 2], np.int32),
-            flow=flow,
-            joints=np.zeros((FRAMES, 17, 2), np.float32),
-            joints_visible=np.ones((FRAMES, 17), bool),
-        )
-    rows.append({"id": "unknown", "path": "nowhere.mp4"})
-    write_csv(tmp_path / "manifest.csv", rows, ["id", "path"])
+        rows += f"{name},{path}\n"
+        save_truth(tmp_path / "truth" / f"{name}.npz", mask, joints=joints, flow_index=[0, 2], flow=flow)
+    (tmp_path / "manifest.csv").write_text(rows)
     return tmp_path
 
 
-def command(root, *arguments, truth="truth"):
-    given = ["compare", "--manifest", root / "manifest.csv", "--truth", root / truth, *arguments]
+def command(root, *arguments):
+    given = ["compare", "--manifest", root / "manifest.csv", "--truth", root / "truth", *arguments]
     return main([*map(str, given)])
 
 
@@ -69,7 +58,7 @@ def test_every_backend_is_measured_against_the_truth(known, two_methods, capsys)
     assert [line.split()[1] for line in lines] == ["dis", "farneback"]
 
 
-def test_a_backend_that_cannot_run_is_named_and_the_others_go_on(known, two_methods, monkeypatch):
+def test_a_backend_that_cannot_run_is_named_and_the_others_go_on(known, two_methods, monkeypatch, capsys):
     def fail(self, resources):
         raise AssetError("the weights are nowhere")
 
@@ -77,15 +66,9 @@ def test_a_backend_that_cannot_run_is_named_and_the_others_go_on(known, two_meth
     monkeypatch.setattr(
         comparison, "to_install", lambda entry: "pip install it" if entry.name == "farneback" else ""
     )
-    rows = list(
-        compare(VideosWithTruth({"a": known / "videos/a.mp4"}, known / "truth"), ["flow"], Resources())
-    )
-    assert [row.absent for row in rows] == ["the weights are nowhere", "not installed: pip install it"]
-
-
-def test_videos_without_a_truth_are_an_error(known, capsys):
-    assert command(known, truth="elsewhere") == 2
-    assert "has its truth in" in capsys.readouterr().err
+    assert command(known, "--views", "flow") == 0
+    reasons = [line.split(maxsplit=2)[2] for line in capsys.readouterr().out.splitlines()]
+    assert reasons == ["the weights are nowhere", "not installed: pip install it"]
 
 
 class Nobody(Extractor):
@@ -109,7 +92,6 @@ def two_persons(known, moving, write_video, monkeypatch):
         entry = replace(BACKENDS[view]["blazepose"], path=f"{__name__}:{name}", package="")
         monkeypatch.setitem(BACKENDS, view, {"blazepose": entry})
     root = known / "two"
-    (root / "truth").mkdir(parents=True)
     video = write_video(root / "videos" / "pair.mp4", moving(FRAMES, HEIGHT, WIDTH))
     (root / "manifest.csv").write_text(f"id,path\npair,{video}\n")
     persons = np.zeros((FRAMES, 2, HEIGHT, WIDTH), bool)
@@ -117,15 +99,7 @@ def two_persons(known, moving, write_video, monkeypatch):
     y, x = np.mgrid[20:70:17j, 20:40:17j].reshape(2, 17, 17)[:, :, 0]
     joints = np.tile(np.stack([x, y], 1).astype(np.float32), (FRAMES, 2, 1, 1))
     joints[:, 0, [5, 11]] += 9
-    np.savez_compressed(
-        root / "truth" / "pair.npz",
-        joints=joints,
-        joints_visible=np.ones((FRAMES, 2, 17), bool),
-        joints_inside=np.ones((FRAMES, 2, 17), bool),
-        mask_packed=np.packbits(persons.any(axis=1), axis=-1),
-        persons_packed=np.packbits(persons, axis=-1),
-        size=np.array([HEIGHT, WIDTH], np.int32),
-    )
+    save_truth(root / "truth" / "pair.npz", persons, joints=joints)
     return root
 
 
@@ -140,30 +114,34 @@ def test_videos_of_two_persons_have_a_table_of_their_own(known, two_persons, cap
     assert pose["several"]["persons found"] == 0
     assert mask["several"]["persons covered"] == 1
     assert mask["several"]["IoU"] == pytest.approx(2 * 64 * 48 / (HEIGHT * WIDTH), rel=0.03)
-    printed = capsys.readouterr().out
-    assert printed.strip() == table(Comparison(**row) for row in written["backends"])
-    first, second = printed.split("several persons in a frame:")
+    first, second = capsys.readouterr().out.split("several persons in a frame:")
     assert "detection rate" in first
     assert "persons covered, the smaller 1" in second
 
 
-def test_a_truth_in_the_wrong_place_is_named(known, two_persons, capsys):
-    assert command(two_persons, "--views", "mask") == 2
-    assert "has several persons in a frame" in capsys.readouterr().err
-    assert command(known, "--views", "mask", "--two-persons", known) == 2
-    assert "has one person in a frame" in capsys.readouterr().err
-
-
 @pytest.mark.parametrize(
-    ("there", "count", "chosen"),
-    [(11, 6, [0, 1, 3, 5, 7, 9]), (240, 6, [0, 40, 80, 120, 160, 200]), (3, 6, [0, 1, 2]), (5, 1, [0])],
+    ("arguments", "message"),
+    [
+        ("--truth elsewhere", "has its truth in"),
+        ("--manifest two/manifest.csv --truth two/truth", "has several persons in a frame"),
+        ("--two-persons .", "has one person in a frame"),
+        ("--two-persons empty", "there is no video in the folder"),
+        ("--videos 0", "--videos must be at least 1"),
+    ],
 )
-def test_videos_are_chosen_evenly(tmp_path, there, count, chosen):
-    known = VideosWithTruth({str(i): tmp_path / str(i) for i in range(there)}, tmp_path)
-    assert list(known.some(count).videos) == [str(i) for i in chosen]
+def test_mistakes_are_explained(known, two_persons, monkeypatch, capsys, arguments, message):
+    monkeypatch.chdir(known)
+    (known / "empty" / "videos").mkdir(parents=True)
+    assert command(known, "--views", "mask", *arguments.split()) == 2
+    assert message in capsys.readouterr().err
 
 
-def test_a_folder_without_videos_of_two_persons_is_an_error(known, capsys):
-    (known / "two" / "videos").mkdir(parents=True)
-    assert command(known, "--two-persons", known / "two") == 2
-    assert "there is no video in the folder" in capsys.readouterr().err
+@pytest.mark.parametrize(("there", "count", "chosen"), [(11, 6, "013579"), (3, 6, "012"), (5, 1, "0")])
+def test_videos_are_chosen_evenly(tmp_path, monkeypatch, there, count, chosen):
+    monkeypatch.setitem(BACKENDS, "flow", {})
+    (tmp_path / "manifest.csv").write_text("id,path\n" + "".join(f"{i},x.mp4\n" for i in range(there)))
+    for i in range(there):
+        (tmp_path / f"{i}.npz").touch()
+    options = ["--truth", tmp_path, "--views", "flow", "--videos", count, "--output", tmp_path / "out.json"]
+    assert command(tmp_path, *options) == 0
+    assert json.loads((tmp_path / "out.json").read_text())["videos"] == list(chosen)
