@@ -106,6 +106,7 @@ def test_two_processes_in_one_folder_do_not_meet(folder):
     ids=["for no row", "for two videos", "for all videos but not for the shard"],
 )
 def test_full_disk_is_explained_and_nothing_false_remains(folder, monkeypatch, room, kept):
+    monkeypatch.delenv("COVERAGE_PROCESS_CONFIG", raising=False)  # its file would not fit either
     monkeypatch.chdir(folder)
     arguments = ["rgb", "videos", "--settings", "{short_side: 100}", "--output"]
     assert main([*arguments, "whole.h5"]) == 0
