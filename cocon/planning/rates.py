@@ -44,20 +44,12 @@ class Rate:
     """What one clip costs.
 
     Attributes:
-        seconds: measured on ``device``.
+        seconds: as measured.
         flops: floating point operations, a multiplication and an addition being two.
-        device: ``cpu`` or ``cuda``.
-        threads: of the CPU.
     """
 
     seconds: float
     flops: float
-    device: str
-    threads: int
-
-    def on(self, gpu_tflops: float | None) -> float:
-        """Seconds: as measured, or on a GPU that sustains this many 10^12 operations per second."""
-        return self.seconds if gpu_tflops is None else self.flops / (gpu_tflops * 1e12)
 
 
 @dataclass(frozen=True)
@@ -71,6 +63,7 @@ class Rates:
         probe: seconds per training video and iteration of the linear probe.
         search: seconds per pair of a query and a gallery video.
         parameters: weights of a network, per view.
+        measured_on: the hardware in words, for instance "4 threads".
     """
 
     alone: dict[str, Rate]
@@ -79,6 +72,7 @@ class Rates:
     probe: float
     search: float
     parameters: dict[str, int]
+    measured_on: str
 
 
 class _Noise(Dataset[Clips]):
@@ -93,18 +87,11 @@ class _Noise(Dataset[Clips]):
         return self.count
 
     def __getitem__(self, key: tuple[int, int]) -> Clips:
-        return Clips(
-            str(key[1]),
-            {
-                view: torch.randint(
-                    256,
-                    (self.clip.frames, VIEWS[view].channels, size, size),
-                    dtype=torch.uint8,
-                )
-                for view, size in self.clip.crop.items()
-                if view in self.views
-            },
-        )
+        views = {}
+        for view in self.views:
+            shape = self.clip.frames, VIEWS[view].channels, self.clip.crop[view], self.clip.crop[view]
+            views[view] = torch.randint(256, shape, dtype=torch.uint8)
+        return Clips(str(key[1]), views)
 
 
 def measure_rates(
@@ -124,16 +111,17 @@ def measure_rates(
     parameters: dict[str, int] = {}
     for view in views:
         trainer, clips = _trainer(recipe, [view], device, "stage1")
-        alone[view] = _rate(partial(trainer.train_step, [clips]), clips, device, threads)
+        alone[view] = _rate(partial(trainer.train_step, [clips]), clips, device)
         network = trainer.networks[view].eval()
         x_BNCKHW = to_network_input(clips.views[view].to(device), view, recipe.clip)
-        evaluated[view] = _rate(partial(_evaluate, network, x_BNCKHW), clips, device, threads)
+        evaluated[view] = _rate(partial(_evaluate, network, x_BNCKHW), clips, device)
         parameters[view] = sum(p.numel() for p in network.parameters())
     trainer, clips = _trainer(recipe, views, device, "stage2")
-    together = _rate(partial(trainer.train_step, [clips]), clips, device, threads)
+    together = _rate(partial(trainer.train_step, [clips]), clips, device)
     features = recipe.network.features
     probe = _probe_seconds(len(ARRAYS) * features, classes)
-    return Rates(alone, evaluated, together, probe, _search_seconds(features), parameters)
+    where = "one GPU" if device.type == "cuda" else f"{threads} thread{'s' * (threads > 1)}"
+    return Rates(alone, evaluated, together, probe, _search_seconds(features), parameters, where)
 
 
 def _probe_seconds(features: int, classes: int) -> float:
@@ -186,7 +174,7 @@ def _trainer(recipe: Recipe, views: Sequence[str], device: torch.device, name: s
     return trainer, next(iter(trainer.loader))
 
 
-def _rate(step: Callable[[], object], clips: Clips, device: torch.device, threads: int) -> Rate:
+def _rate(step: Callable[[], object], clips: Clips, device: torch.device) -> Rate:
     """Seconds and operations per clip of a step that has been done once before."""
     batch = len(clips.video_id)
     with FlopCounterMode(display=False) as counter:
@@ -198,7 +186,7 @@ def _rate(step: Callable[[], object], clips: Clips, device: torch.device, thread
         step()
         _wait(device)
         times.append(time.perf_counter() - began)
-    return Rate(min(times) / batch, counter.get_total_flops() / batch, device.type, threads)
+    return Rate(min(times) / batch, counter.get_total_flops() / batch)
 
 
 def _wait(device: torch.device) -> None:

@@ -188,38 +188,34 @@ class Plan:
     def _features(self) -> Iterator[PlannedJobs]:
         videos = self.roles.labelled
         runs = len({(c.run, c.pretraining) for c in self.cells if self._reads_features(c.protocol)})
-        for view in self.config.views_of(self.dataset):
-            if runs:
-                yield PlannedJobs(
-                    f"features {view}",
-                    "features",
-                    runs,
-                    videos * self.windows * self._seconds(self.rates.evaluated[view]),
-                    self.config.jobs.features.threads_with(self._gpu),
-                    self._gpu,
-                    runs * videos * _ARRAYS * self.recipe.network.features * _FLOAT,
-                )
+        for view in self.config.views_of(self.dataset) if runs else ():
+            yield PlannedJobs(
+                f"features {view}",
+                "features",
+                runs,
+                videos * self.windows * self._seconds(self.rates.evaluated[view]),
+                self.config.jobs.features.threads_with(self._gpu),
+                self._gpu,
+                runs * videos * _ARRAYS * self.recipe.network.features * _FLOAT,
+            )
 
     def _protocols(self) -> Iterator[PlannedJobs]:
-        for (protocol, view), count in Counter((c.protocol, c.view) for c in self.cells).items():
-            if view == ENSEMBLE:
-                continue
-            if self._reads_features(protocol):
-                yield PlannedJobs(
-                    f"{protocol} {view}", "evaluate_features", count, self._on_features(protocol), 1, 0
-                )
-            else:
-                yield self._on_frames(protocol, view, count)
+        counts = Counter((cell.protocol, cell.view) for cell in self.cells if cell.view != ENSEMBLE)
+        for (protocol, view), count in counts.items():
+            jobs = self._on_features if self._reads_features(protocol) else self._on_frames
+            yield jobs(protocol, view, count)
 
     def _reads_features(self, protocol: str) -> bool:
         return PROTOCOLS[self.recipe.evaluation.kind(protocol)].reads == FEATURES
 
-    def _on_features(self, protocol: str) -> float:
-        """Seconds of a protocol that reads features; the linear probe may need fewer iterations."""
+    def _on_features(self, protocol: str, view: str, count: int) -> PlannedJobs:
+        """A search, or the linear probe, which may need fewer iterations."""
         section = self.recipe.evaluation.section(protocol)
         if isinstance(section, Linear):
-            return self.rates.probe * self.roles.train * section.max_iterations
-        return self.rates.search * self.roles.train * self.roles.test
+            seconds = self.rates.probe * self.roles.train * section.max_iterations
+        else:
+            seconds = self.rates.search * self.roles.train * self.roles.test
+        return PlannedJobs(f"{protocol} {view}", "evaluate_features", count, seconds, 1, 0)
 
     def _on_frames(self, protocol: str, view: str, count: int) -> PlannedJobs:
         """Training a clip costs what it costs in stage 1, of the same networks; frozen ones are only run."""
@@ -245,8 +241,8 @@ class Plan:
         return 0 if self.config.device == "cpu" else min(1, self.gpus)
 
     def _seconds(self, rate: Rate) -> float:
-        """Of one clip."""
-        return rate.on(self.gpu_tflops if self._gpu else None)
+        """Of one clip: as measured, or by its operations on a GPU that is not here."""
+        return rate.flops / (self.gpu_tflops * 1e12) if self._gpu and self.gpu_tflops else rate.seconds
 
 
 def _steps(videos: int, section: Stage | Finetune, processes: int = 1) -> int:

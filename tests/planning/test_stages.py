@@ -7,9 +7,9 @@ from cocon.config.schema import Config
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.planning.amount import Roles, count, roles_of
+from cocon.planning.document import document_of, tables
 from cocon.planning.extraction import ExtractionCosts, ViewCost
 from cocon.planning.rates import Rate, Rates
-from cocon.planning.report import document_of, tables
 from cocon.planning.stages import Plan, PlannedJobs, hours
 from tests.workflow.conftest import MINE, VIEWS, config_with
 
@@ -18,9 +18,9 @@ ROLES = Roles(1000, 800, 1000, 700, 200, 10, "a test")
 
 def plan(settings: Config, gpus: int = 0, gpu_tflops: float | None = None) -> Plan:
     # A frame takes 10 ms per view, a clip 1 s alone, .25 s to be evaluated, 3 s in all views.
-    rate = {view: Rate(1.0, 1e12, "cpu", 1) for view in VIEWS}
-    evaluated = {view: Rate(0.25, 0.25e12, "cpu", 1) for view in VIEWS}
-    rates = Rates(rate, evaluated, Rate(3.0, 3e12, "cpu", 1), 1e-6, 1e-9, dict.fromkeys(VIEWS, 1000))
+    rate = {view: Rate(1.0, 1e12) for view in VIEWS}
+    evaluated = {view: Rate(0.25, 0.25e12) for view in VIEWS}
+    rates = Rates(rate, evaluated, Rate(3.0, 3e12), 1e-6, 1e-9, dict.fromkeys(VIEWS, 1000), "1 thread")
     # Videos of 120 frames: one window each.
     costs = ExtractionCosts(dict.fromkeys(VIEWS, ViewCost(0.01, 100.0, False)), 120_000, ())
     return Plan(settings, "mine", ROLES, costs, rates, gpus, gpu_tflops)

@@ -1,0 +1,92 @@
+"""A plan as a document, and as tables for a terminal."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from cocon.planning.stages import Plan, PlannedJobs, hours
+from cocon.text.terminal import aligned
+
+
+def document_of(plan: Plan, cores: int) -> dict[str, Any]:
+    """The output of ``cocon plan`` as JSON-like values; times in hours."""
+    stages = plan.stages()
+    rows: dict[str, list[PlannedJobs]] = {}
+    for jobs in (jobs for stage in stages for jobs in stage):
+        rows.setdefault(jobs.row, []).append(jobs)
+    longest = [max(stage, key=lambda jobs: jobs.seconds) for stage in stages]
+    return {
+        "dataset": plan.dataset,
+        "cores": cores,
+        "gpus": plan.gpus,
+        "hours": sum(hours(stage, cores, plan.gpus) for stage in stages),
+        **_sums([jobs for stage in stages for jobs in stage]),
+        "stages": [
+            {"stage": name, "longest_job": max(jobs.seconds for jobs in row) / 3600, **_sums(row)}
+            for name, row in rows.items()
+        ],
+        "critical_path": [{"step": jobs.name, "hours": jobs.seconds / 3600} for jobs in longest],
+        "critical_hours": sum(jobs.seconds for jobs in longest) / 3600,
+        "assumed": list(_assumed(plan)),
+    }
+
+
+def _sums(rows: list[PlannedJobs]) -> dict[str, float]:
+    return {
+        "jobs": sum(jobs.count for jobs in rows),
+        "core_hours": sum(jobs.hours(gpu=False) for jobs in rows),
+        "gpu_hours": sum(jobs.hours(gpu=True) for jobs in rows),
+        "bytes": sum(jobs.bytes for jobs in rows),
+    }
+
+
+def _assumed(plan: Plan) -> Iterator[str]:
+    roles, rate, where = plan.roles, plan.rates.together, plan.rates.measured_on
+    yield (
+        f"{roles.videos:,} videos, {roles.pretrained:,} to pretrain on; per split {roles.train:,} to learn "
+        f"from and {roles.test:,} to be tested on, {plan.windows} windows each: {roles.source}"
+    )
+    if plan.trainings > 1:
+        yield f"{plan.trainings} pretrainings: every split has encoders of its own (pretrain_split)"
+    yield from plan.extraction.assumed
+    if plan.gpu_tflops is None:
+        yield f"training steps measured on {where}, with frames in memory: the disks and the decoder keep up"
+    else:
+        yield (
+            f"NOT MEASURED: a GPU keeps up {plan.gpu_tflops:g} x 10^12 operations a second (--gpu-tflops); "
+            f"a clip of stage 2 has {rate.flops / 1e12:.3f} x 10^12, "
+            f"and takes {rate.seconds:.2f} s here on {where}"
+        )
+    if plan.gpus and not any(cost.on_gpu for cost in plan.extraction.views.values()):
+        yield "no view is extracted on a GPU: its backends run on CPUs, or this machine has no GPU"
+    yield "n processes train n times as fast as one; fine-tuning a clip costs what pretraining it alone costs"
+    yield "the linear probe needs all of its max_iterations, so it takes at most so long"
+    yield "a stage begins when the one before is done; tables, fusing, summary and page take no time"
+    if plan.encoders_from:
+        yield f"the encoders are those of {plan.encoders_from}, which has a plan of its own"
+
+
+def tables(document: dict[str, Any]) -> str:
+    """The plan as text tables."""
+    rows = [("stage", "jobs", "longest job", "core hours", "GPU hours", "size")]
+    total = {**document, "stage": "all", "longest_job": None}
+    for stage in (*document["stages"], total):
+        longest = "" if stage["longest_job"] is None else _hours(stage["longest_job"])
+        work = [f"{stage[key]:,.1f}" if stage[key] else "" for key in ("core_hours", "gpu_hours")]
+        size = f"{stage['bytes'] / 1e9:,.2f} GB" if stage["bytes"] else ""
+        rows.append((stage["stage"], f"{stage['jobs']:,}", longest, *work, size))
+    chain = [f"{part['step']} {_hours(part['hours'])}" for part in document["critical_path"] if part["hours"]]
+    return "\n".join(
+        [
+            aligned(rows),
+            f"on {document['cores']} cores and {document['gpus']} GPUs: {_hours(document['hours'])}",
+            f"on any number of machines: {_hours(document['critical_hours'])}, by {', '.join(chain)}",
+            "assumed:",
+            *(f"  {line}" for line in document["assumed"]),
+        ]
+    )
+
+
+def _hours(time: float) -> str:
+    if time >= 48:
+        return f"{time / 24:,.1f} days"
+    return f"{time:.1f} h" if time >= 1 else f"{60 * time:.1f} min"
