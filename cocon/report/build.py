@@ -3,45 +3,93 @@
 import base64
 import hashlib
 from pathlib import Path
+from types import ModuleType
 
 import jinja2
 from markupsafe import Markup
 
 from cocon.files import atomic_path
-from cocon.report import (
+from cocon.report.inputs import Inputs, Missing
+from cocon.report.sections import (
+    accuracy,
     alignment,
     confusion,
     curves,
     feature_space,
-    headline,
-    neighbours,
-    relations,
+    nearest_classes,
+    nearest_videos,
     resources,
     setup,
     sheets,
     status,
     truth,
-    wording,
 )
-from cocon.report.inputs import Inputs
-from cocon.report.style import asset, marker_path, style_sheet
+from cocon.report.style import asset, style_sheet
 from cocon.text.terminal import duration
 
-#: in their order on the page; one that a data set does not have returns None
+#: in their order on the page: module, anchor, title, and title in the list of sections
 _SECTIONS = (
-    headline.section,
-    setup.section,
-    curves.section,
-    sheets.section,
-    confusion.section,
-    neighbours.section,
-    feature_space.section,
-    relations.section,
-    alignment.section,
-    truth.section,
-    resources.section,
-    status.section,
+    (accuracy, "headline", "Accuracy", "Accuracy"),
+    (setup, "setup", "What ran", "What ran"),
+    (curves, "curves", "Curves of training", "Curves"),
+    (sheets, "sheets", "What the extractors saw", "Views"),
+    (confusion, "confusion", "Confusion and per-class accuracy", "Confusion"),
+    (nearest_videos, "neighbours", "Nearest neighbours", "Neighbours"),
+    (feature_space, "space", "Feature space", "Feature space"),
+    (nearest_classes, "relations", "Classes that are alike", "Classes"),
+    (alignment, "alignment", "Alignment of two videos", "Alignment"),
+    (truth, "truth", "Views against the truth", "Truth"),
+    (resources, "resources", "Time and storage", "Time"),
+    (status, "status", "Videos that are not ok", "Videos"),
 )
+
+
+def file_size(size: float) -> str:
+    """Bytes with a decimal unit: ``512 B``, ``3.4 MB``."""
+    for unit in ("B", "kB", "MB", "GB"):
+        if size < 999.5:
+            return f"{size:.0f} B" if unit == "B" else f"{size:.3g} {unit}"
+        size /= 1000
+    return f"{size:.3g} TB"
+
+
+def per_cent(fraction: float) -> str:
+    """A fraction as per cent with one decimal, without the sign: ``68.8``."""
+    return f"{100 * fraction:.1f}"
+
+
+def points(difference: float) -> str:
+    """A difference of two fractions in percentage points with its sign: ``+12.5``, ``−3.0``."""
+    text = per_cent(abs(difference))
+    if text == "0.0":
+        return text
+    return ("+" if difference > 0 else "\N{MINUS SIGN}") + text
+
+
+def isolated(text: str) -> str:
+    """Text of users for use beside other text, where no ``<bdi>`` can stand: its direction is its own."""
+    return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}"
+
+
+_TEMPLATES = jinja2.Environment(
+    loader=jinja2.PackageLoader("cocon.report", "assets"),
+    autoescape=True,
+    undefined=jinja2.StrictUndefined,
+    trim_blocks=True,
+    lstrip_blocks=True,
+)
+_TEMPLATES.filters.update(
+    duration=duration, file_size=file_size, per_cent=per_cent, points=points, isolated=isolated
+)
+
+
+def render_section(module: ModuleType, inputs: Inputs) -> Markup:
+    """What a section shows, then its sentences on what is missing; empty if a data set does not have it."""
+    missing = Missing()
+    values = module.section(inputs, missing)
+    template = _TEMPLATES.get_template(f"{module.__name__.rpartition('.')[2]}.html.jinja")
+    shown = Markup(template.render(values, inputs=inputs) if values else "")
+    return shown + Markup().join(Markup('<p class="missing">{}</p>\n').format(text) for text in missing)
 
 
 def render(inputs: Inputs) -> str:
@@ -50,28 +98,12 @@ def render(inputs: Inputs) -> str:
     Its content security policy allows the one script and data URIs, and nothing else: even a file name
     that got past the escaping could neither run nor load anything.
     """
-    environment = jinja2.Environment(
-        loader=jinja2.PackageLoader("cocon.report", "assets"),
-        autoescape=True,
-        undefined=jinja2.StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-    )
-    environment.filters.update(
-        per_cent=wording.per_cent,
-        points=wording.signed_points,
-        duration=duration,
-        file_size=wording.file_size,
-        isolated=wording.isolated,
-        marker=marker_path,
-    )
     script = asset("report.js")
-    digest = base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()
-    return environment.get_template("report.html.jinja").render(
+    return _TEMPLATES.get_template("report.html.jinja").render(
         inputs=inputs,
-        sections=[found for section in _SECTIONS if (found := section(inputs)) is not None],
+        sections=[(*names, body) for module, *names in _SECTIONS if (body := render_section(module, inputs))],
         script=Markup(script),
-        script_hash=digest,
+        script_hash=base64.b64encode(hashlib.sha256(script.encode()).digest()).decode(),
         style=Markup(style_sheet()),
     )
 

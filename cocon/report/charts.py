@@ -1,31 +1,26 @@
 """Line charts and shaded matrices as SVG; colours come from the style sheet of the page or figure."""
 
-from __future__ import annotations
-
 import json
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
+from itertools import accumulate
 from typing import Literal
 
 import numpy as np
 from markupsafe import Markup, escape
 
-from cocon.report.style import marker_path
-
 Scale = Literal["number", "percent", "log"]
 
 WIDTH, HEIGHT = 370.0, 210.0
 """Size of a chart of lines."""
-_LEFT, _TOP, _BOTTOM = 42.0, 8.0, 26.0
+_LEFT, _TOP, _BOTTOM = 42.0, 8.0, HEIGHT - 26
 _LABEL_HEIGHT = 13.0
 _MARKS_APART = 45.0
 _FARTHEST = 1e12  # of x, which counts epochs
 _SAME = 1e-9  # values that differ by less, relatively, are drawn as one
 HUGE = 1e100
 """Numbers from this size on are left out of a chart, like those that are not finite."""
-
-LEVELS = 10
 
 
 def element(tag: str, classes: str, *content: str, **attributes: float | str) -> Markup:
@@ -52,7 +47,7 @@ class Series:
         styles: classes that set the colour; a second one is dashed over the first.
         dashed: whether it is one of validation videos.
         around: half of the width of a band around it, at each point; empty: there is none.
-        marker: shape of the marks on some of its points; empty: there are none.
+        marker: path of the marks on some of its points; empty: there are none.
     """
 
     name: str
@@ -71,46 +66,41 @@ class Series:
         ]
 
 
-@dataclass(frozen=True)
 class Axes:
-    """The axes of one or several charts.
+    """The axes of one or several charts, which show all points and bands of some lines.
+
+    Args:
+        series: at least one line.
+        scale: of y.
+        x_label: what x counts.
+        also: more values of y to show.
 
     Attributes:
         x: the smallest and the largest x.
         y: the ticks, from the lower to the upper end.
         right: where x ends, in the units of the drawing.
-        scale: of y.
-        x_label: what x counts.
     """
 
-    x: tuple[float, float]
-    y: Sequence[float]
-    right: float
-    scale: Scale
-    x_label: str
-
-    @classmethod
-    def around(cls, series: Sequence[Series], scale: Scale, x_label: str, also: Sequence[float] = ()) -> Axes:
-        """Axes that show all points and bands, and some more values of y.
-
-        Raises:
-            ValueError: if there is no point.
-        """
-        if not series:
-            raise ValueError("a chart needs at least one finite point")
-        longest = max(len(x_label), *(len(line.name) for line in series if not line.dashed), 0)
-        values = [*also, *(edge for line in series for pair in line.edges for edge in pair)]
-        y = _log_ticks(min(values), max(values)) if scale == "log" else ticks(min(values), max(values))
-        x = [x for line in series for x in line.x]
-        return cls((min(x), max(max(x), min(x) + 1)), y, WIDTH - 16 - 6.4 * longest, scale, x_label)
+    def __init__(
+        self, series: Sequence[Series], scale: Scale, x_label: str, also: Sequence[float] = ()
+    ) -> None:
+        self.scale, self.x_label = scale, x_label
+        xs = [x for line in series for x in line.x]
+        ys = [*also, *(edge for line in series for pair in line.edges for edge in pair)]
+        self.x = min(xs), max(max(xs), min(xs) + 1)
+        self.y = _log_ticks(min(ys), max(ys)) if scale == "log" else ticks(min(ys), max(ys))
+        names = [x_label, *(line.name for line in series if not line.dashed)]
+        self.right = WIDTH - 16 - 6.4 * max(map(len, names))
 
     def x_at(self, value: float) -> float:
         """Horizontal position of an x."""
-        return axis(*self.x, _LEFT, self.right, "number")(value)
+        low, high = self.x
+        return _LEFT + (value - low) / (high - low) * (self.right - _LEFT)
 
     def y_at(self, value: float) -> float:
         """Vertical position of a y."""
-        return axis(self.y[0], self.y[-1], HEIGHT - _BOTTOM, _TOP, self.scale)(value)
+        low, high, at = (math.log10(y) if self.scale == "log" else y for y in (self.y[0], self.y[-1], value))
+        return _BOTTOM - (at - low) / (high - low) * (_BOTTOM - _TOP)
 
 
 def ticks(low: float, high: float, count: int = 4) -> list[float]:
@@ -138,19 +128,20 @@ def show(value: float, scale: Scale) -> str:
     return f"{value:.4g}"
 
 
-def line_chart(series: Sequence[Series], *, scale: Scale = "number", x_label: str = "epoch") -> Markup:
-    """Draw lines over a common x axis, each with its name at its right end.
+def line_chart(series: Sequence[Series], scale: Scale = "number") -> Markup:
+    """Draw lines over epochs, each with its name at its right end; nothing if no line has a point.
 
     Args:
-        series: at least one line; points that are not finite, or absurdly far away, are left out.
+        series: the lines; points that are not finite, or absurdly far away, are left out.
         scale: numbers, fractions shown as per cent, or a logarithmic axis.
-        x_label: what x counts.
     """
     series = [kept for line in series if (kept := _finite(line, scale)).x]
-    axes = Axes.around(series, scale, x_label)
+    if not series:
+        return Markup()
+    axes = Axes(series, scale, "epoch")
     hover = {
         "x": [*axes.x, _LEFT, axes.right],
-        "label": x_label,
+        "label": axes.x_label,
         "series": [
             {"name": _hover_name(line), "style": line.styles[0], "x": list(line.x),
              "y": [round(axes.y_at(y), 1) for y in line.y], "text": [show(y, scale) for y in line.y]}
@@ -158,7 +149,7 @@ def line_chart(series: Sequence[Series], *, scale: Scale = "number", x_label: st
         ],
     }  # fmt: skip
     names = ", ".join(line.name for line in series if not line.dashed)
-    cursor = element("line", "cursor", y1=_TOP, y2=HEIGHT - _BOTTOM, visibility="hidden")
+    cursor = element("line", "cursor", y1=_TOP, y2=_BOTTOM, visibility="hidden")
     parts = [plot(series, axes), cursor]
     return svg("chart", f"0 0 {WIDTH} {HEIGHT}", names, parts, data_chart=json.dumps(hover))
 
@@ -179,12 +170,7 @@ def plot(series: Sequence[Series], axes: Axes, chance: float | None = None) -> M
     parts += [_line(line, axes) for line in series]
     parts += [_marks(line, axes) for line in series if line.marker]
     parts += _end_labels([line for line in series if line.name and not line.dashed], axes)
-    return Markup("").join(parts)
-
-
-def has_points(line: Series, scale: Scale) -> bool:
-    """Whether a line has a point that a chart can show."""
-    return bool(_finite(line, scale).x)
+    return Markup().join(parts)
 
 
 def _finite(line: Series, scale: Scale) -> Series:
@@ -198,12 +184,6 @@ def _hover_name(line: Series) -> str:
     return f"{line.name}, validation" if line.dashed else line.name
 
 
-def axis(low: float, high: float, start: float, stop: float, scale: Scale) -> Callable[[float], float]:
-    """From values between ``low`` and ``high`` to places between ``start`` and ``stop``."""
-    of = math.log10 if scale == "log" else float
-    return lambda value: start + (of(value) - of(low)) / (of(high) - of(low)) * (stop - start)
-
-
 def _grid(axes: Axes) -> list[Markup]:
     parts = []
     for value in axes.y:
@@ -213,7 +193,7 @@ def _grid(axes: Axes) -> list[Markup]:
             element("text", "tick", show(value, axes.scale), x=_LEFT - 6, y=y + 4, text_anchor="end")
         )
     low, high = axes.x
-    below = HEIGHT - _BOTTOM + 16
+    below = _BOTTOM + 16
     inside = [value for value in ticks(low, high, 5) if low <= value <= high and value == int(value)]
     for value in inside:
         parts.append(element("text", "tick", f"{value:g}", x=axes.x_at(value), y=below, text_anchor="middle"))
@@ -237,12 +217,12 @@ def _marks(line: Series, axes: Axes) -> Markup:
     for x, y in zip(map(axes.x_at, reversed(line.x)), map(axes.y_at, reversed(line.y)), strict=True):
         if not places or places[-1][0] - x >= _MARKS_APART:
             places.append((x, y))
-    return Markup("").join(marker(line.marker, x, y, f"mark {line.styles[0]}") for x, y in places)
+    return Markup().join(marker(line.marker, x, y, f"mark {line.styles[0]}") for x, y in places)
 
 
-def marker(shape: str, x: float, y: float, classes: str = "") -> Markup:
-    """A mark of some shape around a place."""
-    return element("path", classes, d=marker_path(shape), transform=f"translate({x:.1f} {y:.1f})")
+def marker(path: str, x: float, y: float, classes: str = "") -> Markup:
+    """A mark around a place; ``path`` is its shape around the origin."""
+    return element("path", classes, d=path, transform=f"translate({x:.1f} {y:.1f})")
 
 
 def _line(line: Series, axes: Axes) -> Markup:
@@ -251,12 +231,12 @@ def _line(line: Series, axes: Axes) -> Markup:
         return element("circle", f"point {first}", cx=axes.x_at(line.x[0]), cy=axes.y_at(line.y[0]), r=3)
     points = _points(line.x, line.y, axes)
     below = element("polyline", f"{'validation' if line.dashed else 'line'} {first}", points=points)
-    return below + Markup("").join(element("polyline", f"over {style}", points=points) for style in others)
+    return below + Markup().join(element("polyline", f"over {style}", points=points) for style in others)
 
 
 def _end_labels(series: Sequence[Series], axes: Axes) -> list[Markup]:
     series = sorted(series, key=lambda line: axes.y_at(line.y[-1]))
-    placed = spread([axes.y_at(line.y[-1]) for line in series], _LABEL_HEIGHT, _TOP, HEIGHT - _BOTTOM)
+    placed = spread([axes.y_at(line.y[-1]) for line in series], _LABEL_HEIGHT, _TOP, _BOTTOM)
     return [
         element("text", f"name {line.styles[-1]}", line.name, x=axes.right + 7, y=y + 4)
         for line, y in zip(series, placed, strict=True)
@@ -265,20 +245,14 @@ def _end_labels(series: Sequence[Series], axes: Axes) -> list[Markup]:
 
 def spread(positions: Sequence[float], gap: float, low: float, high: float) -> list[float]:
     """Move sorted positions apart until neighbours are ``gap`` away, within [low, high] where possible."""
-    placed = list(positions)
-    for index in range(1, len(placed)):
-        placed[index] = max(placed[index], placed[index - 1] + gap)
-    overshoot = placed[-1] - high if placed else 0.0
-    if overshoot > 0:
-        placed[-1] = high
-        for index in range(len(placed) - 2, -1, -1):
-            placed[index] = min(placed[index], placed[index + 1] - gap)
-    if placed and placed[0] < low:
-        placed = [position + low - placed[0] for position in placed]
-    return placed
+    placed = list(accumulate(positions, lambda before, position: max(position, before + gap)))
+    for index in reversed(range(len(placed))):
+        placed[index] = min(placed[index], high)
+        high = placed[index] - gap
+    return [position + max(0.0, low - placed[0]) for position in placed]
 
 
-def shades(share_NM: np.ndarray, cell: float, margin: float = 0.0, levels: int = LEVELS) -> Markup:
+def shades(share_NM: np.ndarray, cell: float, margin: float = 0.0, levels: int = 10) -> Markup:
     """Squares of ``cell`` px for values in [0, 1], the top left one at (margin, margin); 0 is left out."""
     level_NM = np.ceil(share_NM * levels - 1e-9).astype(int)
     parts = []
@@ -289,11 +263,4 @@ def shades(share_NM: np.ndarray, cell: float, margin: float = 0.0, levels: int =
         )
         if cells:
             parts.append(element("path", "heat", style=f"--level:{level / levels}", d=cells))
-    return Markup("").join(parts)
-
-
-def shaded(share_NM: np.ndarray, name: str, cell: float = 12.0) -> Markup:
-    """A drawing of values in [0, 1], with its name as alternative text."""
-    height, width = (count * cell for count in share_NM.shape)
-    parts = [shades(share_NM, cell, levels=20), element("rect", "frame", width=width, height=height)]
-    return svg("heatmap", f"-1 -1 {width + 2:.0f} {height + 2:.0f}", name, parts)
+    return Markup().join(parts)

@@ -10,7 +10,7 @@ from cocon.errors import ShardError
 from cocon.files import atomic_path
 from cocon.registry.views import COCO_KEYPOINTS, PHOTOGRAPH, VIEWS
 from cocon.report.flow_colour import colour_of_stored
-from cocon.report.pictures import PERSONS, draw_skeleton, grey_to_rgb, numbers_of_persons, spaced
+from cocon.report.pictures import PERSONS, draw_skeleton, encoded, grey_to_rgb, numbers_of_persons, spaced
 from cocon.shards import Shard
 from cocon.shards.codecs import render_heatmaps
 
@@ -53,11 +53,8 @@ def write_sheet(
         pictures = below if view == PHOTOGRAPH else _painted(shards[view], video_id, frames, below, size)
         row = np.hstack([np.pad(one, ((0, 0), (0, _GAP), (0, 0)), constant_values=255) for one in pictures])
         rows += [_bar([view], row.shape[1]), row]
-    sheet = np.concatenate(rows)
-    written, data = cv2.imencode(".png", sheet[..., ::-1])
-    assert written
     with atomic_path(output) as temporary:
-        temporary.write_bytes(data.tobytes())
+        temporary.write_bytes(encoded(np.concatenate(rows), "png"))
 
 
 def _shards_of(paths: Sequence[Path], video_id: str) -> dict[str, Shard]:

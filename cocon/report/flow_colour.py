@@ -49,14 +49,9 @@ def colour_of_flow(flow_HW2: np.ndarray, full_scale: float) -> np.ndarray:
     return result
 
 
-def pixels_of_stored(stored_HW2: np.ndarray, bound: float) -> np.ndarray:
-    """Stored bytes of the flow view to pixels: float32 of the same shape, 128 being no motion."""
-    return (np.asarray(stored_HW2, np.float32) - FLOW_ZERO) * (bound / 127)
-
-
 def colour_of_stored(stored_THW2: np.ndarray, bound: float) -> tuple[np.ndarray, float]:
     """Stored frames painted to one scale, (T, H, W, 3), and that scale: nearly their highest speed, px."""
-    flow_THW2 = pixels_of_stored(stored_THW2, bound)
+    flow_THW2 = (stored_THW2.astype(np.float32) - FLOW_ZERO) * (bound / 127)
     speed = float(np.quantile(np.hypot(flow_THW2[..., 0], flow_THW2[..., 1]), 0.995))
     # The smallest nonzero motion in eight bits as the minimum keeps a still video white.
     scale = max(speed, 4 * bound / 127)

@@ -1,13 +1,14 @@
 """Small pictures for the page: frames of every view, as data URIs."""
 
 import base64
-from collections.abc import Iterable, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TypeVar
 
 import cv2
 import numpy as np
 
 from cocon.registry.views import VIEWS
+from cocon.shards import ShardSet
 from cocon.shards.tracks import Tracks
 
 Colour = tuple[int, int, int]
@@ -21,7 +22,8 @@ LIMBS = (
 )
 """Pairs of COCO keypoints that are joined by a line: the trunk, and the head, arms and legs."""
 
-_CENTRE, _LEFT, _RIGHT, _OUTLINE = (250, 250, 250), (51, 187, 238), (238, 119, 51), (20, 20, 20)
+_OUTLINE = (20, 20, 20)
+_SIDES = (250, 250, 250), (51, 187, 238), (238, 119, 51)  # the trunk, the left and the right side
 PERSONS = (
     *((255, 190, 30), (70, 170, 255), (240, 80, 170)),
     *((90, 210, 90), (175, 130, 255), (255, 120, 60)),
@@ -40,6 +42,12 @@ def spaced(items: Sequence[Item], count: int) -> list[Item]:
     return [items[round(index * (len(items) - 1) / max(count - 1, 1))] for index in range(count)]
 
 
+def first_of_classes(labels: Mapping[str, str], count: int) -> list[str]:
+    """The first video of up to ``count`` evenly spaced classes, independent of results; labels are by id."""
+    first = {label: video_id for video_id, label in reversed(list(labels.items()))}
+    return [first[label] for label in spaced(sorted(first), count)]
+
+
 def fit(image_HWC: np.ndarray, height: int) -> np.ndarray:
     """Scale a picture to ``height`` pixels, keeping its proportions; ``uint8`` (height, W, C)."""
     width = max(1, round(image_HWC.shape[1] * height / image_HWC.shape[0]))
@@ -50,16 +58,13 @@ def fit(image_HWC: np.ndarray, height: int) -> np.ndarray:
 
 def grey_to_rgb(image_HWC: np.ndarray) -> np.ndarray:
     """Three equal channels: the mean of all."""
-    if image_HWC.shape[2] > 1:
-        image_HWC = image_HWC.mean(axis=2, keepdims=True).round().astype(np.uint8)
-    return np.repeat(image_HWC, 3, axis=2)
+    return np.repeat(image_HWC.mean(axis=2, keepdims=True).round().astype(np.uint8), 3, axis=2)
 
 
-def shown_by(views: Iterable[str]) -> str | None:
-    """The view that single frames of a video are shown by; None if no view is a plain picture."""
+def shown_by(shards: Mapping[str, ShardSet]) -> ShardSet | None:
+    """The shards that single frames of a video are shown by; None if no view is a plain picture."""
     kinds = ("photograph", "silhouette", "grey")
-    candidates = [view for view in views if VIEWS[view].content in kinds]
-    return min(candidates, key=lambda view: kinds.index(VIEWS[view].content), default=None)
+    return next((shards[view] for kind in kinds for view in shards if VIEWS[view].content == kind), None)
 
 
 def numbers_of_persons(persons: Sequence[np.ndarray]) -> list[np.ndarray] | None:
@@ -101,9 +106,7 @@ def draw_skeleton(
     scale = np.array([width, height], np.float32)
     shift = 3  # OpenCV takes fixed-point coordinates with this many fractional bits
     for index, person_J3 in enumerate(np.asarray(persons_PJ3, np.float32)):
-        middle, left, right = _colours(
-            None if numbers_P is None else PERSONS[numbers_P[index] % len(PERSONS)]
-        )
+        middle, left, right = _SIDES if numbers_P is None else _colours_of_person(numbers_P[index])
         at = [tuple(int(c) for c in np.round((xy * scale - 0.5) * 2**shift)) for xy in person_J3[:, :2]]
         seen = person_J3[:, 2] >= SEEN
         lines = [(a, b, middle) for a, b in TRUNK]
@@ -120,30 +123,32 @@ def draw_skeleton(
     return canvas
 
 
-def _colours(person: Colour | None) -> tuple[Colour, Colour, Colour]:
+def _colours_of_person(number: int) -> tuple[Colour, Colour, Colour]:
     """Of the trunk, the left side and the right side."""
-    if person is None:
-        return _CENTRE, _LEFT, _RIGHT
+    person = PERSONS[number % len(PERSONS)]
     red, green, blue = ((channel + 255) // 2 for channel in person)
     return person, (red, green, blue), person
 
 
+def encoded(image_HWC: np.ndarray, kind: str, *options: int) -> bytes:
+    """An rgb picture, with or without opacity, as a ``jpeg`` or ``png`` file; ``options`` are OpenCV's."""
+    in_order_HWC = image_HWC[..., [2, 1, 0, 3][: image_HWC.shape[2]]]
+    ok, data = cv2.imencode(f".{kind}", np.ascontiguousarray(in_order_HWC), options)
+    assert ok, f"OpenCV cannot write {kind}"
+    return data.tobytes()
+
+
 def jpeg_uri(image_HW3: np.ndarray, quality: int = 82) -> str:
     """An rgb picture as a JPEG data URI."""
-    return _uri(".jpg", "image/jpeg", image_HW3[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, quality])
+    data = encoded(image_HW3, "jpeg", cv2.IMWRITE_JPEG_QUALITY, quality)
+    return f"data:image/jpeg;base64,{base64.b64encode(data).decode()}"
+
+
+def png_uri(image_HW4: np.ndarray) -> str:
+    """An rgb picture with opacity as a PNG data URI."""
+    return f"data:image/png;base64,{base64.b64encode(encoded(image_HW4, 'png')).decode()}"
 
 
 def thumbnail(frame_HWC: np.ndarray, height: int) -> str:
     """A stored frame as a small JPEG data URI."""
     return jpeg_uri(fit(frame_HWC if frame_HWC.shape[2] == 3 else grey_to_rgb(frame_HWC), height), 80)
-
-
-def png_uri(image_HW4: np.ndarray) -> str:
-    """An rgb picture with opacity as a PNG data URI."""
-    return _uri(".png", "image/png", image_HW4[..., [2, 1, 0, 3]], [])
-
-
-def _uri(suffix: str, kind: str, image: np.ndarray, options: list[int]) -> str:
-    ok, data = cv2.imencode(suffix, np.ascontiguousarray(image), options)
-    assert ok, f"OpenCV cannot write {suffix}"
-    return f"data:{kind};base64,{base64.b64encode(data.tobytes()).decode('ascii')}"

@@ -6,11 +6,11 @@ from pathlib import Path
 from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1
 from cocon.registry.views import VIEWS
 
-_PATHS = {"circle": "M-4.2 0a4.2 4.2 0 1 0 8.4 0a4.2 4.2 0 1 0-8.4 0z", "diamond": "M0-5L5 0 0 5-5 0z",
-            "up": "M0-5L5 4H-5z", "down": "M0 5L5-4H-5z", "square": "M-4-4H4V4H-4z"}  # fmt: skip
-_SHAPES = ("diamond", "up", "down", "circle", "square")
-_OTHER = ("dot-other", "square")
-_STYLES = {RANDOM: ("dot-random hollow", "circle"), STAGE1: ("dot-stage1", "square")} | {
+_CIRCLE = "M-4.2 0a4.2 4.2 0 1 0 8.4 0a4.2 4.2 0 1 0-8.4 0z"
+_SQUARE = "M-4-4H4V4H-4z"
+#: a diamond, triangles that point up and down, and these two
+_SHAPES = ("M0-5L5 0 0 5-5 0z", "M0-5L5 4H-5z", "M0 5L5-4H-5z", _CIRCLE, _SQUARE)
+_STYLES = {RANDOM: ("dot-random hollow", _CIRCLE), STAGE1: ("dot-stage1", _SQUARE)} | {
     name: (f"dot-{name}{' hollow' * (place // len(_SHAPES) % 2)}", _SHAPES[place % len(_SHAPES)])
     for place, name in enumerate(PRESETS)
 }
@@ -24,18 +24,13 @@ _COLOURS = {_SHOWN: "heat"} | {
 
 
 def mark_of(pretraining: str) -> tuple[str, str]:
-    """Classes of a pretraining's mark, and its shape; ``hollow`` once all shapes are in use."""
-    return _STYLES.get(pretraining, _OTHER)
+    """Classes of a pretraining's mark, ``hollow`` once all shapes are in use; its path around the origin."""
+    return _STYLES.get(pretraining, ("dot-other", _SQUARE))
 
 
 def colour_of(pretraining: str) -> str:
     """The variable of ``report.css`` with the colour of a pretraining's line."""
     return _COLOURS.get(pretraining, "quiet")
-
-
-def marker_path(shape: str) -> str:
-    """The SVG path of a marker around the origin."""
-    return _PATHS[shape]
 
 
 def style_sheet() -> str:

@@ -14,7 +14,7 @@ from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, NeighbourScores, write_result
 from cocon.files import read_json, write_json, write_text
 from cocon.models.network import build_network
-from cocon.report.inputs import Inputs, load_inputs
+from cocon.report.inputs import Inputs
 from cocon.report.settings import ReportSettings
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
@@ -182,6 +182,6 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return results
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture
 def inputs(results: Path) -> Inputs:
-    return load_inputs(results, settings=SETTINGS)
+    return Inputs(results, settings=SETTINGS)

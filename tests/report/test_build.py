@@ -1,82 +1,64 @@
-import argparse
 import json
 import re
 import shutil
 import subprocess
-from html.parser import HTMLParser
 from pathlib import Path
 
+import numpy as np
 import pytest
 
-from cocon.commands import report as command
-from cocon.errors import ConfigError
-from cocon.report.build import render, write_report
-from cocon.report.inputs import Inputs, load_inputs
+from cocon.cli import main
+from cocon.config.load import dump_settings
+from cocon.evaluation.features import read_features, write_features
+from cocon.report.build import render
+from cocon.report.inputs import Inputs
+from cocon.report.sections import feature_space, nearest_classes, resources, setup, sheets
 from tests.http_server import serving
+from tests.report.conftest import HOSTILE, SETTINGS
+from tests.report.page import Node, parsed, shown
 
-SECTIONS = ("headline", "setup", "curves", "sheets", "confusion", "neighbours", "space", "relations",
-            "alignment", "resources", "status")  # fmt: skip
-VOID = {"meta", "img", "br", "input", "hr"}
-
-
-class Page(HTMLParser):
-    """All tags with their attributes; fails on tags that are not closed in order."""
-
-    def __init__(self, text: str) -> None:
-        super().__init__()
-        self.tags: list[tuple[str, dict[str, str | None]]] = []
-        self.open: list[str] = []
-        self.feed(text)
-        assert self.open == []
-
-    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        self.tags.append((tag, dict(attrs)))
-        if tag not in VOID:
-            self.open.append(tag)
-
-    def handle_startendtag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        self.tags.append((tag, dict(attrs)))
-
-    def handle_endtag(self, tag: str) -> None:
-        assert self.open.pop() == tag
-
-    def ids(self, tag: str) -> list[str | None]:
-        return [attributes.get("id") for name, attributes in self.tags if name == tag]
+SECTIONS = ["headline", "setup", "curves", "sheets", "confusion", "neighbours", "space", "relations",
+            "alignment", "resources", "status"]  # fmt: skip
 
 
 @pytest.fixture(scope="module")
-def html(inputs: Inputs) -> str:
-    return render(inputs)
+def html(results: Path) -> str:
+    return render(Inputs(results, settings=SETTINGS))
 
 
 @pytest.fixture(scope="module")
-def page(html: str) -> Page:
-    return Page(html)
+def page(html: str) -> Node:
+    return parsed(html)
 
 
-def test_every_section_is_there_in_order(page: Page) -> None:
-    assert tuple(page.ids("section")) == SECTIONS
-    anchors = [attributes["href"] for tag, attributes in page.tags if tag == "a"]
-    assert anchors == [f"#{key}" for key in SECTIONS]
+@pytest.fixture
+def copy(results: Path, tmp_path: Path) -> Path:
+    return shutil.copytree(results, tmp_path / "copy")
 
 
-def test_nothing_is_fetched(html: str, page: Page) -> None:
+def test_every_section_is_there_in_order(page: Node) -> None:
+    assert [section.get("id") for section in page.all("section")] == SECTIONS
+    assert [link.get("href") for link in page.all("a")] == [f"#{key}" for key in SECTIONS]
+    assert not page.all(".missing")
+    assert {button.get("data-sort") for button in page.all(".sort")} == {"text", "number"}
+
+
+def test_nothing_is_fetched(html: str, page: Node) -> None:
     assert not re.search(r"https?:|//[a-z]+\.|@import|\bfetch\(", html)
-    assert not {"link", "iframe", "object", "embed", "base"} & {tag for tag, _ in page.tags}
-    for _, attributes in page.tags:
-        assert (attributes.get("src") or "data:").startswith("data:")
-        assert (attributes.get("href") or "#").startswith("#")
+    for node in page.iter():
+        assert node.tag not in ("link", "iframe", "object", "embed", "base")
+        assert node.get("src", "data:").startswith("data:")
+        assert node.get("href", "#").startswith("#")
     assert all(url.startswith("data:image/") for url in re.findall(r"url\(([^)]*)\)", html))
-    policies = [a["content"] for _, a in page.tags if a.get("http-equiv") == "Content-Security-Policy"]
-    assert policies[0].startswith("default-src 'none'")
+    policy = page.find(".//meta[@http-equiv='Content-Security-Policy']")
+    assert policy.get("content").startswith("default-src 'none'")
 
 
-def test_hostile_names_are_text(html: str, page: Page) -> None:
-    assert "wave/&lt;script&gt;alert(1)&lt;/script&gt;" in html
+def test_hostile_names_are_text(html: str, page: Node) -> None:
+    assert HOSTILE in page.texts("bdi")
     assert "<script>alert" not in html
-    assert "&lt;moov atom not found&gt;" in html
-    assert sum(tag == "script" for tag, _ in page.tags) == 1
-    assert not [key for _, attributes in page.tags for key in attributes if key.startswith("on")]
+    assert len(page.all("script")) == 1
+    assert not [key for node in page.iter() for key in node.attrib if key.startswith("on")]
 
 
 def test_ids_keep_their_direction_beside_labels_of_another(html: str) -> None:
@@ -86,29 +68,11 @@ def test_ids_keep_their_direction_beside_labels_of_another(html: str) -> None:
     assert "\u2068" not in re.sub(r'="[^"]*"', "", html), "text that is copied has no marks"
 
 
-def test_accuracies_sort_by_their_values(html: str, page: Page) -> None:
-    sorts = [attributes["data-sort"] for tag, attributes in page.tags if attributes.get("class") == "sort"]
-    assert set(sorts) == {"text", "number"}
-    first = html[html.index('<table class="accuracies">') :]
-    first = first[: first.index("</table>")]
-    values = [
-        float(value) for value in re.findall(r'class="number(?: best)?" data-value="([\d.]+)" title', first)
-    ]
-    shown = [float(value) for value in re.findall(r'<span class="value">([\d.]+)</span><small', first)]
-    assert len(values) == 15
-    assert [round(100 * value, 1) for value in values] == shown
-    assert "±" in first
-
-
 def test_an_empty_results_folder_gives_sentences(tmp_path: Path) -> None:
-    html = render(load_inputs(tmp_path, title="nothing <yet>"))
-    page = Page(html)
-    assert tuple(page.ids("section")) == SECTIONS
-    assert "nothing &lt;yet&gt;" in html
-    parts = re.split(r'<section id="', html)[1:]
-    assert len(parts) == len(SECTIONS)
-    for part in parts:
-        assert re.search(r'<p class="missing">[A-Z][^<]+\.</p>', part), part[:300]
+    page = parsed(render(Inputs(tmp_path / "<none>", title="nothing <yet>")))
+    assert page.texts("h1") == ["nothing <yet>"]
+    assert [section.get("id") for section in page.all("section")] == SECTIONS
+    assert all(re.fullmatch(r"[A-Z].+\.", section.texts(".missing")[0]) for section in page.all("section"))
 
 
 @pytest.mark.parametrize(
@@ -119,47 +83,87 @@ def test_an_empty_results_folder_gives_sentences(tmp_path: Path) -> None:
         ("shards/rgb/00000.h5", "evaluation/cocon/rgb/linear_split1.npz", "pretrain/stage1/rgb.log.jsonl"),
     ],
 )
-def test_damaged_files_cost_their_part_only(paths: tuple[str, ...], results: Path, tmp_path: Path) -> None:
-    shutil.copytree(results, tmp_path / "fake")
+def test_damaged_files_cost_their_part_only(paths: tuple[str, ...], copy: Path) -> None:
     for path in paths:
-        damaged = tmp_path / "fake" / path
-        damaged.write_bytes(damaged.read_bytes()[:17])
-    html = render(load_inputs(tmp_path / "fake"))
-    assert tuple(Page(html).ids("section")) == SECTIONS
-    assert 'class="missing"' in html
-    assert 'class="queries"' in html
+        (copy / path).write_bytes((copy / path).read_bytes()[:17])
+    page = parsed(render(Inputs(copy, settings=SETTINGS)))
+    assert [section.get("id") for section in page.all("section")] == SECTIONS
+    assert page.all(".missing")
+    assert page.all(".queries")
 
 
-def test_views_that_are_not_asked_for_are_left_out(results: Path) -> None:
-    html = render(load_inputs(results, views=["flow"]))
-    names = set(re.findall(r'<span class="strip-name">(\w+)', html))
-    assert names == {"flow"}
+def test_a_view_without_features_costs_itself_only(copy: Path) -> None:
+    for name in ("cocon/flow", "cocon/mask", "random/rgb"):
+        (copy / f"features/{name}.h5").unlink()
+    classes, space = (
+        shown(section, Inputs(copy, settings=SETTINGS)) for section in (nearest_classes, feature_space)
+    )
+    assert classes.all("thead")[1].texts("th") == ["class", "shared", "rgb", "pose"]
+    assert space.texts("strong") == ["rgb", "pose", "ensemble"] * 2
+    assert space.texts(".row") == ["cocon"] * 3
+    assert len(classes.all(".missing")) == len(space.all(".missing")) == 2
 
 
-def test_a_name_that_is_not_utf8_does_not_stop_the_report(tmp_path: Path) -> None:
-    inputs = load_inputs(tmp_path, title="odd \udcff name")
-    write_report(inputs, tmp_path / "report.html")
-    assert "odd ? name" in (tmp_path / "report.html").read_text(encoding="utf-8")
+@pytest.mark.parametrize("noise", [0.0, 1e-8])
+def test_a_collapsed_encoder_has_a_sentence_in_place_of_a_map(copy: Path, noise: float) -> None:
+    for path in copy.glob("features/*/rgb.h5"):
+        features = read_features(path)
+        features.encoder[:] = 1 + noise * np.random.default_rng(0).normal(size=features.encoder.shape)
+        write_features(path, features)
+    html = render(Inputs(copy, settings=SETTINGS))
+    assert "All 8 test videos have the same features in rgb" in html
+    assert "separation 0.500, random 0.500" in html
+    assert "All classes have the same features in rgb" in html
+    assert html.count(">0 of 4</td>") == 3
+    assert not re.search(r"\bnan\b", html)
 
 
-@pytest.mark.usefixtures("as_program")
-def test_the_command_writes_the_file(
+def test_what_macos_puts_beside_files_is_passed_over(copy: Path) -> None:
+    def texts() -> list[list[str]]:
+        return [
+            shown(one, Inputs(copy, settings=SETTINGS)).texts("root") for one in (resources, nearest_classes)
+        ]
+
+    before = texts()
+    for path in list(copy.rglob("*")):
+        path.with_name(f"._{path.name}").write_bytes(b"\0\5\x16\7\xff")
+    assert texts() == before
+
+
+def test_shards_of_another_list_are_not_shown(results: Path, copy: Path) -> None:
+    (copy / "manifest.csv").write_text(
+        (results / "manifest.csv").read_text() + "walk/new,new.mp4,walk,train,s10\n"
+    )
+    assert "1 in no shard (first: 'walk/new')" in shown(setup, Inputs(copy)).texts(".missing")[0]
+    assert not shown(sheets, Inputs(copy)).all(".sheet")
+    assert not shown(setup, Inputs(results, shard_count=1)).all(".missing")
+    assert "00001.h5" in shown(setup, Inputs(results, shard_count=2)).texts(".missing")[0]
+
+
+def test_the_command_writes_what_is_asked_for(
     results: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    parser = argparse.ArgumentParser()
-    command.add_arguments(parser)
     output = tmp_path / "deep" / "report.html"
-    command.run(parser.parse_args(["--results", str(results), "--title", "Demo", "--output", str(output)]))
-    assert "<h1>Demo</h1>" in output.read_text(encoding="utf-8")
+    options = [
+        "--title",
+        "no \udcff UTF-8",
+        "--views",
+        "flow",
+        "--pretraining",
+        "random",
+        "--output",
+        str(output),
+    ]
+    assert main(["report", "--results", str(results), "--settings", dump_settings(SETTINGS), *options]) == 0
+    page = parsed(output.read_text(encoding="utf-8"))
+    assert page.texts("h1") == ["no ? UTF-8"]
+    assert {name.text for name in page.all(".strip-name")} == {"flow", None}
+    assert page.texts(".row")[-1] == "random"
+    assert page.texts("summary")[1].startswith("Recipe small 2 settings")
     assert str(output) in capsys.readouterr().err
-    assert [path.name for path in output.parent.iterdir()] == ["report.html"]
-
-
-def test_the_command_wants_a_folder_of_results(tmp_path: Path) -> None:
-    parser = argparse.ArgumentParser()
-    command.add_arguments(parser)
-    with pytest.raises(ConfigError, match="no folder"):
-        command.run(parser.parse_args(["--results", str(tmp_path / "none")]))
+    assert list(output.parent.iterdir()) == [output]
+    assert main(["report", "--results", str(tmp_path / "none")]) == 2
+    assert "no folder" in capsys.readouterr().err
 
 
 def browse(html: str, folder: Path) -> tuple[str, str, set[str]]:

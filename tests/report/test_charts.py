@@ -1,26 +1,12 @@
 import itertools
 import json
 import math
-import re
-from html import unescape
-from xml.etree import ElementTree
 
 import numpy as np
 import pytest
 
-from cocon.report.charts import (
-    LEVELS,
-    Scale,
-    Series,
-    has_points,
-    line_chart,
-    shaded,
-    shades,
-    show,
-    spread,
-    ticks,
-)
-from cocon.report.headline import AccuracyCell, interval_plot
+from cocon.report.charts import Scale, Series, line_chart, shades, spread, ticks
+from tests.report.page import parsed
 
 
 @pytest.mark.parametrize(("low", "high"), [(0, 1), (0.013, 0.0131), (-3, 17), (2.5, 2.5), (0, 0), (1e4, 9e6)])
@@ -41,63 +27,44 @@ def test_spread_keeps_order_and_distance() -> None:
     assert spread([], 13, 0, 100) == []
 
 
-def points(svg: str) -> list[list[tuple[float, ...]]]:
-    found = re.findall(r'points="([^"]*)"', svg)
-    return [[tuple(map(float, pair.split(","))) for pair in line.split()] for line in found]
+def test_a_falling_loss_goes_down_and_right_without_points_that_are_not_finite() -> None:
+    series = [
+        Series("rgb", [1, 2, 3, 4], [9, 4, math.nan, 1], ("view-rgb",)),
+        Series("x", [1], [math.inf], ("a",)),
+    ]
+    (line,) = parsed(line_chart(series)).all(".line")
+    (x0, y0), (x1, y1), (x2, y2) = line.points()
+    assert x0 < x1 < x2
+    assert y0 < y1 < y2
+    assert line_chart(series[1:]) == ""
 
 
-def test_a_falling_loss_goes_down_and_right() -> None:
-    svg = line_chart([Series("rgb", [1, 2, 3], [9, 4, 1], ("view-rgb",))])
-    ElementTree.fromstring(svg)
-    (line,) = points(svg)
-    assert line == sorted(line)
-    assert [y for _, y in line] == sorted(y for _, y in line)
-
-
-def test_points_that_are_not_finite_are_left_out() -> None:
-    svg = line_chart(
-        [Series("rgb", [1, 2, 3], [9, math.nan, 1], ("view-rgb",)), Series("x", [1], [math.inf], ("a",))]
-    )
-    assert len(points(svg)) == 1
-    assert len(points(svg)[0]) == 2
-    with pytest.raises(ValueError, match="finite"):
-        line_chart([Series("rgb", [1], [math.nan], ("view-rgb",))])
-
-
-def test_a_pair_shows_both_colours_and_validation_is_dotted() -> None:
-    svg = line_chart(
-        [
-            Series("rgb–flow", [1, 2], [1, 2], ("view-rgb", "view-flow")),
-            Series("rgb", [1, 2], [1, 2], ("view-rgb",), dashed=True),
-        ]
-    )
-    assert 'class="line view-rgb"' in svg
-    assert 'class="over view-flow"' in svg
-    assert 'class="validation view-rgb"' in svg
+def test_a_pair_shows_both_colours_validation_is_dotted_and_one_epoch_is_a_point() -> None:
+    pair = Series("rgb–flow", [1, 2], [1, 2], ("view-rgb", "view-flow"))
+    others = [
+        Series("rgb", [1, 2], [1, 2], ("view-rgb",), dashed=True),
+        Series("rgb", [1], [2], ("view-rgb",)),
+    ]
+    svg = parsed(line_chart([pair, *others]))
+    classes = [line.get("class") for line in svg.all("polyline") + svg.all("circle")]
+    assert classes == ["line view-rgb", "over view-flow", "validation view-rgb", "point view-rgb"]
 
 
 def test_a_logarithmic_axis_spaces_decades_evenly() -> None:
-    (line,) = points(line_chart([Series("", [1, 2, 3], [1e-3, 1e-4, 1e-5], ("view-all",))], scale="log"))
-    first, second, third = (y for _, y in line)
+    svg = parsed(line_chart([Series("", [1, 2, 3], [1e-3, 1e-4, 1e-5], ("view-all",))], "log"))
+    first, second, third = (y for _, y in svg.all(".line")[0].points())
     assert second - first == pytest.approx(third - second, abs=0.2)
 
 
-def test_one_epoch_is_a_point() -> None:
-    assert "<circle" in line_chart([Series("rgb", [1], [2], ("view-rgb",))])
-
-
-def test_names_are_escaped_and_the_hover_data_is_json() -> None:
-    svg = line_chart([Series('<b>"&', [1, 2], [0.1, 0.25], ("view-all",))], scale="percent")
-    assert "<b>" not in svg
-    hover = json.loads(unescape(re.search(r'data-chart="([^"]*)"', svg)[1]))
-    assert hover["series"][0]["name"] == '<b>"&'
-    assert hover["series"][0]["text"] == ["10 %", "25 %"]
-
-
-def test_values_on_axes() -> None:
-    assert show(0.125, "percent") == "12.5 %"
-    assert show(1e-5, "log") == "1e-5"
-    assert show(3.14159, "number") == "3.142"
+@pytest.mark.parametrize(
+    ("scale", "value", "text"),
+    [("percent", 0.125, "12.5 %"), ("log", 1e-5, "1e-5"), ("number", 3.14159, "3.142")],
+)
+def test_names_are_escaped_and_the_hover_data_is_json(scale: Scale, value: float, text: str) -> None:
+    (svg,) = parsed(line_chart([Series('<b>"&', [1], [value], ("view-all",))], scale))
+    (line,) = json.loads(svg.get("data-chart"))["series"]
+    assert svg.texts(".name") == [line["name"]] == ['<b>"&']
+    assert line["text"] == [text]
 
 
 @pytest.mark.filterwarnings("error")
@@ -110,14 +77,9 @@ def test_values_on_axes() -> None:
 def test_ranges_of_zero_and_absurd_ones_have_a_chart(
     scale: Scale, values: tuple[float, float], x: tuple[float, float]
 ) -> None:
-    line = Series("rgb", x, values, ("view-rgb",))
-    if has_points(line, scale):
-        svg = line_chart([line], scale=scale)
-        ElementTree.fromstring(svg)
-        assert "nan" not in svg
-    else:
-        with pytest.raises(ValueError, match="finite"):
-            line_chart([line], scale=scale)
+    svg = line_chart([Series("rgb", x, values, ("view-rgb",))], scale)
+    assert "nan" not in svg
+    assert parsed(svg).all(".chart") or max(values) > 1e100 or min(values) < 1e-100
 
 
 def test_small_numbers_keep_their_ticks() -> None:
@@ -125,27 +87,6 @@ def test_small_numbers_keep_their_ticks() -> None:
 
 
 def test_stronger_values_have_stronger_shades_and_zero_has_none() -> None:
-    root = ElementTree.fromstring(f"<g>{shades(np.array([[0, 0.31], [0.3, 1]]), cell=10, margin=5)}</g>")
-    levels = {element.get("style"): element.get("d") or "" for element in root}
-    assert list(levels) == ["--level:0.3", "--level:0.4", "--level:1.0"]
-    assert levels["--level:0.3"].startswith("M5 15h10")
-    assert levels["--level:0.4"].startswith("M15 5h10")
-    assert LEVELS == 10
-
-
-def test_a_drawing_is_as_wide_as_its_columns() -> None:
-    root = ElementTree.fromstring(shaded(np.ones((2, 5)), "<name>", cell=10))
-    assert root.get("viewBox") == "-1 -1 52 22"
-    assert root.get("aria-label") == "<name>"
-
-
-def test_interval_plot_places_values_between_their_limits() -> None:
-    cell = AccuracyCell(0.5, half_width=0.1, n=80, coverage=1.0, chance=0.1)
-    svg = interval_plot({"cocon": {"rgb": cell}}, ["rgb"], 0.1)
-    ElementTree.fromstring(svg)
-    group = re.search(r'<g class="dot dot-cocon">.*?</g>', svg)[0]
-    low, high = (float(x) for x in re.search(r'<line x1="([\d.]+)" x2="([\d.]+)"', group).groups())
-    centre = float(re.search(r"translate\(([\d.]+)", group)[1])
-    assert centre == pytest.approx((low + high) / 2, abs=0.1)
-    chance = float(re.search(r'class="chance" x1="([\d.]+)"', svg)[1])
-    assert chance < low
+    squares = parsed(shades(np.array([[0, 0.31], [0.3, 1]]), cell=10, margin=5))
+    found = [(square.get("style"), square.get("d").partition("h10")[0]) for square in squares]
+    assert found == [("--level:0.3", "M5 15"), ("--level:0.4", "M15 5"), ("--level:1.0", "M15 15")]

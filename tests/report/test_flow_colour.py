@@ -1,7 +1,7 @@
 import numpy as np
 import pytest
 
-from cocon.report.flow_colour import colour_of_flow, colour_wheel, pixels_of_stored, wheel_picture
+from cocon.report.flow_colour import colour_of_flow, colour_of_stored, colour_wheel, wheel_picture
 
 
 def paint(u: float, v: float, full_scale: float = 1.0) -> tuple[int, ...]:
@@ -47,8 +47,9 @@ def test_full_scale_must_be_positive() -> None:
 
 
 def test_stored_bytes_become_pixels() -> None:
-    stored = np.array([[[128, 128], [255, 1]]], np.uint8)
-    np.testing.assert_allclose(pixels_of_stored(stored, 20.0), [[[0, 0], [20, -20]]])
+    painted, scale = colour_of_stored(np.array([[[[128, 128], [255, 128], [1, 128]]]], np.uint8), 20.0)
+    assert scale == pytest.approx(20)
+    np.testing.assert_allclose(painted[0, 0], [paint(0, 0), paint(1, 0), paint(-1, 0)], atol=1)
 
 
 def test_legend_is_a_disc_with_the_colours_of_the_flow() -> None:

@@ -3,15 +3,7 @@ import base64
 import cv2
 import numpy as np
 
-from cocon.report.pictures import (
-    PERSONS,
-    draw_skeleton,
-    fit,
-    grey_to_rgb,
-    jpeg_uri,
-    numbers_of_persons,
-    png_uri,
-)
+from cocon.report.pictures import PERSONS, draw_skeleton, fit, jpeg_uri, numbers_of_persons, png_uri, spaced
 
 BLACK = np.zeros((100, 100, 3), np.uint8)
 
@@ -95,5 +87,6 @@ def test_uris_decode_to_the_picture() -> None:
     np.testing.assert_array_equal(decoded[..., [2, 1, 0, 3]], layered)
 
 
-def test_grey_becomes_three_channels() -> None:
-    np.testing.assert_array_equal(grey_to_rgb(np.array([[[9]]], np.uint8)), [[[9, 9, 9]]])
+def test_many_are_thinned_evenly() -> None:
+    assert spaced(range(11), 6) == [0, 2, 4, 6, 8, 10]
+    assert spaced(["a"], 6) == ["a"]

@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -12,9 +12,9 @@ from cocon.cli import main
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import write_text
 from cocon.registry.pretrainings import PRESETS
-from cocon.report.class_similarity import Curve, curves_of, read_log, write_figure
+from cocon.report.same_class_figure import Curve, curves_of, read_log, write_figure
+from tests.report.page import Node, parsed
 
-SVG = "{http://www.w3.org/2000/svg}"
 Write = Callable[..., Path]
 
 
@@ -59,6 +59,8 @@ def test_epochs_that_only_some_runs_have_measured_are_left_out(write: Write) -> 
     one = write("", "nce/log.jsonl", {"rgb": [0.2, 0.3, 0.4]})
     two = write("seed1", "nce/log.jsonl", {"rgb": [0.2, None, 0.4, 0.5]})
     assert curves(one, two)[0].steps == [0, 20]
+    with pytest.raises(ConfigError, match="the runs of nce have no measured epoch in common"):
+        curves(two, write("seed2", "nce/log.jsonl", {"rgb": [None, 0.4]}))
 
 
 def test_what_goes_on_from_stage_1_begins_after_its_steps(write: Write) -> None:
@@ -107,18 +109,11 @@ def test_other_files_get_a_sentence(
         read_log(tmp_path / name)
 
 
-def drawn(path: Path) -> tuple[ElementTree.Element, list[str]]:
+def drawn(path: Path) -> tuple[Node, list[str]]:
     """The figure, and its texts but those of the axes."""
-    root = ElementTree.fromstring(path.read_text())
-    return root, [text.text or "" for text in root.iter(f"{SVG}text") if text.get("class") != "tick"]
-
-
-def points(element: ElementTree.Element) -> list[tuple[float, ...]]:
-    return [tuple(map(float, pair.split(","))) for pair in element.get("points", "").split()]
-
-
-def of_class(root: ElementTree.Element, name: str) -> Iterator[ElementTree.Element]:
-    return (element for element in root.iter() if name in element.get("class", "").split())
+    assert ElementTree.parse(path).getroot().tag == "{http://www.w3.org/2000/svg}svg"
+    root = parsed(path.read_text())
+    return root, [text.text for text in root.all("text") if text.get("class") != "tick"]
 
 
 def test_a_panel_per_view_with_a_line_per_pretraining(write: Write, tmp_path: Path) -> None:
@@ -139,17 +134,17 @@ def test_a_panel_per_view_with_a_line_per_pretraining(write: Write, tmp_path: Pa
         *("rgb", "cocon", "nce", "mask", "cocon", "nce"),
         "not measured (see probe_every): cmc",
     ]
-    assert len(list(of_class(root, "line"))) == len(list(of_class(root, "band"))) == 2 * 3
-    assert len(list(of_class(root, "chance"))) == 2
+    assert len(root.all(".line")) == len(root.all(".band")) == 2 * 3
+    assert len(root.all(".chance")) == 2
     # cocon of rgb: from 35 to 65 % over 20 steps, after the 10 of stage 1; a band of 7 points each way.
-    of_cocon = list(of_class(root, "of-heat"))
-    (x0, y0), (x1, y1), (x2, y2) = points(next(e for e in of_cocon if "line" in e.get("class", "")))
-    (grey_x, _), (grey_end, _) = points(next(of_class(root, "of-quiet")))[:2]
+    band, line, *_ = root.all(".of-heat")
+    (x0, y0), (x1, y1), (x2, y2) = line.points()
+    (grey_x, _), (grey_end, _) = root.all(".of-quiet")[0].points()[:2]
     assert (x0, x1 - x0, x2 - x1) == pytest.approx([grey_end] + [grey_end - grey_x] * 2, abs=0.11)
-    chance = float(next(of_class(root, "chance")).get("y1", ""))
+    chance = float(root.all(".chance")[0].get("y1"))
     per_share = (chance - y2) / 0.4
     assert (chance - y0, chance - y1) == pytest.approx((0.1 * per_share, 0.3 * per_share), abs=0.11)
-    edges = points(next(e for e in of_cocon if "band" in e.get("class", "")))
+    edges = band.points()
     assert edges[-1][1] - edges[0][1] == pytest.approx(2 * 0.005**0.5 * per_share, abs=0.21)
 
 
@@ -160,7 +155,7 @@ def test_single_runs_have_no_band_and_nothing_measured_is_a_sentence(write: Writ
     root, texts = drawn(tmp_path / "a.svg")
     assert texts[1] == "one run each; dotted: chance, 25 %"
     assert texts[-1] == "not measured (see probe_every): nce (1 of 2 runs)"
-    assert not list(of_class(root, "band"))
+    assert not root.all(".band")
     assert write_figure(tmp_path / "a.svg", [none]) == []
     _, texts = drawn(tmp_path / "a.svg")
     assert texts[1:] == ["no run has been measured", "not measured (see probe_every): nce"]
@@ -180,7 +175,7 @@ def test_the_largest_figure_is_small_readable_and_the_same_each_time(write: Writ
     assert "var(" not in text, "a viewer of pictures knows no variables"
     assert min(float(size) for size in re.findall(r"(?:font:|font-size:) *([\d.]+)px", text)) >= 12
     root, _ = drawn(tmp_path / "a.svg")
-    names = [element.get("class", "") for element in of_class(root, "name")]
+    names = [element.get("class", "") for element in root.all(".name")]
     assert len(set(names)) == len(PRESETS), "two presets of one colour"
     assert len(names) == 4 * len(PRESETS)
     write_figure(tmp_path / "b.svg", reversed(logs))
@@ -198,10 +193,3 @@ def test_on_the_command_line(write: Write, tmp_path: Path, capsys: pytest.Captur
     missing = f"{tmp_path}/seed9/pretrain/nce/log.jsonl"
     assert main(["curves", "--logs", missing, "--output", str(tmp_path / "a.svg")]) == 2
     assert f"there is no log of a pretraining {missing}" in capsys.readouterr().err
-
-
-def test_runs_without_a_common_epoch_are_refused(write: Write) -> None:
-    one = write("", "nce/log.jsonl", {"rgb": [0.2, None]})
-    two = write("seed1", "nce/log.jsonl", {"rgb": [None, 0.4]})
-    with pytest.raises(ConfigError, match="the runs of nce have no measured epoch in common"):
-        curves(one, two)

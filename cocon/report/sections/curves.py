@@ -1,15 +1,11 @@
 """Loss curves from the ``log.jsonl`` files of pretraining."""
 
 import math
-from collections.abc import Mapping
-from dataclasses import dataclass, field
 from pathlib import Path
 
-from markupsafe import Markup
-
 from cocon.registry.pretrainings import PAIRS, RANDOM, STAGE1, TERMS, WITHOUT_STAGE1
-from cocon.report.charts import HUGE, Scale, Series, has_points, line_chart
-from cocon.report.inputs import Inputs, PageSection, order_pretrainings, read_lines, reason
+from cocon.report.charts import HUGE, Scale, Series, line_chart
+from cocon.report.inputs import Inputs, Missing, Values, order_pretrainings, read_lines
 
 _TITLES: dict[str, tuple[str, Scale, str]] = {
     **{name: (term.title, "number", term.note) for name, term in TERMS.items() if term.of != PAIRS},
@@ -32,34 +28,6 @@ _TITLES: dict[str, tuple[str, Scale, str]] = {
     ),
     "cosine_other": ("Probe: cosines, other classes", "number", "mean over pairs of different classes"),
 }
-
-
-@dataclass(frozen=True)
-class Panel:
-    """One chart with its caption."""
-
-    title: str
-    note: str
-    chart: Markup
-
-
-@dataclass(frozen=True)
-class RunCurves:
-    """The charts of one log (or, for stage 1, of one log per view)."""
-
-    name: str
-    epochs: int
-    panels: list[Panel]
-    first: bool
-    dashed: bool
-
-
-@dataclass
-class CurvesSection(PageSection):
-    """Stage 1, then every pretraining of stage 2."""
-
-    runs: list[RunCurves] = field(default_factory=list)
-
 
 Lines = dict[tuple[str, bool], list[tuple[float, float]]]
 """Points (epoch, value) of one term, by the name of the line and whether it is of validation videos."""
@@ -84,51 +52,46 @@ def _number(value: object) -> float:
     return float(value)
 
 
-def section(inputs: Inputs) -> CurvesSection:
-    """Find the logs of stage 1 and stage 2 and draw them."""
-    page = CurvesSection("curves", "Curves of training", "Curves")
-    folder = inputs.pretrained
+def section(inputs: Inputs, missing: Missing) -> Values:
+    """Find the logs of stage 1 and of every pretraining of stage 2, and draw them."""
+    folder, runs = inputs.encoders, []
     stage1: dict[str, Lines] = {}
     for path in sorted((folder / "stage1").glob("[!.]*.log.jsonl")):
-        with page.on_failure(f"The log {path} cannot be read"):
+        with missing.on_failure(f"The log {path} cannot be read"):
             _read_log(path, stage1, view=path.name.removesuffix(".log.jsonl"))
     stage1.pop("loss", None)  # a single term: the same as L_cpc
     logs = {path.parent.name: path for path in folder.glob("*/log.jsonl")}
-    trained = logs.keys() | {row["pretraining"] for row in inputs.rows} - {RANDOM}
+    trained = logs.keys() | set(inputs.pretrainings) - {RANDOM}
     if stage1:
-        page.runs.append(_run(inputs, "Stage 1: every view alone", stage1, first=True))
+        runs.append(_run(inputs, "Stage 1: every view alone", stage1, unfolded=True))
     elif trained - WITHOUT_STAGE1:
-        page.missing.append(f"There is no stage-1 log ({folder / 'stage1'}/<view>.log.jsonl).")
+        missing.append(f"There is no stage-1 log ({folder / 'stage1'}/<view>.log.jsonl).")
     if not logs and trained - {STAGE1}:
-        page.missing.append(f"There is no stage-2 log ({folder}/<pretraining>/log.jsonl).")
-    names = order_pretrainings(set(logs))
-    for name in sorted(names, key=lambda name: name != inputs.pretraining):
+        missing.append(f"There is no stage-2 log ({folder}/<pretraining>/log.jsonl).")
+    for name in sorted(order_pretrainings(logs), key=lambda name: name != inputs.pretraining):
         log: dict[str, Lines] = {}
-        try:
+        with missing.on_failure(f"The log {logs[name]} cannot be read"):
             _read_log(logs[name], log)
-        except OSError as error:
-            page.missing.append(f"The log {logs[name]} cannot be read ({reason(error)}).")
-            continue
-        if log:
-            shown = name == inputs.pretraining or len(names) == 1
-            page.runs.append(_run(inputs, f"Stage 2: all views together, {name}", log, first=shown))
-        else:
-            page.missing.append(f"The log {logs[name]} has no epoch yet.")
-    if not page.runs and not page.missing:
-        page.missing.append("There is no log of a pretraining: none was trained.")
-    return page
+            if log:
+                shown = name == inputs.pretraining or len(logs) == 1
+                runs.append(_run(inputs, f"Stage 2: all views together, {name}", log, unfolded=shown))
+            else:
+                missing.append(f"The log {logs[name]} has no epoch yet.")
+    if not runs and not missing:
+        missing.append("There is no log of a pretraining: none was trained.")
+    return {"runs": runs}
 
 
-def _run(inputs: Inputs, name: str, log: Mapping[str, Lines], *, first: bool) -> RunCurves:
-    panels, epochs, dashed = [], 0, False
+def _run(inputs: Inputs, name: str, log: dict[str, Lines], *, unfolded: bool) -> Values:
+    """The charts of one log (or, for stage 1, of one log per view), each with its title and note."""
+    panels, drawn = [], []
     for term, (title, scale, note) in _TITLES.items():
         lines = _lines(log.get(term, {}), inputs.views)
-        if not any(has_points(line, scale) for line in lines):
-            continue
-        panels.append(Panel(title, note, line_chart(lines, scale=scale)))
-        epochs = max(epochs, *(int(x) for line in lines for x in line.x))
-        dashed = dashed or any(line.dashed for line in lines)
-    return RunCurves(name, epochs, panels, first, dashed)
+        if chart := line_chart(lines, scale):
+            panels.append((title, note, chart))
+            drawn += lines
+    epochs = max((int(x) for line in drawn for x in line.x), default=0)
+    return {"name": name, "unfolded": unfolded, "epochs": epochs, "panels": panels, "lines": drawn}
 
 
 def _lines(term: Lines, views: tuple[str, ...]) -> list[Series]:

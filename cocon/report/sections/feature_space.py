@@ -1,15 +1,16 @@
 """The feature space: a map of the test videos, and cosines within and between classes."""
 
-import math
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
 
 import numpy as np
 from markupsafe import Markup
 
+from cocon.evaluation.features import Features
 from cocon.registry.pretrainings import RANDOM
 from cocon.report.charts import element, svg
-from cocon.report.inputs import ENSEMBLE, UNREADABLE, Inputs, PageSection, reason
+from cocon.report.inputs import ENSEMBLE, UNREADABLE, Inputs, Missing, Values
 from cocon.report.pictures import spaced
 from cocon.training.class_similarity import unit_rows
 
@@ -17,108 +18,66 @@ from cocon.training.class_similarity import unit_rows
 _VIDEOS = 2000
 
 
-@dataclass(frozen=True)
-class ViewMap:
-    """One view (or all together): its map and its cosines, of the baseline where there is one."""
-
-    name: str
-    map: Markup
-    cosines: Markup
-    separation: float | None
-    baseline: float | None
-
-
-@dataclass
-class FeatureSpaceSection(PageSection):
-    """A map and a histogram per view; ``legend`` is (class, style)."""
-
-    compared_with: str = ""
-    views: list[ViewMap] = field(default_factory=list)
-    legend: list[tuple[str, str]] = field(default_factory=list)
-    classes: int = 0
-    shown: int = 0
-    total: int = 0
-
-
-def section(inputs: Inputs) -> FeatureSpaceSection:
+def section(inputs: Inputs, missing: Missing) -> Values:
     """Embed and compare the test videos of the first split that all views have features of."""
-    page = FeatureSpaceSection("space", "Feature space", "Feature space")
-    views, page.missing = inputs.views_with_features(inputs.pretraining)
-    if not views:
-        return page
-    try:
-        ids, labels_N, names, page.total = _test_videos(inputs, views)
-        features = unit_features(inputs, inputs.pretraining, ids, views)
-    except UNREADABLE as error:
-        page.missing.append(f"The features of {inputs.pretraining} cannot be shown ({reason(error)}).")
-        return page
-    page.shown = len(ids)
-    try:
-        before = unit_features(inputs, RANDOM, ids, views) if inputs.pretraining != RANDOM else {}
-    except UNREADABLE:  # without the baseline, or one that lacks some of these videos
-        before = {}
-    page.compared_with = RANDOM if before else ""
-    styles = colours(len(names))
-    page.legend = [(name, style) for name, style in zip(names, styles, strict=True) if style]
-    page.classes = len(names)
-    for name, x_ND in features.items():
-        after = compare(x_ND, labels_N)
-        untrained = compare(before[name], labels_N) if name in before else None
-        style = "view-all" if name == ENSEMBLE else f"view-{name}"
-        rows: list[tuple[str, Cosines]] = [(page.compared_with, untrained)] if untrained else []
-        page.views.append(
-            ViewMap(
-                name,
-                draw_map(embed(x_ND), labels_N, names, styles, f"t-SNE of {name}"),
-                draw_cosines([*rows, (inputs.pretraining, after)], style, f"Cosines of {name}"),
-                _known(after.separation),
-                _known(untrained.separation) if untrained else None,
-            )
-        )
+    tables, features, untrained = inputs.shown_features(missing), {}, {}
+    if tables:
+        with missing.on_failure(f"The features of {inputs.pretraining} cannot be shown"):
+            ids, labels_N, names, total = _test_videos(inputs, tables.values())
+            features = unit_features(inputs, tables, ids)
+    if not features:
+        return {}
+    if inputs.pretraining != RANDOM:
+        with suppress(*UNREADABLE):  # without the baseline, or one that lacks some of these videos
+            untrained = unit_features(inputs, inputs.features(RANDOM, tables), ids)
+    styles = dict(zip(names, colours(len(names)), strict=True))
+    views: dict[str, Values] = {}
+    for view, x_ND in features.items():
+        cosines = {RANDOM: compare(untrained[view], labels_N)} if untrained else {}
+        cosines[inputs.pretraining] = compare(x_ND, labels_N)
+        style = "view-all" if view == ENSEMBLE else f"view-{view}"
+        views[view] = {
+            "map": draw_map(embed(x_ND), labels_N, styles, f"t-SNE of {view}"),
+            "histograms": draw_cosines(cosines, style, f"Cosines of {view}"),
+            "separation": cosines[inputs.pretraining].separation,
+            "untrained": cosines[RANDOM].separation if untrained else None,
+        }
         if collapsed(x_ND):
-            page.missing.append(
-                f"All {len(ids)} test videos have the same features in {name}: the map is one point, and the "
+            missing.append(
+                f"All {len(ids)} test videos have the same features in {view}: the map is one point, and the "
                 "cosines say nothing. Either the videos are copies of each other, or the encoder collapsed."
             )
-    if any(view.separation is None for view in page.views):
-        page.missing.append(
+    if any(view["separation"] is None for view in views.values()):
+        missing.append(
             "No two of these videos are of one class, or all of them are, so there is no separation."
         )
-    return page
+    return {"views": views, "styles": styles, "shown": len(ids), "total": total}
 
 
-def _known(value: float) -> float | None:
-    return value if math.isfinite(value) else None
-
-
-def _test_videos(inputs: Inputs, views: Sequence[str]) -> tuple[list[str], np.ndarray, list[str], int]:
+def _test_videos(
+    inputs: Inputs, tables: Collection[Features]
+) -> tuple[list[str], np.ndarray, list[str], int]:
     """Ids, class numbers, names of these classes and how many there are in all; a random part of many."""
     split = inputs.split()
-    common = set.intersection(*(set(inputs.features(inputs.pretraining, view).rows) for view in views))
-    _, found = split.available(common)
+    _, found = split.available(set.intersection(*(set(table.rows) for table in tables)))
     kept = np.sort(np.random.default_rng(0).permutation(len(found))[:_VIDEOS])
     ids = [found[index] for index in kept]
     present, labels_N = np.unique([split.test[video] for video in ids], return_inverse=True)
     return ids, labels_N, [split.classes[number] for number in present], len(found)
 
 
-def unit_features(
-    inputs: Inputs, pretraining: str, ids: list[str], views: Sequence[str]
-) -> dict[str, np.ndarray]:
+def unit_features(inputs: Inputs, tables: Mapping[str, Features], ids: list[str]) -> dict[str, np.ndarray]:
     """Unit rows (N, D) by view; side by side, weighted as in the late fusion, for all views together.
 
     Raises:
         DatasetError: when features are missing or not finite.
     """
-    found = {}
-    for view in views:
-        x_ND = inputs.features(pretraining, view).select("encoder", ids).astype(np.float64)
-        found[view] = unit_rows(x_ND)
-    weights: dict[str, float] = dict(inputs.settings.recipe.evaluation.ensemble.items())
-    total = sum(weights.get(view, 0.0) for view in found)
-    if len(found) > 1 and total > 0:
-        found[ENSEMBLE] = np.concatenate(
-            [x_ND * (weights.get(view, 0.0) / total) ** 0.5 for view, x_ND in found.items()], axis=1
+    found = {
+        view: unit_rows(table.select("encoder", ids).astype(np.float64)) for view, table in tables.items()
+    }
+    if len(found) > 1:
+        found[ENSEMBLE] = np.hstack(
+            [found[v] * share**0.5 for v, share in inputs.fusion_shares(found).items()]
         )
     return found
 
@@ -159,9 +118,8 @@ def embed(x_ND: np.ndarray) -> np.ndarray:
             x_ND = PCA(_DIMENSIONS, svd_solver="full").fit_transform(x_ND)
         perplexity = min(_PERPLEXITY, (n - 1) / 3)
         method = "exact" if n <= _EXACT else "barnes_hut"
-        places_N2 = TSNE(2, perplexity=perplexity, init="pca", method=method, random_state=0).fit_transform(
-            x_ND
-        )
+        tsne = TSNE(2, perplexity=perplexity, init="pca", method=method, random_state=0)
+        places_N2 = tsne.fit_transform(x_ND)
     low, high = places_N2.min(0), places_N2.max(0)
     centred_N2 = (places_N2 - (low + high) / 2) / max(float((high - low).max()), 1e-12)
     return np.asarray(np.clip(centred_N2 + 0.5, 0, 1))
@@ -173,25 +131,22 @@ def colours(classes: int) -> list[str]:
     return [f"class-{coloured.index(number)}" if number in coloured else "" for number in range(classes)]
 
 
-def draw_map(
-    places_N2: np.ndarray, labels_N: np.ndarray, names: Sequence[str], styles: Sequence[str], name: str
-) -> Markup:
+def draw_map(places_N2: np.ndarray, labels_N: np.ndarray, styles: Mapping[str, str], name: str) -> Markup:
     """One path of dots per class, the grey ones below.
 
     Args:
         places_N2: places in [0, 1].
         labels_N: class numbers.
-        names: of the classes.
-        styles: of the classes, see :func:`colours`.
+        styles: by the names of the classes, in the order of their numbers; see :func:`colours`.
         name: alternative text.
     """
     at_N2 = _MARGIN + (_SIZE - 2 * _MARGIN) * places_N2
     width = 7.0 if len(at_N2) <= 300 else 4.5
     clouds = []
-    for number in sorted(range(len(names)), key=lambda number: (bool(styles[number]), number)):
+    for number, (label, style) in sorted(enumerate(styles.items()), key=lambda entry: bool(entry[1][1])):
         dots = "".join(f"M{x:.1f} {y:.1f}h0" for x, y in at_N2[labels_N == number])
-        kind, title = f"cloud {styles[number] or 'class-other'}", element("title", "", names[number])
-        clouds.append(element("path", kind, title, data_class=names[number], stroke_width=width, d=dots))
+        kind, title = f"cloud {style or 'class-other'}", element("title", "", label)
+        clouds.append(element("path", kind, title, data_class=label, stroke_width=width, d=dots))
     return svg("map", f"0 0 {_SIZE:.0f} {_SIZE:.0f}", name, clouds)
 
 
@@ -205,13 +160,13 @@ class Cosines:
     """Shares of pairs per bin of [-1, 1], of one class and of different classes.
 
     ``separation`` is the probability that a pair of one class is more alike than a pair of different
-    classes: .5 is chance, 1 is perfect separation (the area under the ROC curve). It is NaN if all pairs are
+    classes: .5 is chance, 1 is perfect separation (the area under the ROC curve). It is None if all pairs are
     of one kind.
     """
 
     same: np.ndarray
     other: np.ndarray
-    separation: float
+    separation: float | None
 
 
 def compare(x_ND: np.ndarray, labels_N: np.ndarray) -> Cosines:
@@ -233,45 +188,38 @@ def compare(x_ND: np.ndarray, labels_N: np.ndarray) -> Cosines:
     )
     pairs = int(same_P.sum())
     if pairs in (0, len(same_P)):
-        return Cosines(same, other, float("nan"))
+        return Cosines(same, other, None)
     ranks = float(rankdata(cosines_P)[same_P].sum())
     separation = (ranks - pairs * (pairs + 1) / 2) / (pairs * (len(same_P) - pairs))
     return Cosines(same, other, separation)
 
 
-def draw_cosines(rows: Sequence[tuple[str, Cosines]], style: str, name: str) -> Markup:
+def draw_cosines(rows: Mapping[str, Cosines], style: str, name: str) -> Markup:
     """One panel per encoder below the other, over a common axis that ends where there are no more pairs.
 
     Args:
-        rows: name of the encoder and its cosines.
+        rows: the cosines by the name of the encoder.
         style: class that sets ``--series``.
         name: alternative text.
     """
-    used = np.flatnonzero(sum(cosines.same + cosines.other for _, cosines in rows))
+    used = np.flatnonzero(sum(cosines.same + cosines.other for cosines in rows.values()))
     low, high = (int(used[0]), int(used[-1]) + 1) if len(used) else (0, _BINS)
     merged = max(1, (high - low) // _DRAWN)
     high = min(_BINS, low + -(-(high - low) // merged) * merged)
-    parts = []
-    for index, (encoder, cosines) in enumerate(rows):
+    starts, parts = np.arange(low, high, merged), []
+    for index, (encoder, cosines) in enumerate(rows.items()):
         top = 16 + index * (_PANEL + _GAP)
-        curves = [_merged(shares[low:high], merged) for shares in (cosines.other, cosines.same)]
+        curves = [np.add.reduceat(shares[:high], starts) for shares in (cosines.other, cosines.same)]
         most = max(float(curve.max()) for curve in curves) or 1.0
         parts.append(element("text", "row", encoder, x=_LEFT, y=round(top - 3)))
         for kind, curve in zip(("other", "same"), curves, strict=True):
             parts.append(element("path", f"pairs {kind} {style}", d=_steps(curve / most, top + _PANEL)))
         parts.append(element("line", "grid", x1=_LEFT, x2=_RIGHT, y1=top + _PANEL, y2=top + _PANEL))
     bottom = round(16 + len(rows) * (_PANEL + _GAP) - _GAP)
-    for x, cosine in zip(
-        np.linspace(_LEFT, _RIGHT, 5), 2 * np.linspace(low, high, 5) / _BINS - 1, strict=True
-    ):
-        anchor = {_LEFT: "start", _RIGHT: "end"}.get(x, "middle")
+    for x, edge in zip(np.linspace(_LEFT, _RIGHT, 5), np.linspace(low, high, 5), strict=True):
+        cosine, anchor = 2 * edge / _BINS - 1, {_LEFT: "start", _RIGHT: "end"}.get(x, "middle")
         parts.append(element("text", "tick", f"{cosine:.2f}", x=x, y=bottom + 15, text_anchor=anchor))
     return svg("cosines", f"0 0 {_WIDTH} {bottom + 20}", name, parts)
-
-
-def _merged(shares: np.ndarray, merged: int) -> np.ndarray:
-    padded = np.pad(shares, (0, -len(shares) % merged))
-    return np.asarray(padded.reshape(-1, merged).sum(1))
 
 
 def _steps(curve: np.ndarray, bottom: float) -> str:

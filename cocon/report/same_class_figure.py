@@ -1,0 +1,253 @@
+"""The figure of ``cocon curves``: the share of same-class nearest videos over the steps of trainings.
+
+Bringing videos of one class together raises the share; pushing them apart, as false negatives, lowers it.
+Read from the logs: ``neighbours/<view>`` of the probe (:mod:`cocon.training.probe`).
+"""
+
+import re
+import textwrap
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from statistics import mean, stdev
+
+from markupsafe import Markup
+
+from cocon.errors import ConfigError, DatasetError
+from cocon.evaluation.summary import rank
+from cocon.files import write_text
+from cocon.files.checked import number, reading
+from cocon.registry.pretrainings import PRESETS, STAGE1, start_of
+from cocon.report.charts import HEIGHT, WIDTH, Axes, Series, element, plot
+from cocon.report.inputs import order_pretrainings, read_lines
+from cocon.report.pictures import spaced
+from cocon.report.style import asset, colour_of, light_colours, mark_of
+from cocon.text.terminal import printable
+
+_MEASURE, _CHANCE = "neighbours/", "chance"
+
+
+@dataclass
+class TrainingLog:
+    """A log of a training.
+
+    Attributes:
+        path: the file.
+        pretraining: what was trained.
+        steps: in all.
+        views: by view, step and share of the epochs that were measured.
+        chance: what the share would be in a random order, each time it was measured.
+    """
+
+    path: Path
+    pretraining: str
+    steps: int = 0
+    views: dict[str, dict[int, tuple[int, float]]] = field(default_factory=lambda: defaultdict(dict))
+    chance: list[float] = field(default_factory=list)
+
+
+@dataclass(frozen=True)
+class Curve:
+    """The share in one view by one pretraining, over several runs.
+
+    Attributes:
+        pretraining: what was trained.
+        view: the view.
+        steps: of training before each measurement, those of stage 1 included; a mean over the runs.
+        means: mean share of the runs.
+        sds: standard deviation of the runs, of a sample; empty of a single run.
+        runs: how many.
+    """
+
+    pretraining: str
+    view: str
+    steps: list[float]
+    means: list[float]
+    sds: list[float]
+    runs: int
+
+
+def read_log(path: Path) -> TrainingLog:
+    """Read ``<pretraining>/log.jsonl``, or ``stage1/<view>.log.jsonl``.
+
+    Raises:
+        ConfigError: the file has another name.
+        DatasetError: it is missing or of another kind.
+    """
+    name = path.parent.name
+    if not (path.name.endswith(".log.jsonl") if name == STAGE1 else path.name == "log.jsonl") or not name:
+        raise ConfigError(
+            f"{path} is not the log of a pretraining by its name",
+            f"give <pretraining>/log.jsonl, or {STAGE1}/<view>.log.jsonl",
+        )
+    log = TrainingLog(path, name)
+    hint = "give the log of a pretraining that is done"
+    with reading(path, "log of a pretraining", DatasetError, missing=hint, damaged=hint):
+        rows = list(read_lines(path))
+        if not rows:
+            raise ValueError("it has no row")
+        for row in rows:
+            epoch, step = (int(number(row[key], 0)) for key in ("epoch", "step"))
+            log.steps = max(log.steps, step)
+            for key, value in row.items():
+                if key == _MEASURE + _CHANCE:
+                    log.chance.append(number(value, 0, 1))
+                elif key.startswith(_MEASURE):
+                    log.views[key.removeprefix(_MEASURE)][epoch] = step, number(value, 0, 1)
+    return log
+
+
+def curves_of(logs: Sequence[TrainingLog]) -> list[Curve]:
+    """Means over the runs of every pretraining, in the order of the table of pretrainings.
+
+    A run's curve begins after the steps of the stage 1 that it starts from. Runs are averaged epoch by epoch;
+    an epoch that only some of them have measured is left out.
+
+    Raises:
+        ConfigError: the log of a stage 1 is needed and not given, or runs have no epoch in common.
+    """
+    stage1 = {log.path: log.steps for log in logs if log.pretraining == STAGE1}
+    found: dict[tuple[str, str], list[dict[int, tuple[int, float]]]] = defaultdict(list)
+    for log in logs:
+        for view, measured in log.views.items():
+            before = _steps_before(log, view, stage1)
+            shifted = {epoch: (before + step, share) for epoch, (step, share) in measured.items()}
+            found[log.pretraining, view].append(shifted)
+    order = sorted(found, key=lambda key: (rank("pretraining", key[0]), rank("view", key[1])))
+    return [_mean(*key, found[key]) for key in order]
+
+
+def _steps_before(log: TrainingLog, view: str, stage1: Mapping[Path, int]) -> int:
+    if log.pretraining not in PRESETS or start_of(log.pretraining) != STAGE1:
+        return 0
+    path = log.path.parent.parent / STAGE1 / f"{view}.log.jsonl"
+    if path not in stage1:
+        raise ConfigError(
+            f"{log.path} goes on from stage 1, whose steps are not known", f"give {path} as well"
+        )
+    return stage1[path]
+
+
+def _mean(pretraining: str, view: str, runs: Sequence[Mapping[int, tuple[int, float]]]) -> Curve:
+    epochs = sorted(set.intersection(*map(set, runs)))
+    if not epochs:
+        raise ConfigError(
+            f"the runs of {pretraining} have no measured epoch in common",
+            "give logs of equal length and probe_every",
+        )
+    steps = [mean(run[epoch][0] for run in runs) for epoch in epochs]
+    shares = [[run[epoch][1] for run in runs] for epoch in epochs]
+    sds = [stdev(values) for values in shares] if len(runs) > 1 else []
+    return Curve(pretraining, view, steps, [mean(values) for values in shares], sds, len(runs))
+
+
+_TITLE = "Same class among the 5 nearest videos"
+_SHOWN = 40  # points of a line, so that the file stays small
+_COLUMNS = 2
+_MARGIN, _HEAD, _NAME, _GAP, _LINE = 16.0, 44.0, 22.0, 14.0, 17.0
+_WIDE = 6.8  # width of a letter, where letters are wide
+
+
+def write_figure(path: Path, logs: Iterable[Path]) -> list[Curve]:
+    """Draw the figure of some logs as SVG, and return its curves.
+
+    Raises:
+        CoConError: as :func:`read_log` and :func:`curves_of`.
+    """
+    read = [read_log(log) for log in dict.fromkeys(logs)]
+    curves = curves_of(read)
+    write_text(path, figure(curves, read) + "\n")
+    return curves
+
+
+def figure(curves: Sequence[Curve], logs: Sequence[TrainingLog]) -> Markup:
+    """A panel for each view with a line for each pretraining, all over the same axes.
+
+    Args:
+        curves: what is drawn.
+        logs: what they were made from. Pretrainings whose logs have no such measurement are named.
+    """
+    chances = [chance for log in logs for chance in log.chance]
+    chance = mean(chances) if chances else None
+    views = list(dict.fromkeys(curve.view for curve in curves))
+    columns = max(1, min(_COLUMNS, len(views)))
+    rows = -(-len(views) // columns)
+    width, row_height = 2 * _MARGIN + WIDTH * columns, _NAME + HEIGHT + _GAP
+    letters = int(WIDTH * columns / _WIDE)
+    about = textwrap.wrap(_about(curves, chance), letters)
+    notes = [line for note in _unmeasured(logs) for line in textwrap.wrap(note, letters)]
+    head = _HEAD + _LINE * len(about)
+    parts = [_text("title", _MARGIN, 28, _TITLE), *_lines(about, _HEAD + 3)]
+    if curves:
+        axes = Axes(list(map(_series, curves)), "percent", "step", [chance] if chance else [])
+    for place, view in enumerate(views):
+        left = _MARGIN + WIDTH * (place % columns)
+        top = head + row_height * (place // columns)
+        panel = plot([_series(curve) for curve in curves if curve.view == view], axes, chance)
+        parts.append(_text("view", left, top + 14, view))
+        parts.append(element("g", "", panel, transform=f"translate({left:g} {top + _NAME:g})"))
+    bottom = head + row_height * rows
+    parts += _lines(notes, bottom + 4)
+    height = bottom + _LINE * len(notes)
+    return Markup(
+        '<svg xmlns="http://www.w3.org/2000/svg" width="{0:g}" height="{1:g}" viewBox="0 0 {0:g} {1:g}" '
+        'role="img" aria-label="{2}"><style>{3}</style>'
+        '<rect class="paper" width="{0:g}" height="{1:g}"/>{4}</svg>'
+    ).format(width, height, _TITLE, Markup(_style(curves)), Markup("\n").join(parts))
+
+
+def _unmeasured(logs: Sequence[TrainingLog]) -> list[str]:
+    """A line on the pretrainings whose logs, or some of them, have no such measurement; or nothing.
+
+    The logs of stage 1 are there for its steps, and need none.
+    """
+    counted = [log for log in logs if log.pretraining != STAGE1]
+    of = Counter(log.pretraining for log in counted)
+    without = Counter(log.pretraining for log in counted if not log.views)
+    names = [
+        name if without[name] == of[name] else f"{name} ({without[name]} of {of[name]} runs)"
+        for name in order_pretrainings(without)
+    ]
+    return [f"not measured (see probe_every): {', '.join(names)}"] if names else []
+
+
+def _about(curves: Sequence[Curve], chance: float | None) -> str:
+    """What the lines are."""
+    runs = sorted({curve.runs for curve in curves})
+    if not runs:
+        return "no run has been measured"
+    if runs == [1]:
+        lines = "one run each"
+    else:
+        counted = f"{runs[0]}" if len(runs) == 1 else f"{runs[0]} to {runs[-1]}"
+        lines = f"means of {counted} runs, band: standard deviation"
+    if any(curve.pretraining == STAGE1 for curve in curves):
+        lines += "; grey: stage 1"
+    return lines if chance is None else f"{lines}; dotted: chance, {100 * chance:.3g} %"
+
+
+def _series(curve: Curve) -> Series:
+    """Its line; the colour is that of the variable in its first class."""
+    mark, path = mark_of(curve.pretraining)
+    style = f"of-{colour_of(curve.pretraining)}" + " hollow" * ("hollow" in mark)
+    name = "" if curve.pretraining == STAGE1 else printable(curve.pretraining)
+    steps, means, sds = (spaced(values, _SHOWN) for values in (curve.steps, curve.means, curve.sds))
+    return Series(name, steps, means, (style,), around=sds, marker=path)
+
+
+def _style(curves: Sequence[Curve]) -> str:
+    """The style sheet, with the light colours of the report written out: viewers do not support variables."""
+    colours = light_colours()
+    used = dict.fromkeys(colour_of(curve.pretraining) for curve in curves)
+    sheet = asset("figure.css")
+    sheet += "".join(f".of-{name} {{ color: var(--{name}); }}\n" for name in used)
+    return re.sub(r"var\(--([\w-]+)\)", lambda found: colours[found[1]], sheet)
+
+
+def _lines(lines: Sequence[str], top: float) -> list[Markup]:
+    return [_text("note", _MARGIN, top + _LINE * row, line) for row, line in enumerate(lines)]
+
+
+def _text(kind: str, x: float, y: float, text: str) -> Markup:
+    return element("text", kind, printable(text), x=f"{x:g}", y=f"{y:g}")

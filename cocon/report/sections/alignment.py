@@ -1,0 +1,70 @@
+"""Soft alignment of two videos: heatmaps of the cosines between their blocks."""
+
+import numpy as np
+
+from cocon.evaluation.summary import grouped
+from cocon.report.charts import element, shades, svg
+from cocon.report.inputs import Inputs, Missing, Values
+from cocon.report.pictures import shown_by, spaced, thumbnail
+
+_STRIP = 9
+_HEIGHT = 96
+_CELL = 12.0
+
+
+def section(inputs: Inputs, missing: Missing) -> Values:
+    """Encode the blocks of a few test videos with every view's network, on the CPU."""
+    chosen = _choose_pairs(inputs)
+    if not chosen:
+        missing.append("No class has two test videos with frames, so there is nothing to align.")
+        return {}
+    from cocon.evaluation.alignment import BLOCKS, align, block_features
+    from cocon.training.checkpoint import load_encoder
+
+    ids = list(dict.fromkeys(video for pair in chosen for video in pair))
+    heatmaps: dict[tuple[str, str], list[Values]] = {}
+    for view, shards in inputs.shards.items():
+        with missing.on_failure(f"Blocks cannot be encoded by {inputs.pretraining}, {view}"):
+            network, info = load_encoder(
+                inputs.encoders / inputs.pretraining / f"{view}.safetensors", view=view
+            )
+            h = {video: block_features(network, shards, video, info.clip) for video in ids}
+            for first, second in chosen:
+                heatmap = _heatmap(align(h[first], h[second]), view, first, second)
+                heatmaps.setdefault((first, second), []).append(heatmap)
+    if not heatmaps:
+        return {}
+    return {"blocks": BLOCKS, "pairs": heatmaps, "films": {video: _film(inputs, video) for video in ids}}
+
+
+def _choose_pairs(inputs: Inputs) -> list[tuple[str, str]]:
+    """The first two test videos of two classes, evenly spaced, of different groups where possible; then the
+    first videos of these two classes. The choice does not depend on results."""
+    by_class = grouped(filter(inputs.is_test, inputs.with_frames()), inputs.label)
+    pairs = []
+    for label in spaced(sorted(name for name, ids in by_class.items() if name and len(ids) > 1), 2):
+        first, *others = by_class[label]
+        group = inputs.videos[first].group
+        other = next((video for video in others if inputs.videos[video].group != group), others[0])
+        pairs.append((first, other))
+    return [*pairs, (pairs[0][0], pairs[1][0])] if len(pairs) == 2 else pairs
+
+
+def _heatmap(cosines_NN: np.ndarray, view: str, first: str, second: str) -> Values:
+    """The range of the cosines, and their drawing, shaded from the lowest to the highest."""
+    low, high = float(cosines_NN.min()), float(cosines_NN.max())
+    side = _CELL * len(cosines_NN)
+    squares = shades((cosines_NN - low) / max(high - low, 1e-6), _CELL, levels=20)
+    parts = [squares, element("rect", "frame", width=side, height=side)]
+    name = f"Cosines of blocks, {view}: rows {first}, columns {second}"
+    drawing = svg("heatmap", f"-1 -1 {side + 2:.0f} {side + 2:.0f}", name, parts)
+    return {"view": view, "low": low, "high": high, "drawing": drawing}
+
+
+def _film(inputs: Inputs, video_id: str) -> list[str]:
+    """Frames of every second block in their order, as data URIs."""
+    shards = shown_by(inputs.shards)
+    if shards is None:
+        return []
+    frames = spaced(range(shards.videos[video_id].frames), _STRIP)
+    return [thumbnail(frame, _HEIGHT) for frame in shards.read(video_id, frames)]

@@ -1,0 +1,114 @@
+"""Time and memory of every stage from Snakemake's benchmark files, and bytes on disk."""
+
+import csv
+import math
+import re
+from contextlib import suppress
+from pathlib import Path
+
+from cocon.registry.pretrainings import PRETRAININGS
+from cocon.registry.views import VIEWS
+from cocon.report.inputs import ENSEMBLE, Inputs, Missing, Values
+
+_EVALUATED = "|".join([*VIEWS, ENSEMBLE])
+#: the benchmark file of what an evaluation makes of one pretraining, with its view if it has one
+_EVALUATION = re.compile(rf"(.+?)_(?:{'|'.join(PRETRAININGS)})(?:_(?:{_EVALUATED}))?_split\w+")
+
+
+def section(inputs: Inputs, missing: Missing) -> Values:
+    """Sum the benchmark files by stage, and the files of the results folder by kind."""
+    stages, storage = read_stages(inputs.results), _storage(inputs)
+    if not stages:
+        missing.append(
+            f"There are no benchmark files in {inputs.results / 'benchmarks'}, so times are not known."
+        )
+    if not storage:
+        missing.append(f"There are no shards, checkpoints or features in {inputs.results}.")
+    return {"stages": stages, "storage": storage}
+
+
+def read_stages(results: Path) -> list[Values]:
+    """The stages, longest first: their jobs, seconds in all and of the longest job, most memory (MiB)."""
+    costs: dict[str, list[tuple[float, float]]] = {}
+    for folder in (folder / "benchmarks" for folder in _folders(results)):
+        for path in sorted(folder.rglob("[!.]*.tsv")):
+            if cost := _read_benchmark(path):
+                costs.setdefault(stage_of(path.relative_to(folder).with_suffix("").parts), []).append(cost)
+    stages: list[Values] = []
+    for name, jobs in costs.items():
+        times, memory = zip(*jobs, strict=True)
+        stages.append(
+            {
+                "name": name,
+                "jobs": len(jobs),
+                "seconds": sum(times),
+                "longest": max(times),
+                "memory": max(memory),
+            }
+        )
+    return sorted(stages, key=lambda stage: -stage["seconds"])
+
+
+def _folders(results: Path) -> list[Path]:
+    """The folder of a data set, and those of splits that have encoders of their own."""
+    return [results, *sorted(results.glob("split*"))]
+
+
+def _read_benchmark(path: Path) -> tuple[float, float] | None:
+    """Seconds of a job, of repeats their mean, and its most memory; None if the file has none.
+
+    Snakemake writes ``-`` or ``NA`` where a job was too short to be measured; that counts as 0.
+    """
+    with suppress(OSError, csv.Error), path.open(newline="", encoding="utf-8", errors="replace") as handle:
+        if rows := list(csv.DictReader(handle, delimiter="\t")):
+            seconds = sum(_number(row.get("s")) for row in rows) / len(rows)
+            return seconds, max(_number(row.get("max_rss")) for row in rows)
+    return None
+
+
+def stage_of(parts: tuple[str, ...]) -> str:
+    """The stage that a benchmark file belongs to, from its path without the suffix.
+
+    ``extract/mask_pose_00003`` is "extract mask + pose", ``evaluation/linear_sgd_cocon_rgb_split1`` is
+    "linear_sgd"; elsewhere the folder is the stage, split by pretraining.
+    """
+    folder, *names = parts
+    if not names:
+        return folder
+    name = "/".join(names)
+    if folder == "extract":
+        return f"extract {name.rpartition('_')[0].replace('_', ' + ')}"
+    if folder == "evaluation":
+        found = _EVALUATION.fullmatch(name)
+        return found[1] if found else name.partition("_split")[0]
+    if folder == "pretrain":
+        return f"pretrain {name.replace('stage1_', 'stage1, ')}"
+    return folder
+
+
+def _number(text: str | None) -> float:
+    try:
+        value = float(text or 0)
+    except ValueError:
+        return 0.0
+    return value if math.isfinite(value) else 0.0
+
+
+def _storage(inputs: Inputs) -> list[Values]:
+    """Of each kind of file their number and ``size`` in all; of shards also the size per video."""
+    entries: list[Values] = []
+    for view, shards in inputs.shards.items():
+        sizes = [shard.path.stat().st_size for shard in shards.shards]
+        per_video = sum(sizes) / max(1, sum(row.usable for row in shards.videos.values()))
+        entries.append(
+            {"name": f"shards, {view}", "files": len(sizes), "size": sum(sizes), "each": per_video}
+        )
+    for name, pattern in (
+        ("checkpoints", "pretrain/*/[!.]*.safetensors"),
+        ("features", "features/*/[!.]*.h5"),
+        ("scores", "evaluation/**/[!.]*.npz"),
+    ):
+        sizes = [path.stat().st_size for folder in _folders(inputs.results) for path in folder.glob(pattern)]
+        if sizes:
+            entries.append({"name": name, "files": len(sizes), "size": sum(sizes), "each": None})
+    return entries

@@ -1,0 +1,175 @@
+"""The setup of the run: data, hardware, settings and versions."""
+
+import datetime
+import json
+import os
+import platform
+from collections import Counter
+from contextlib import suppress
+from importlib import metadata
+from pathlib import Path
+from typing import Any
+
+from safetensors import SafetensorError, safe_open
+
+from cocon.config.schema import Clip, Network, Recipe
+from cocon.files.checked import parse_object
+from cocon.machine.host import available_cores
+from cocon.report.inputs import UNREADABLE, Inputs, Missing, Values
+from cocon.report.sections.resources import read_stages
+from cocon.shards import ShardSet
+from cocon.text.terminal import duration
+from cocon.training.provenance import processor, revision
+from cocon.versions import __version__
+
+_PACKAGES = ("torch", "numpy", "opencv-contrib-python-headless", "av", "h5py", "numba",
+             "scikit-learn", "ai-edge-litert", "snakemake")  # fmt: skip
+
+Facts = dict[str, str]
+"""Values by their names; empty ones are not shown."""
+Headers = dict[Path, dict[str, Any]]
+"""The metadata of checkpoints."""
+
+
+def section(inputs: Inputs, missing: Missing) -> Values:
+    """Collect the facts from the manifest, the shards, the checkpoints and this machine."""
+    missing += inputs.missing["manifest"] + inputs.missing["shards"]
+    headers = _read_headers(inputs.encoders)
+    if not headers:
+        missing.append(f"There are no checkpoints in {inputs.encoders}: settings are not known.")
+    shown = {path: header for path, header in headers.items() if path.parent.name == inputs.pretraining}
+    stored = {f"extraction of {view}": shards.shards[0].parameters for view, shards in inputs.shards.items()}
+    stored |= {f"checkpoint {inputs.pretraining}/{path.stem}": header for path, header in shown.items()}
+    return {
+        "facts": {
+            "Data": _data(inputs),
+            "Learning": _learning(inputs, headers) | _encoders(inputs, shown),
+            "Machine of this report": _machine(inputs),
+            "Software": _software(),
+        },
+        "splits": {
+            name: Counter(video.splits.get(name) or "unused" for video in inputs.videos.values())
+            for name in inputs.split_names()
+        },
+        "sizes": {view: _sizes(shards) for view, shards in inputs.shards.items()},
+        "changes": _changes(inputs.settings.recipe),
+        "stored": {name: json.dumps(value, indent=2) for name, value in stored.items()},
+    }
+
+
+def _read_headers(folder: Path) -> Headers:
+    """Of the checkpoints that are not damaged, read without torch and without loading tensors."""
+    found = {}
+    for path in sorted(folder.glob("*/*.safetensors")):
+        with suppress(*UNREADABLE, SafetensorError), safe_open(path, framework="numpy") as file:
+            header = parse_object(file.metadata()["cocon"])
+            Clip.model_validate(header["clip"])
+            Network.model_validate(header["network"])
+            found[path] = header
+    return found
+
+
+def _changes(recipe: Recipe) -> list[tuple[str, str, str]]:
+    """Keys whose values are not the defaults, as (dotted key, value, default), in the schema's order."""
+    ours, default = (_flat(one.model_dump(mode="json", by_alias=True)) for one in (recipe, Recipe()))
+    changed = [key for key in ours | default if ours.get(key) != default.get(key)]
+    return [(key, _shown(ours.get(key)), _shown(default.get(key))) for key in changed]
+
+
+def _flat(document: dict[str, Any], prefix: str = "") -> dict[str, Any]:
+    found: dict[str, Any] = {}
+    for key, value in document.items():
+        if isinstance(value, dict) and value:
+            found |= _flat(value, f"{prefix}{key}.")
+        else:
+            found[f"{prefix}{key}"] = value
+    return found
+
+
+def _shown(value: object) -> str:
+    """A setting in the notation of config.yaml; absent ones are a dash."""
+    return "\N{EN DASH}" if value is None else json.dumps(value, ensure_ascii=False).strip('"')
+
+
+def _sizes(shards: ShardSet) -> Counter[str]:
+    """How many videos have frames of each size."""
+    return Counter(f"{row.width} × {row.height}" for row in shards.videos.values() if row.usable)
+
+
+def _data(inputs: Inputs) -> Facts:
+    videos, facts = inputs.videos.values(), {"Data set": inputs.title}
+    if videos:
+        labels, groups = {video.label for video in videos} - {""}, {video.group for video in videos}
+        facts["Videos"] = f"{len(videos):,}"
+        facts["Classes"] = f"{len(labels):,}"
+        facts["Groups"] = f"{len(groups):,}" if all(groups) else ""
+    frames = [sum(row.frames for row in shards.videos.values()) for shards in inputs.shards.values()]
+    return facts | {"Frames per view": f"{max(frames):,}" if any(frames) else ""}
+
+
+def _learning(inputs: Inputs, headers: Headers) -> Facts:
+    seeds = [row.task.seed for row in inputs.rows] + [header.get("seed") for header in headers.values()]
+    return {
+        "Shown in detail": inputs.pretraining if inputs.rows else "",
+        "Pretrainings": ", ".join(inputs.pretrainings),
+        "Seeds": ", ".join(
+            sorted({str(seed) for seed in (*seeds, inputs.settings.seed) if seed is not None})
+        ),
+        "Device": inputs.settings.device,
+    }
+
+
+def _encoders(inputs: Inputs, shown: Headers) -> Facts:
+    if not shown:
+        return {}
+    header = next(iter(shown.values()))
+    clip, crops = Clip.model_validate(header["clip"]), header["clip"].get("crop", {})
+    chosen = f" of {header['epochs']}, chosen by {header['chosen_by']}" if "chosen_by" in header else ""
+    return {
+        "Clip": f"{clip.blocks} blocks of {clip.frames_per_block} frames, stride {clip.stride}",
+        "Crop": ", ".join(f"{view} {crops[view]} px" for view in inputs.views if view in crops),
+        "Network": _networks(shown),
+        "Epochs": f"{header.get('epoch', '')}{chosen}",
+        "Trained on": header.get("hardware", ""),
+    }
+
+
+def _networks(shown: Headers) -> str:
+    """The networks that are shown; with the views, where views have different ones."""
+    found: dict[str, list[str]] = {}
+    for path, header in shown.items():
+        network = Network.model_validate(header["network"])
+        found.setdefault(f"{network.title}, width {network.width}, D {network.features}", []).append(
+            path.stem
+        )
+    if len(found) < 2:
+        return "".join(found)
+    return "; ".join(f"{', '.join(views)}: {text}" for text, views in found.items())
+
+
+def _machine(inputs: Inputs) -> Facts:
+    memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
+    seconds = sum(stage["seconds"] for stage in read_stages(inputs.results))
+    return {
+        "Processor": f"{processor()}, {available_cores()} cores in use",
+        "Memory": f"{memory / 2**30:.0f} GiB",
+        "GPU": ", ".join(_gpus()) or "none",
+        "Time of all jobs": duration(seconds) if seconds else "",
+        "Report written": datetime.datetime.now().astimezone().strftime("%d %B %Y, %H:%M %Z"),
+    }
+
+
+def _gpus() -> list[str]:
+    paths = sorted(Path("/proc/driver/nvidia/gpus").glob("*/information"))
+    lines = [line for path in paths for line in path.read_text(errors="replace").splitlines()]
+    return [line.split(":", 1)[1].strip() for line in lines if line.startswith("Model")]
+
+
+def _software() -> Facts:
+    commit, dirty, _ = revision().partition("-dirty")
+    facts = {"Git revision": commit[:12] + (", with changes" if dirty else "")}
+    facts |= {"Python": platform.python_version(), "cocon": __version__}
+    for package in _PACKAGES:
+        with suppress(metadata.PackageNotFoundError):
+            facts[package.removesuffix("-contrib-python-headless")] = metadata.version(package)
+    return facts | {"System": f"{platform.system()} {platform.release().split('-')[0]}"}

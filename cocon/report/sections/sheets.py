@@ -1,0 +1,78 @@
+"""Contact sheets: the same instants of a video in every view, one below the other."""
+
+from collections.abc import Iterable
+
+import numpy as np
+
+from cocon.registry.views import PHOTOGRAPH, VIEWS
+from cocon.report import pictures
+from cocon.report.flow_colour import colour_of_stored, wheel_picture
+from cocon.report.inputs import Inputs, Missing, Values
+
+_SHEETS = 6
+_FRAMES = 8
+_HEIGHT = 180
+
+
+def section(inputs: Inputs, missing: Missing) -> Values:
+    """Draw one video of each of some classes, evenly chosen, from the test videos where known."""
+    if not inputs.shards:
+        missing.append("There are no shards, so there is nothing to show.")
+        return {}
+    missing += inputs.missing["shards"]
+    sheets = {}
+    for video_id in _choose(inputs):
+        with missing.on_failure(f"The video {video_id} cannot be shown"):
+            sheets[video_id] = _sheet(inputs, video_id)
+    if not sheets:
+        missing.append("No video has frames in all of these views.")
+        return {}
+    contents = {VIEWS[view].content for view in inputs.shards}
+    return {"sheets": sheets, "contents": contents, "wheel": pictures.png_uri(wheel_picture(160))}
+
+
+def _choose(inputs: Inputs) -> list[str]:
+    """Ids of a few videos with frames in all views: one per class, classes evenly spaced.
+
+    Within a class, test videos come first, then the order of the ids.
+    """
+    usable = inputs.with_frames()
+    labels = {video: inputs.label(video) for video in sorted(usable, key=inputs.is_test, reverse=True)}
+    chosen = pictures.first_of_classes(labels, _SHEETS)
+    return chosen if len(chosen) > 1 else usable[:_SHEETS]  # no labels, or a single class
+
+
+def _sheet(inputs: Inputs, video_id: str) -> Values:
+    """One video: ``pictures[view]`` are data URIs, one per instant; ``rims[view]`` is the scale of a flow.
+
+    ``apart``: each person of the poses has a different colour.
+    """
+    rows = [shards.videos[video_id] for shards in inputs.shards.values()]
+    length = min(row.frames for row in rows)
+    frames = pictures.spaced(range(length), _FRAMES)
+    sheet: Values = {"first": rows[0], "length": length, "frames": frames, "pictures": {}, "rims": {}}
+    rgb = _fitted(inputs.shards[PHOTOGRAPH].read(video_id, frames)) if PHOTOGRAPH in inputs.shards else []
+    for (view, shards), row in zip(inputs.shards.items(), rows, strict=True):
+        if view == PHOTOGRAPH:
+            drawn = rgb
+        elif VIEWS[view].content == "vectors":
+            bound = float(shards.shards[0].parameters.get("bound", 20.0))
+            painted_THW3, sheet["rims"][view] = colour_of_stored(shards.read(video_id, frames), bound)
+            drawn = _fitted(painted_THW3)
+        elif VIEWS[view].content == "heatmaps":
+            persons = shards.keypoints(video_id)
+            numbers = pictures.numbers_of_persons(persons)
+            sheet["apart"] = numbers is not None
+            blank = np.full((_HEIGHT, max(1, round(_HEIGHT * row.width / row.height)), 3), 60, np.uint8)
+            drawn = [
+                pictures.draw_skeleton(below // 2 + 40, persons[frame], numbers[frame] if numbers else None)
+                for below, frame in zip(rgb or [blank] * len(frames), frames, strict=True)
+            ]
+        else:
+            drawn = _fitted(map(pictures.grey_to_rgb, shards.read(video_id, frames)))
+        sheet["pictures"][view] = [pictures.jpeg_uri(picture) for picture in drawn]
+    return sheet
+
+
+def _fitted(frames: Iterable[np.ndarray]) -> list[np.ndarray]:
+    return [pictures.fit(frame, _HEIGHT) for frame in frames]

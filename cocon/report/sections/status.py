@@ -1,0 +1,28 @@
+"""Every video that is not ok, with view and reason."""
+
+from collections import Counter
+
+from cocon.report.inputs import Inputs, Missing, Values
+from cocon.shards import nobody
+
+_SHOWN = 2000
+
+
+def section(inputs: Inputs, missing: Missing) -> Values:
+    """Read the status rows of all shards; also count manifest videos that no shard has."""
+    if not inputs.shards:
+        missing.append("There are no shards, so the state of the videos is not known.")
+        return {}
+    tables = {view: shards.videos for view, shards in inputs.shards.items()}
+    troubles = [(view, row) for view, table in tables.items() for row in table.values() if row.status != "ok"]
+    troubles.sort(key=lambda found: (found[1].usable, found[1].id, found[0]))
+    shares = {view: nobody.share(table.values()) for view, table in tables.items()}
+    return {
+        "counts": {view: Counter(row.status for row in table.values()) for view, table in tables.items()},
+        "nobody": [nobody.sentence(view, share) for view, share in shares.items() if share is not None],
+        "unextracted": {
+            view: n for view, table in tables.items() if (n := len(inputs.videos.keys() - table))
+        },
+        "troubles": troubles[:_SHOWN],
+        "hidden": len(troubles[_SHOWN:]),
+    }
