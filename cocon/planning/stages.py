@@ -20,7 +20,7 @@ from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.workflow.evaluated import Cell, cells_of, with_starts
 from cocon.workflow.extraction import passes
-from cocon.workflow.paths import ENSEMBLE, Paths
+from cocon.workflow.project import ENSEMBLE, Paths
 
 _FLOAT = 4
 #: arrays of features per video, see cocon.evaluation.features

@@ -120,6 +120,8 @@ class Inputs:
 
     def _read_summary(self, path: Path) -> None:
         self.rows: list[Result] = []
+        self.seen: dict[str, tuple[int, int]] = {}
+        self.notes: list[str] = []
         with (
             self.missing["summary"].on_failure(f"The summary {path} cannot be read"),
             reading(path, "summary", DatasetError, missing="", damaged=""),

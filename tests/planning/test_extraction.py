@@ -10,7 +10,6 @@ from cocon.datasets.manifest import Video
 from cocon.errors import CoConError
 from cocon.planning import extraction
 from cocon.planning.extraction import measure_extraction
-from cocon.workflow.extraction import passes
 from tests.workflow.conftest import DEMO, MINE, config_with
 
 
@@ -46,12 +45,6 @@ def videos(folder: Path, present: int) -> list[Video]:
     return found
 
 
-def test_one_pass_where_the_rules_have_one() -> None:
-    assert passes(config().recipe_of("mine"), config().views) == [("rgb",), ("flow",), ("pose", "mask")]
-    apart = config({"mask": {"backend": "torchvision"}})
-    assert passes(apart.recipe_of("mine"), apart.views) == [("rgb",), ("flow",), ("mask",), ("pose",)]
-
-
 def test_videos_that_are_there_are_measured_and_stand_for_all(asked, tmp_path: Path) -> None:
     costs = measure_extraction(config(), "mine", videos(tmp_path, present=5))
     assert costs.frames == 200
@@ -59,6 +52,11 @@ def test_videos_that_are_there_are_measured_and_stand_for_all(asked, tmp_path: P
     assert costs.views["flow"].seconds == 1, "on a GPU the stages run side by side"
     assert costs.assumed == ("a rendered video",)
     assert all("--manifest" in command for command in asked)
+    assert [command[4 : command.index("--settings")] for command in asked] == [
+        ["rgb"],
+        ["flow"],
+        ["pose", "mask"],
+    ]
 
 
 def test_without_videos_the_published_or_rendered_numbers_serve(asked, tmp_path: Path) -> None:
@@ -81,9 +79,9 @@ def test_the_frames_that_a_project_stores_are_counted(asked, tmp_path: Path) -> 
 def test_each_backend_is_measured_by_its_own_interpreter(asked) -> None:
     own = config({"pose": {"backend": "mmpose"}}, interpreters={"mmpose": "/other/python"})
     measure_extraction(own, "ucf", [])
-    assert [command[0] for command in asked if "pose" in command[:6]] == ["/other/python"]
-    settings = [command[command.index("pose", 5) + 1] for command in asked if "pose" in command[:5]]
-    assert json.loads(settings[0])["backend"] == "mmpose"
+    assert [command[4] for command in asked] == ["rgb", "flow", "mask", "pose"]
+    assert [command[0] for command in asked] == [sys.executable] * 3 + ["/other/python"]
+    assert json.loads(asked[-1][7])["backend"] == "mmpose"
 
 
 def test_what_the_tool_complains_of_is_handed_on(tmp_path: Path) -> None:

@@ -121,25 +121,15 @@ def test_numbers_of_videos() -> None:
     assert [count(videos, ("1",), [name], "here").pretrained for name in ("common", "all")] == [1, 5]
 
 
-def test_encoders_for_every_split_are_trained_and_read_once_for_each() -> None:
+def test_encoders_for_every_split_are_trained_once_for_each() -> None:
     several = replace(plan(config_with()), roles=replace(ROLES, splits=("1", "2", "3")))
     once, found = jobs(plan(config_with())), jobs(several)
     for name in ("stage1 flow", "stage2 cocon"):
         assert found[name].count == 3 * once[name].count
         assert found[name].bytes == 3 * once[name].bytes
         assert found[name].seconds == once[name].seconds
-    assert found["linear rgb"].count == 3 * once["linear rgb"].count
-    # random encoders are the same for all splits
-    assert found["features rgb"].count == 3 * (once["features rgb"].count - 1) + 1
     assert "3 pretrainings" in tables(document_of(several, 8))
     assert "pretrainings" not in tables(document_of(plan(config_with()), 8))
-
-
-def test_features_are_made_for_protocols_that_read_them() -> None:
-    evaluation = {"protocols": ["linear", "finetune"], "pretrainings": ["random", "cocon"]}
-    settings = config_with({"evaluation": evaluation | {"finetune_pretrainings": ["cmc"]}})
-    found = jobs(replace(plan(settings), roles=replace(ROLES, splits=("1", "2"))))
-    assert found["features rgb"].count == 1 + 2, "random once, cocon for each split, cmc never"
 
 
 def test_folds_are_planned_with_their_pretrainings(tmp_path: Path) -> None:

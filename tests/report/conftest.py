@@ -152,22 +152,6 @@ def write_all_features(results: Path, table: list[Video]) -> None:
             )
 
 
-def write_benchmarks(results: Path) -> None:
-    for name, seconds in {
-        "index": 0.4,
-        "extract/rgb_00000": 31.5,
-        "extract/rgb_00001": 31.5,
-        "extract/mask_pose_00000": 140.0,
-        "pretrain/stage1_rgb": 44.0,
-        "pretrain/cpc_sync": 90.0,
-        "evaluation/linear_cocon_rgb_split1": 3.25,
-        "evaluation/linear_cocon_ensemble_split1": 0.75,
-        "features/cocon_rgb": 5.0,
-    }.items():
-        text = f"s\th:m:s\tmax_rss\tmean_load\n{seconds}\t0:01:11\t512.25\t99.1\n"
-        write_text(results / "benchmarks" / f"{name}.tsv", text)
-
-
 @pytest.fixture(scope="session")
 def results(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The made-up results; do not change them."""
@@ -178,7 +162,7 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> Path:
     write_logs(results)
     write_checkpoints(results)
     write_all_features(results, table)
-    write_benchmarks(results)
+    write_text(results / "benchmarks/index.tsv", "s\th:m:s\tmax_rss\n0.4\t0:00:00\t512.25\n")
     return results
 
 

@@ -12,7 +12,7 @@ from cocon.config.load import dump_settings
 from cocon.evaluation.features import read_features, write_features
 from cocon.report.build import render
 from cocon.report.inputs import Inputs
-from cocon.report.sections import feature_space, nearest_classes, resources, setup, sheets
+from cocon.report.sections import feature_space, nearest_classes, setup, sheets
 from tests.http_server import serving
 from tests.report.conftest import HOSTILE, SETTINGS
 from tests.report.page import Node, parsed, shown
@@ -95,20 +95,18 @@ def test_damaged_files_cost_their_part_only(paths: tuple[str, ...], copy: Path) 
 def test_a_view_without_features_costs_itself_only(copy: Path) -> None:
     for name in ("cocon/flow", "cocon/mask", "random/rgb"):
         (copy / f"features/{name}.h5").unlink()
-    classes, space = (
-        shown(section, Inputs(copy, settings=SETTINGS)) for section in (nearest_classes, feature_space)
-    )
+    inputs = Inputs(copy, settings=SETTINGS)
+    classes, space = shown(nearest_classes, inputs), shown(feature_space, inputs)
     assert classes.all("thead")[1].texts("th") == ["class", "shared", "rgb", "pose"]
     assert space.texts("strong") == ["rgb", "pose", "ensemble"] * 2
     assert space.texts(".row") == ["cocon"] * 3
     assert len(classes.all(".missing")) == len(space.all(".missing")) == 2
 
 
-@pytest.mark.parametrize("noise", [0.0, 1e-8])
-def test_a_collapsed_encoder_has_a_sentence_in_place_of_a_map(copy: Path, noise: float) -> None:
+def test_a_collapsed_encoder_has_a_sentence_in_place_of_a_map(copy: Path) -> None:
     for path in copy.glob("features/*/rgb.h5"):
         features = read_features(path)
-        features.encoder[:] = 1 + noise * np.random.default_rng(0).normal(size=features.encoder.shape)
+        features.encoder[:] = 1 + 1e-8 * np.random.default_rng(0).normal(size=features.encoder.shape)
         write_features(path, features)
     html = render(Inputs(copy, settings=SETTINGS))
     assert "All 8 test videos have the same features in rgb" in html
@@ -119,21 +117,16 @@ def test_a_collapsed_encoder_has_a_sentence_in_place_of_a_map(copy: Path, noise:
 
 
 def test_what_macos_puts_beside_files_is_passed_over(copy: Path) -> None:
-    def texts() -> list[list[str]]:
-        return [
-            shown(one, Inputs(copy, settings=SETTINGS)).texts("root") for one in (resources, nearest_classes)
-        ]
-
-    before = texts()
+    before = render(Inputs(copy, settings=SETTINGS))
     for path in list(copy.rglob("*")):
         path.with_name(f"._{path.name}").write_bytes(b"\0\5\x16\7\xff")
-    assert texts() == before
+    after = render(Inputs(copy, settings=SETTINGS))
+    assert after.partition('id="curves"')[2] == before.partition('id="curves"')[2]  # the setup has the time
 
 
 def test_shards_of_another_list_are_not_shown(results: Path, copy: Path) -> None:
-    (copy / "manifest.csv").write_text(
-        (results / "manifest.csv").read_text() + "walk/new,new.mp4,walk,train,s10\n"
-    )
+    with (copy / "manifest.csv").open("a") as manifest:
+        manifest.write("walk/new,new.mp4,walk,train,s10\n")
     assert "1 in no shard (first: 'walk/new')" in shown(setup, Inputs(copy)).texts(".missing")[0]
     assert not shown(sheets, Inputs(copy)).all(".sheet")
     assert not shown(setup, Inputs(results, shard_count=1)).all(".missing")
@@ -144,17 +137,9 @@ def test_the_command_writes_what_is_asked_for(
     results: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     output = tmp_path / "deep" / "report.html"
-    options = [
-        "--title",
-        "no \udcff UTF-8",
-        "--views",
-        "flow",
-        "--pretraining",
-        "random",
-        "--output",
-        str(output),
-    ]
-    assert main(["report", "--results", str(results), "--settings", dump_settings(SETTINGS), *options]) == 0
+    command = ["report", "--results", str(results), "--output", str(output), "--title", "no \udcff UTF-8"]
+    options = ["--views", "flow", "--pretraining", "random", "--settings", dump_settings(SETTINGS)]
+    assert main([*command, *options]) == 0
     page = parsed(output.read_text(encoding="utf-8"))
     assert page.texts("h1") == ["no ? UTF-8"]
     assert {name.text for name in page.all(".strip-name")} == {"flow", None}

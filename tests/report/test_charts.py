@@ -20,10 +20,9 @@ def test_ticks_are_round_and_cover_the_range(low: float, high: float) -> None:
 
 
 def test_spread_keeps_order_and_distance() -> None:
-    placed = spread([10, 11, 12, 90], 13, 0, 100)
-    assert all(b - a >= 13 for a, b in itertools.pairwise(placed))
-    assert placed[-1] <= 100
+    assert spread([10, 11, 12, 90], 13, 0, 100) == [10, 23, 36, 90]
     assert spread([95, 96, 97], 13, 0, 100) == [74, 87, 100]
+    assert spread([5, 6], 13, 0, 10) == [0, 13], "too little room"
     assert spread([], 13, 0, 100) == []
 
 

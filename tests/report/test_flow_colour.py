@@ -28,17 +28,13 @@ def test_direction_is_hue(u: float, v: float, strongest: set[int], weakest: set[
     assert set(np.flatnonzero(colour < 30)) == weakest
 
 
-def test_speed_is_saturation() -> None:
+def test_speed_is_saturation_and_the_circle_closes() -> None:
     assert paint(0, 0) == (255, 255, 255), "rest is white"
     assert paint(1, 0) == (255, 0, 0)
     assert paint(0.5, 0) == (255, 128, 128)
     assert paint(3, 0, full_scale=6) == paint(0.5, 0)
     assert paint(1.5, 0) == (191, 0, 0), "beyond full scale is darker"
-
-
-def test_the_circle_closes() -> None:
-    just_above, just_below = np.array(paint(1, 1e-4)), np.array(paint(1, -1e-4))
-    assert np.abs(just_above - just_below).max() <= 1
+    assert paint(1, 1e-4) == pytest.approx(paint(1, -1e-4), abs=1)
 
 
 def test_full_scale_must_be_positive() -> None:

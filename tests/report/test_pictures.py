@@ -2,6 +2,7 @@ import base64
 
 import cv2
 import numpy as np
+import pytest
 
 from cocon.report.pictures import PERSONS, draw_skeleton, fit, jpeg_uri, numbers_of_persons, png_uri, spaced
 
@@ -51,15 +52,12 @@ def test_who_stays_keeps_the_colour_when_the_other_leaves() -> None:
     assert numbers_of_persons([]) is None
 
 
-def test_uncertain_joints_are_left_out() -> None:
+def test_uncertain_joints_and_those_outside_the_picture_are_left_out() -> None:
     drawn = draw_skeleton(BLACK, person(j5=(0.2, 0.2, 0.9), j7=(0.2, 0.8, 0.1)))
     assert drawn[20, 20].any()
     assert not drawn[40:].any()
-
-
-def test_nobody_and_somebody_outside_the_picture() -> None:
-    assert not draw_skeleton(BLACK, np.zeros((0, 17, 3))).any()
     assert not draw_skeleton(BLACK, person(j5=(-3, -3, 0.9), j7=(-4, -3, 0.9))).any()
+    assert not draw_skeleton(BLACK, np.zeros((0, 17, 3))).any()
 
 
 def test_keypoints_scale_with_the_picture() -> None:
@@ -74,17 +72,12 @@ def test_fit_keeps_proportions_and_channels() -> None:
     assert fit(np.zeros((30, 40, 1), np.uint8), 15).shape == (15, 20, 1)
 
 
-def test_uris_decode_to_the_picture() -> None:
-    image = np.zeros((16, 24, 3), np.uint8)
-    image[...] = (200, 60, 20)
-    kind, data = jpeg_uri(image, 95).split(",")
-    assert kind == "data:image/jpeg;base64"
-    decoded = cv2.imdecode(np.frombuffer(base64.b64decode(data), np.uint8), cv2.IMREAD_COLOR)[..., ::-1]
-    np.testing.assert_allclose(decoded.astype(int), image.astype(int), atol=4)
-    layered = np.concatenate([image, np.full((16, 24, 1), 7, np.uint8)], axis=2)
-    data = png_uri(layered).split(",")[1]
+@pytest.mark.parametrize(("encode", "kind", "channels"), [(jpeg_uri, "jpeg", 3), (png_uri, "png", 4)])
+def test_uris_decode_to_the_picture(encode, kind: str, channels: int) -> None:
+    head, data = encode(np.full((16, 24, channels), (200, 60, 20, 7)[:channels], np.uint8)).split(",")
+    assert head == f"data:image/{kind};base64"
     decoded = cv2.imdecode(np.frombuffer(base64.b64decode(data), np.uint8), cv2.IMREAD_UNCHANGED)
-    np.testing.assert_array_equal(decoded[..., [2, 1, 0, 3]], layered)
+    assert decoded[8, 12].tolist() == pytest.approx((20, 60, 200, 7)[:channels], abs=4)
 
 
 def test_many_are_thinned_evenly() -> None:

@@ -8,7 +8,7 @@ from markupsafe import Markup
 from cocon.config.schema import Retrieval
 from cocon.datasets.manifest import in_order
 from cocon.evaluation.metrics import Result, deviation
-from cocon.evaluation.published import SOURCES, published
+from cocon.evaluation.paper import SOURCES, published
 from cocon.evaluation.summary import grouped, listed_splits, rank, seen_sentence
 from cocon.registry.pretrainings import PRETRAININGS, RANDOM
 from cocon.registry.protocols import PROTOCOLS
@@ -49,7 +49,6 @@ class Table:
     Attributes:
         cells: by pretraining and view.
         columns: the same by view and pretraining.
-        best: the pretraining of each view.
         standardised: whether the protocol is retrieval, or one like it, with ``standardise``.
     """
 
@@ -62,9 +61,6 @@ class Table:
             name: {v: Accuracy(rows[name, v]) for v in views if (name, v) in rows} for name in names
         }
         self.columns = {v: {name: row[v] for name, row in self.cells.items() if v in row} for v in views}
-        self.best = {
-            v: max(column, key=lambda name: column[name].value) for v, column in self.columns.items()
-        }
         self.chance = _mean([cell.chance for row in self.cells.values() for cell in row.values()])
         evaluation = inputs.settings.recipe.evaluation
         settings = evaluation.section(protocol) if protocol in (*PROTOCOLS, *evaluation.own) else None
@@ -72,6 +68,10 @@ class Table:
         self.title = PROTOCOLS[protocol].title if protocol in PROTOCOLS else protocol
         if self.standardised:
             self.title += " (standardised)"
+
+    def best(self, view: str) -> str:
+        """The pretraining with the highest accuracy in a view."""
+        return max(self.columns[view], key=lambda name: self.columns[view][name].value)
 
     def key_figure(self, pretraining: str, view: str, name: str) -> Values:
         """One accuracy against chance and random initialisation."""
@@ -93,9 +93,8 @@ class Table:
             y = _TOP + band * index
             parts.append(element("line", "grid", x1=0, x2=_RIGHT, y1=y, y2=y))
             parts.append(element("text", "row", view, x=0, y=y + band / 2 + 4))
-            parts += [
-                _dot(name, view, column[name], y + 12 + 13 * place) for place, name in enumerate(column)
-            ]
+            for place, (name, cell) in enumerate(column.items()):
+                parts.append(_dot(name, view, cell, y + 12 + 13 * place))
         box = f"0 0 {WIDTH} {bottom + 22:.0f}"
         return svg("intervals", box, "Accuracy with 95 % intervals per view", parts)
 

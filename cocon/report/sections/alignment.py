@@ -24,10 +24,9 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     ids = list(dict.fromkeys(video for pair in chosen for video in pair))
     heatmaps: dict[tuple[str, str], list[Values]] = {}
     for view, shards in inputs.shards.items():
+        path = inputs.encoders / inputs.pretraining / f"{view}.safetensors"
         with missing.on_failure(f"Blocks cannot be encoded by {inputs.pretraining}, {view}"):
-            network, info = load_encoder(
-                inputs.encoders / inputs.pretraining / f"{view}.safetensors", view=view
-            )
+            network, info = load_encoder(path, view=view)
             h = {video: block_features(network, shards, video, info.clip) for video in ids}
             for first, second in chosen:
                 heatmap = _heatmap(align(h[first], h[second]), view, first, second)

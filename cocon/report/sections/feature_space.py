@@ -76,9 +76,8 @@ def unit_features(inputs: Inputs, tables: Mapping[str, Features], ids: list[str]
         view: unit_rows(table.select("encoder", ids).astype(np.float64)) for view, table in tables.items()
     }
     if len(found) > 1:
-        found[ENSEMBLE] = np.hstack(
-            [found[v] * share**0.5 for v, share in inputs.fusion_shares(found).items()]
-        )
+        shares = inputs.fusion_shares(found)
+        found[ENSEMBLE] = np.hstack([found[view] * share**0.5 for view, share in shares.items()])
     return found
 
 

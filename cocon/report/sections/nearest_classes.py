@@ -7,7 +7,7 @@ import numpy as np
 from markupsafe import Markup
 
 from cocon.config.schema import Network
-from cocon.evaluation.published import AGREEING_CLASSES
+from cocon.evaluation.paper import AGREEING_CLASSES
 from cocon.evaluation.relations import ClassRelations, relate
 from cocon.registry.views import VIEWS
 from cocon.report.charts import element, svg, ticks

@@ -17,12 +17,11 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     troubles = [(view, row) for view, table in tables.items() for row in table.values() if row.status != "ok"]
     troubles.sort(key=lambda found: (found[1].usable, found[1].id, found[0]))
     shares = {view: nobody.share(table.values()) for view, table in tables.items()}
+    absent = {view: len(inputs.videos.keys() - table) for view, table in tables.items()}
     return {
         "counts": {view: Counter(row.status for row in table.values()) for view, table in tables.items()},
         "nobody": [nobody.sentence(view, share) for view, share in shares.items() if share is not None],
-        "unextracted": {
-            view: n for view, table in tables.items() if (n := len(inputs.videos.keys() - table))
-        },
+        "unextracted": {view: count for view, count in absent.items() if count},
         "troubles": troubles[:_SHOWN],
         "hidden": len(troubles[_SHOWN:]),
     }

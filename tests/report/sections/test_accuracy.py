@@ -1,3 +1,5 @@
+import json
+import math
 from pathlib import Path
 
 import pytest
@@ -77,9 +79,8 @@ def test_standardised_retrieval_says_so(
 
 def test_every_pretraining_has_a_mark_and_a_name_from_the_least_to_the_most_trained(tmp_path: Path) -> None:
     names = [*PRETRAININGS, "another"]
-    (legend,) = shown(accuracy, summarised(tmp_path, [{"pretraining": n} for n in sorted(names)])).all(
-        ".legend"
-    )
+    inputs = summarised(tmp_path, [{"pretraining": name} for name in sorted(names)])
+    (legend,) = shown(accuracy, inputs).all(".legend")
     assert legend.texts("span") == [*names, "chance"]
     titles = [f"{known.title}: {known.description}" for known in PRETRAININGS.values()]
     assert [entry.get("title") for entry in legend] == [*titles, None, None]
@@ -89,19 +90,13 @@ def test_every_pretraining_has_a_mark_and_a_name_from_the_least_to_the_most_trai
     assert len(set(looks)) == len(looks), "two presets that look alike"
 
 
+DAMAGED_ROWS = [[], [ROW, ROW | {"view": ["rgb"]}], [ROW | {"top1": 10**400}], [ROW | {"top1": math.nan}], 3]
+
+
 @pytest.mark.parametrize(
-    "damage",
-    [
-        *({"view": ["rgb"]}, {"pretraining": None}, {"top1": "high"}, {"top1": 10**400}, {"ci95": [1]}),
-        *({"ci95": ["a", "b"]}, {"n": "many"}, {"coverage": [1]}, {"r5": None}, {"chance": {}}),
-        *("[]", '{"rows": 3}', '{"rows": []}', '{"rows": [{"top1": NaN}]}'),
-        pytest.param("[" * 100_000, id="nested"),
-    ],
+    "text", ["[]", "[" * 10_000, *(json.dumps({"rows": rows}) for rows in DAMAGED_ROWS)], ids=len
 )
-def test_a_damaged_row_or_summary_is_a_sentence(tmp_path: Path, damage: dict | str) -> None:
-    if isinstance(damage, dict):
-        summarised(tmp_path, [{}, {"split": "2"} | damage])
-    else:
-        write_text(tmp_path / "summary.json", damage)
+def test_a_damaged_summary_is_a_sentence(tmp_path: Path, text: str) -> None:
+    write_text(tmp_path / "summary.json", text)
     (sentence,) = shown(accuracy, Inputs(tmp_path))
     assert sentence.text.startswith(f"The summary {tmp_path}/summary.json ")

@@ -19,6 +19,7 @@ def test_pairs_are_of_one_class_and_of_two_groups(inputs: Inputs) -> None:
         assert -1 <= low <= high <= 1
     assert all(len(heatmap.all(".heat")) > 1 for heatmap in page.all(".heatmap"))
     assert [len(film) for film in page.all(".film")] == [9] * 6
+    assert not shown(alignment, Inputs(inputs.results, views=["flow"])).all("img"), "flow is no picture"
 
 
 def test_encoders_may_lie_elsewhere(results: Path, tmp_path: Path) -> None:

@@ -32,10 +32,11 @@ def test_every_view_has_the_accuracy_of_the_summary(inputs: Inputs) -> None:
 
 
 def test_damaged_scores_are_a_sentence(results: Path, tmp_path: Path) -> None:
-    path = shutil.copytree(results, tmp_path / "copy") / "evaluation/cocon/rgb/linear_split1.npz"
+    shutil.copytree(results / "evaluation", tmp_path / "evaluation")
+    path = tmp_path / "evaluation/cocon/ensemble/linear_split1.npz"
     path.write_bytes(path.read_bytes()[:500])
-    (sentence,) = shown(confusion, Inputs(tmp_path / "copy")).texts(".missing")
-    assert "linear_split1.npz is not a file of scores" in sentence
+    (sentence,) = shown(confusion, Inputs(tmp_path, pretraining="cocon"))
+    assert "linear_split1.npz is not a file of scores" in sentence.text
 
 
 def test_a_matrix_of_400_classes_stays_small() -> None:

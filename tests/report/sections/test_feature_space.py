@@ -103,20 +103,9 @@ def test_shares_lie_where_the_cosines_are_and_the_axis_covers_them() -> None:
     svg = parsed(draw_cosines({"<b>": found, "cocon": found}, "view-rgb", "rgb"))
     assert svg.texts(".row") == ["<b>", "cocon"]
     assert svg.texts(".tick") == ["0.00", "0.25", "0.50", "0.75", "1.00"]
+    assert "nan" not in draw_cosines({"no pairs": compare(np.eye(1), np.zeros(1))}, "view-rgb", "rgb")
 
 
-@pytest.mark.parametrize(
-    ("x", "separation"),
-    [
-        (np.ones((10, 5)), 0.5),
-        (np.zeros((10, 5)), 0.5),
-        (0.1 + 1e-16 * np.arange(50).reshape(10, 5), 0.5),
-        (np.eye(1), None),
-    ],
-)
-def test_identical_features_do_not_separate_whatever_their_last_bits(
-    x: np.ndarray, separation: float | None
-) -> None:
-    found = compare(unit_rows(x), np.arange(len(x)) % 3)
-    assert found.separation == separation
-    assert "nan" not in draw_cosines({"a": found}, "view-rgb", "cosines")
+@pytest.mark.parametrize("x", [1.0, 0.0, 0.1 + 1e-16 * np.arange(50).reshape(10, 5)])
+def test_identical_features_do_not_separate_whatever_their_last_bits(x: np.ndarray | float) -> None:
+    assert compare(unit_rows(np.broadcast_to(x, (10, 5))), np.arange(10) % 3).separation == 0.5

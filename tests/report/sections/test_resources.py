@@ -1,6 +1,5 @@
+from itertools import chain
 from pathlib import Path
-
-import pytest
 
 from cocon.files import write_text
 from cocon.report.inputs import Inputs
@@ -8,35 +7,30 @@ from cocon.report.sections import resources
 from tests.report.page import shown
 
 
-def test_sums_by_stage_and_by_kind(inputs: Inputs) -> None:
-    page = shown(resources, inputs)
-    assert page.texts("h3")[0] == "Time 5 min 46 s in all jobs"
-    assert page.rows() == [
-        ["extract mask + pose", "1", "2 min 20 s", "2 min 20 s", "537 MB"],
-        ["pretrain cpc_sync", "1", "1 min 30 s", "1 min 30 s", "537 MB"],
-        ["extract rgb", "2", "1 min 3 s", "32 s", "537 MB"],
-        ["pretrain stage1, rgb", "1", "44 s", "44 s", "537 MB"],
-        ["features", "1", "5.0 s", "5.0 s", "537 MB"],
-        ["linear", "2", "4.0 s", "3.2 s", "537 MB"],
-        ["index", "1", "0.4 s", "0.4 s", "537 MB"],
-    ]
+def test_jobs_are_summed_by_stage_and_evaluations_under_their_protocol(tmp_path: Path) -> None:
+    jobs = {
+        "extract mask + pose": ["extract/mask_pose_00000", "extract/mask_pose_00001"],
+        "pretrain cpc_sync": ["pretrain/cpc_sync"],
+        "features": ["features/cocon_rgb"],
+        "linear": ["evaluation/linear_cocon_rgb_split1", "evaluation/linear_cocon_ensemble_split1"],
+        "linear_sgd": ["evaluation/linear_sgd_cmc_sync_ensemble_split1"],
+        "finetune_dpc": ["evaluation/finetune_dpc_cocon_nce_flow_split2"],
+        "my_cocon": ["evaluation/my_cocon_cocon_pose_split1"],
+        "relations": ["evaluation/relations_cpc_sync_split1"],
+        "frame_size": ["evaluation/frame_size_split1"],
+    }
+    for name in chain(*jobs.values()):
+        write_text(tmp_path / f"benchmarks/{name}.tsv", "s\th:m:s\tmax_rss\n20\t0:00:20\t512.25\n")
+    page = shown(resources, Inputs(tmp_path))
+    assert page.texts("h3") == ["Time 3 min 40 s in all jobs"]
+    assert {stage: int(count) for stage, count, *_ in page.rows()} == {s: len(n) for s, n in jobs.items()}
+    assert page.rows()[1] == ["extract mask + pose", "2", "40 s", "20 s", "537 MB"], "the longest stand first"
+
+
+def test_shards_have_a_size_per_video_with_frames(inputs: Inputs) -> None:
     size = (inputs.results / "shards/rgb/00000.h5").stat().st_size
-    assert [float(cell.get("data-value")) for cell in page.all("tbody")[1][0][2:]] == [size, size / 24]
-
-
-@pytest.mark.parametrize(
-    ("name", "stage"),
-    [
-        ("linear_cocon_rgb_split1", "linear"),
-        ("linear_sgd_cmc_sync_ensemble_split1", "linear_sgd"),
-        ("finetune_dpc_cocon_nce_flow_split2", "finetune_dpc"),
-        ("my_cocon_cocon_pose_split1", "my_cocon"),
-        ("relations_cpc_sync_split1", "relations"),
-        ("frame_size_split1", "frame_size"),
-    ],
-)
-def test_evaluations_are_booked_under_their_protocol(name: str, stage: str) -> None:
-    assert resources.stage_of(("evaluation", name)) == stage
+    _, _, *cells = shown(resources, inputs).all("tbody")[1][0]
+    assert [float(cell.get("data-value")) for cell in cells] == [size, size / 24]
 
 
 def test_splits_with_encoders_of_their_own_count_and_jobs_too_short_to_measure(tmp_path: Path) -> None:

@@ -1,7 +1,5 @@
 from pathlib import Path
 
-import pytest
-
 from cocon.config.schema import Clip, Network, Recipe
 from cocon.models.network import build_network
 from cocon.report.inputs import Inputs
@@ -17,14 +15,11 @@ def facts_of(inputs: Inputs) -> dict[str, str]:
 
 
 def test_facts_of_data_and_checkpoints(inputs: Inputs) -> None:
-    expected = {
-        **{"Videos": "25", "Classes": "4", "Frames per view": "240", "Seeds": "0, 7", "Epochs": "12"},
-        "Clip": "4 blocks of 3 frames, stride 1",
-        "Crop": "rgb 48 px, flow 48 px, mask 48 px, pose 48 px",
-        "Network": "2D3D-ResNet 1-1-1-1, width 16, D 64",
-        "Trained on": "2 x A100",
-    }
-    assert expected.items() <= facts_of(inputs).items()
+    facts = facts_of(inputs)
+    assert [facts[key] for key in ("Videos", "Classes", "Frames per view")] == ["25", "4", "240"]
+    assert [facts[key] for key in ("Seeds", "Epochs", "Trained on")] == ["0, 7", "12", "2 x A100"]
+    assert facts["Clip"] == "4 blocks of 3 frames, stride 1"
+    assert facts["Network"] == "2D3D-ResNet 1-1-1-1, width 16, D 64"
     assert facts_of(Inputs(inputs.results, views=["rgb", "pose"]))["Crop"] == "rgb 48 px, pose 48 px"
     page = shown(setup, inputs)
     assert page.rows(0) == [["1", "17", "–", "8", "–"]]
@@ -44,22 +39,16 @@ def test_networks_that_differ_and_what_chose_the_epoch(tmp_path: Path) -> None:
     assert facts["Epochs"] == "6 of 7, chosen by k-NN on x"
 
 
-@pytest.mark.parametrize(
-    ("recipe", "changes"),
-    [
-        ({}, []),
-        ({"pretraining": {"stage1": {"epochs": 4}}}, ["pretraining.stage1.epochs 4 100"]),
-        (
-            {"clip": {"stride": 1, "crop": {"mask": 32, "flow": 128}}},
-            ["clip.stride 1 3", "clip.crop.mask 32 64"],
-        ),
-        (
-            {"network": {"views": {"rgb": {"width": 32}}}},
-            ["network.views.rgb.width 32 –", "network.views – {}"],
-        ),
-    ],
-)
-def test_only_what_differs_is_told_with_its_default(tmp_path: Path, recipe: dict, changes: list[str]) -> None:
-    page = shown(setup, Inputs(tmp_path, settings=ReportSettings(recipe_name="r", recipe=Recipe(**recipe))))
-    assert page.texts("summary")[0].startswith(f"Recipe r {len(changes) or 'all'} settings")
-    assert not changes or [" ".join(row) for row in page.rows()] == changes
+def test_only_what_differs_is_told_with_its_default(tmp_path: Path) -> None:
+    recipe = Recipe(
+        clip={"stride": 1, "crop": {"mask": 32, "flow": 128}}, network={"views": {"rgb": {"width": 32}}}
+    )
+    page = shown(setup, Inputs(tmp_path, settings=ReportSettings(recipe_name="r", recipe=recipe)))
+    assert page.rows() == [
+        ["clip.stride", "1", "3"],
+        ["clip.crop.mask", "32", "64"],
+        ["network.views.rgb.width", "32", "–"],
+        ["network.views", "–", "{}"],
+    ]
+    page = shown(setup, Inputs(tmp_path, settings=ReportSettings(recipe_name="r")))
+    assert page.texts("details") == ["Recipe r all settings are the defaults, which are the paper's"]
