@@ -19,6 +19,8 @@ from tests.report.page import Node, parsed, shown
 
 SECTIONS = ["headline", "setup", "curves", "sheets", "confusion", "neighbours", "space", "relations",
             "alignment", "resources", "status"]  # fmt: skip
+BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
+in_browser = pytest.mark.skipif(BROWSER is None, reason="Chromium is not installed")
 
 
 @pytest.fixture(scope="module")
@@ -153,13 +155,10 @@ def test_the_command_writes_what_is_asked_for(
 
 def browse(html: str, folder: Path) -> tuple[str, str, set[str]]:
     """The document after its script ran in Chromium, the console's messages, and what else was asked for."""
-    browser = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
-    if browser is None:
-        pytest.skip("Chromium is not installed")
     page = folder / "page.html"
     page.write_text(html, encoding="utf-8")
     done = subprocess.run(
-        [browser, "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
+        [BROWSER, "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
          "--disable-background-networking", "--disable-component-update", "--disable-sync",
          "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
          f"--user-data-dir={folder / 'profile'}", f"--log-net-log={folder / 'net.json'}",
@@ -174,6 +173,7 @@ def browse(html: str, folder: Path) -> tuple[str, str, set[str]]:
     return done.stdout, console, {url for url in asked if not url.startswith("data:")} - {page.as_uri()}
 
 
+@in_browser
 def test_the_script_runs_under_its_policy_and_asks_for_nothing(html: str, tmp_path: Path) -> None:
     document, console, asked = browse(html, tmp_path)
     assert console == ""
@@ -182,6 +182,7 @@ def test_the_script_runs_under_its_policy_and_asks_for_nothing(html: str, tmp_pa
     assert 'id="confusion-2" aria-labelledby="confusion-tab-2" hidden' in document
 
 
+@in_browser
 def test_a_request_would_be_noticed(tmp_path: Path) -> None:
     with serving() as server:
         url = server.add("/picture.png", b"")
@@ -200,6 +201,7 @@ def clicked(html: str, clicks: str, folder: Path) -> str:
     return document
 
 
+@in_browser
 def test_clicks_sort_enlarge_and_change_tabs(html: str, tmp_path: Path) -> None:
     document = clicked(
         html,
@@ -225,6 +227,7 @@ def test_clicks_sort_enlarge_and_change_tabs(html: str, tmp_path: Path) -> None:
     assert not re.search(r'id="confusion-2"[^>]* hidden', document)
 
 
+@in_browser
 def test_a_class_of_the_maps_is_lit_and_a_drawing_enlarged(html: str, tmp_path: Path) -> None:
     document = clicked(
         html,
