@@ -38,6 +38,7 @@ def test_splits_with_encoders_of_their_own_count_and_jobs_too_short_to_measure(t
         repeats = f"s\th:m:s\tmax_rss\n{seconds - 1}\t0\t-\n{seconds + 1}\t0\tNA\n"
         write_text(folder / "benchmarks/pretrain/stage1_rgb.tsv", repeats)
         write_text(folder / "features/stage1/rgb.h5", "1" * 333_200)
+    write_text(tmp_path / "benchmarks/interrupted.tsv", "")
     page = shown(resources, Inputs(tmp_path))
     assert page.rows(0) == [["pretrain stage1, rgb", "3", "9.0 s", "4.0 s", "–"]]
     assert page.rows(1) == [["features", "3", "1 MB", "–"]]
