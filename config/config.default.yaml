@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../workflow/schemas/config.schema.json
 # Every key with its default, what it means, and what it can be. `make schema` writes this file from
 # cocon/config/schema/, and nothing reads it: take what you need into a file of your own. The same as a page:
-# docs/configuration.md. Keys that must be given have an example; what occurs again is not explained again.
+# docs/configuration.md. Keys that must be given have an example; what occurs again is not explained again,
+# and "as in" names the keys that a section has as well, with the same defaults.
 
 # files whose keys count where this one does not have them; their paths start from the folder of this file, the working
 # folder, or the program's [list, each text]
@@ -18,6 +19,7 @@ interpreters: {}
 # [text]
 container: ''
 paper: []  # data sets that fill the paper's table of results [list, each text]
+
 jobs:  # How the stages run: threads, memory, time, and all else that does not change a result.
   render:  # What rendering the demo asks for.
     # time limit of a job, minutes, for a scheduler; repeated jobs that cannot resume get twice, then three times [whole
@@ -59,46 +61,22 @@ jobs:  # How the stages run: threads, memory, time, and all else that does not c
     nodes: 1  # machines of a cluster that train together [whole number ≥ 1]
     gpus: 1  # number of GPUs of each machine, each with a process; without GPUs on the CPU [whole number ≥ 1]
   pretrain_stage2:  # What pretraining all views together asks for.
-    probe_every: 0
-    probe_videos: 400
-    checkpoint_every: 1
-    checkpoint_minutes: 30.0
-    keep_checkpoints: 2
-    workers: auto
-    cache_megabytes: 1000
-    loggers: []
-    tf32: true
-    fused_optimiser: true
-    pin_memory: true
-    runtime_minutes: 2880
+    # as in jobs.pretrain_stage1: every key that is not given below
     threads: null  # threads, that is cores, of a job; null: 2, or 8 for each of its GPUs [whole number ≥ 1 or null]
     # memory of a job, MB, for a scheduler; repeated jobs get twice, then three times; null: 8000, or 16000 for each of
     # its GPUs [whole number ≥ 1 or null]
     memory_mb: null
-    nodes: 1
-    gpus: 1
   features:  # What computing features asks for.
-    runtime_minutes: 240
-    threads: null
-    memory_mb: null
+    # as in jobs.extract: runtime_minutes, threads, memory_mb
     # processes that decode; 0: in the computing process; auto: on a GPU one per thread but one, else 0 [whole number ≥
     # 0 or auto]
     workers: auto
     batch_size: 16  # windows per forward pass [whole number ≥ 1]
     amp: auto  # auto: a GPU computes in half precision, which rounds like TF32 (10 bits) [auto or 'off']
-  finetune:  # What fine-tuning asks for.
-    checkpoint_every: 1
-    checkpoint_minutes: 30.0
-    keep_checkpoints: 2
-    workers: auto
-    cache_megabytes: 1000
-    loggers: []
-    tf32: true
-    fused_optimiser: true
-    pin_memory: true
-    runtime_minutes: 2880
-    threads: null
-    memory_mb: null
+  finetune: {}  # What fine-tuning asks for.
+    # as in jobs.pretrain_stage1: checkpoint_every, checkpoint_minutes, keep_checkpoints, workers, cache_megabytes,
+    # loggers, tf32, fused_optimiser, pin_memory, runtime_minutes, threads, memory_mb
+
 datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and eval_<name>
   demo:  # Rendered human actions: made on the spot, nothing to download.
     recipe: r18_128  # name of the recipe, under recipes, that this data set is processed with [text]
@@ -133,16 +111,10 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # the report compares every installed backend with the truth, as score_<name> does [true or false]
     compare_backends: false
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
+    # as in datasets.demo: splits, views, shards_of, pretrain_on, evaluate_on, pretrain_split, track_videos,
+    # card_accuracies
     recipe: r18_128
     shards: 1
-    splits: ['1']
-    views: []
-    shards_of: ''
-    pretrain_on: ''
-    evaluate_on: test
-    pretrain_split: '1'
-    track_videos: true
-    card_accuracies: false
     archives: null  # where get_<name> puts its archives, or finds yours; null: next to the videos [path or null]
     # archives or folders that get_<name> takes as they are, instead of downloading [list, each path]
     from_archives: []
@@ -150,50 +122,27 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     videos: data/ucf101/videos  # folder with <Class>/v_<Class>_gXX_cYY.avi [path]
     lists: data/ucf101/lists  # folder with classInd.txt, trainlist01.txt, testlist01.txt, ... [path]
   hmdb51:  # HMDB51 in videos/<class>/<name>.avi and its official split lists.
+    # as in datasets.ucf101: every key that is not given below
     recipe: r18_128
     shards: 1
-    splits: ['1']
-    views: []
-    shards_of: ''
-    pretrain_on: ''
-    evaluate_on: test
-    pretrain_split: '1'
-    track_videos: true
-    card_accuracies: false
-    archives: null
-    from_archives: []
     kind: hmdb51  # HMDB51 (Kuehne et al. 2011) [hmdb51]
     videos: data/hmdb51/videos  # folder with <class>/<name>.avi [path]
     lists: data/hmdb51/lists  # folder with <class>_test_split1.txt, ... [path]
   kinetics400:  # Kinetics-400 in videos/<split>/<label>/<id>_<start>_<end>.mp4 and its csv lists.
+    # as in datasets.ucf101: every key that is not given below
     recipe: r18_128
     shards: 1
-    splits: ['1']
-    views: []
-    shards_of: ''
-    pretrain_on: ''
-    evaluate_on: test
-    pretrain_split: '1'
-    track_videos: true
-    card_accuracies: false
-    archives: null
-    from_archives: []
     kind: kinetics400  # Kinetics-400 (Kay et al. 2017) [kinetics400]
     videos: data/kinetics400/videos  # folder with <id>_<start>_<end>.mp4 anywhere below [path]
     lists: data/kinetics400/lists  # folder with train.csv and val.csv (test.csv if it has labels) [path]
   folder:  # Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...).
+    # as in datasets.demo: views, shards_of, pretrain_on, evaluate_on, track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     splits: []  # those to evaluate on; empty: all of the table [list, each text]
-    views: []
-    shards_of: ''
-    pretrain_on: ''
-    evaluate_on: test
     # each: every split has encoders of its own, of its training videos; or one pretraining for all splits: common
     # (videos that train in every split), all, or the name of a split [text]
     pretrain_split: each
-    track_videos: true
-    card_accuracies: false
     kind: folder  # your own videos and their table [folder]
     videos: /path/to/videos  # folder that the paths of the table start from [path]
     # CSV or Excel with the columns video, label, split (or split_1, ...), group; null: the folders are the classes;
@@ -202,6 +151,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # cross-validation instead of the column split: a number of folds, or leave_one_group_out [whole number or
     # leave_one_group_out or null]
     folds: null
+
 recipes:  # by name; how the videos of a data set become views, encoders and accuracies
   r18_128:  # Everything with a number in it that turns videos into accuracies; the defaults are the paper's.
     extraction:  # How the views are made from videos; one sub-section per view.
@@ -211,10 +161,10 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       fps: 0.0
       rgb:  # Decoded frames.
         short_side: 150  # stored size of the shorter side, px [whole number ≥ 1]
-        # coding of stored frames; dct: the same pictures, read in 0.4 of the time, in 1.45 times the space, and by this
-        # program only [dct or jpeg]
+        # coding of stored frames; dct, the codec of earlier releases, is still read; new frames are JPEG with either
+        # value [dct or jpeg]
         codec: jpeg
-        jpeg_quality: 90  # quality of either codec, 1 to 100 on JPEG's scale [whole number 1 to 100]
+        jpeg_quality: 90  # quality of stored frames, on JPEG's scale [whole number 1 to 100]
       flow:  # Optical flow from frame i to frame i + 1, 2 channels, 8 bit, zero = 128.
         # the method, see docs/backends.md; each has a section of its name [tvl1, tvl1_opencv, dis, farneback or raft]
         backend: tvl1
@@ -281,9 +231,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           # shorter side of the frames that the network sees, px; the published weights expect 800 [whole number ≥ 1]
           frame_short_side: 480
         detectron2:  # Panoptic FPN (Kirillov et al. 2019).
-          score: 0.8
-          persons: 10
-          frame_short_side: 480
+          # as in mask.torchvision: all keys
           # what a pixel's value is; persons: masks of the instances that are persons, times their scores; things: the
           # semantic branch's probability of anything countable, persons or not, whatever the score [persons or things]
           confidence: persons
@@ -294,18 +242,12 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         short_side: 75  # size of the heatmaps' shorter side, px [whole number ≥ 1]
         sigma: 1.5  # width of a keypoint's Gaussian, px of the heatmap [number > 0]
         smoothing: none  # one_euro: keypoints are filtered along time, see docs/backends.md [none or one_euro]
-        movenet:  # MoveNet MultiPose Lightning (Google 2021).
-          frame_long_side: 256
-          score: 0.08
-          persons: 6
-        torchvision:
-          score: 0.8
-          persons: 10
-          frame_short_side: 480
-        detectron2:  # Mask R-CNN or Keypoint R-CNN (He et al. 2017).
-          score: 0.8
-          persons: 10
-          frame_short_side: 480
+        movenet: {}  # MoveNet MultiPose Lightning (Google 2021).
+          # as in selfie.movenet: all keys
+        torchvision: {}  # Mask R-CNN or Keypoint R-CNN (He et al. 2017).
+          # as in mask.torchvision: all keys
+        detectron2: {}  # Mask R-CNN or Keypoint R-CNN (He et al. 2017).
+          # as in mask.torchvision: all keys
         mmpose:  # RTMPose (Jiang et al. 2023): the keypoints of the persons that a detector has found.
           model: rtmpose-m  # published network, from tiny to large [rtmpose-t, rtmpose-s, rtmpose-m or rtmpose-l]
           # what finds the persons: RTMDet (Lyu et al. 2022); frame: nothing, one person fills it [rtmdet-m, rtmdet-tiny
@@ -341,12 +283,13 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # or s3d (64, 1024), trained with labels [random or kinetics400]
       weights: random
       dropout: 0.1  # probability of dropout on the state of the ConvGRU (Han et al. 2019) [number 0 to 1]
-      views: {}  # encoder, layers and width of single views, where they differ
-        # <name>:
-        #   encoder: null  # null: as all views have it [resnet2d3d, r2plus1d_18 or s3d or null]
-        #   # residual blocks per stage, of resnet2d3d only; null: as all views have it [list of 4, each whole number ≥ 1 or null]
-        #   layers: null
-        #   width: null  # channels of the stem; null: as all views have it [whole number ≥ 1 or null]
+      views:  # encoder, layers and width of single views, where they differ
+        rgb:  # What the network of one view has instead; D is common to all views, since L_sim compares them.
+          encoder: null  # null: as all views have it [resnet2d3d, r2plus1d_18 or s3d or null]
+          # residual blocks per stage, of resnet2d3d only; null: as all views have it [list of 4, each whole number ≥ 1
+          # or null]
+          layers: null
+          width: null  # channels of the stem; null: as all views have it [whole number ≥ 1 or null]
     pretraining:  # Two stages: every view alone with L_cpc, then all views together.
       weight_decay: 1.0e-05  # part of a weight that is added to its gradient; 1e-5: Rai et al. 2021 [number ≥ 0]
       warmup_epochs: 0.0  # epochs in which the learning rate rises linearly, step by step; 0: off [number ≥ 0]
@@ -390,11 +333,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         accumulate: 1
         learning_rate: 0.001  # learning rate at its highest, per step [number > 0]
       stage2:  # All views together, with all terms; 60 epochs on UCF101, 40 on Kinetics-400 (Rai et al. 2021).
+        # as in pretraining.stage1: every key that is not given below
         epochs: 60
-        steps: null
-        batch_size: 16
-        accumulate: 1
-        learning_rate: 0.001
       loss:  # Kinds, weights and temperatures of the terms of the loss; see docs/method.md.
         temperature: 0.005  # tau of L_cpc, by which cosines are divided (Rai et al. 2021) [number > 0]
         cooperation: 10.0  # lambda, weight of L_sync + alpha L_sim (Rai et al. 2021) [number ≥ 0]
@@ -463,13 +403,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # published figures [true or false]
         standardise: false
       finetune:  # The encoder and the aggregator trained further with labels, as in CoCon (Rai et al. 2021).
-        weight_decay: 1.0e-05
-        warmup_epochs: 0.0
-        warmup_steps: 0
-        clip_gradient: 0.0
-        amp: auto
-        compile: false
-        channels_last_3d: null
+        # as in r18_128.pretraining: weight_decay, warmup_epochs, warmup_steps, clip_gradient, amp, compile,
+        # channels_last_3d
         epochs: 100
         steps: null
         batch_size: 16  # clips per batch; batch norm needs two [whole number ≥ 2]
@@ -492,97 +427,40 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         jitter: 0.3
         test_crops: 1  # crops averaged per window: 1, the centre; 10, centre and corners, each mirrored too [1 or 10]
       linear_sgd:  # A linear layer on the frozen encoder, trained on augmented clips by SGD, as in CoCLR.
+        # as in evaluation.finetune: every key that is not given below
         weight_decay: 0.001
-        warmup_epochs: 0.0
-        warmup_steps: 0
-        clip_gradient: 0.0
-        amp: auto
-        compile: false
-        channels_last_3d: null
-        epochs: 100
-        steps: null
-        batch_size: 16
-        accumulate: 1
         learning_rate: 0.1
         backbone_rate: 0.0
         optimiser: sgd
-        momentum: 0.9
-        schedule: step
         milestones: [0.6, 0.8]
         head: encoder
         dropout: 0.0
-        jitter: 0.3
-        test_crops: 1
       finetune_dpc:  # Fine-tuning as in DPC (Han et al. 2019); milestones for UCF101 at 128 px.
+        # as in evaluation.finetune: every key that is not given below
         weight_decay: 0.001
-        warmup_epochs: 0.0
-        warmup_steps: 0
-        clip_gradient: 0.0
-        amp: auto
-        compile: false
-        channels_last_3d: null
         epochs: 300
-        steps: null
-        batch_size: 16
-        accumulate: 1
-        learning_rate: 0.001
-        backbone_rate: 1.0
-        optimiser: adam
-        momentum: 0.9
-        schedule: step
         milestones: [0.2, 0.26666666666666666, 0.3333333333333333]
-        head: context
         dropout: 0.5
-        jitter: 0.3
-        test_crops: 1
       finetune_memdpc:  # Fine-tuning as in MemDPC (Han et al. 2020); epochs and milestones for UCF101.
+        # as in evaluation.finetune: every key that is not given below
         weight_decay: 0.001
-        warmup_epochs: 0.0
-        warmup_steps: 0
-        clip_gradient: 0.0
-        amp: auto
-        compile: false
-        channels_last_3d: null
         epochs: 500
-        steps: null
-        batch_size: 16
-        accumulate: 1
-        learning_rate: 0.001
-        backbone_rate: 1.0
-        optimiser: adam
-        momentum: 0.9
-        schedule: step
         milestones: [0.6, 0.8]
-        head: context
         dropout: 0.9
-        jitter: 0.3
         test_crops: 10
       finetune_coclr:  # Fine-tuning as in CoCLR (Han et al. 2020): the backbone learns ten times more slowly.
+        # as in evaluation.finetune: every key that is not given below
         weight_decay: 0.001
-        warmup_epochs: 0.0
-        warmup_steps: 0
-        clip_gradient: 0.0
-        amp: auto
-        compile: false
-        channels_last_3d: null
         epochs: 500
-        steps: null
-        batch_size: 16
-        accumulate: 1
-        learning_rate: 0.001
         backbone_rate: 0.1
-        optimiser: adam
-        momentum: 0.9
-        schedule: step
         milestones: [0.8, 0.9]
-        head: context
         dropout: 0.9
-        jitter: 0.3
         test_crops: 10
       relations:  # Do the views agree on which classes are alike? See cocon/evaluation/relations.py.
         neighbours: 5  # nearest classes that are compared per class (Rai et al. 2021: 5) [whole number ≥ 1]
         # a class agrees if this number of them is the same in all views (Rai et al. 2021: 4) [whole number ≥ 1]
         shared: 4
+
 ablations:  # by name; each gives the target ablation_<name>
   example:  # What the terms of the loss are worth: several pretrainings by one budget, over several seeds.
     dataset: demo  # name of the data set, under datasets [text]

@@ -6,13 +6,15 @@ import argparse
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cocon.config import PROGRAM
+from cocon.errors import ConfigError
 from cocon.files import output_file
 
 if TYPE_CHECKING:
     from cocon.config.schema import Config
     from cocon.config.schema.training import Workers
 
-_CONFIG = Path("config.yaml")
+CONFIG = Path("config.yaml")
 _SHARDS = "folder with one folder of shards per view"
 
 
@@ -52,9 +54,10 @@ def add_inference(parser: argparse.ArgumentParser) -> None:
     add_device(parser)
 
 
-def add_configuration(parser: argparse.ArgumentParser) -> None:
-    """``--config`` and ``--configfile``."""
-    parser.add_argument("--config", type=Path, default=_CONFIG, metavar="FILE", help="default: %(default)s")
+def add_dataset(parser: argparse.ArgumentParser) -> None:
+    """The name of a data set, ``--config`` and ``--configfile``."""
+    parser.add_argument("dataset", metavar="NAME", help="of a data set of the configuration")
+    parser.add_argument("--config", type=Path, default=CONFIG, metavar="FILE", help="default: %(default)s")
     parser.add_argument(
         "--configfile",
         type=Path,
@@ -65,18 +68,24 @@ def add_configuration(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def first_file(path: Path = CONFIG) -> Path:
+    """That of a configuration; without a ``config.yaml`` in the working folder, the program's."""
+    return PROGRAM / CONFIG if path == CONFIG and not CONFIG.exists() else path
+
+
 def configuration(args: argparse.Namespace) -> Config:
-    """The merged configuration of these files; without a ``config.yaml`` in the working folder, that of the
-    program counts.
+    """The merged configuration of these files.
 
     Raises:
-        ConfigError: when they cannot be used.
+        ConfigError: when they cannot be used, or lack the data set.
     """
-    from cocon.config.config_files import PROGRAM
     from cocon.config.load import load_config
 
-    own = PROGRAM / _CONFIG if args.config == _CONFIG and not _CONFIG.exists() else args.config
-    return load_config(own, *args.configfile)
+    config = load_config(first_file(args.config), *args.configfile)
+    if args.dataset not in config.datasets:
+        known = ", ".join(sorted(config.datasets))
+        raise ConfigError(f"there is no data set '{args.dataset}'", f"there are: {known}")
+    return config
 
 
 def add_views_of_split(parser: argparse.ArgumentParser) -> None:

@@ -5,10 +5,9 @@ import logging
 from pathlib import Path
 from typing import Any
 
-from cocon.commands.arguments import add_configuration, configuration
+from cocon.commands.arguments import add_dataset, configuration
 from cocon.config.load import parse_settings
-from cocon.config.schema import AnyDataset, Config
-from cocon.errors import ConfigError
+from cocon.config.schema import AnyDataset
 from cocon.files import output_file, write_json
 
 log = logging.getLogger(__name__)
@@ -31,7 +30,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         description="Download the archives of UCF101, HMDB51 or Kinetics-400 (or take your own) and "
         "unpack them. An interrupted download or unpacking resumes.",
     )
-    _add_dataset(get)
+    add_dataset(get)
     get.add_argument(
         "--from",
         dest="own",
@@ -52,7 +51,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "are any; list missing, broken, too short, misplaced and duplicate videos (worst: in train and "
         "test). Exit with status 2 if a fault would affect the accuracies. An interrupted check resumes.",
     )
-    _add_dataset(check)
+    add_dataset(check)
     check.add_argument(
         "--no-decode", dest="decode", action="store_false", help="do not read the files: takes seconds"
     )
@@ -62,11 +61,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=output_file,
         help="the manifest with all columns (default: <results>/NAME/checked.csv)",
     )
-
-
-def _add_dataset(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("dataset", metavar="NAME", help="of the data set in config.yaml")
-    add_configuration(parser)
 
 
 def run(args: argparse.Namespace) -> None:
@@ -84,7 +78,7 @@ def _get(args: argparse.Namespace) -> None:
     if args.settings:
         settings = parse_settings(args.settings, AnyDataset).root
     else:
-        settings = _section(configuration(args), args)
+        settings = configuration(args).datasets[args.dataset]
     receipt = get(settings, own=args.own, keep=args.keep)
     there, listed = (f"{receipt[key]:,}" for key in ("videos", "listed"))
     log.info("%s: %s of %s videos are in %s", args.dataset, there, listed, settings.videos)
@@ -96,22 +90,12 @@ def _check(args: argparse.Namespace) -> None:
     from cocon.datasets.check import check
 
     config = configuration(args)
-    settings = _section(config, args)
     recipe = config.recipe_of(args.dataset)
-    output = args.output or config.results / args.dataset / "checked.csv"
     check(
-        settings,
-        output,
+        config.datasets[args.dataset],
+        args.output or config.results / args.dataset / "checked.csv",
         min_frames=recipe.clip.frames,
         fps=recipe.extraction.fps,
         decode=args.decode,
         processes=args.processes,
     )
-
-
-def _section(config: Config, args: argparse.Namespace) -> Any:
-    if args.dataset not in config.datasets:
-        raise ConfigError(
-            f"there is no data set '{args.dataset}'", f"there are: {', '.join(sorted(config.datasets))}"
-        )
-    return config.datasets[args.dataset]

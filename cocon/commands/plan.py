@@ -1,4 +1,4 @@
-"""``cocon plan DATASET``: estimate hours, bytes and jobs of an evaluation before it starts.
+"""``cocon plan NAME``: estimate hours, bytes and jobs of an evaluation before it starts.
 
 Extraction, training steps, features, probe and retrieval are measured for a few seconds each on this machine,
 then multiplied by the number of videos of the data set, which need not exist yet. Without a GPU, the
@@ -8,15 +8,15 @@ operations of a step are counted and divided by the sustained speed of a GPU (``
 import argparse
 import json
 
-from cocon.commands.arguments import add_configuration, configuration
+from cocon.commands.arguments import add_dataset, configuration
+from cocon.errors import ConfigError
 from cocon.text.terminal import say
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Arguments of ``cocon plan``."""
+    add_dataset(parser)
     add = parser.add_argument
-    add("dataset", help="a data set of the configuration")
-    add_configuration(parser)
     add("--cpus", type=int, required=True, metavar="N", help="cores of all machines")
     add("--gpus", type=int, default=0, metavar="N", help="GPUs of all machines (default: none)")
     add(
@@ -32,7 +32,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Measure, sum up and print."""
-    from cocon.errors import ConfigError
     from cocon.planning.amount import roles_of
     from cocon.planning.extraction import measure_extraction
     from cocon.planning.rates import measure_rates
@@ -43,12 +42,8 @@ def run(args: argparse.Namespace) -> None:
     if args.cpus < 1 or args.gpus < 0 or args.gpu_tflops <= 0:
         raise ConfigError("--cpus must be at least 1, --gpus at least 0, and --gpu-tflops positive")
     config = configuration(args)
-    if args.dataset not in config.datasets:
-        known = ", ".join(config.datasets)
-        raise ConfigError(f"there is no data set '{args.dataset}'", f"there are: {known}")
-    settings = config.datasets[args.dataset]
     config = config.model_copy(update={"views": config.views_of(args.dataset)})
-    roles, videos = roles_of(args.dataset, settings)
+    roles, videos = roles_of(args.dataset, config.datasets[args.dataset])
     extraction = measure_extraction(config, args.dataset, videos)
     threads = config.jobs.pretrain_stage1.threads_with(0)
     on_cpu = not args.gpus or config.device == "cpu"

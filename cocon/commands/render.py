@@ -32,21 +32,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Render the clips that do not exist yet."""
+    settings = parse_settings(args.settings, DemoDataset) if args.settings else None
     if args.persons == 2:
-        _render_pairs(args)
-        return
-    if not args.settings:
+        from cocon.renderer.pairs import render_pairs
+
+        if not args.root:
+            raise CoConError("--persons 2 needs a folder", "give it by --root")
+        render_pairs(args.root, settings.seed if settings else 0, args.processes)
+    elif settings:
+        render(settings.model_copy(update={"root": args.root or settings.root}), args.processes)
+    else:
         raise CoConError("--settings is missing", "give the data set's section of config.yaml, as JSON")
-    settings = parse_settings(args.settings, DemoDataset)
-    if args.root:
-        settings = settings.model_copy(update={"root": args.root})
-    render(settings, args.processes)
-
-
-def _render_pairs(args: argparse.Namespace) -> None:
-    from cocon.renderer.pairs import render_pairs
-
-    if not args.root:
-        raise CoConError("--persons 2 needs a folder", "give it by --root")
-    seed = parse_settings(args.settings, DemoDataset).seed if args.settings else 0
-    render_pairs(args.root, seed, args.processes)

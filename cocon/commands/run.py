@@ -14,10 +14,11 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from cocon.commands.arguments import CONFIG, first_file
 from cocon.commands.run_folder import describe_folder
 from cocon.commands.run_progress import Progress, register
 from cocon.commands.summary import say_results
-from cocon.config.config_files import PROGRAM, merged
+from cocon.config import PROGRAM, merged
 from cocon.config.defaults import FILE, keep_release
 from cocon.config.load import load_config
 from cocon.config.schema import Config
@@ -31,7 +32,6 @@ _EXAMPLES = """examples:
   cocon run videos/                                 everything, for your own videos
   cocon run eval_mine --configfile mine.yaml -n     any target, any option of Snakemake
   cocon run eval_hmdb51 --cores 8"""
-_CONFIG = Path("config.yaml")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -73,19 +73,14 @@ def run(args: argparse.Namespace) -> None:
     config = _with_settings_of_targets(snakemake, options, args.recipe)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
         options.cores = snakemake.parse_cores("all")
-    if args.new_defaults:
-        with new_defaults(config, options.targets, keep=not options.dryrun):
-            _start(snakemake, parser, options, config)
-    else:
-        _start(snakemake, parser, options, config)
-
-
-def _start(snakemake: Any, parser: Any, options: argparse.Namespace, config: Config) -> None:
-    if options.dryrun or level() == logging.DEBUG:  # what Snakemake itself says is wanted
-        if not snakemake.args_to_api(options, parser):
-            raise CoConError("Snakemake ended with the error above")
-        return
-    with Progress() as progress:
+    with contextlib.ExitStack() as running:
+        if args.new_defaults:
+            running.enter_context(new_defaults(config, options.targets, keep=not options.dryrun))
+        if options.dryrun or level() == logging.DEBUG:  # what Snakemake itself says is wanted
+            if not snakemake.args_to_api(options, parser):
+                raise CoConError("Snakemake ended with the error above")
+            return
+        progress = running.enter_context(Progress())
         options.logger = [register(progress)]
         done = snakemake.args_to_api(options, parser)
     if progress.stopped:
@@ -144,29 +139,28 @@ def _parsed(arguments: Sequence[str]) -> tuple[Any, Any, argparse.Namespace]:
 
 def _with_settings_of_targets(snakemake: Any, options: argparse.Namespace, recipe: str) -> Config:
     """Replace folders of videos by targets, and add the files with their settings to the options."""
-    own = [_CONFIG if _CONFIG.exists() else PROGRAM / _CONFIG]
-    config = _configuration(snakemake, options, own)
+    own, changed = first_file(), snakemake.parse_config(options.config)
+
+    def configuration() -> Config:
+        """What the workflow will make of its own file, ``--configfile`` and ``--config``."""
+        files = [own, *options.configfile]
+        return load_config(*files, overrides=merged(*map(as_snakemake_reads, files), changed))
+
+    config = configuration()
     for number, target in enumerate(options.targets):
         folder, name = Path(target), target.partition("_")[2]
         written: list[Path] = []
         if folder.is_dir() and not folder.resolve().is_relative_to(config.results.resolve()):
-            files = [*own, *options.configfile]
+            files = [own, *options.configfile]
             options.targets[number], written = describe_folder(folder, recipe, config, files)
         elif name not in config.datasets and Path(f"{name}.yaml").is_file():
             written = [Path(f"{name}.yaml")]  # for a folder, by an earlier run
         if written:
             options.configfile = [*written, *options.configfile]
-            config = _configuration(snakemake, options, own)
-    if not _CONFIG.exists():  # else the workflow takes files with recipes for the whole configuration
-        options.configfile = [*own, *options.configfile]
+            config = configuration()
+    if not CONFIG.exists():  # else the workflow takes files with recipes for the whole configuration
+        options.configfile = [own, *options.configfile]
     return config
-
-
-def _configuration(snakemake: Any, options: argparse.Namespace, own: Sequence[Path]) -> Config:
-    """What the workflow will make of its own file, ``--configfile`` and ``--config``."""
-    files = [*own, *options.configfile]
-    changed = snakemake.parse_config(options.config)
-    return load_config(*files, overrides=merged(*map(as_snakemake_reads, files), changed))
 
 
 def _error(progress: Progress, targets: Sequence[str]) -> CoConError:

@@ -65,26 +65,19 @@ class Job:
 
     def line(self, width: int) -> str:
         """What it does, cut to what fits, for how long, how far it is and how long it still takes."""
-        state = self._state()
-        left = width - len(state)
-        text = self.text if disp_len(self.text) <= left else f"{disp_trim(self.text, left - 2)}.."
-        return f"{text}{state}"
-
-    def _state(self) -> str:
         now = time.monotonic()
-        line = f", {clock(now - self.began)}"
-        found = [match for log in self.logs for match in _POSITION.finditer(_end_of(log))]
-        if not found:
-            return line
-        done, total = int(found[-1]["done"]), int(found[-1]["total"])
-        if not self.seen or done != self.seen[-1][0]:
-            self.seen = [*self.seen[:1], (done, now)]
-        line += f": {_UNITS[found[-1]['unit']]} {done}/{total}"
-        (first, since), (last, until) = self.seen[0], self.seen[-1]
-        if last > first and done < total:
-            left = (until - since) / (last - first) * (total - last) - (now - until)
-            line += f", about {roughly(left)} left"
-        return line
+        state = f", {clock(now - self.began)}"
+        if found := [match for log in self.logs for match in _POSITION.finditer(_end_of(log))]:
+            done, total = int(found[-1]["done"]), int(found[-1]["total"])
+            state += f": {_UNITS[found[-1]['unit']]} {done}/{total}"
+            if not self.seen or done != self.seen[-1][0]:
+                self.seen = [*self.seen[:1], (done, now)]
+            (first, since), (last, until) = self.seen[0], self.seen[-1]
+            if last > first and done < total:
+                left = (until - since) / (last - first) * (total - last) - (now - until)
+                state += f", about {roughly(left)} left"
+        room = width - len(state)
+        return (self.text if disp_len(self.text) <= room else f"{disp_trim(self.text, room - 2)}..") + state
 
 
 class Progress:
@@ -130,7 +123,6 @@ class Progress:
         self._end.set()
         if self._terminal:
             self._thread.join()
-            self._draw()
 
     def _stop(self, number: int, frame: FrameType | None) -> None:
         self.stopped = True
@@ -181,7 +173,7 @@ class Progress:
             return
         self.failed.append(job.text)
         lines = [f"FAILED: {job.text}"]
-        for log in map(Path, fields["log"]):
+        for log in job.logs:
             said = [line for line in _end_of(log, 10_000).splitlines() if line.strip()][-_TAIL:]
             errors = [number for number, line in enumerate(said) if _ERROR.match(line)]
             lines += [f"    {line}" for line in said[errors[-1] if errors else 0 :]]
@@ -190,27 +182,24 @@ class Progress:
 
     def _say(self, text: str) -> None:
         """Print lines, above what is drawn."""
-        with self._lock:
-            self._erase()
-            say(text, file=self._stream)
+        self._show([])
+        say(text, file=self._stream)
 
     def _redraw(self) -> None:
-        while not self._end.wait(_REDRAWN):
-            self._draw()
-
-    def _draw(self) -> None:
-        with self._lock:
+        """Draw every second, and once more at the end."""
+        ended = False
+        while not ended:
+            ended = self._end.wait(_REDRAWN)
             width, height = shutil.get_terminal_size()
-            lines = self._lines(width - 1, height - 1)
-            self._erase()
-            self._stream.write("".join(f"{line}\n" for line in lines))
-            self._stream.flush()
-            self._drawn = len(lines)
+            with self._lock:
+                self._show(self._lines(width - 1, height - 1))
 
-    def _erase(self) -> None:
-        if self._drawn:
-            self._stream.write(f"\x1b[{self._drawn}F\x1b[J")
-            self._drawn = 0
+    def _show(self, lines: list[str]) -> None:
+        """Draw lines in the place of those that are drawn."""
+        erase = f"\x1b[{self._drawn}F\x1b[J" if self._drawn else ""
+        self._stream.write(erase + "".join(f"{line}\n" for line in lines))
+        self._stream.flush()
+        self._drawn = len(lines)
 
     def _lines(self, width: int, height: int) -> list[str]:
         passed = clock(time.monotonic() - self._began)

@@ -3,12 +3,12 @@
 import argparse
 from collections.abc import Callable
 
-from cocon.config.manual import compact, default_file, json_schema, page
+from cocon.config.manual import default_file, page, schema_file
 from cocon.errors import ConfigError
 from cocon.files import output_file, write_text
 
 _OUTPUTS: dict[str, tuple[Callable[[], str], str]] = {
-    "output": (lambda: compact(json_schema()) + "\n", "the schema, a JSON file"),
+    "output": (schema_file, "the schema, a JSON file"),
     "defaults": (default_file, "every key with its default and its meaning, a YAML file"),
     "manual": (page, "the same as a page, a Markdown file"),
 }

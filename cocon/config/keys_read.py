@@ -1,14 +1,16 @@
 """Of each section of the configuration, the keys that a stage depends on, with their values.
 
-The records of results (:mod:`cocon.workflow.records`) and those of unfinished trainings are made of these.
+The records of results (:mod:`cocon.workflow.records`) and those of unfinished trainings are made of these,
+and compared by :func:`differences`.
 """
 
-from collections.abc import Collection, Sequence
+import re
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Protocol
 
 from pydantic import BaseModel
 
-from cocon.config.config_files import merged
+from cocon.config import flat, merged
 from cocon.config.schema import (
     Augmentation,
     Clip,
@@ -19,6 +21,7 @@ from cocon.config.schema import (
     Probing,
     Recipe,
     Running,
+    Training,
 )
 from cocon.registry.encoders import SHAPE
 from cocon.registry.pretrainings import PREDICTIONS, PRESETS, TERMS, WITHOUT_STAGE1, keys_read
@@ -66,12 +69,9 @@ def network_settings(network: Network, views: Sequence[str]) -> Document:
     """The section ``network``, with what belongs to these views only."""
     if len(views) == 1:
         return {"network": values_of(network.of(views[0]), {"views"})}
-    own = {view: values_of(network.of(view)) for view in views}
-    shapes = {
-        view: {key: value for key, value in keys.items() if key in ("encoder", *SHAPE)}
-        for view, keys in own.items()
-    }
-    return {"network": values_of(network, {"encoder", *SHAPE, "views"}) | {"views": shapes}}
+    own = {"encoder", *SHAPE}
+    shapes = {view: values_of(network.of(view), Network.model_fields.keys() - own) for view in views}
+    return {"network": values_of(network, {*own, "views"}) | {"views": shapes}}
 
 
 def loss_settings(loss: Loss, preset: str, views: Sequence[str]) -> Document:
@@ -128,11 +128,7 @@ def pooling(learning: Learning, preset: str, views: Sequence[str]) -> Document:
 
     Originally, maps of all sizes but these were averaged as a whole.
     """
-    sizes = {
-        learning.network.of(view).entry.locations(size)
-        for view, size in learning.clip.crop.items()
-        if view in views
-    }
+    sizes = {learning.network.of(view).entry.locations(learning.clip.crop[view]) for view in views}
     compares = len(views) > 1 and any(TERMS[name].of != PREDICTIONS for name in PRESETS[preset].terms)
     return {"pooling": 2} if compares and not sizes <= {1, 2, 3, 4, 7} else {}
 
@@ -166,11 +162,9 @@ def shown_in_report(recipe: Recipe, views: Sequence[str]) -> Document:
     if len(views) > 1:
         shown["ensemble"] = {view: w for view, w in evaluation.ensemble.items() if view in views}
         shown["relations"] = values_of(evaluation.relations)
-    crops = {view: size for view, size in recipe.clip.crop.items() if view in views}
     extraction = recipe.extraction.in_use(views)
     network = recipe.network.model_dump(mode="json", by_alias=True, exclude_defaults=True)
-    document = merged(*stages) | {"network": network, "extraction": extraction, "evaluation": shown}
-    return merged(document, {"clip": {"crop": crops}})
+    return merged(*stages) | {"network": network, "extraction": extraction, "evaluation": shown}
 
 
 def running_settings(job: BaseModel, section: BaseModel) -> dict[str, Any]:
@@ -186,3 +180,30 @@ def running_settings(job: BaseModel, section: BaseModel) -> dict[str, Any]:
         left_out = {*RUNNING, *getattr(source, "as_default", ())}
         document |= source.model_dump(mode="json", include=left_out & source.model_fields_set)
     return document
+
+
+def differences(
+    then: Mapping[str, Any], now: Mapping[str, Any], usual: Mapping[str, Any], *, complete: bool = False
+) -> dict[str, tuple[Any, Any]]:
+    """The keys of ``now`` that had another value ``then``, with both values.
+
+    Keys of ``then`` alone do not count: what reads them was chosen by another key, which differs as well.
+
+    Args:
+        then: what a result was made with; a key of a recipe that it lacks had its default.
+        now: what it would be made with.
+        usual: the defaults of a recipe, by dotted key.
+        complete: whether a key that is none of a recipe's counts where ``then`` lacks it.
+    """
+    was, found = flat(then), {}
+    for key, value in flat(now).items():
+        if key not in was and key.partition(".")[0] not in Recipe.model_fields and not complete:
+            continue
+        of_all = re.sub(r"\.views\.\w+", "", key)  # counts where a view has no key of network of its own
+        places = (was, key), (was, of_all), (usual, key), (usual, of_all)
+        before = next((values[name] for values, name in places if name in values), None)
+        # In 0.1.0 all results have these values, written out: they were the defaults.
+        unset = Training.as_default.get(key.rpartition(".")[2], value) == before
+        if before != value and not (unset and value == usual.get(key)):
+            found[key] = (before, value)
+    return found

@@ -1,64 +1,137 @@
-"""Reads ``config.yaml`` and the ``--settings`` of single commands."""
+"""Reads the files of a configuration, one on top of the other, and the ``--settings`` of single commands."""
 
 import json
 import logging
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
-from pydantic import BaseModel, ValidationError
+from pydantic import BaseModel
 
-from cocon.config.config_files import shown, stacked
+from cocon.config import PROGRAM, flat, merged
 from cocon.config.defaults import with_kept_defaults
-from cocon.config.problems import sentences
-from cocon.config.reading import Location, parse, read_file
+from cocon.config.problems import SectionT, validated
+from cocon.config.reading import parse, read_file
 from cocon.config.schema import AnyDataset, Config, ViewExtraction
+from cocon.config.typed import as_meant, expanded
+from cocon.config.under_snakemake import as_snakemake_reads, different
 from cocon.errors import ConfigError
 
 log = logging.getLogger(__name__)
-SectionT = TypeVar("SectionT", bound=BaseModel)
-
-
-def _validate(
-    document: Any, section: type[SectionT], name: str, places: Mapping[Location, str] | None = None
-) -> SectionT:
-    try:
-        return section.model_validate(document)
-    except ValidationError as error:
-        found = sentences(error, section, document, places or {})
-        listed = "\n".join(f"    {line}" for line in found)
-        raise ConfigError(f"{name} has {len(found)} problem{'s' * (len(found) > 1)}:\n{listed}") from None
 
 
 def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None) -> Config:
-    """Read and validate ``config.yaml``.
-
-    Args:
-        paths: the file; of several, later ones count over earlier ones, key by key.
-        overrides: the document as another program merged it (Snakemake, with ``--config``); line numbers are
-            still taken from the files.
+    """Read and validate ``config.yaml``, and the files on top of it; :func:`stacked` says how.
 
     Raises:
         ConfigError: with every problem, its line and the nearest known key.
     """
-    name = " + ".join(map(shown, paths))
+    name = " + ".join(map(_shown, paths))
     log.debug("reading %s", name)
     document, places = stacked(paths, overrides)
-    config = _validate(document, Config, name, places)
-    _check_results(config.results, name)
+    config = validated(Config, document, name, places)
+    for part in (config.results, *config.results.parents):
+        if os.path.lexists(part) and not part.is_dir():
+            fault = f"{name}: 'results' is {config.results}, but {part} is a file"
+            raise ConfigError(fault, "give the name of a folder")
     return with_kept_defaults(config, paths)
 
 
-def _check_results(folder: Path, config: str) -> None:
-    """Check that the folder of the results exists or can be created."""
-    for part in (folder, *folder.parents):
-        if os.path.lexists(part):
-            if not part.is_dir():
-                raise ConfigError(
-                    f"{config}: 'results' is {folder}, but {part} is a file", "give the name of a folder"
-                )
-            return
+def stacked(
+    paths: Sequence[Path], overrides: Mapping[str, Any] | None = None
+) -> tuple[dict[str, Any], dict[str, str]]:
+    """The merged document of several files, and the place of each of its dotted keys.
+
+    Later files count over earlier ones, key by key, and all of them over what they include. The keys of
+    included files come last, so that the first data set is one of the files themselves.
+
+    Args:
+        paths: the files.
+        overrides: the document that Snakemake merged from the same files and ``--config``, or that a module
+            was given. Of the first, only what it has changed counts; lines are still those of the files.
+
+    Raises:
+        ConfigError: when a file cannot be read.
+    """
+    files = [_read(path, _shown(path)) for path in paths]
+    document = merged(*(file.document for file in files))
+    included = [each for file in files for each in file.included()]
+    if overrides is not None:
+        theirs = merged(*map(as_snakemake_reads, paths))
+        # a template, a part of the files for a module, or keys are gone
+        if merged(theirs, overrides) != overrides:
+            document = theirs = {}
+        changes = different(overrides, theirs)
+        document = merged(document, changes)
+        command_line = _File(Path("--config"), "--config", changes, {})
+        included += command_line.included(known=[name for file in files for name in file.includes])
+    below: dict[Path, _File] = {}
+    for file in included:
+        below.setdefault(file.path.resolve(), file)
+    places: dict[str, str] = {}
+    for file in [*below.values(), *files]:
+        replaced = tuple(f"{key}." for key in flat(file.document))
+        places = {key: place for key, place in places.items() if not f"{key}.".startswith(replaced)}
+        prefix = "" if [file] == files else f"{file.name}, "
+        places |= {key: f"{prefix}line {line}" for key, line in file.lines.items()}
+    # The document comes first for the order of the keys, and last for their values.
+    return merged(document, merged(*(file.document for file in below.values())), document), places
+
+
+@dataclass(frozen=True)
+class _File:
+    """One file, with its name in errors, its keys, and the line of each."""
+
+    path: Path
+    name: str
+    document: dict[str, Any]
+    lines: dict[str, int]
+
+    @property
+    def includes(self) -> list[str]:
+        """The names of the files that it includes."""
+        names = as_meant(self.document.get("include"), tuple[str, ...], "include")
+        return names if isinstance(names, list) and all(isinstance(name, str) for name in names) else []
+
+    def included(self, known: Sequence[str] = ()) -> Iterator["_File"]:
+        """These files, but for known ones, from its own folder, the working folder or that of the program.
+
+        Raises:
+            ConfigError: when one is missing, or includes others.
+        """
+        folders = (self.path.resolve().parent, Path(), PROGRAM)
+        for index, name in enumerate(name for name in self.includes if name not in known):
+            where = f"{self.name}, line {self.lines.get(f'include.{index}') or self.lines.get('include', 1)}"
+            try:
+                paths = [folder / expanded(name) for folder in folders]
+            except ValueError as error:
+                raise ConfigError(f"{where}: 'include': {error} (it is {name!r})") from None
+            path = next(filter(Path.is_file, paths), None)
+            if path is None:
+                hint = "it is looked for from the folder of the file, the working folder, and the program's"
+                raise ConfigError(f"{where}: there is no file {name} to include", hint)
+            file = _read(path, name)
+            if "include" in file.document:
+                where = f"{name}, line {file.lines.get('include', 1)}"
+                hint = f"name all of them in {self.name}"
+                raise ConfigError(f"{where}: a file that is included cannot include others", hint)
+            yield file
+
+
+def _read(path: Path, name: str) -> _File:
+    if not path.is_file():
+        raise ConfigError(f"there is no configuration file {name}")
+    document, lines = read_file(path, name)
+    if document is not None and not isinstance(document, dict):
+        raise ConfigError(f"{name} has no keys", "write lines like `seed: 0`")
+    return _File(path, name, document or {}, lines)
+
+
+def _shown(path: Path) -> str:
+    """A file's name in errors: relative to the working folder, if it is inside."""
+    return os.path.relpath(path) if path.is_relative_to(Path.cwd()) else str(path)
 
 
 def parse_settings(text: str, section: type[SectionT]) -> SectionT:
@@ -69,7 +142,7 @@ def parse_settings(text: str, section: type[SectionT]) -> SectionT:
     Raises:
         ConfigError: when it is neither, or does not fit the section.
     """
-    name = "--settings"
+    name, prefix = "--settings", ""
     if not text.strip() or text.lstrip().startswith("{"):
         document, lines = parse(text, name)
     elif os.path.isfile(text):
@@ -77,16 +150,15 @@ def parse_settings(text: str, section: type[SectionT]) -> SectionT:
         document, lines = read_file(Path(text), name)
     else:
         raise ConfigError(
-            f"--settings is neither JSON nor a file: {text!r}", "give '{...}' or the path of a file"
+            f"{name} is neither JSON nor a file: {text!r}", "give '{...}' or the path of a file"
         )
-    places = {path: f"line {line}" for path, line in lines.items()}
     if issubclass(section, AnyDataset) and isinstance(document, dict) and "datasets" in document:
         names = list(document["datasets"] or ())
         if len(names) != 1:
             raise ConfigError(f"{name} has {len(names)} data sets", "give the section of one of them")
-        document = document["datasets"][names[0]]
-        places = {path[2:]: place for path, place in places.items() if path[2:]}
-    return _validate(document or {}, section, name, places)
+        document, prefix = document["datasets"][names[0]], f"datasets.{names[0]}."
+    places = {key.removeprefix(prefix): f"line {n}" for key, n in lines.items() if key.startswith(prefix)}
+    return validated(section, document or {}, name, places)
 
 
 def dump_settings(section: BaseModel) -> str:

@@ -1,39 +1,34 @@
 """The manual of ``config.yaml``, made from the schema: every key as YAML, with its default and its meaning.
 
-It is a file, ``config/config.default.yaml``, and a page, ``docs/configuration.md``, which leaves out what a
-section has in common with another.
+The text is ``config/config.default.yaml``; ``docs/configuration.md`` has it below an introduction.
 """
 
 import json
-import re
 import textwrap
-from collections import defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 import yaml
 
 from cocon.config.schema import Config
 
 Node = dict[str, Any]
-_WIDTH = 110
+#: columns of a line: of the schema, and of the manual
+_JSON_WIDTH, _WIDTH = 110, 118
 #: the schema, its definitions, a definition, its properties
 _LEVELS = 4
-
 #: tables of sections, and what their entries are called in the manual: empty: by their kind
-ENTRIES = {"datasets": "", "recipes": "r18_128", "ablations": "example"}
-#: columns of a line
-WIDTH = 118
+_ENTRIES = {"datasets": "", "recipes": "r18_128", "ablations": "example", "views": "rgb"}
 #: so many keys that a section has in common with another are worth a line of their own
-_MANY = 4
-_CODE = re.compile(r"``?([^`]+)``?")
+_MANY = 3
+_TITLES = ("Top level", "Jobs", "Data sets", "Recipes", "Ablations")
 
 _HEAD_OF_FILE = """\
 # yaml-language-server: $schema=../workflow/schemas/config.schema.json
 # Every key with its default, what it means, and what it can be. `make schema` writes this file from
 # cocon/config/schema/, and nothing reads it: take what you need into a file of your own. The same as a page:
-# docs/configuration.md. Keys that must be given have an example; what occurs again is not explained again.
+# docs/configuration.md. Keys that must be given have an example; what occurs again is not explained again,
+# and "as in" names the keys that a section has as well, with the same defaults.
 """
 
 _HEAD_OF_PAGE = """\
@@ -59,22 +54,12 @@ cocon data check mine --configfile mine.yaml
 snakemake --cores all eval_mine --configfile mine.yaml
 ```
 
-## Change one setting
-
-Name it with the sections that it is in; everything else stays:
-
-```yaml
-recipes: {small: {pretraining: {stage2: {learning_rate: 0.003}}}}
-```
-
-This changes the recipe `small` for all data sets that use it. A recipe with a new name starts from the
-defaults below, which are the paper's: ResNet-18, 160 epochs. After a change only what depends on it
-[runs again](reruns.md).
-
 ## Files
 
 - Files are merged key by key; a list replaces a list. Of several files after `--configfile` later ones count
   over earlier ones, and what follows `--config` (`--config seed=1`) counts over all files.
+- To [change one setting](own_videos.md#change-one-setting), name it with the sections that it is in. A recipe
+  changes for all data sets that use it; one with a new name starts from the defaults below, the paper's.
 - `include` names files whose keys count where no other file has them. `config.yaml` includes
   `config/paper.yaml`: the public data sets, and the recipes of the paper.
 - An unknown key is an error with its line and the nearest known name. Keys that a run does not read
@@ -95,7 +80,8 @@ defaults below, which are the paper's: ResNet-18, 160 epochs. After a change onl
 You name data sets, recipes, ablations, protocols and splits; the names become parts of targets and files.
 
 All keys follow, with their defaults, or an example where a value must be given. What each can be is in
-brackets. `config/config.default.yaml` is the same as a file.
+brackets. What occurs again is not explained again, and "as in" names the keys that a section has as well,
+with the same defaults. `config/config.default.yaml` is the same as a file.
 """
 
 
@@ -115,202 +101,154 @@ def json_schema() -> Node:
     return schema
 
 
-def compact(value: Any, level: int = 0) -> str:
-    """JSON with one line for each key of a section.
-
-    Args:
-        value: a JSON document.
-        level: how many documents it is in.
-    """
+def _compact(value: Any, level: int = 0) -> str:
+    """JSON with one line for each key of a section; ``level`` is how many documents the value is in."""
     line = json.dumps(value, ensure_ascii=False)
-    if not isinstance(value, dict) or level == _LEVELS or len(line) <= _WIDTH:
+    if not isinstance(value, dict) or level == _LEVELS or len(line) <= _JSON_WIDTH:
         return line
     indent = "\n" + " " * level
-    parts = [f"{json.dumps(key)}: {compact(item, level + 1)}" for key, item in value.items()]
+    parts = [f"{json.dumps(key)}: {_compact(item, level + 1)}" for key, item in value.items()]
     return "{" + f"{indent} " + f",{indent} ".join(parts) + indent + "}"
+
+
+def schema_file() -> str:
+    """``workflow/schemas/config.schema.json``."""
+    return _compact(json_schema()) + "\n"
 
 
 def default_file() -> str:
     """``config/config.default.yaml``."""
-    manual = _Manual()
-    blocks = ["\n".join(manual.lines(key, "")) for key in manual.keys(manual.schema)]
-    return "\n".join([_HEAD_OF_FILE, *blocks]) + "\n"
+    return f"{_HEAD_OF_FILE}\n{_text()}\n"
 
 
 def page() -> str:
     """``docs/configuration.md``."""
-    manual = _Manual(short=True)
-    keys = manual.keys(manual.schema)
-    plain = [key for key in keys if not manual.has_parts(key)]
-    blocks = [("## Top level", [line for key in plain for line in manual.lines(key, "")])]
-    for key in keys[len(plain) :]:
-        title = {"datasets": "Data sets"}.get(key.name, key.name.capitalize())
-        if key.name != "recipes":
-            blocks.append((f"## {title}", list(manual.lines(key, ""))))
-            continue
-        (recipe,) = manual.entries(key.node)
-        for part in manual.keys(recipe):
-            above = [f"{key.name}:", f"  {ENTRIES[key.name]}:"]
-            blocks.append((f"## {title}: {part.name}", [*above, *manual.lines(part, " " * 4)]))
-    return _HEAD_OF_PAGE + "".join(
-        f"\n{title}\n\n```yaml\n{chr(10).join(lines)}\n```\n" for title, lines in blocks
-    )
+    parts = zip(_TITLES, _text().split("\n\n"), strict=True)
+    return _HEAD_OF_PAGE + "".join(f"\n## {title}\n\n```yaml\n{part}\n```\n" for title, part in parts)
 
 
-@dataclass(frozen=True)
-class _Key:
-    """One key of a section.
+def _text() -> str:
+    """All keys, with an empty line before each section of the top level."""
+    schema = json_schema()
+    return "\n".join(_lines(_resolved(schema, schema["$defs"]), (), {}))
 
-    Attributes:
-        name: in the file.
-        node: its part of the schema.
-        value: the default, or an example of what has to be given.
-        required: whether it has to be given.
-    """
+
+def _resolved(node: Any, definitions: Node) -> Any:
+    """A part of the schema with the sections that it refers to; its own description counts over theirs."""
+    if isinstance(node, list):
+        return [_resolved(item, definitions) for item in node]
+    if not isinstance(node, dict):
+        return node
+    section = definitions.get(node.get("$ref", "").rpartition("/")[2], {})
+    return {key: _resolved(value, definitions) for key, value in (section | node).items()}
+
+
+class _Key(NamedTuple):
+    """A key that is no section, as the manual has it; the value is an example if one is required."""
 
     name: str
-    node: Node
-    value: Any
+    value: str
+    explanation: str
     required: bool
 
 
-@dataclass
-class _Manual:
-    """Writes sections of the schema as YAML.
+def _lines(section: Node, path: tuple[str, ...], seen: dict[str, list[_Key]]) -> Iterator[str]:
+    """The lines of the keys of a section, except moved ones, and then of the sections within it.
 
-    Attributes:
-        short: whether to name keys that another section has as well, instead of repeating them.
-        seen: keys that have been explained, by name and explanation: in which section, and their defaults.
+    Args:
+        section: its part of the schema.
+        path: the keys that lead to it.
+        seen: the keys of the sections before it; its own are added.
     """
-
-    short: bool = False
-    schema: Node = field(default_factory=json_schema)
-    seen: dict[tuple[str, str], tuple[str, Any]] = field(default_factory=dict)
-
-    def lines(self, key: _Key, indent: str, section: str = "") -> Iterator[str]:
-        """The lines of a key, and of the section that it is.
-
-        Args:
-            key: that the lines are about.
-            indent: of the lines.
-            section: that the key is in.
-        """
-        entries, text, below = self.entries(key.node), self.explanation(key), indent + "  "
-        line = f"{indent}{key.name}:"
-        if "properties" not in key.node and not (key.required and entries):
-            line += f" {_as_yaml(key.value)}"
-        if (key.name, text) in self.seen:
-            yield line
-        else:
-            self.seen[key.name, text] = section, key.value
-            yield from _explained(line, text, indent)
-        if "properties" in key.node:
-            yield from self.inner(key.name, key.node, below)
-        elif key.required and entries:
-            for entry in entries:
-                name = ENTRIES[key.name] or str(entry["properties"]["kind"]["const"])
-                yield from _explained(f"{below}{name}:", _first_paragraph(entry), below)
-                yield from self.inner(name, entry, below + "  ")
-        elif self.has_parts(key):
-            yield f"{below}# <name>:"
-            yield from (f"{below}#   {line}" for line in self.inner(key.name, entries[0], ""))
-
-    def inner(self, name: str, section: Node, indent: str) -> Iterator[str]:
-        """The lines of the keys of a section."""
-        keys, common = self.keys(section), defaultdict(list)
-        for key in keys if self.short else ():
-            other, default = self.seen.get((key.name, self.explanation(key)), ("", None))
-            if other and default == key.value and not self.has_parts(key):
-                common[other].append(key.name)
-        for other, names in common.items():
-            if len(names) >= _MANY:
-                keys = [key for key in keys if key.name not in names]
-                yield from _comment(f"as of {other}: {', '.join(names)}", indent)
-        for key in keys:
-            yield from self.lines(key, indent, name)
-
-    def explanation(self, key: _Key) -> str:
-        """What a key means, and what it can be."""
-        kind = "" if self.has_parts(key) else f" [{self.type_of(key.node)}]"
-        return _first_paragraph(key.node) + kind
-
-    def resolved(self, node: Node) -> Node:
-        """A node, or the section that it refers to; with the node's own description, if it has one."""
-        if "$ref" not in node:
-            return node
-        section: Node = self.schema["$defs"][node["$ref"].rpartition("/")[2]]
-        return section | {key: value for key, value in node.items() if key != "$ref"}
-
-    def keys(self, section: Node) -> list[_Key]:
-        """The keys of a section, except moved ones; sections within it come last."""
-        found = []
-        for name, node in section["properties"].items():
-            node = self.resolved(node)
-            if node.get("deprecated"):
-                continue
-            required = name in section.get("required", ()) or name in ENTRIES
-            value = node.get("const", node.get("examples", [None])[0]) if required else node.get("default")
-            found.append(_Key(name, node, value, required))
-        return sorted(found, key=self.has_parts)
-
-    def entries(self, node: Node) -> list[Node]:
-        """The possible types of an entry, in a section whose keys are names chosen by the user."""
-        entry = next(iter(node.get("patternProperties", {}).values()), node.get("additionalProperties"))
-        if not isinstance(entry, dict):
-            return []
-        return [self.resolved(each) for each in entry.get("oneOf", [entry]) if "$ref" in each]
-
-    def has_parts(self, key: _Key) -> bool:
-        """Whether a key is a section, or a table of sections, that is explained by itself."""
-        entries = self.entries(key.node)
-        return "properties" in key.node or len(entries) == 1 or (key.required and bool(entries))
-
-    def type_of(self, node: Node) -> str:
-        """What a value can be, in words."""
-        if "const" in node:
-            return _as_yaml(node["const"])
-        if "enum" in node:
-            return _any_of(node["enum"])
-        if "anyOf" in node:
-            return " or ".join(map(self.type_of, node["anyOf"]))
-        match node.get("type"):
-            case "integer":
-                return f"whole number{_range(node)}"
-            case "number":
-                return f"number{_range(node)}"
-            case "boolean":
-                return "true or false"
-            case "null":
-                return "null"
-            case "array" if "prefixItems" in node:
-                return f"list of {len(node['prefixItems'])}, each {self.type_of(node['prefixItems'][0])}"
-            case "array":
-                return f"list, each {self.type_of(node['items'])}"
-            case "object" if "properties" in node or self.entries(node):
-                return "sections"
-            case "object":
-                names, value = node["propertyNames"]["enum"], node["additionalProperties"]
-                return f"for {_any_of(names)}: {self.type_of(value)}"
-        return "path" if node.get("format") == "path" else "text"
+    indent = "  " * len(path)
+    nodes = {name: node for name, node in section["properties"].items() if not node.get("deprecated")}
+    inner = {name: found for name, node in nodes.items() if (found := _as_section(name, node))}
+    keys = [_key(name, node) for name, node in nodes.items() if name not in inner]
+    yield from _lines_of_keys(keys, indent, seen)
+    seen[".".join(path[-2:])] = keys
+    for name, node in inner.items():
+        if not path:
+            yield ""
+        lines = list(_lines(node, (*path, name), seen))
+        empty = all(line.lstrip().startswith("#") for line in lines)
+        yield from _explained(f"{name}: {{}}" if empty else f"{name}:", _meaning(node), indent)
+        yield from lines
 
 
-def _explained(line: str, text: str, indent: str) -> Iterator[str]:
-    """A line with its explanation: behind it, or, where that is too long, above it."""
-    if len(line) + len(text) + 4 <= WIDTH:
-        yield f"{line}  # {text}"
-    else:
-        yield from _comment(text, indent)
-        yield line
+def _lines_of_keys(keys: list[_Key], indent: str, seen: dict[str, list[_Key]]) -> Iterator[str]:
+    """What an earlier section has as well is only named, and what is explained there is not again."""
+    meant = {(key.name, key.explanation) for key in keys}
+    explained = {other: meant & {(key.name, key.explanation) for key in seen[other]} for other in seen}
+    # By meanings, not by defaults: variants of a section refer to that one, and not to each other.
+    like = max(seen, key=lambda other: len(explained[other]), default="")
+    same = [key for key in seen.get(like, ()) if key in keys and not key.required]
+    if len(same) >= _MANY:
+        names = ", ".join(key.name for key in same)
+        if {key.name for key in seen[like]} <= {key.name for key in keys}:
+            names = "all keys" if same == seen[like] else "every key that is not given below"
+        yield from _comment(f"as in {like}: {names}", indent)
+        keys = [key for key in keys if key not in same]
+    for key in keys:
+        again = any((key.name, key.explanation) in found for found in explained.values())
+        yield from _explained(f"{key.name}: {key.value}", "" if again else key.explanation, indent)
 
 
-def _comment(text: str, indent: str) -> Iterator[str]:
-    wrapped = textwrap.wrap(text, WIDTH - len(indent), break_on_hyphens=False, break_long_words=False)
-    return (f"{indent}# {line}" for line in wrapped)
+def _as_section(name: str, node: Node) -> Node | None:
+    """A section; a table of sections as one, with an example of each kind of entry; None of other keys."""
+    if "properties" in node:
+        return node
+    if name not in _ENTRIES or node["type"] != "object":
+        return None
+    (entry,) = node.get("patternProperties", {}).values() or [node["additionalProperties"]]
+    kinds = entry.get("oneOf", [entry])
+    return node | {"properties": {_ENTRIES[name] or of["properties"]["kind"]["const"]: of for of in kinds}}
 
 
-def _first_paragraph(node: Node) -> str:
+def _key(name: str, node: Node) -> _Key:
+    value = node.get("default", node.get("const", node.get("examples", [None])[0]))
+    return _Key(name, _as_yaml(value), f"{_meaning(node)} [{_type_of(node)}]", "default" not in node)
+
+
+def _meaning(node: Node) -> str:
     """The first paragraph of a description, without marks of code."""
-    return _CODE.sub(r"\1", " ".join(node["description"].partition("\n\n")[0].split()))
+    return " ".join(node["description"].partition("\n\n")[0].split()).replace("`", "")
+
+
+def _type_of(node: Node) -> str:
+    """What a value can be, in words."""
+    if "const" in node or "enum" in node:
+        return _any_of(node.get("enum") or [node["const"]])
+    if "anyOf" in node:
+        return " or ".join(map(_type_of, node["anyOf"]))
+    match node["type"]:
+        case "integer":
+            return f"whole number{_range(node)}"
+        case "number":
+            return f"number{_range(node)}"
+        case "boolean":
+            return "true or false"
+        case "null":
+            return "null"
+        case "array" if "prefixItems" in node:
+            return f"list of {len(node['prefixItems'])}, each {_type_of(node['prefixItems'][0])}"
+        case "array":
+            return f"list, each {_type_of(node['items'])}"
+        case "object" if "patternProperties" in node:
+            return "sections"
+        case "object":
+            return f"for {_type_of(node['propertyNames'])}: {_type_of(node['additionalProperties'])}"
+    return "path" if node.get("format") == "path" else "text"
+
+
+def _explained(line: str, text: str, indent: str) -> list[str]:
+    """A line with its explanation, if it has one: behind it, or, where that is too long, above it."""
+    together = f"{indent}{line}  # {text}"
+    return [together] if text and len(together) <= _WIDTH else [*_comment(text, indent), indent + line]
+
+
+def _comment(text: str, indent: str) -> list[str]:
+    wrapped = textwrap.wrap(text, _WIDTH - len(indent), break_on_hyphens=False, break_long_words=False)
+    return [f"{indent}# {line}" for line in wrapped]
 
 
 def _any_of(values: list[Any]) -> str:

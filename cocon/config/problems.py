@@ -2,13 +2,17 @@
 
 import difflib
 import re
-from collections.abc import Mapping
-from typing import Any, get_args, get_origin
+from collections.abc import Mapping, Sequence
+from typing import Any, TypeVar, get_args, get_origin
 
 from pydantic import BaseModel, RootModel, ValidationError
+from pydantic.fields import FieldInfo
 
-from cocon.config.reading import Location
 from cocon.config.typed import Unclear
+from cocon.errors import ConfigError
+
+SectionT = TypeVar("SectionT", bound=BaseModel)
+_Path = tuple[int | str, ...]
 
 #: pydantic's words in messages, and plainer ones
 _WORDS = {
@@ -25,62 +29,94 @@ _WORDS = {
 }
 
 
-def _models_in(annotation: Any) -> list[type[BaseModel]]:
-    """All model classes that an annotation can hold."""
-    if isinstance(annotation, type) and issubclass(annotation, RootModel):
-        return _models_in(annotation.model_fields["root"].annotation)
-    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
-        return [annotation]
-    return [model for argument in get_args(annotation) for model in _models_in(argument)]
+def validated(section: type[SectionT], document: Any, name: str, places: Mapping[str, str]) -> SectionT:
+    """The section that a document describes.
+
+    Args:
+        section: that the document is to be.
+        document: that was read.
+        name: of its files.
+        places: where each dotted key stands, for instance "line 3".
+
+    Raises:
+        ConfigError: with a line for each finding of pydantic.
+    """
+    try:
+        return section.model_validate(document)
+    except ValidationError as invalid:
+        errors = invalid.errors(include_url=False)
+    found: dict[str, str] = {}
+    for error in errors:
+        if _says_nothing_new(error, errors):
+            continue
+        line = _sentence(error, section, document, places)
+        subject, must_be, kind = line.partition(" must be ")
+        if must_be and subject in found:  # one of several types: a number, or a word
+            line = f"{found[subject].partition(' (it is ')[0]} or {kind}"
+        found[subject] = line
+    listed = "\n".join(f"    {line}" for line in found.values())
+    raise ConfigError(f"{name} has {len(found)} problem{'s' * (len(found) > 1)}:\n{listed}")
 
 
-def _models_at(section: type[BaseModel], path: Location) -> list[type[BaseModel]]:
-    """What can stand at ``path`` below ``section``."""
-    models = _models_in(section)
-    for step in path:
-        found = []
-        for model in models:
-            for name, field in model.model_fields.items():
-                if step in (name, field.alias):
-                    found += _models_in(field.annotation)
-        if found:  # otherwise the step is a free name (of a data set, a recipe) or a union's tag
-            models = found
-    return models
+def _says_nothing_new(error: Any, errors: Sequence[Any]) -> bool:
+    """Whether a finding about the length of a list follows from another one."""
+    path, others = error["loc"], (other["loc"] for other in errors)
+    if error["type"] == "missing" and isinstance(path[-1], int):  # there is one for each missing value
+        return (*path[:-1], path[-1] + 1) in others
+    # Wrong values are not counted.
+    return error["type"] == "too_short" and any(other[:-1] == path for other in others)
 
 
-def _keys_of(models: list[type[BaseModel]]) -> set[str]:
-    return {field.alias or name for model in models for name, field in model.model_fields.items()}
+def _sentence(error: Any, section: type[BaseModel], document: Any, places: Mapping[str, str]) -> str:
+    """One line for one finding of pydantic."""
+    kind, value = error["type"], error["input"]
+    message: str = error["msg"].removeprefix("Value error, ")
+    path = _in_document(error["loc"], document)
+    if not path and kind == "value_error":  # a check of several sections: it begins with the key
+        return _where(message.partition(" ")[0].rstrip(":"), places) + message
+    if kind.startswith("union_tag_"):
+        path = (*path, error["ctx"]["discriminator"].strip("'"))
+    key = ".".join(map(str, path)) or "(the whole file)"
+    where, beside = _where(key, places), _fields_at(section, path[:-1])
+    known = sorted({name for name, _ in beside})
+    fields = [field for name, field in beside if (name,) == path[-1:]]
+    match kind:
+        case "extra_forbidden":
+            if owner := next((name for name, field in beside if _belongs_into(field, path[-1], value)), ""):
+                return f"{where}unknown key '{key}'; indent it below '{owner}:'"
+            near = difflib.get_close_matches(str(path[-1]), known, n=1, cutoff=0.5)
+            meant = f"did you mean '{near[0]}'?" if near else f"known keys: {', '.join(known)}"
+            return f"{where}unknown key '{key}'; {meant}"
+        case "missing" if isinstance(error["loc"][-1], str):
+            return f"{where}'{key}' is missing"
+        case "missing" | "too_long":
+            length = error["loc"][-1] + 1 if kind == "missing" else error["ctx"]["max_length"]
+            return f"{where}'{key}' must have {length} values (it has {len(value)})"
+        case "union_tag_not_found" | "union_tag_invalid":
+            tags = ", ".join(str(tag) for field in fields for tag in get_args(field.annotation))
+            tag = value.get(path[-1])
+            state = f"is {tag!r}" if tag else "is empty" if path[-1] in value else "is missing"
+            return f"{where}'{key}' {state}; it can be: {tags}"
+        case "dict_type" | "model_type" | "model_attributes_type":
+            if fields and _is_name(section, path):
+                return f"{where}'{key}': indent '{path[-1]}' below a name, for instance 'mine:'"
+            return f"{where}'{key}' needs keys of its own; indent them below it"
+        case _ if value is None:
+            return f"{where}'{key}' is empty; write a value, or leave the key out"
+        case "string_pattern_mismatch":
+            meaning = next((field.description for field in fields), "")
+            return f"{where}'{key}' cannot be {value!r}; it is: {meaning}"
+    message = message[:1].lower() + message[1:]
+    for pydantics, ours in _WORDS.items():
+        message = re.sub(pydantics, ours, message)
+    if isinstance(value, Unclear):
+        message, value = value.reason, value.value
+    shown = f" (it is {repr(value)[:200]})" if isinstance(value, str | int | float) else ""
+    mark = "" if message.startswith("must ") else ":"
+    return f"{where}'{key}'{mark} {message}{shown}"
 
 
-def known_keys(section: type[BaseModel], path: Location) -> list[str]:
-    """The keys that are allowed at ``path`` below ``section``; one entry per alternative's field."""
-    return sorted(_keys_of(_models_at(section, path)))
-
-
-def _is_name(section: type[BaseModel], path: Location) -> bool:
-    """Whether the last step is a name that the user chose: of a data set, a recipe."""
-    fields = (
-        [model.model_fields.get(str(path[-2])) for model in _models_at(section, path[:-2])]
-        if path[1:]
-        else []
-    )
-    return any(field is not None and get_origin(field.annotation) is dict for field in fields)
-
-
-def _owner(section: type[BaseModel], path: Location, value: Any) -> str:
-    """The section beside an unknown key that it belongs into; empty if there is none."""
-    for model in _models_at(section, path[:-1]):
-        for name, field in model.model_fields.items():
-            keys = _keys_of(_models_in(field.annotation))
-            if get_origin(field.annotation) is dict:  # its keys are names: of data sets, of recipes
-                if isinstance(value, Mapping) and value and set(value) <= keys:
-                    return name
-            elif path[-1] in keys:
-                return name
-    return ""
-
-
-def _in_document(path: Location, document: Any) -> Location:
+def _in_document(path: _Path, document: Any) -> _Path:
     """Drop the steps that pydantic adds (tags of a union, [key]) and that do not stand in the document."""
     steps: list[int | str] = []
     path = path[:-1] if path[-1:] == ("[key]",) else path
@@ -95,101 +131,40 @@ def _in_document(path: Location, document: Any) -> Location:
     return tuple(steps)
 
 
-def _where(path: Location, places: Mapping[Location, str]) -> str:
-    """The place of a key, or of the section or list that contains it."""
-    known = next((places[path[:n]] for n in range(len(path), 0, -1) if path[:n] in places), "")
-    return f"{known}: " if known else ""
+def _where(key: str, places: Mapping[str, str]) -> str:
+    """The place of a dotted key, or of the section or list that contains it."""
+    while key and key not in places:
+        key = key.rpartition(".")[0]
+    return f"{places[key]}: " if key else ""
 
 
-def _of_lists(errors: list[Any]) -> list[Any]:
-    """One finding for a list with too few or too many values; pydantic has one for each that is missing."""
-    found: dict[Location, Any] = {}
-    for error in errors:
-        path = tuple(error["loc"])
-        if error["type"] == "too_short" and any(e["loc"][:-1] == path for e in errors):
-            continue  # what is wrong in the list was not counted
-        value = error["input"]
-        if (
-            error["type"] == "missing"
-            and path
-            and isinstance(path[-1], int)
-            and isinstance(value, list | tuple)
-        ):
-            length = max(path[-1] + 1, found.get(path[:-1], {}).get("length", 0))
-            found[path[:-1]] = {"type": "wrong_length", "loc": path[:-1], "input": value, "length": length}
-        elif error["type"] == "too_long" and error["ctx"].get("field_type") == "Tuple":
-            found[path] = {**error, "type": "wrong_length", "length": error["ctx"]["max_length"]}
-        else:
-            found[(*path, error["type"])] = error
-    return [{"msg": "", **error} for error in found.values()]
+def _fields_in(annotation: Any) -> list[tuple[str, FieldInfo]]:
+    """The keys of all sections that an annotation can hold, with their fields."""
+    if isinstance(annotation, type) and issubclass(annotation, RootModel):
+        return _fields_in(annotation.model_fields["root"].annotation)
+    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
+        return [(field.alias or name, field) for name, field in annotation.model_fields.items()]
+    return [each for argument in get_args(annotation) for each in _fields_in(argument)]
 
 
-def sentence(error: Any, section: type[BaseModel], document: Any, places: Mapping[Location, str]) -> str:
-    """One line for one finding of pydantic."""
-    path = _in_document(error["loc"], document)
-    key = ".".join(map(str, path)) or "(the whole file)"
-    message = error["msg"].removeprefix("Value error, ")
-    if not path and error["type"] == "value_error":  # a check of several sections: it begins with the key
-        named = tuple(message.partition(" ")[0].rstrip(":").split("."))
-        return f"{_where(named, places)}{message}"
-    where = _where(path, places)
-    if error["type"] == "extra_forbidden":
-        if owner := _owner(section, path, error["input"]):
-            return f"{where}unknown key '{key}'; indent it below '{owner}:'"
-        allowed = known_keys(section, path[:-1])
-        near = difflib.get_close_matches(str(path[-1]), allowed, n=1, cutoff=0.5)
-        meant = f"did you mean '{near[0]}'?" if near else f"known keys: {', '.join(allowed)}"
-        return f"{where}unknown key '{key}'; {meant}"
-    if error["type"] == "missing":
-        return f"{where}'{key}' is missing"
-    if error["type"] in ("union_tag_not_found", "union_tag_invalid"):
-        path = (*path, error["ctx"]["discriminator"].strip("'"))
-        fields = [model.model_fields[str(path[-1])] for model in _models_at(section, path[:-1])]
-        kinds = ", ".join(str(kind) for field in fields for kind in get_args(field.annotation))
-        kind = error["input"].get(path[-1])
-        state = f"is {kind!r}" if kind else "is empty" if path[-1] in error["input"] else "is missing"
-        return f"{_where(path, places)}'{'.'.join(map(str, path))}' {state}; it can be: {kinds}"
-    if error["type"] in ("dict_type", "model_type", "model_attributes_type"):
-        if _is_name(section, path) and path[-1] in known_keys(section, path[:-1]):
-            return f"{where}'{key}': indent '{path[-1]}' below a name, for instance 'mine:'"
-        return f"{where}'{key}' needs keys of its own; indent them below it"
-    if error["input"] is None:
-        return f"{where}'{key}' is empty; write a value, or leave the key out"
-    if error["type"] == "string_pattern_mismatch":
-        known = [model.model_fields.get(str(path[-1])) for model in _models_at(section, path[:-1])]
-        meaning = next((field.description for field in known if field and field.description), "")
-        return f"{where}'{key}' cannot be {error['input']!r}; it is: {meaning}"
-    if error["type"] == "wrong_length":
-        return f"{where}'{key}' must have {error['length']} values (it has {len(error['input'])})"
-    message = message[:1].lower() + message[1:]
-    for pydantics, ours in _WORDS.items():
-        message = re.sub(pydantics, ours, message)
-    value: Any = error["input"]
-    if isinstance(value, Unclear):
-        value, message = value.value, value.reason
-    shown = f" (it is {repr(value)[:200]})" if isinstance(value, str | int | float) else ""
-    mark = "" if message.startswith("must ") else ":"
-    return f"{where}'{key}'{mark} {message}{shown}"
+def _fields_at(section: type[BaseModel], path: _Path) -> list[tuple[str, FieldInfo]]:
+    """The keys that can stand at ``path`` below ``section``, of all alternatives."""
+    fields = _fields_in(section)
+    for step in path:
+        below = [each for name, field in fields if name == step for each in _fields_in(field.annotation)]
+        fields = below or fields  # otherwise the step is a free name (of a data set, a recipe)
+    return fields
 
 
-def sentences(
-    error: ValidationError, section: type[BaseModel], document: Any, places: Mapping[Location, str]
-) -> list[str]:
-    """All findings of pydantic.
+def _is_name(section: type[BaseModel], path: _Path) -> bool:
+    """Whether the last step is a name that the user chose: of a data set, a recipe."""
+    tables = [name for name, field in _fields_at(section, path[:-2]) if get_origin(field.annotation) is dict]
+    return len(path) > 1 and path[-2] in tables
 
-    Args:
-        error: what it found.
-        section: that the document was to be.
-        document: that was read.
-        places: where each key stands, for instance "line 3".
-    """
-    errors = _of_lists(error.errors(include_url=False))
-    found: dict[str, str] = {}
-    for item in errors:
-        line = sentence(item, section, document, places)
-        key, must_be, kind = line.partition(" must be ")
-        if must_be and key in found:  # one of several types: a number, or a word
-            found[key] = f"{found[key].partition(' (it is ')[0]} or {kind}"
-        else:
-            found[key if must_be else line] = line
-    return list(found.values())
+
+def _belongs_into(field: FieldInfo, key: int | str, value: Any) -> bool:
+    """Whether an unknown key, with its value, would fit into a section beside it."""
+    keys = {name for name, _ in _fields_in(field.annotation)}
+    if get_origin(field.annotation) is dict:  # its keys are names: of data sets, of recipes
+        return isinstance(value, Mapping) and bool(value) and set(value) <= keys
+    return key in keys

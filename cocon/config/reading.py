@@ -14,7 +14,6 @@ import yaml
 from cocon.errors import ConfigError
 from cocon.text.tables import read_text
 
-Location = tuple[int | str, ...]
 #: in a configuration, each as often as aliases repeat it
 MAX_VALUES = 100_000
 #: of a text; PyYAML needs seconds for so many
@@ -60,7 +59,7 @@ _Loader.add_implicit_resolver(_NULL, re.compile(r"(~|null|Null|NULL|)$"), ["~", 
 _Loader.add_implicit_resolver(_MERGE, re.compile("<<$"), ["<"])
 
 
-def read_file(path: Path, name: str) -> tuple[Any, dict[Location, int]]:
+def read_file(path: Path, name: str) -> tuple[Any, dict[str, int]]:
     """What :func:`parse` returns, of a file.
 
     Raises:
@@ -70,8 +69,8 @@ def read_file(path: Path, name: str) -> tuple[Any, dict[Location, int]]:
     return parse(read_text(path, ConfigError), name)
 
 
-def parse(text: str, name: str) -> tuple[Any, dict[Location, int]]:
-    """The document in a text, and the line of each of its keys and items, counted from 1.
+def parse(text: str, name: str) -> tuple[Any, dict[str, int]]:
+    """The document in a text, and the line of each of its dotted keys (``views.0``), counted from 1.
 
     Args:
         text: YAML or JSON.
@@ -83,7 +82,7 @@ def parse(text: str, name: str) -> tuple[Any, dict[Location, int]]:
     _check_size(len(text), name)
     nodes = _Nodes(name)
     try:
-        return nodes.value(yaml.compose(text, _Loader), ()), nodes.lines
+        return nodes.value(yaml.compose(text, _Loader)), nodes.lines
     except yaml.YAMLError as error:
         try:
             return json.loads(text), {}  # JSON may have tabs, and escapes that YAML lacks
@@ -107,15 +106,15 @@ class _Nodes:
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self.lines: dict[Location, int] = {}
+        self.lines: dict[str, int] = {}
         self._count = 0
 
-    def value(self, node: yaml.Node | None, path: Location, above: tuple[yaml.Node, ...] = ()) -> Any:
+    def value(self, node: yaml.Node | None, prefix: str = "", above: tuple[yaml.Node, ...] = ()) -> Any:
         """What a node stands for: a mapping, a list, text or None.
 
         Args:
             node: of the tree; an alias (*) is the node of its anchor (&).
-            path: of its key.
+            prefix: of the dotted keys in it.
             above: the nodes that it is in.
         """
         self._count += 1
@@ -128,14 +127,14 @@ class _Nodes:
         if node.tag not in _KNOWN:
             raise self._error(node, f"the tag '{node.tag}' has no meaning here", "write a plain value")
         if isinstance(node, yaml.MappingNode):
-            return self._mapping(node, path, (*above, node))
+            return self._mapping(node, prefix, (*above, node))
         if isinstance(node, yaml.SequenceNode):
-            self.lines |= {(*path, index): item.start_mark.line + 1 for index, item in enumerate(node.value)}
-            return [self.value(item, (*path, index), (*above, node)) for index, item in enumerate(node.value)]
+            self.lines |= {f"{prefix}{i}": item.start_mark.line + 1 for i, item in enumerate(node.value)}
+            return [self.value(item, f"{prefix}{i}.", (*above, node)) for i, item in enumerate(node.value)]
         assert isinstance(node, yaml.ScalarNode)
         return self._text(node)
 
-    def _mapping(self, node: yaml.Node, path: Location, above: tuple[yaml.Node, ...]) -> dict[str, Any]:
+    def _mapping(self, node: yaml.Node, prefix: str, above: tuple[yaml.Node, ...]) -> dict[str, Any]:
         own: dict[str, tuple[yaml.Node, yaml.Node]] = {}
         for key, value in node.value:
             if not isinstance(key, yaml.ScalarNode):
@@ -150,13 +149,13 @@ class _Nodes:
         # what << takes over comes first, and own keys count over it
         for name, (key, value) in sorted(own.items(), key=lambda entry: entry[1][0].tag != _MERGE):
             if key.tag != _MERGE:
-                self.lines[(*path, name)] = key.start_mark.line + 1
-                document[name] = self.value(value, (*path, name), above)
+                self.lines[prefix + name] = key.start_mark.line + 1
+                document[name] = self.value(value, f"{prefix}{name}.", above)
                 continue
             for source in reversed(value.value if isinstance(value, yaml.SequenceNode) else [value]):
                 if not isinstance(source, yaml.MappingNode):
                     raise self._error(key, "<< is not followed by the name of a section", "write '<<: *name'")
-                document |= self.value(source, path, above)
+                document |= self.value(source, prefix, above)
         return document
 
     def _text(self, node: yaml.ScalarNode) -> str:
@@ -166,14 +165,10 @@ class _Nodes:
             text = re.sub(f"^{_ODD_BLANK}+|{_ODD_BLANK}+$", "", text)
             if text[:1] in _QUOTES:
                 raise self._error(node, f"{text[0]} is no quotation mark of YAML", "write a straight one")
-        return re.sub("[\ud800-\udbff][\udc00-\udfff]", _joined, text)
+        return text.encode("utf-16", "surrogatepass").decode("utf-16", "surrogatepass")
 
     def _error(self, node: yaml.Node, fault: str, hint: str = "") -> ConfigError:
         return ConfigError(f"{self.name}, line {node.start_mark.line + 1}: {fault}", hint)
-
-
-def _joined(pair: re.Match[str]) -> str:
-    return pair[0].encode("utf-16", "surrogatepass").decode("utf-16")
 
 
 def _cause(error: yaml.YAMLError, text: str) -> tuple[int, str, str]:

@@ -35,18 +35,11 @@ def as_meant(value: Any, wanted: Any, key: str) -> Any:
     Returns:
         The value as its type needs it, the value itself where it needs nothing, or :class:`Unclear`.
     """
-    try:
-        return _as_meant(value, wanted, key)
-    except ValueError as error:
-        return Unclear(value, str(error))
-
-
-def _as_meant(value: Any, wanted: Any, key: str) -> Any:
     kind, parts = get_origin(wanted) or wanted, get_args(wanted)
     if kind is Annotated:
-        return _as_meant(value, parts[0], key)
+        return as_meant(value, parts[0], key)
     if kind in (Union, UnionType):
-        found = (_as_meant(value, part, key) for part in parts)
+        found = (as_meant(value, part, key) for part in parts)
         new = next((new for new in found if new is not value), value)
         word = str(value).strip().lower()
         # None switches a number off; a switch that is None decides by itself.
@@ -54,18 +47,21 @@ def _as_meant(value: Any, wanted: Any, key: str) -> Any:
         return None if off else new
     if kind is dict and isinstance(value, Mapping):
         return {as_meant(name, parts[0], key): as_meant(item, parts[1], key) for name, item in value.items()}
-    if kind is tuple and isinstance(value, list | tuple | str | int | float):
-        items = value if isinstance(value, list | tuple) else _items(str(value), parts[0])
-        return [as_meant(item, parts[0], key) for item in items]
     if kind is Literal and isinstance(value, str | int | float):
         word = str(value).strip().casefold()
         meant = (word, "off") if word in _OFF else (word,)
         return next((choice for choice in parts if str(choice).casefold() in meant), value)
-    if kind in (int, float) and isinstance(value, str):
-        return _number(value.strip(), key, kind)
     if kind in (str, Path) and isinstance(value, int | float) and not isinstance(value, bool):
         return str(value)
-    return expanded(value) if kind is Path and isinstance(value, str) else value
+    try:
+        if kind is tuple and isinstance(value, list | tuple | str | int | float):
+            items = value if isinstance(value, list | tuple) else _items(str(value), parts[0])
+            return [as_meant(item, parts[0], key) for item in items]
+        if kind in (int, float) and isinstance(value, str):
+            return _number(value.strip(), key, kind)
+        return expanded(value) if kind is Path and isinstance(value, str) else value
+    except ValueError as error:
+        return Unclear(value, str(error))
 
 
 def expanded(path: str) -> str:

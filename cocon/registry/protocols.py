@@ -103,8 +103,5 @@ def that_read(what: str) -> tuple[str, ...]:
 
 def described(what: str) -> str:
     """Title and source of each protocol that reads ``what``, for a help text."""
-    texts = []
-    for name in that_read(what):
-        protocol = PROTOCOLS[name]
-        texts.append(f"{name}: {protocol.title}{f' ({protocol.source})' if protocol.source else ''}")
-    return "; ".join(texts)
+    texts = (f"{name}: {PROTOCOLS[name].title} ({PROTOCOLS[name].source})" for name in that_read(what))
+    return "; ".join(text.removesuffix(" ()") for text in texts)

@@ -2,10 +2,15 @@
 
 import argparse
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 from cocon.cli import COMMANDS, build_parser
+from cocon.commands.arguments import configuration
+from cocon.config.schema import Config
+from cocon.errors import ConfigError
+from tests.config.written import VALID, write
 
 
 def options(parser: argparse.ArgumentParser, command: str = "") -> Iterator[tuple[str, argparse.Action]]:
@@ -39,3 +44,21 @@ def test_an_option_takes_the_same_in_all_commands(option: str, commands: set[str
         len({(action.type, action.default, str(action.choices), action.help) for action in found.values()})
         == 1
     )
+
+
+def given(*arguments: str) -> Config:
+    return configuration(build_parser("data").parse_args(["data", "check", *arguments]))
+
+
+def test_commands_take_files_as_snakemake_does(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    write("seed.yaml", "seed: 9")
+    assert given("ucf101", "--configfile", "seed.yaml").seed == 9, "on top of the program's config.yaml"
+    write("config.yaml", VALID)
+    with pytest.raises(ConfigError, match=r"there is no data set 'ucf101'\n  hint: there are: demo$"):
+        given("ucf101")
+    write("other.yaml", f"seed: 1\n{VALID}".replace("demo:", "mine:"))
+    assert given("mine", "--configfile", "other.yaml", "seed.yaml").seed == 9
+    assert list(given("mine", "--config", "other.yaml").datasets) == ["mine"]
+    with pytest.raises(ConfigError, match=r"there is no configuration file none\.yaml"):
+        given("demo", "--config", "none.yaml")

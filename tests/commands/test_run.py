@@ -12,7 +12,7 @@ import pytest
 from cocon.commands.run import new_defaults
 from cocon.commands.run_folder import describe_folder
 from cocon.commands.run_progress import Job, Progress, sentence, stage_of
-from cocon.config.config_files import PROGRAM
+from cocon.config import PROGRAM
 from cocon.config.defaults import release_of
 from cocon.config.load import load_config
 from cocon.errors import ConfigError

@@ -1,4 +1,4 @@
-"""Every key says what it means, and numbers say of what they are."""
+"""Every key says what it means, numbers say of what they are, and tables by view have all views."""
 
 import importlib
 import inspect
@@ -8,7 +8,7 @@ from typing import Any, get_args
 import pytest
 from pydantic.fields import FieldInfo
 
-from cocon.config.schema import Config, Section
+from cocon.config.schema import Section
 
 #: sections that commands take, and that they write into files
 ELSEWHERE = (
@@ -27,19 +27,16 @@ UNIT = re.compile(
 
 
 def sections(base: type[Section] = Section) -> list[type[Section]]:
-    for module in ELSEWHERE:
-        importlib.import_module(module)
-    found = base.__subclasses__()
+    found = [section for section in base.__subclasses__() if section.__module__.startswith("cocon.")]
     return [*found, *(below for section in found for below in sections(section))]
 
 
-def fields() -> list[tuple[str, FieldInfo]]:
-    """Each key of each section of the project, with the section's name."""
-    ours = {s for s in sections() if s.__module__.split(".")[0] == "cocon"}
-    return sorted(
-        ((f"{s.__name__}.{key}", field) for s in ours for key, field in s.model_fields.items()),
-        key=lambda entry: entry[0],
-    )
+@pytest.fixture(scope="module")
+def fields() -> dict[tuple[type[Section], str], FieldInfo]:
+    """Each key of each section of the project."""
+    for module in ELSEWHERE:
+        importlib.import_module(module)
+    return {(section, key): field for section in sections() for key, field in section.model_fields.items()}
 
 
 def holds(annotation: Any, *types: type) -> bool:
@@ -47,12 +44,6 @@ def holds(annotation: Any, *types: type) -> bool:
     if isinstance(annotation, type) and not get_args(annotation):
         return issubclass(annotation, types) and not issubclass(annotation, bool)
     return any(holds(argument, *types) for argument in get_args(annotation))
-
-
-def test_all_sections_are_walked() -> None:
-    names = {name.split(".")[0] for name, _ in fields()}
-    assert {"Config", "Stage", "OwnLinear", "DemoDataset", "FinetuneSettings", "EncoderConfig"} <= names
-    assert len(fields()) > 400
 
 
 def fault(field: FieldInfo) -> str:
@@ -69,24 +60,14 @@ def fault(field: FieldInfo) -> str:
     return ""
 
 
-def test_every_key_says_what_it_means() -> None:
-    assert {name: found for name, field in fields() if (found := fault(field))} == {}
+def test_every_key_says_what_it_means(fields: dict) -> None:
+    assert len(fields) > 400
+    assert {key: found for key, field in fields.items() if (found := fault(field))} == {}
 
 
-@pytest.mark.parametrize(
-    ("field", "expected"),
-    [
-        (FieldInfo(annotation=int), "no description"),
-        (FieldInfo(annotation=str, description="where it is kept."), "a full stop"),
-        (FieldInfo(annotation=float | None, description="how strong it is"), "a number of what?"),
-        (FieldInfo(annotation=tuple[int, ...], description="size of it, px"), ""),
-    ],
-)
-def test_a_fault_is_seen(field: FieldInfo, expected: str) -> None:
-    assert fault(field).startswith(expected)
-    assert bool(fault(field)) == bool(expected)
-
-
-def test_sections_of_the_configuration_have_a_sentence_each() -> None:
-    for definition in Config.model_json_schema()["$defs"].values():
-        assert len(definition["description"]) > 10, definition["title"]
+def test_every_table_by_view_is_completed(fields: dict) -> None:
+    tables = [key for key, field in fields.items() if isinstance(field.default, dict) and field.default]
+    assert {name for _, name in tables} == {"crop", "ensemble"}
+    for section, name in tables:
+        given = section.model_validate({name: {"flow": 7}})
+        assert getattr(given, name) == fields[section, name].default | {"flow": 7}

@@ -7,10 +7,11 @@ from pathlib import Path
 import pytest
 from snakemake.common.configfile import load_configfile
 
-from cocon.config.config_files import merged, stacked
-from cocon.config.load import load_config
+from cocon.config import merged
+from cocon.config.load import load_config, stacked
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import as_snakemake_reads, check_command_line
+from tests.config.written import write
 
 TEXT = """\
 datasets:
@@ -21,12 +22,9 @@ jobs: {extract: {runtime_minutes: 48:00:00}}
 """
 
 
-@pytest.fixture(autouse=True)
-def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.chdir(tmp_path)
-    path = Path("mine.yaml")
-    path.write_text(TEXT)
-    return path
+@pytest.fixture
+def file() -> Path:
+    return write("mine.yaml", TEXT)
 
 
 def test_both_programs_read_the_same(file: Path) -> None:

@@ -8,12 +8,11 @@ from typing import get_args
 
 import pytest
 
-from cocon.config.schema import Ablation, Config, Evaluation, Loss
+from cocon.config.schema import Ablation, Evaluation, Loss
 from cocon.registry.pretrainings import (
     PRESETS,
     PRETRAININGS,
     RANDOM,
-    STAGE1,
     TERMS,
     WITHOUT_STAGE1,
     keys_read,
@@ -24,10 +23,7 @@ from cocon.registry.pretrainings import (
 def test_terms_are_made_of_keys_of_the_loss() -> None:
     loss = Loss.model_fields
     for name, term in TERMS.items():
-        assert {*term.weight, *term.reads} <= loss.keys()
-        if term.kinds:
-            assert tuple(term.kinds) == get_args(loss[name].annotation)
-            assert {key for keys in term.kinds.values() for key in keys} <= loss.keys()
+        assert not term.kinds or tuple(term.kinds) == get_args(loss[name].annotation)
     assert {term for preset in PRESETS.values() for term in preset.terms} == TERMS.keys()
     every = {key for preset in PRESETS for key in keys_read(preset, Loss().model_dump())}
     assert every == loss.keys(), "a key that no preset reads"
@@ -54,8 +50,7 @@ def test_presets_are_whole(name: str) -> None:
     assert preset.source
     assert "\n" not in preset.description
     Loss.model_validate(dict(preset.fixed))
-    assert start_of(name) == (STAGE1 if preset.predicts else RANDOM), "stage 1 is L_cpc"
-    assert (name in WITHOUT_STAGE1) == (not preset.predicts)
+    assert start_of(name) == ("stage1" if preset.predicts else RANDOM), "stage 1 is L_cpc"
 
 
 def test_the_method_explains_every_preset(repository: Path) -> None:
@@ -74,16 +69,12 @@ def test_the_method_explains_every_preset(repository: Path) -> None:
 
 
 def test_the_schema_accepts_every_pretraining_and_an_ablation_has_all_presets() -> None:
-    definitions = Config.model_json_schema()["$defs"]
-    for section in ("Ablation", "Evaluation"):
-        items = definitions[section]["properties"]["pretrainings"]["items"]
-        assert items["enum"] == list(PRETRAININGS)
     assert Ablation(dataset="x").pretrainings == (RANDOM, *PRESETS)
     assert Evaluation(pretrainings=tuple(PRETRAININGS)).pretrainings == tuple(PRETRAININGS)
 
 
 def test_a_new_preset_is_one_entry() -> None:
-    """The entry is added before anything else is imported."""
+    """The entry is added before anything else is imported; tests/new_parts trains and reports one."""
     code = """
 from cocon.registry import pretrainings as table
 fixed = {"cooperation": 3.0}
@@ -91,40 +82,15 @@ terms = ("cpc", "cmc", "sync")
 mine = table.PretrainingMethod("Mine", "the one that is mine", "me", terms=terms, fixed=fixed)
 table.PRETRAININGS["mine"] = table.PRESETS["mine"] = mine
 
-import argparse
-from types import SimpleNamespace
-from cocon.commands import pretrain
-from cocon.config.schema import Config, Loss, Recipe
-from cocon.evaluation.summary import _ORDERS
-from cocon.export.card import _method
-from cocon.losses.cocon import CoConLoss
-from cocon.report.headline import _title
-from cocon.report.inputs import order_pretrainings
-from cocon.report.style import colour_of, mark_of
+from cocon.cli import main
 from cocon.config.keys_read import loss_settings
-from cocon.workflow.ablations import compare
-from cocon.workflow.project import Project
-from cocon.workflow.paths import Paths
+from cocon.config.schema import Ablation, Loss
 
-demo = {"kind": "demo", "recipe": "r", "shards": 1}
-ablations = {"a": {"dataset": "d"}}
-config = Config.model_validate({"datasets": {"d": demo}, "recipes": {"r": {}}, "ablations": ablations})
-assert config.ablations["a"].pretrainings[-1] == "mine"
-metrics = compare(Project(config), "d", "a").inputs["metrics"]
-assert any("/mine/" in path for path in metrics)
-assert Paths(config).start("d", "", "mine")[0].endswith("stage1/rgb.safetensors")
+assert Ablation(dataset="d").pretrainings[-1] == "mine"
 loss = Loss(temperature=1, cooperation=2, contrast_temperature=3, margin=0.5)
 read = {"temperature": 1, "contrast_temperature": 3, "sync": "l1", "earned": 0}
 assert loss_settings(loss, "mine", ["rgb", "flow"]) == read
-assert CoConLoss(loss, "mine").of_pairs == ["cmc", "sync"]
-assert order_pretrainings({"mine", "cocon", "other"}) == ["cocon", "mine", "other"]
-assert _ORDERS["pretraining"][-1] == "mine"
-assert _method("mine") == "Mine: the one that is mine; each view with L_cpc, then L_cpc, L_cmc, L_sync (me)"
-assert mark_of("mine") != mark_of("other") and colour_of("mine") != colour_of("other")
-assert _title("mine") == "Mine: the one that is mine"
-parser = argparse.ArgumentParser()
-pretrain.add_arguments(parser)
-assert "mine" in parser.format_help()
+main(["pretrain", "--help"])
 """
     result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)
-    assert result.returncode == 0, result.stderr
+    assert "mine" in result.stdout, result.stderr

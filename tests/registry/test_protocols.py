@@ -9,43 +9,30 @@ from pathlib import Path
 import pytest
 
 from cocon.config.schema import Evaluation, Finetune, Jobs
-from cocon.config.schema.protocols import SECTIONS
 from cocon.evaluation.settings import EnsembleSettings, EvaluateSettings, FinetuneSettings
-from cocon.registry.protocols import FEATURES, FRAMES, PROTOCOLS, described, that_read
+from cocon.registry.protocols import FEATURES, FRAMES, PROTOCOLS, described
 from cocon.versions import STAGES
 
 
 @pytest.mark.parametrize("name", PROTOCOLS)
 def test_entries_are_whole(name: str) -> None:
-    entry = PROTOCOLS[name]
+    entry, section = PROTOCOLS[name], Evaluation().section(name)
+    assert type(section).__name__ == entry.section
     assert entry.title
     assert entry.measure in ("top-1", "R@1")
     parameters = list(inspect.signature(entry.load()).parameters)
     if entry.reads == FEATURES:
         assert parameters == ["task", "split", "features", "settings"]
         assert name in STAGES
+        assert EvaluateSettings().of(name) == EnsembleSettings().of(name) == section
     else:
         assert parameters == ["job", "device"]
         assert entry.job in Jobs.model_fields
-        assert issubclass(SECTIONS[name], Finetune)
+        assert isinstance(section, Finetune)
+        assert FinetuneSettings().of(name) == section
     if entry.joined:
         joined = list(inspect.signature(entry.load_joined()).parameters)
         assert joined == ["task", "split", "features", "weights", "settings"]
-
-
-def test_every_protocol_has_a_section_wherever_settings_are_read() -> None:
-    for name, section in SECTIONS.items():
-        assert type(Evaluation().section(name)) is section
-    of_commands = {
-        EvaluateSettings: set(that_read(FEATURES)),
-        FinetuneSettings: set(that_read(FRAMES)),
-        EnsembleSettings: set(that_read(FEATURES)),
-    }
-    for settings, names in of_commands.items():
-        assert set(settings.model_fields) & set(PROTOCOLS) == names
-        for name in names:
-            assert type(settings().of(name)) is SECTIONS[name]
-    assert {*that_read(FEATURES), *that_read(FRAMES)} == set(PROTOCOLS)
 
 
 def test_help_has_title_and_source() -> None:

@@ -5,6 +5,8 @@ The same classes validate the file, generate ``workflow/schemas/config.schema.js
 the names that the rest of the project needs.
 """
 
+# ruff: noqa: F401
+# mypy: implicit-reexport
 from cocon.config.schema.base import PositiveInt, Section, ViewExtraction, ViewName
 from cocon.config.schema.clip import Clip
 from cocon.config.schema.config import Ablation, Config, Recipe
@@ -46,58 +48,3 @@ from cocon.config.schema.protocols import (
     Retrieval,
 )
 from cocon.config.schema.training import Probing, Running, Training
-
-__all__ = [
-    "ALL",
-    "COMMON",
-    "EACH",
-    "FIRST_VALIDATION_SUBJECT",
-    "Ablation",
-    "AnyDataset",
-    "Augmentation",
-    "Clip",
-    "Config",
-    "Dataset",
-    "DemoDataset",
-    "EncoderName",
-    "Evaluation",
-    "Extraction",
-    "Finetune",
-    "FinetuneCoclr",
-    "FinetuneDpc",
-    "FinetuneMemdpc",
-    "FirstStage",
-    "FlowExtraction",
-    "FolderDataset",
-    "Hmdb51Dataset",
-    "Jobs",
-    "Kinetics400Dataset",
-    "Layers",
-    "Linear",
-    "LinearSgd",
-    "Loss",
-    "MaskExtraction",
-    "MmposeParameters",
-    "MovenetParameters",
-    "Network",
-    "OneEuroParameters",
-    "PoseExtraction",
-    "PositiveInt",
-    "Pretraining",
-    "PretrainingJob",
-    "Probing",
-    "Protocol",
-    "RcnnParameters",
-    "Recipe",
-    "Relations",
-    "Retrieval",
-    "RgbExtraction",
-    "Running",
-    "Section",
-    "Stage",
-    "Training",
-    "Tvl1PresetParameters",
-    "Ucf101Dataset",
-    "ViewExtraction",
-    "ViewName",
-]

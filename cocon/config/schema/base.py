@@ -1,7 +1,5 @@
 """What all sections share: their base, and the types of their keys."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Mapping
@@ -69,7 +67,7 @@ def completed_by(usual: Mapping[str, Any]) -> BeforeValidator:
     return BeforeValidator(completed)
 
 
-def _mark_moved(schema: dict[str, Any], section: type[Section]) -> None:
+def _mark_moved(schema: dict[str, Any], section: type["Section"]) -> None:
     for key in section.moved:
         schema["properties"][key]["deprecated"] = True
 

@@ -1,8 +1,6 @@
 """Section ``clip`` of a recipe."""
 
-from __future__ import annotations
-
-from typing import Annotated
+from typing import Annotated, Self
 
 from pydantic import Field, model_validator
 
@@ -31,7 +29,7 @@ class Clip(Section):
     )
 
     @model_validator(mode="after")
-    def _context_remains(self) -> Clip:
+    def _context_remains(self) -> Self:
         if self.predicted_blocks >= self.blocks:
             raise ValueError("predicted_blocks must be smaller than blocks, or no context remains")
         return self

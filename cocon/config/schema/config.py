@@ -1,10 +1,8 @@
 """The whole of ``config.yaml``: its top level, recipes and ablations, and what must fit together."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, Literal, Self
 
 from pydantic import Field, PrivateAttr, field_validator, model_validator
 
@@ -102,39 +100,12 @@ class Config(Section):
         return expanded(value) if isinstance(value, str) else value
 
     @model_validator(mode="after")
-    def _recipes_exist(self) -> Config:
-        for name, dataset in self.datasets.items():
-            if dataset.recipe not in self.recipes:
-                known = ", ".join(sorted(self.recipes))
-                raise ValueError(f"datasets.{name}.recipe: no recipe '{dataset.recipe}' (there are: {known})")
-            if dataset.pretrain_on and dataset.pretrain_on not in self.datasets:
-                raise ValueError(f"datasets.{name}.pretrain_on: no data set '{dataset.pretrain_on}'")
-            if dataset.shards_of:
-                self._check_shards_of(name, dataset)
-        for name in self.paper:
-            if name not in self.datasets:
-                raise ValueError(f"paper: no data set '{name}'")
-        for name, ablation in self.ablations.items():
-            if ablation.dataset not in self.datasets:
-                raise ValueError(f"ablations.{name}.dataset: no data set '{ablation.dataset}'")
+    def _fits_together(self) -> Self:
+        """Each check relies on those before it, so only the first fault is named; it begins with its key."""
+        for check in (_unknown_names, _faults_of_trainings, _faults_of_data_sets, _unlike_protocols):
+            for fault in check(self):
+                raise ValueError(fault)
         return self
-
-    def _check_shards_of(self, name: str, dataset: Dataset) -> None:
-        owner = self.datasets.get(dataset.shards_of)
-        key = f"datasets.{name}.shards_of"
-        if owner is None:
-            raise ValueError(f"{key}: no data set '{dataset.shards_of}'")
-        if owner.shards_of or owner.kind != dataset.kind:
-            raise ValueError(
-                f"{key}: '{dataset.shards_of}' must be of the kind {dataset.kind}, with its own shards"
-            )
-        if isinstance(owner, DemoDataset) and isinstance(dataset, DemoDataset):
-            mine, others = dataset.rendered_as(), owner.rendered_as()
-            if different := [name for name in mine if mine[name] != others[name]]:
-                raise ValueError(f"{key}: '{dataset.shards_of}' has another {different[0]}, so other videos")
-        lacking = set(self.views_of(name)) - set(self.views_of(dataset.shards_of))
-        if lacking:
-            raise ValueError(f"{key}: '{dataset.shards_of}' lacks the view {min(lacking)}")
 
     def views_of(self, dataset: str) -> list[str]:
         """The views of a data set: its own, as far as they are among all views; all if none is."""
@@ -167,83 +138,85 @@ class Config(Section):
         """The data set whose encoders are evaluated on a data set: another one, or itself."""
         return self.datasets[dataset].pretrain_on or dataset
 
-    def _trained(self, ablations: Iterable[Ablation]) -> Iterator[tuple[str, str]]:
-        """Recipe and name of every pretraining that recipes and these ablations evaluate."""
-        for ablation in ablations:
-            for name in ablation.pretrainings:
-                yield self.datasets[ablation.dataset].recipe, name
-        for recipe, settings in self.recipes.items():
-            evaluation = settings.evaluation
-            for protocol in evaluation.protocols:
-                for name in evaluation.evaluated_by(protocol):
-                    yield recipe, name
 
-    @model_validator(mode="after")
-    def _batches_hold_whole_videos(self) -> Config:
-        # not what a later version has added to the pretrainings of all ablations
-        named = [own for own in self.ablations.values() if "pretrainings" in own.model_fields_set]
-        for recipe, name in self._trained(named):
-            batch, clips = self.recipes[recipe].pretraining.stage2.batch_size, PRETRAININGS[name].clips
-            if batch % clips:
-                raise ValueError(
-                    f"recipes.{recipe}.pretraining.stage2.batch_size: {name} compares {clips} clips of each "
-                    f"video, which do not fill a batch of {batch}"
+def _unknown_names(config: Config) -> Iterator[str]:
+    """Recipes and data sets that are referred to, and do not exist."""
+    references = [("paper", name) for name in config.paper]
+    references += [(f"ablations.{name}.dataset", each.dataset) for name, each in config.ablations.items()]
+    for name, dataset in config.datasets.items():
+        if dataset.recipe not in config.recipes:
+            known = ", ".join(sorted(config.recipes))
+            yield f"datasets.{name}.recipe: no recipe '{dataset.recipe}' (there are: {known})"
+        references.append((f"datasets.{name}.pretrain_on", config.trained_on(name)))
+        references.append((f"datasets.{name}.shards_of", config.owner_of_shards(name)))
+    yield from (f"{key}: no data set '{name}'" for key, name in references if name not in config.datasets)
+
+
+def _faults_of_data_sets(config: Config) -> Iterator[str]:
+    """What a data set needs of the shards and the encoders that it reads, and they do not have."""
+    sources = {dataset.pretrain_on for dataset in config.datasets.values()}
+    for name, dataset in config.datasets.items():
+        key, views = f"datasets.{name}", config.views_of(name)
+        other, source = config.owner_of_shards(name), config.trained_on(name)
+        owner, recipe = config.datasets[other], config.recipes[dataset.recipe]
+        if name in _NAMES_OF_RULES or name.startswith(("stage2", "pairs_")):
+            yield f"{key}: a step of the workflow has this name; choose another one"
+        if owner.shards_of or owner.kind != dataset.kind:
+            yield f"{key}.shards_of: '{other}' must be of the kind {dataset.kind}, with its own shards"
+        if isinstance(owner, DemoDataset) and isinstance(dataset, DemoDataset):
+            mine, others = dataset.rendered_as(), owner.rendered_as()
+            if different := [each for each in mine if mine[each] != others[each]]:
+                yield f"{key}.shards_of: '{other}' has another {different[0]}, so other videos"
+        if lacking := set(views) - set(config.views_of(other)):
+            yield f"{key}.shards_of: '{other}' lacks the view {min(lacking)}"
+        if lacking := set(views) - set(config.views_of(source)):
+            yield f"{key}: its view {min(lacking)} is not pretrained on '{source}'"
+        for view in views:
+            crop = recipe.clip.crop[view]
+            stored = getattr(config.recipes[owner.recipe].extraction, view).short_side
+            if crop > stored and not (name in sources and recipe.pretraining.scales_all_crops_of(view)):
+                yield (
+                    f"recipes.{dataset.recipe}.clip.crop.{view}: {crop} px do not fit into the frames of "
+                    f"{name}, whose shorter side has {stored} px "
+                    f"(recipes.{owner.recipe}.extraction.{view}.short_side)"
                 )
-        return self
 
-    @model_validator(mode="after")
-    def _stages_add_up(self) -> Config:
-        for recipe, name in self._trained(self.ablations.values()):
-            if name in WITHOUT_STAGE1 and self.recipes[recipe].pretraining.mixes_lengths:
-                raise ValueError(
-                    f"recipes.{recipe}.pretraining: {name} trains for as long as both stages, of which one "
-                    "has epochs and the other steps; give both stages epochs, or both steps"
+
+def _trained(config: Config, ablations: Iterable[Ablation]) -> Iterator[tuple[str, str]]:
+    """Recipe and name of every pretraining that recipes and these ablations evaluate."""
+    for ablation in ablations:
+        yield from ((config.datasets[ablation.dataset].recipe, name) for name in ablation.pretrainings)
+    for recipe, settings in config.recipes.items():
+        for protocol in settings.evaluation.protocols:
+            yield from ((recipe, name) for name in settings.evaluation.evaluated_by(protocol))
+
+
+def _faults_of_trainings(config: Config) -> Iterator[str]:
+    """Batches that do not hold whole videos, and stages whose lengths do not add up."""
+    # not what a later version has added to the pretrainings of all ablations
+    named = [own for own in config.ablations.values() if "pretrainings" in own.model_fields_set]
+    for recipe, name in _trained(config, named):
+        batch, clips = config.recipes[recipe].pretraining.stage2.batch_size, PRETRAININGS[name].clips
+        if batch % clips:
+            yield (
+                f"recipes.{recipe}.pretraining.stage2.batch_size: {name} compares {clips} clips of each "
+                f"video, which do not fill a batch of {batch}"
+            )
+    for recipe, name in _trained(config, config.ablations.values()):
+        if name in WITHOUT_STAGE1 and config.recipes[recipe].pretraining.mixes_lengths:
+            yield (
+                f"recipes.{recipe}.pretraining: {name} trains for as long as both stages, of which one "
+                "has epochs and the other steps; give both stages epochs, or both steps"
+            )
+
+
+def _unlike_protocols(config: Config) -> Iterator[str]:
+    """Own protocols of one name that are like different ones."""
+    kinds: dict[str, str] = {}
+    for name, recipe in config.recipes.items():
+        for protocol, own in recipe.evaluation.own.items():
+            if kinds.setdefault(protocol, own.like) != own.like:
+                yield (
+                    f"recipes.{name}.evaluation.own.{protocol} is like {own.like}, that of another "
+                    f"recipe like {kinds[protocol]}; give them different names"
                 )
-        return self
-
-    @model_validator(mode="after")
-    def _views_are_pretrained(self) -> Config:
-        for name, dataset in self.datasets.items():
-            source = dataset.pretrain_on or name
-            lacking = set(self.views_of(name)) - set(self.views_of(source))
-            if lacking:
-                raise ValueError(f"datasets.{name}: its view {min(lacking)} is not pretrained on '{source}'")
-        return self
-
-    @model_validator(mode="after")
-    def _names_are_free(self) -> Config:
-        for name in self.datasets:
-            if name in _NAMES_OF_RULES or name.startswith(("stage2", "pairs_")):
-                raise ValueError(f"datasets.{name}: a step of the workflow has this name; choose another one")
-        return self
-
-    @model_validator(mode="after")
-    def _crops_fit(self) -> Config:
-        sources = {dataset.pretrain_on for dataset in self.datasets.values()}
-        for name, dataset in self.datasets.items():
-            of_shards = self.datasets[self.owner_of_shards(name)].recipe
-            extraction = self.recipes[of_shards].extraction
-            recipe = self.recipes[dataset.recipe]
-            for view in self.views_of(name):
-                crop = recipe.clip.crop[view]
-                stored = getattr(extraction, view).short_side
-                scaled = name in sources and recipe.pretraining.scales_all_crops_of(view)
-                if crop > stored and not scaled:
-                    raise ValueError(
-                        f"recipes.{dataset.recipe}.clip.crop.{view}: {crop} px do not fit into the frames of "
-                        f"{name}, whose shorter side has {stored} px "
-                        f"(recipes.{of_shards}.extraction.{view}.short_side)"
-                    )
-        return self
-
-    @model_validator(mode="after")
-    def _own_protocols_agree(self) -> Config:
-        kinds: dict[str, str] = {}
-        for name, recipe in self.recipes.items():
-            for protocol, own in recipe.evaluation.own.items():
-                if kinds.setdefault(protocol, own.like) != own.like:
-                    raise ValueError(
-                        f"recipes.{name}.evaluation.own.{protocol} is like {own.like}, that of another "
-                        f"recipe like {kinds[protocol]}; give them different names"
-                    )
-        return self

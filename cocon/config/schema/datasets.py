@@ -1,9 +1,7 @@
 """Section ``datasets``: one class per kind."""
 
-from __future__ import annotations
-
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal
+from typing import Annotated, Any, ClassVar, Literal, Self
 
 from pydantic import BeforeValidator, Field, RootModel, model_validator
 
@@ -118,7 +116,7 @@ class DemoDataset(_Dataset):
     )
 
     @model_validator(mode="after")
-    def _numbers_are_free(self) -> DemoDataset:
+    def _numbers_are_free(self) -> Self:
         if self.train_subjects + self.test_subjects > FIRST_VALIDATION_SUBJECT - 1:
             raise ValueError(
                 f"train_subjects and test_subjects are at most {FIRST_VALIDATION_SUBJECT - 1} together: "

@@ -1,8 +1,6 @@
 """Section ``evaluation`` of a recipe."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Literal, Self
 
 from pydantic import Field, create_model, model_validator
 
@@ -45,7 +43,7 @@ class Relations(Section):
     )
 
     @model_validator(mode="after")
-    def _can_be_shared(self) -> Relations:
+    def _can_be_shared(self) -> Self:
         if self.shared > self.neighbours:
             raise ValueError("shared must not be larger than neighbours")
         return self
@@ -80,9 +78,8 @@ class Evaluation(BuiltIn):
     bootstrap: PositiveInt = Field(1000, description="resamples of the bootstrap for the 95 % interval")
 
     @model_validator(mode="after")
-    def _protocols_exist(self) -> Evaluation:
-        taken = sorted(set(self.own) & set(PROTOCOLS))
-        if taken:
+    def _protocols_exist(self) -> Self:
+        if taken := sorted(set(self.own) & set(PROTOCOLS)):
             raise ValueError(f"own.{taken[0]}: '{taken[0]}' is a protocol already; choose another name")
         known = [*PROTOCOLS, *self.own]
         for name in self.protocols:

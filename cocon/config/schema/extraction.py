@@ -1,7 +1,5 @@
 """Section ``extraction`` of a recipe: a sub-section per view."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
@@ -14,12 +12,7 @@ from cocon.registry.backends import BACKENDS
 
 #: backends that can live in an environment of their own: those that need more than OpenCV
 _OWN = tuple(
-    dict.fromkeys(
-        entry.name
-        for backends in BACKENDS.values()
-        for entry in backends.values()
-        if entry.package or entry.gpu != "never"
-    )
+    name for of in BACKENDS.values() for name, entry in of.items() if entry.package or entry.gpu != "never"
 )
 MAX_FAILED_FRACTION = 0.05
 
@@ -35,12 +28,10 @@ class RgbExtraction(ViewExtraction):
     short_side: PositiveInt = Field(150, description="stored size of the shorter side, px")
     codec: Literal["dct", "jpeg"] = Field(
         "jpeg",
-        description="coding of stored frames; dct: the same pictures, read in 0.4 of the time, in 1.45 times "
-        "the space, and by this program only",
+        description="coding of stored frames; dct, the codec of earlier releases, is still read; new frames "
+        "are JPEG with either value",
     )
-    jpeg_quality: int = Field(
-        90, ge=1, le=100, description="quality of either codec, 1 to 100 on JPEG's scale"
-    )
+    jpeg_quality: int = Field(90, ge=1, le=100, description="quality of stored frames, on JPEG's scale")
 
 
 class Extraction(Section):

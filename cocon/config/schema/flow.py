@@ -1,7 +1,5 @@
 """Section ``extraction.flow``, and one per method that computes optical flow."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Literal
 
 from pydantic import ConfigDict, Field
@@ -14,30 +12,31 @@ if TYPE_CHECKING:
 else:
     FlowBackend = Literal[tuple(BACKENDS["flow"])]
 
+# What keys of several methods mean.
+_LAMBDA = "weight of the data term, relative to the total variation"
+_THETA = "coupling of the flow and its auxiliary copy, without unit; smaller: tighter"
+_SCALES = "levels of the image pyramid, at most"
+_SCALE_STEP = "size of a level, as a fraction of the finer one"
+_MEDIAN_FILTER = "width of the median filter of the flow, px; 1: off"
+
 
 class Tvl1Parameters(Section):
     """OpenCV's TV-L1 (Zach, Pock and Bischof 2007), with OpenCV's names and defaults."""
 
     tau: PositiveFloat = Field(0.25, description="time step of the numerical scheme, without unit")
-    lambda_: PositiveFloat = Field(
-        0.15, alias="lambda", description="weight of the data term, relative to the total variation"
-    )
-    theta: PositiveFloat = Field(
-        0.3, description="coupling of the flow and its auxiliary copy, without unit; smaller: tighter"
-    )
-    scales: PositiveInt = Field(5, description="levels of the image pyramid, at most")
-    scale_step: float = Field(0.8, gt=0, lt=1, description="size of a level, as a fraction of the finer one")
+    lambda_: PositiveFloat = Field(0.15, alias="lambda", description=_LAMBDA)
+    theta: PositiveFloat = Field(0.3, description=_THETA)
+    scales: PositiveInt = Field(5, description=_SCALES)
+    scale_step: float = Field(0.8, gt=0, lt=1, description=_SCALE_STEP)
     warps: PositiveInt = Field(5, description="warpings per level")
     epsilon: PositiveFloat = Field(
         0.01, description="iterations end when the update is below this, px (root mean square)"
     )
     inner_iterations: PositiveInt = Field(30, description="iterations between two median filters, at most")
     outer_iterations: PositiveInt = Field(10, description="rounds of inner iterations per warping, at most")
-    median_filter: Literal[1, 3, 5] = Field(
-        5, description="width of the median filter of the flow, px; 1: off"
-    )
+    median_filter: Literal[1, 3, 5] = Field(5, description=_MEDIAN_FILTER)
 
-    model_config = ConfigDict(extra="forbid", frozen=True, populate_by_name=True)
+    model_config = ConfigDict(populate_by_name=True)
 
 
 class Tvl1PresetParameters(Section):
@@ -46,23 +45,10 @@ class Tvl1PresetParameters(Section):
     preset: Literal["exact", "fast"] = Field(
         "exact", description="exact: a little more accurate than OpenCV's; fast: as accurate, twice as fast"
     )
-    lambda_: float = Field(
-        0.15,
-        alias="lambda",
-        gt=0,
-        le=100,
-        description="weight of the data term, relative to the total variation",
-    )
-    theta: float = Field(
-        0.3,
-        gt=0,
-        le=100,
-        description="coupling of the flow and its auxiliary copy, without unit; smaller: tighter",
-    )
-    scales: PositiveInt | None = Field(None, description="levels of the image pyramid, at most")
-    scale_step: float | None = Field(
-        None, gt=0, lt=1, description="size of a level, as a fraction of the finer one"
-    )
+    lambda_: float = Field(0.15, alias="lambda", gt=0, le=100, description=_LAMBDA)
+    theta: float = Field(0.3, gt=0, le=100, description=_THETA)
+    scales: PositiveInt | None = Field(None, description=_SCALES)
+    scale_step: float | None = Field(None, gt=0, lt=1, description=_SCALE_STEP)
     warps: PositiveInt | None = Field(
         None, description="warpings at the finest level, at most; twice as many at coarser ones"
     )
@@ -72,11 +58,9 @@ class Tvl1PresetParameters(Section):
     epsilon: float | None = Field(
         None, ge=0, description="a level ends when a warping changes the flow by less, px (root mean square)"
     )
-    median_filter: Literal[1, 3, 5] | None = Field(
-        None, description="width of the median filter of the flow, px; 1: off"
-    )
+    median_filter: Literal[1, 3, 5] | None = Field(None, description=_MEDIAN_FILTER)
 
-    model_config = ConfigDict(extra="forbid", frozen=True, populate_by_name=True)
+    model_config = ConfigDict(populate_by_name=True)
 
 
 class DisParameters(Section):
@@ -90,7 +74,7 @@ class DisParameters(Section):
 class FarnebackParameters(Section):
     """Polynomial expansion (Farneback 2003) by the names that OpenCV gives its parameters."""
 
-    scale_step: float = Field(0.5, gt=0, lt=1, description="size of a level, as a fraction of the finer one")
+    scale_step: float = Field(0.5, gt=0, lt=1, description=_SCALE_STEP)
     levels: PositiveInt = Field(3, description="levels of the image pyramid")
     window: PositiveInt = Field(15, description="width of the averaging window, px")
     iterations: PositiveInt = Field(3, description="iterations per level")

@@ -1,9 +1,6 @@
 """Section ``network`` of a recipe."""
 
-from __future__ import annotations
-
-from collections.abc import Collection
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, Self
 
 from pydantic import Field, SerializerFunctionWrapHandler, model_serializer, model_validator
 
@@ -60,11 +57,13 @@ class Network(Section):
     )
 
     @model_validator(mode="after")
-    def _encoders_read_it(self) -> Network:
-        given: dict[str, tuple[EncoderName, Collection[str]]] = {"": (self.encoder, self.model_fields_set)}
+    def _encoders_read_it(self) -> Self:
+        given = [("", self.encoder, self.model_fields_set)]
         for view, own in self.views.items():
-            given[f"views.{view}."] = (own.encoder or self.encoder, own.model_dump(exclude_none=True).keys())
-        for where, (encoder, keys) in given.items():
+            given.append(
+                (f"views.{view}.", own.encoder or self.encoder, {key for key, value in own if value})
+            )
+        for where, encoder, keys in given:
             entry = ENCODERS[encoder]
             for key in SHAPE:
                 if key in keys and key not in entry.reads:
@@ -77,7 +76,7 @@ class Network(Section):
         return self
 
     @model_validator(mode="after")
-    def _weights_fit(self) -> Network:
+    def _weights_fit(self) -> Self:
         rgb = self.of("rgb") if self.views else self
         if self.weights != "random" and (rgb.width, rgb.features) != (64, rgb.entry.published_features):
             sizes = [
@@ -106,12 +105,9 @@ class Network(Section):
         """The encoder's name in reports, with its depth, for instance "2D3D-ResNet-18"."""
         return self.entry.titled(self.layers)
 
-    def of(self, view: str) -> Network:
+    def of(self, view: str) -> "Network":
         """The network of one view, by itself; what its encoder does not read has its default."""
-        own: dict[str, Any] = {}
-        for name, changes in self.views.items():
-            if name == view:
-                own = changes.model_dump(exclude_none=True)
+        own = self.views[view].model_dump(exclude_none=True) if view in self.views else {}
         read = ENCODERS[own.get("encoder", self.encoder)].reads
         settings = {**dict(self), **own, "views": {}} | ({} if view == "rgb" else {"weights": "random"})
         return Network(**{key: value for key, value in settings.items() if key not in SHAPE or key in read})

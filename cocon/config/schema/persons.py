@@ -1,7 +1,5 @@
 """Sections ``extraction.mask`` and ``extraction.pose``, and one per backend."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import Field
@@ -15,6 +13,8 @@ if TYPE_CHECKING:
 else:
     MaskBackend = Literal[tuple(BACKENDS["mask"])]
     PoseBackend = Literal[tuple(BACKENDS["pose"])]
+
+_BACKEND = "the network, see docs/backends.md; each with options has a section of its name"
 
 
 class RcnnParameters(Section):
@@ -76,9 +76,7 @@ class SelfieParameters(Section):
 class MaskExtraction(ViewExtraction):
     """Confidence that a pixel shows a person, 1 channel."""
 
-    backend: MaskBackend = Field(
-        "selfie", description="the network, see docs/backends.md; each with options has a section of its name"
-    )
+    backend: MaskBackend = Field("selfie", description=_BACKEND)
     short_side: PositiveInt = Field(75, description="stored size of the shorter side, px")
     selfie: SelfieParameters = SelfieParameters()
     torchvision: RcnnParameters = RcnnParameters()
@@ -115,10 +113,7 @@ class OneEuroParameters(Section):
 class PoseExtraction(ViewExtraction):
     """Persons x 17 COCO keypoints; the reader renders them as 17 heatmaps."""
 
-    backend: PoseBackend = Field(
-        "movenet",
-        description="the network, see docs/backends.md; each with options has a section of its name",
-    )
+    backend: PoseBackend = Field("movenet", description=_BACKEND)
     short_side: PositiveInt = Field(75, description="size of the heatmaps' shorter side, px")
     sigma: PositiveFloat = Field(1.5, description="width of a keypoint's Gaussian, px of the heatmap")
     smoothing: Literal["none", "one_euro"] = Field(

@@ -1,8 +1,6 @@
 """Section ``pretraining`` of a recipe."""
 
-from __future__ import annotations
-
-from typing import Any, ClassVar, Literal
+from typing import Any, ClassVar, Literal, Self
 
 from pydantic import Field, create_model, model_validator
 
@@ -82,9 +80,7 @@ def _flip(view: View) -> Any:
 
 
 #: one key for each view
-_Flips = create_model(
-    "_Flips", __base__=Section, **{f"{view.name}_flip": _flip(view) for view in VIEWS.values()}
-)
+_Flips = create_model("_Flips", __base__=Section, **{f"{name}_flip": _flip(VIEWS[name]) for name in VIEWS})
 
 
 class Augmentation(_Flips):
@@ -135,7 +131,7 @@ class Augmentation(_Flips):
         return found
 
     @model_validator(mode="after")
-    def _ranges_ascend(self) -> Augmentation:
+    def _ranges_ascend(self) -> Self:
         for name, (low, high) in {"crop_area": self.crop_area, "crop_aspect": self.crop_aspect}.items():
             if low > high:
                 raise ValueError(f"{name} must be [lowest, highest]")
@@ -262,7 +258,7 @@ class Pretraining(Probing, Training):
         return (self.stage1.steps is None) != (self.stage2.steps is None)
 
     @model_validator(mode="after")
-    def _best_of_what(self) -> Pretraining:
+    def _best_of_what(self) -> Self:
         if self.result == "best" and self.best_by == "validation_loss" and self.validation_fraction == 0:
             raise ValueError(
                 "result 'best' needs a validation loss: validation_fraction must not be 0, or set best_by: "

@@ -1,7 +1,5 @@
 """The settings of each protocol of :mod:`cocon.registry.protocols`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import reduce
 from operator import or_

@@ -1,9 +1,7 @@
 """Keys that several sections share: how a training runs, is probed and learns."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from typing import Annotated, Any, ClassVar, Literal
+from typing import Annotated, Any, ClassVar, Literal, Self
 
 from pydantic import Field, SerializerFunctionWrapHandler, model_serializer, model_validator
 
@@ -100,7 +98,7 @@ class Length(Section):
         )
 
     @model_validator(mode="after")
-    def _has_one(self) -> Length:
+    def _has_one(self) -> Self:
         if self.epochs is None and self.steps is None:
             raise ValueError("epochs or steps is missing")
         return self
@@ -152,7 +150,7 @@ class Training(Running):
     )
 
     @model_validator(mode="after")
-    def _one_warm_up(self) -> Training:
+    def _one_warm_up(self) -> Self:
         if self.warmup_epochs and self.warmup_steps:
             raise ValueError("warmup_epochs and warmup_steps exclude each other: leave one of them out")
         return self
