@@ -63,10 +63,8 @@ def curve(preset: str, loss: Loss) -> list[float]:
     for step in range(STEPS):
         torch.manual_seed(step)
         generator = torch.Generator().manual_seed(step)
-        outputs = {
-            view: networks[view](augment(x, view, generator).double(), CLIP.predicted_blocks)
-            for view, x in batch_of(step).items()
-        }
+        inputs = augment.batch(batch_of(step), torch.device("cpu"), generator)
+        outputs = {view: networks[view](x.double(), CLIP.predicted_blocks) for view, x in inputs.items()}
         total = criterion(outputs).total
         optimiser.zero_grad(set_to_none=True)
         total.backward()

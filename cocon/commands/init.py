@@ -19,8 +19,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the encoders."""
-    from cocon.training.initialise import write_initial_encoders
-    from cocon.training.pretrain_job import InitSettings
+    from cocon.training.initialise import InitSettings, write_initial_encoders
 
     write_initial_encoders(
         args.views, args.output_dir, parse_settings(args.settings, InitSettings), args.seed

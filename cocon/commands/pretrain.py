@@ -37,8 +37,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Pretrain, and write encoders and log."""
     from cocon.training.devices import world
-    from cocon.training.pretrain import pretrain
-    from cocon.training.pretrain_job import PretrainJob, PretrainSettings
+    from cocon.training.pretrain import PretrainJob, PretrainSettings, pretrain
 
     job = PretrainJob(
         manifest=args.manifest,
@@ -47,7 +46,7 @@ def run(args: argparse.Namespace) -> None:
         split=args.split,
         views=args.views,
         stage=args.stage,
-        preset=args.preset,
+        preset=args.preset or ("cpc" if args.stage == "stage1" else "cocon"),
         init=args.init,
         output=args.output_dir,
         log=args.log,

@@ -1,4 +1,7 @@
-"""Augmentation of a batch of clips on the device of the network (crops are drawn by the data set)."""
+"""From stored bytes to network input, on the device of the network: flips, colours and normalisation.
+
+Crops are drawn before, by :mod:`cocon.data.clips`.
+"""
 
 import functools
 import logging
@@ -8,8 +11,6 @@ import torch
 from torch import Tensor
 
 from cocon.config.schema import Augmentation, Clip
-from cocon.data import colour
-from cocon.data.network_input import normalise, unit_range
 from cocon.machine.host_to_device import constant, sent_together
 from cocon.registry.views import VIEWS
 
@@ -18,6 +19,43 @@ log = logging.getLogger(__name__)
 Augment = Callable[[Tensor, str, Mapping[str, Tensor], Clip], Tensor]
 #: of values that are of size 1, by rounding
 _APART = 1e-3
+#: parts of red, green and blue (ITU-R BT.601)
+LUMA = (0.299, 0.587, 0.114)
+
+
+def to_network_input(x_u8_BTCHW: Tensor, view: str, clip: Clip) -> Tensor:
+    """Stored frames to network input, without augmentation.
+
+    Args:
+        x_u8_BTCHW: ``uint8`` clips of one view.
+        view: name of the view.
+        clip: number of blocks N and frames per block K.
+
+    Returns:
+        ``float32`` (B, N, C, K, H, W).
+    """
+    return normalise(unit_range(x_u8_BTCHW), view, clip)
+
+
+def unit_range(x_u8_BTCHW: Tensor) -> Tensor:
+    """``uint8`` to ``float32`` in [0, 1]."""
+    return x_u8_BTCHW.to(torch.float32).div_(255)
+
+
+def normalise(x_BTCHW: Tensor, view: str, clip: Clip) -> Tensor:
+    """Values in [0, 1] (they are overwritten) to network input (B, N, C, K, H, W), shifted and scaled.
+
+    In memory the channels come last, the fastest layout for 3D convolutions on a CPU and with half precision;
+    the shape has the usual order.
+    """
+    mean, std = VIEWS[view].mean, VIEWS[view].std
+    if any(mean):
+        x_BTCHW.sub_(constant(mean, x_BTCHW.device, x_BTCHW.dtype).view(-1, 1, 1))
+    if set(std) != {1.0}:
+        x_BTCHW.div_(constant(std, x_BTCHW.device, x_BTCHW.dtype).view(-1, 1, 1))
+    x_BTHWC = x_BTCHW.permute(0, 1, 3, 4, 2).contiguous()
+    result: Tensor = x_BTHWC.unflatten(1, (clip.blocks, clip.frames_per_block)).permute(0, 1, 5, 2, 3, 4)
+    return result
 
 
 def mirror(x_BTCHW: Tensor, view: str) -> Tensor:
@@ -70,20 +108,6 @@ class Augmenter:
     def __init__(self, settings: Augmentation, clip: Clip) -> None:
         self.settings = settings
         self.clip = clip
-        self._flips = settings.flips
-
-    def __call__(self, x_u8_BTCHW: Tensor, view: str, generator: torch.Generator) -> Tensor:
-        """Augment one view of a batch.
-
-        Args:
-            x_u8_BTCHW: ``uint8`` clips, on any device.
-            view: name of the view.
-            generator: source of randomness, on the CPU.
-
-        Returns:
-            ``float32`` (B, N, C, K, H, W), as from :func:`cocon.data.network_input.to_network_input`.
-        """
-        return self.batch({view: x_u8_BTCHW}, x_u8_BTCHW.device, generator)[view]
 
     def batch(
         self, views: Mapping[str, Tensor], device: torch.device, generator: torch.Generator
@@ -96,7 +120,7 @@ class Augmenter:
             generator: source of randomness, on the CPU.
 
         Returns:
-            What :meth:`__call__` returns, by view.
+            By view ``float32`` (B, N, C, K, H, W), as from :func:`to_network_input`.
         """
         drawn: dict[tuple[str, str], Tensor] = {}
         for view, x in views.items():
@@ -114,8 +138,8 @@ class Augmenter:
         """The random numbers for one view of a batch: a float32 per clip or frame and kind, on the CPU."""
         settings, count = self.settings, clips * frames
         draws: dict[str, Tensor] = {}
-        if self._flips[view] > 0:
-            draws["flipped"] = torch.rand(clips, generator=generator) < self._flips[view]
+        if flip := settings.flips[view]:
+            draws["flipped"] = torch.rand(clips, generator=generator) < flip
         if VIEWS[view].content == "photograph":
 
             def spread(strength: float) -> Tensor:
@@ -201,24 +225,73 @@ def _recoloured(x_FCHW: Tensor, draws: Mapping[str, Tensor]) -> Tensor:
         one_F1HW = x_FCHW.gather(1, index_F111.expand(-1, 1, *x_FCHW.shape[2:]))
         x_FCHW = torch.where(grey_F.view(-1, 1, 1, 1), one_F1HW, x_FCHW)
     if "brightness" in draws:
-        x_FCHW = colour.adjust_brightness(x_FCHW, draws["brightness"])
+        x_FCHW = adjust_brightness(x_FCHW, draws["brightness"])
     if "contrast" in draws:
-        x_FCHW = colour.adjust_contrast(x_FCHW, draws["contrast"])
+        x_FCHW = adjust_contrast(x_FCHW, draws["contrast"])
     turned = {name: values for name, values in draws.items() if name in ("saturation", "hue")}
     if not turned:
         return x_FCHW
     if x_FCHW.device.type != "cpu":  # grey stays grey, up to rounding
         return _saturated(x_FCHW, turned)
     coloured = (~grey_F).nonzero().squeeze(1)  # saves time on a CPU
-    x_FCHW[coloured] = _saturated(
-        x_FCHW[coloured], {name: values[coloured] for name, values in turned.items()}
-    )
+    turned = {name: values[coloured] for name, values in turned.items()}
+    x_FCHW[coloured] = _saturated(x_FCHW[coloured], turned)
     return x_FCHW
 
 
 def _saturated(x_FCHW: Tensor, draws: Mapping[str, Tensor]) -> Tensor:
     if "saturation" in draws:
-        x_FCHW = colour.adjust_saturation(x_FCHW, draws["saturation"])
+        x_FCHW = adjust_saturation(x_FCHW, draws["saturation"])
     if "hue" in draws:
-        x_FCHW = colour.adjust_hue(x_FCHW, draws["hue"])
+        x_FCHW = adjust_hue(x_FCHW, draws["hue"])
     return x_FCHW
+
+
+# The four below take F frames of rgb in [0, 1] and a strength per frame. They work in place where they can:
+# the data are large, and on a CPU every pass over them counts.
+
+
+def adjust_brightness(x_FCHW: Tensor, factor_F: Tensor) -> Tensor:
+    """Multiply by a factor."""
+    return x_FCHW.mul_(_per_frame(factor_F)).clamp_(0, 1)
+
+
+def adjust_contrast(x_FCHW: Tensor, factor_F: Tensor) -> Tensor:
+    """Change the contrast around the mean luma of each frame; factor 0 gives uniform grey."""
+    mean_F = (x_FCHW.mean((2, 3)) * constant(LUMA, x_FCHW.device, x_FCHW.dtype)).sum(1)
+    offset_F = mean_F * (1 - factor_F)
+    return x_FCHW.mul_(_per_frame(factor_F)).add_(_per_frame(offset_F)).clamp_(0, 1)
+
+
+def adjust_saturation(x_FCHW: Tensor, factor_F: Tensor) -> Tensor:
+    """Change the saturation around the luma of each pixel; factor 0 gives a grey picture."""
+    luma_FHW = torch.einsum("fchw,c->fhw", x_FCHW, constant(LUMA, x_FCHW.device, x_FCHW.dtype))
+    grey_F1HW = luma_FHW.unsqueeze(1).mul_(1 - _per_frame(factor_F))
+    return x_FCHW.mul_(_per_frame(factor_F)).add_(grey_F1HW).clamp_(0, 1)
+
+
+def adjust_hue(x_FCHW: Tensor, shift_F: Tensor) -> Tensor:
+    """Turn the hue of the HSV cone by a part of the circle; 0.5 gives the opposite colour.
+
+    Value and saturation are unchanged. With V the largest channel, S V its distance from the smallest and the
+    hue in sixths of the circle, channel n is V - S V clamp(min(k, 4 - k), 0, 1), k = (n + 6 hue) mod 6, n =
+    5, 3, 1 for red, green, blue.
+    """
+    red, green, blue = x_FCHW.unbind(1)
+    value_FHW = x_FCHW.amax(1)
+    chroma_FHW = value_FHW - x_FCHW.amin(1)
+    safe_FHW = chroma_FHW.clamp_min(1e-8)
+    sixths_FHW = torch.where(
+        value_FHW == red,
+        (green - blue) / safe_FHW,
+        torch.where(value_FHW == green, (blue - red) / safe_FHW + 2, (red - green) / safe_FHW + 4),
+    )
+    sixths_FHW += 6 * shift_F.view(-1, 1, 1)
+    offset_C11 = constant((5.0, 3.0, 1.0), x_FCHW.device, x_FCHW.dtype).view(-1, 1, 1)
+    k_FCHW = (sixths_FHW[:, None] + offset_C11).remainder_(6)
+    share_FCHW = torch.minimum(k_FCHW, 4 - k_FCHW).clamp_(0, 1)
+    return torch.addcmul(value_FHW[:, None], chroma_FHW[:, None], share_FCHW, value=-1)
+
+
+def _per_frame(strength_F: Tensor) -> Tensor:
+    return strength_F.view(-1, 1, 1, 1)

@@ -15,10 +15,11 @@ import triton.language as tl
 from torch import Tensor
 
 from cocon.config.schema import Clip
-from cocon.data.colour import LUMA
 from cocon.machine.host_to_device import constant
 from cocon.registry.views import VIEWS
 
+#: as in augmentation.py, which imports this module and compares the results before their first use
+LUMA = (0.299, 0.587, 0.114)
 #: pixels, or values, of a program
 _BLOCK = 1024
 #: compiled once for any size and layout
@@ -63,7 +64,7 @@ def _pixels(
 
 @triton.jit
 def _share(hue, offset):
-    """How much of the chroma a channel lacks, see :func:`cocon.data.colour.adjust_hue`."""
+    """How much of the chroma a channel lacks, see :func:`cocon.data.augmentation.adjust_hue`."""
     k = hue + offset
     k -= 6.0 * tl.floor(k / 6.0)
     return _unit(tl.minimum(k, 4.0 - k))

@@ -1,32 +1,165 @@
-"""Data sets of clips: several views of the same frames, read from shards, of a small data set only once."""
+"""Cuts clips out of the videos in shards: which frames, which part of them, the same in all views.
 
+A clip is N blocks of K frames, ``stride`` frames apart (the paper: 8 x 5 frames, every third). A video that
+is shorter than N * K * stride frames is never dropped: its stride becomes 0.9 (length - 1) / (N K), and the
+positions are rounded down (as in the authors' code).
+"""
+
+import math
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
 import torch
+import torch.nn.functional as F
 from torch import Tensor
 from torch.utils.data import Dataset, get_worker_info
 
 from cocon.config.schema import Augmentation, Clip
-from cocon.data.sampling import (
-    Crop,
-    best_crop,
-    centre_crop,
-    clip_frames,
-    crop_at,
-    crop_size,
-    eval_windows,
-    five_crops,
-    rescale_vectors,
-    resized_crop_at,
-    scaled,
-)
-from cocon.errors import ShardError
+from cocon.errors import ConfigError, ShardError
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 
+#: of a clip in a data set: epoch and number
 Key = tuple[int, int]
+#: of a crop, down and across: (0, 0) is the upper left one, (1, 1) the lower right one
+Position = Sequence[float] | np.ndarray
+
+
+def stride_of(length: int, clip: Clip) -> float:
+    """The distance between the sampled frames of a video of ``length`` frames, in frames."""
+    if length >= clip.frames * clip.stride:
+        return float(clip.stride)
+    return 0.9 * (length - 1) / clip.frames
+
+
+def clip_frames(
+    length: int, clip: Clip, generator: np.random.Generator | None = None, place: tuple[int, int] = (1, 2)
+) -> np.ndarray:
+    """The frame numbers of one clip.
+
+    Args:
+        length: frames of the video.
+        clip: number of blocks, frames per block and stride.
+        generator: draws the first frame evenly from all that leave room for the clip.
+        place: without a generator, where in that room the clip starts: numerator and denominator.
+
+    Returns:
+        ``int64`` (N * K,), never decreasing, all in 0 .. length - 1.
+    """
+    offsets = np.floor(np.arange(clip.frames) * stride_of(length, clip)).astype(np.int64)
+    room = length - 1 - int(offsets[-1])
+    start = room * place[0] // place[1] if generator is None else int(generator.integers(room + 1))
+    frames: np.ndarray = start + offsets
+    return frames
+
+
+def eval_windows(length: int, clip: Clip) -> list[np.ndarray]:
+    """The clips that are averaged when a whole video is evaluated.
+
+    Windows of N blocks overlap by half; the last one lies flush with the end of the video, so that every
+    frame at the clip's stride is seen. There is always at least one window.
+
+    Returns:
+        Arrays as from :func:`clip_frames`, in the order of time.
+    """
+    stride = stride_of(length, clip)
+    if stride == 0:
+        return [np.zeros(clip.frames, np.int64)]
+    positions = np.floor(np.arange(int((length - 1) / stride) + 1) * stride).astype(np.int64)
+    step = max(1, clip.blocks // 2 * clip.frames_per_block)
+    last = len(positions) - clip.frames
+    starts = [*range(0, last, step), last]
+    return [positions[first : first + clip.frames] for first in starts]
+
+
+@dataclass(frozen=True)
+class Crop:
+    """A rectangle of ``height`` x ``width`` px with its upper left corner at (``top``, ``left``)."""
+
+    top: int
+    left: int
+    height: int
+    width: int
+
+    def of(self, frames_THWC: np.ndarray) -> np.ndarray:
+        """The view of ``frames_THWC`` inside the rectangle, (T, height, width, C)."""
+        return frames_THWC[:, self.top : self.top + self.height, self.left : self.left + self.width]
+
+
+def crop_size(clip: Clip, view: str) -> int:
+    """Side of the crop of a view, px."""
+    crops: dict[str, int] = dict(clip.crop.items())
+    return crops[view]
+
+
+def crop_at(height: int, width: int, size: int, position: Position) -> Crop:
+    """The square crop at a position.
+
+    Raises:
+        ConfigError: when the frames are smaller than the crop.
+    """
+    if min(height, width) < size:
+        raise ConfigError(
+            f"stored frames of {width} x {height} px are smaller than the crop of {size} px",
+            "lower clip.crop of this view, or increase extraction.<view>.short_side",
+        )
+    return _placed(height, width, (size, size), position)
+
+
+def resized_crop_at(height: int, width: int, position: Position, area: float, aspect: float) -> Crop:
+    """The crop of a part of the frame's area and with an aspect width / height, as far as the frame allows.
+
+    It is meant to be scaled to a square, see :func:`scaled`.
+    """
+    pixels = area * height * width
+    crop_height = min(height, max(1, round(math.sqrt(pixels / aspect))))
+    crop_width = min(width, max(1, round(math.sqrt(pixels * aspect))))
+    return _placed(height, width, (crop_height, crop_width), position)
+
+
+def _placed(height: int, width: int, size: tuple[int, int], position: Position) -> Crop:
+    rooms = height - size[0], width - size[1]
+    top, left = (min(int(part * (room + 1)), room) for part, room in zip(position, rooms, strict=True))
+    return Crop(top, left, *size)
+
+
+def centre_crop(height: int, width: int, size: int) -> Crop:
+    """The square crop in the middle."""
+    crop_at(height, width, size, (0.0, 0.0))
+    return Crop((height - size) // 2, (width - size) // 2, size, size)
+
+
+def scaled(frames_THWC: np.ndarray, size: int) -> np.ndarray:
+    """``uint8`` frames as squares of ``size`` px (bilinear, averaging when they shrink)."""
+    if frames_THWC.shape[1:3] == (size, size):
+        return frames_THWC
+    x_TCHW = torch.from_numpy(np.ascontiguousarray(frames_THWC)).permute(0, 3, 1, 2)
+    result: np.ndarray = (
+        F.interpolate(x_TCHW, (size, size), mode="bilinear", antialias=True).permute(0, 2, 3, 1).numpy()
+    )
+    return result
+
+
+def rescale_vectors(frames_THWC: np.ndarray, view: str, crop: Crop, size: int) -> np.ndarray:
+    """The stored vectors of a crop that was scaled to ``size`` px: they stretch as the picture does."""
+    factors = np.array([size / crop.width, size / crop.height], np.float32)
+    zero = VIEWS[view].zero
+    values = (frames_THWC.astype(np.float32) - zero) * factors + zero
+    return values.round().clip(0, 255).astype(np.uint8)
+
+
+def best_crop(frames_THWC: np.ndarray, view: str, crops: list[Crop]) -> Crop:
+    """The crop with the most content per pixel (the first among equals): for views that are mostly empty.
+
+    Content is |flow| or intensity, averaged over the clip.
+    """
+    if zero := VIEWS[view].zero:
+        frames_THWC = np.where(frames_THWC < zero, zero - frames_THWC, frames_THWC - zero)
+    total_HW = frames_THWC.sum(axis=0, dtype=np.uint32).sum(axis=-1)
+    content_1HW = total_HW[None] / np.float64(frames_THWC[:, 0, 0].size)
+    return crops[int(np.argmax([crop.of(content_1HW).mean() for crop in crops]))]
 
 
 class FrameCache:
@@ -121,10 +254,10 @@ class ClipDataset(Dataset[Clips]):
         self.augmentation = augmentation
         self.seed = seed
         self.per_video = per_video
-        self.views = list(shards)
+        self.shards = shards
         self._cache = FrameCache(shards, cache_bytes)
         for video_id in self.video_ids:
-            lengths = {view: self._cache.frames_of(view, video_id) for view in self.views}
+            lengths = {view: self._cache.frames_of(view, video_id) for view in self.shards}
             if len(set(lengths.values())) != 1:
                 raise ShardError(
                     f"the views of video '{video_id}' differ in their number of frames: {lengths}",
@@ -139,15 +272,13 @@ class ClipDataset(Dataset[Clips]):
         epoch, number = key
         video, part = divmod(number, self.per_video)
         video_id = self.video_ids[video]
-        length = self._cache.frames_of(self.views[0], video_id)
+        length = self._cache.frames_of(next(iter(self.shards)), video_id)
         drawn = self.augmentation is not None
         generator = np.random.default_rng([self.seed, epoch, number]) if drawn else None
-        indices = clip_frames(
-            length, self.clip, generator=generator, place=(2 * part + 1, 2 * self.per_video)
-        )
+        indices = clip_frames(length, self.clip, generator, (2 * part + 1, 2 * self.per_video))
         shared = generator.random(4) if generator is not None else np.zeros(4)
         views = {}
-        for view in self.views:
+        for view in self.shards:
             frames_FHWC, rows = self._cache.read(view, video_id, indices)
             size = crop_size(self.clip, view)
             crop = self._crop(frames_FHWC, rows, view, generator, shared)
@@ -215,7 +346,9 @@ def read_windows(
     needed, rows = np.unique(windows_WT, return_inverse=True)
     frames_FHWC = shards.read(video_id, needed)
     sizes = info.height, info.width, crop_size(clip, view)
-    crops = five_crops(*sizes) if corners else [centre_crop(*sizes)]
+    crops = [centre_crop(*sizes)]
+    if corners:
+        crops += [crop_at(*sizes, (top, left)) for top in (0.0, 1.0) for left in (0.0, 1.0)]
     parts = [crop.of(frames_FHWC)[rows.reshape(windows_WT.shape)] for crop in crops]
     windows_WTHWC = np.concatenate(parts) if corners else parts[0]
     return np.ascontiguousarray(windows_WTHWC.transpose(0, 1, 4, 2, 3))

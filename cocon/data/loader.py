@@ -18,8 +18,7 @@ from torch.utils.data import DataLoader, Dataset, Sampler, default_collate, defa
 
 from cocon.config.schema import Clip
 from cocon.config.schema.training import Workers
-from cocon.data.clips import Key
-from cocon.data.sampling import crop_size
+from cocon.data.clips import Key, crop_size
 from cocon.errors import CoConError, DatasetError
 from cocon.registry.views import VIEWS
 from cocon.text import messages
@@ -35,27 +34,20 @@ _DEAD = re.compile(r"DataLoader worker \(pid\(?s?\)? [\d, ]+\)(.*)")
 ItemT = TypeVar("ItemT")
 
 
-def batches_per_epoch(videos: int, batch_size: int, size: int = 1) -> int:
-    """Number of full batches of ``size`` processes from these videos.
+def steps_per_epoch(videos: int, batch_size: int, *, accumulate: int = 1, size: int = 1) -> int:
+    """Steps of the optimiser in an epoch of ``size`` processes.
+
+    Only full batches count; the last step takes what is left of ``accumulate`` batches.
 
     Raises:
-        DatasetError: when there are too few videos for one.
+        DatasetError: when there are too few videos for one batch.
     """
     if videos < batch_size * size:
         raise DatasetError(
             f"{videos} training videos do not fill one batch of {batch_size * size} clips",
             "lower pretraining.<stage>.batch_size, use fewer processes, or add videos",
         )
-    return videos // (batch_size * size)
-
-
-def steps_per_epoch(videos: int, batch_size: int, *, accumulate: int = 1, size: int = 1) -> int:
-    """Steps of the optimiser in an epoch; the last takes what is left of ``accumulate`` batches.
-
-    Raises:
-        DatasetError: as :func:`batches_per_epoch`.
-    """
-    return math.ceil(batches_per_epoch(videos, batch_size, size) / accumulate)
+    return math.ceil(videos // (batch_size * size) / accumulate)
 
 
 @dataclass
@@ -94,7 +86,7 @@ class EpochBatches(Sampler[list[Key]]):
 
     def __post_init__(self) -> None:
         self.epoch = self.first = 0
-        self.steps = batches_per_epoch(self.videos, self.batch_size, self.size)
+        self.steps = steps_per_epoch(self.videos, self.batch_size, size=self.size)
 
     def __len__(self) -> int:
         return self.steps - self.first
@@ -106,11 +98,6 @@ class EpochBatches(Sampler[list[Key]]):
         for step in range(part * self.steps + self.first, (part + 1) * self.steps):
             begin = (step * self.size + self.rank) * share
             yield _keys(self.epoch, order[begin : begin + share], self.per_video)
-
-
-def shares(videos: int, size: int) -> bool:
-    """Whether each of ``size`` processes gets its own videos in :func:`fixed_batches`."""
-    return videos >= size
 
 
 def _keys(epoch: int, numbers: Iterable[int], per_video: int) -> list[Key]:
@@ -125,11 +112,11 @@ def fixed_batches(
 
     A last, smaller batch is left out (the loss depends on the number of candidates), unless it is the only
     one: then every process takes an equal share of it. When there are fewer videos than processes, every
-    process takes all of them, and each has to compute the loss separately (see :func:`shares`).
+    process takes all of them, and each has to compute the loss separately.
     """
     if not videos:
         return []
-    if not shares(videos, size):
+    if videos < size:
         rank, size = 0, 1
     share = min(batch_size // per_video, videos // size)
     count = videos // (share * size)

@@ -11,8 +11,7 @@ from statistics import mean
 import torch
 import torch.nn.functional as F
 
-from cocon.data.clips import ClipDataset
-from cocon.data.sampling import crop_size
+from cocon.data.clips import ClipDataset, crop_size
 from cocon.data.training_videos import scattered
 from cocon.losses.cocon import CoConLoss
 from cocon.models.network import ViewNetwork

@@ -4,12 +4,18 @@ from pathlib import Path
 
 import torch
 
-from cocon.config.schema import Network
+from cocon.config.schema import Clip, Network, Section
 from cocon.models.network import ViewNetwork, build_network
 from cocon.models.published import load_published
 from cocon.training.checkpoint import save_encoder
-from cocon.training.pretrain_job import InitSettings
 from cocon.training.seeds import derived_seed
+
+
+class InitSettings(Section):
+    """Settings of ``cocon init``."""
+
+    clip: Clip = Clip()
+    network: Network = Network()
 
 
 def initial_network(view: str, settings: Network, seed: int) -> ViewNetwork:

@@ -2,38 +2,139 @@
 
 import contextlib
 from collections.abc import Sequence
-from dataclasses import asdict, replace
-from typing import Any
+from dataclasses import asdict, dataclass, replace
+from pathlib import Path
+from typing import Any, Literal
 
 import torch
 
 from cocon.config.differences import defaults_of
 from cocon.config.keys_read import pooling, pretraining_settings
-from cocon.data.clips import ClipDataset
-from cocon.data.sampling import centre_crop, crop_size
+from cocon.config.schema import Pretraining, Stage
+from cocon.data.clips import ClipDataset, centre_crop, crop_size
+from cocon.data.loader import steps_per_epoch
 from cocon.data.training_videos import BestEpochVideos, Selection, choosing_videos, select_videos
 from cocon.datasets.manifest import Video, read_manifest
-from cocon.files import fingerprint, sha256_of
-from cocon.losses.cocon import canonical_order
+from cocon.errors import ConfigError
+from cocon.files import check_output, fingerprint, sha256_of
+from cocon.losses.clip_vectors import ClipQueue
+from cocon.losses.cocon import CoConLoss, canonical_order
 from cocon.models.network import ViewNetwork
-from cocon.registry.pretrainings import PRESETS
+from cocon.registry.pretrainings import PRESETS, STAGE1, WITHOUT_STAGE1
 from cocon.shards import ShardSet, membership
 from cocon.shards.parameters import common_parameters, read_with
 from cocon.training.checkpoint import CHOSEN_BY, load_encoder, save_encoder
 from cocon.training.collapse import findings
 from cocon.training.devices import World
-from cocon.training.initialise import initial_network
+from cocon.training.initialise import InitSettings, initial_network
 from cocon.training.log import Reporter, write_log
 from cocon.training.loggers import Loggers, Run
 from cocon.training.loop import RunContext
 from cocon.training.network_file import changed_normalisation, check_weights
-from cocon.training.pretrain_job import PretrainJob
 from cocon.training.probe import GroupProbe, Probe, choose_videos
 from cocon.training.provenance import processor
 from cocon.training.state import RunState
 from cocon.training.switches import Switches
 from cocon.training.trainer import Trainer
 from cocon.versions import STAGES
+
+
+class PretrainSettings(InitSettings):
+    """Settings of ``cocon pretrain``."""
+
+    pretraining: Pretraining = Pretraining()
+
+
+@dataclass(frozen=True)
+class PretrainJob:
+    """The arguments of ``cocon pretrain``.
+
+    Attributes:
+        manifest: the table of videos.
+        shards: folder with one folder of shards per view.
+        split: whose training videos are used.
+        views: the views that are trained, together.
+        stage: ``stage1`` (from scratch, L_cpc only) or ``stage2`` (from the encoders of ``init``).
+        preset: terms of the loss.
+        init: folder with ``<view>.safetensors`` to start from.
+        output: folder for ``<view>.safetensors``.
+        log: file for one row per epoch.
+        state: folder for the states of unfinished runs.
+        settings: clip, network and pretraining.
+        seed: seeds everything random.
+        resume: a checkpoint to resume from; None: the newest of this run, if there is one.
+        shard_count: shards of a view; None: all that are there.
+    """
+
+    manifest: Path
+    shards: Path
+    split: str
+    views: Sequence[str]
+    stage: Literal["stage1", "stage2"]
+    preset: str
+    init: Path | None
+    output: Path
+    log: Path
+    state: Path
+    settings: PretrainSettings
+    seed: int
+    resume: Path | None = None
+    shard_count: int | None = None
+
+    @property
+    def pretraining(self) -> str:
+        """The name of the result in tables."""
+        return STAGE1 if self.stage == STAGE1 else self.preset
+
+    @property
+    def stage_settings(self) -> Stage:
+        """Batch size and learning rate."""
+        stages = self.settings.pretraining
+        return stages.stage1 if self.stage == "stage1" else stages.stage2
+
+    def length(self, videos: int, processes: int) -> tuple[int, int]:
+        """Epochs, and steps of the optimiser in each, with so many training videos.
+
+        Raises:
+            DatasetError: the videos do not fill a batch.
+        """
+        stage = self.stage_settings
+        steps = steps_per_epoch(videos, stage.batch_size, accumulate=stage.accumulate, size=processes)
+        return self.settings.pretraining.whole_epochs(self.stage, self.preset, steps), steps
+
+    def check(self) -> None:
+        """Refuse contradicting arguments.
+
+        Raises:
+            ConfigError: naming the wrong argument.
+            OutputError: a result file could not be written.
+        """
+        preset = self.preset
+        if self.stage == "stage1" and preset != "cpc":
+            raise ConfigError(
+                f"stage1 trains every view by itself; the preset '{preset}' has nothing to act on",
+                "leave --preset out, or use --stage stage2",
+            )
+        if self.stage == "stage1" and self.init is not None:
+            raise ConfigError("stage1 starts from scratch", "leave --init out, or use --stage stage2")
+        if self.stage == "stage2" and self.init is None:
+            raise ConfigError("stage2 needs encoders to start from", "give the folder of stage 1 as --init")
+        clips, batch = PRESETS[preset].clips, self.stage_settings.batch_size
+        if batch % clips:
+            raise ConfigError(
+                f"'{preset}' compares {clips} clips of each video, which do not fill a batch of {batch}",
+                f"make pretraining.{self.stage}.batch_size a multiple of {clips}",
+            )
+        mixed = self.settings.pretraining.mixes_lengths
+        if self.stage == "stage2" and preset in WITHOUT_STAGE1 and mixed:
+            raise ConfigError(
+                f"'{preset}' trains for as long as both stages, of which one has epochs, the other steps",
+                "give pretraining.stage1 and stage2 both epochs, or both steps",
+            )
+        if len(set(self.views)) != len(self.views):
+            raise ConfigError(f"a view is named twice: {' '.join(self.views)}")
+        for path in (self.log, *(self.output / f"{view}.safetensors" for view in self.views)):
+            check_output(path)
 
 
 def pretrain(job: PretrainJob, world: World) -> None:
@@ -68,6 +169,8 @@ def pretrain(job: PretrainJob, world: World) -> None:
     if settings.reads_labels:
         choosing = choosing_videos(videos, selection, settings.best_videos, job.seed)
     networks, start = _networks(job)
+    features = job.settings.network.features
+    queue = ClipQueue(job.views, features, settings.loss.queue) if PRESETS[job.preset].queues else None
     description = _description(job, shards, selection, choosing, world)
     state = RunState(job.state, description, settings.keep_checkpoints, defaults_of())
     run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
@@ -82,7 +185,7 @@ def pretrain(job: PretrainJob, world: World) -> None:
             stage=stage,
             epochs=epochs,
             settings=settings,
-            preset=job.loss_preset,
+            loss=CoConLoss(settings.loss, job.preset, queue),
             probe=_probe(job, videos, shards, selection, reporter),
             choice=GroupProbe(choosing, shards, job.settings.clip, stage.batch_size) if choosing else None,
         )
@@ -112,7 +215,7 @@ def _write(job: PretrainJob, trainer: Trainer, start: dict[str, Any], extraction
         path = job.output / f"{view}.safetensors"
         own = {"data_fingerprint": data[view]["content"], "extraction": extraction[view]}
         save_encoder(path, network, view, job.settings.clip, job.pretraining, **extra, **own)
-    last["findings"] = findings(job.loss_preset, last)
+    last["findings"] = findings(job.preset, last)
     for finding in last["findings"]:
         trainer.reporter.warn(finding)
     write_log(job.log, trainer.rows)
@@ -152,7 +255,7 @@ def _clips(
         settings.augmentation if augmented else None,
         seed=job.seed,
         cache_bytes=settings.cache_megabytes * 2**20 if augmented else 0,
-        per_video=PRESETS[job.loss_preset].clips,
+        per_video=PRESETS[job.preset].clips,
     )
 
 
@@ -193,19 +296,19 @@ def _description(
     world: World,
 ) -> dict[str, Any]:
     """Everything that the result depends on; ``run`` names its purpose."""
-    settings = pretraining_settings(job.settings, job.stage, job.loss_preset, job.views, world.size)
+    settings = pretraining_settings(job.settings, job.stage, job.preset, job.views, world.size)
     ids = [*selection.train, *selection.validation]
     tables = {view: shard_set.videos for view, shard_set in shards.items()}
     return {
         "run": {
             "stage": job.stage,
-            "loss": job.loss_preset,
+            "loss": job.preset,
             "views": "+".join(job.views),
             "split": job.split,
         },
         "version": STAGES["pretrain"],
         **settings,
-        **pooling(job.settings, job.loss_preset, job.views),
+        **pooling(job.settings, job.preset, job.views),
         **changed_normalisation(job.views),
         **read_with({view: shard_set.shards for view, shard_set in shards.items()}),
         "seed": job.seed,

@@ -16,8 +16,8 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from cocon.config.schema import Clip
+from cocon.data.augmentation import to_network_input
 from cocon.data.clips import ClipDataset
-from cocon.data.network_input import to_network_input
 from cocon.data.training_videos import BestEpochVideos, Selection, group_of, scattered
 from cocon.datasets.manifest import Video
 from cocon.losses.cocon import canonical_order

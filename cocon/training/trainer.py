@@ -10,16 +10,14 @@ import torch
 from torch import Tensor, nn
 
 from cocon.config.schema import Pretraining, Stage
-from cocon.data.augmentation import Augmenter
+from cocon.data.augmentation import Augmenter, to_network_input
 from cocon.data.clips import ClipDataset, Clips
-from cocon.data.loader import clip_bytes, fixed_batches, number_of_workers, shares, steps_per_epoch
-from cocon.data.network_input import to_network_input
+from cocon.data.loader import clip_bytes, fixed_batches, number_of_workers, steps_per_epoch
 from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss
 from cocon.machine.distributed import alone
 from cocon.machine.host_to_device import PendingCopy
 from cocon.models.network import ViewNetwork
-from cocon.registry.pretrainings import PRESETS
 from cocon.training.collapse import likeness, terms_at_chance
 from cocon.training.log import GROUP_KNN, Averages, Row
 from cocon.training.loop import Loop, RunContext
@@ -66,7 +64,7 @@ class Trainer(Loop[Clips]):
         stage: batch size and learning rate.
         epochs: length.
         settings: everything else.
-        preset: selects the terms of the loss; both sets of clips must have as many per video as it needs.
+        loss: what is minimised; both sets of clips must have as many per video as it needs.
         probe: measures before the first epoch and every ``probe_every`` epochs; None: no probe.
         choice: measures for the best epoch; None: use the validation loss.
     """
@@ -81,22 +79,22 @@ class Trainer(Loop[Clips]):
         stage: Stage,
         epochs: int,
         settings: Pretraining,
-        preset: str,
+        loss: CoConLoss | None = None,
+        preset: str = "",  # SHIM: without it, loss is required
         probe: Probe | None = None,
         choice: GroupProbe | None = None,
     ) -> None:
+        loss = loss or CoConLoss(settings.loss, preset)  # SHIM
         world = context.world
         self.networks, self.pretraining, self.clip, self.train = networks, settings, train.clip, train
         batch_bytes = stage.batch_size * clip_bytes(self.clip, networks)
         workers = number_of_workers(settings.workers, world.device, batch_bytes)
-        features = next(iter(networks.values())).settings.features
-        queue = ClipQueue(networks, features, settings.loss.queue) if PRESETS[preset].queues else None
-        module: nn.Module = ViewNetworks(networks, self.clip.predicted_blocks, queue).to(world.device)
+        module: nn.Module = ViewNetworks(networks, self.clip.predicted_blocks, loss.queue).to(world.device)
         if settings.sync_batch_norm and world.size > 1:
             module = synchronised(module, world.device)
         for network in networks.values():
             Switches.of(settings, world.device).apply(network, world.device)
-            if world.size > 1 and not PRESETS[preset].predicts:
+            if world.size > 1 and not loss.predicts:
                 # Aggregator and predictor get no gradient; DDP would wait for it.
                 network.aggregator.requires_grad_(False)
                 network.predictor.requires_grad_(False)
@@ -125,7 +123,7 @@ class Trainer(Loop[Clips]):
             per_video=train.per_video,
             keep_best=of_equal if settings.result == "best" else None,
         )
-        self.loss = CoConLoss(settings.loss, preset, queue)
+        self.loss = loss
         self.augment = Augmenter(settings.augmentation, self.clip)
         self.probe, self.choice = probe, choice
         # presets from random networks train for both stages' epochs; in the first, no terms between views
@@ -133,7 +131,7 @@ class Trainer(Loop[Clips]):
         self.chooses_every = settings.best_every or math.ceil(epochs / _CHOICES)
         self.validation_clips = validation
         held_out = len(validation) if validation else 0
-        self.shares_validation = shares(held_out, world.size)
+        self.shares_validation = held_out >= world.size
         self.validation_batches = fixed_batches(
             held_out, stage.batch_size, rank=world.rank, size=world.size, per_video=train.per_video
         )

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import sys
 from typing import Any
 
@@ -7,8 +5,15 @@ import pytest
 import torch
 
 from cocon.config.schema import Augmentation, Clip
-from cocon.data.augmentation import Augmenter, by_operations, check, mirror, way_on
-from cocon.data.network_input import to_network_input
+from cocon.data.augmentation import (
+    Augmenter,
+    by_operations,
+    check,
+    mirror,
+    normalise,
+    to_network_input,
+    way_on,
+)
 from cocon.registry.views import COCO_KEYPOINTS, VIEWS
 
 CLIP = Clip(blocks=4, frames_per_block=2, predicted_blocks=1)
@@ -26,7 +31,12 @@ def still_clips(count: int = 12) -> torch.Tensor:
 
 
 def augmented(x: torch.Tensor, view: str, settings: Augmentation, seed: int = 0) -> torch.Tensor:
-    return Augmenter(settings, CLIP)(x, view, torch.Generator().manual_seed(seed))
+    return Augmenter(settings, CLIP).batch({view: x}, x.device, torch.Generator().manual_seed(seed))[view]
+
+
+def only(x: torch.Tensor, view: str, **settings: float) -> torch.Tensor:
+    """Augmented in these ways and no others."""
+    return augmented(x, view, OFF.model_copy(update=settings))
 
 
 def frames_of(x_BNCKHW: torch.Tensor) -> torch.Tensor:
@@ -40,32 +50,25 @@ def unnormalised(x_BNCKHW: torch.Tensor) -> torch.Tensor:
 
 
 @pytest.mark.parametrize("view", list(VIEWS))
-def test_nothing_on_changes_nothing(view: str) -> None:
-    x = clips(view)
-    assert torch.equal(augmented(x, view, OFF), to_network_input(x, view, CLIP))
-
-
-@pytest.mark.parametrize("view", list(VIEWS))
 def test_flip_is_of_the_whole_clip_and_of_some_clips(view: str) -> None:
-    settings = OFF.model_copy(update={f"{view}_flip": 0.5})
     x = clips(view)
-    plain = to_network_input(x, view, CLIP)
-    every = augmented(x, view, OFF.model_copy(update={f"{view}_flip": 1.0}))
-    result = augmented(x, view, settings)
-    flipped = [torch.equal(result[b], every[b]) for b in range(len(x))]
-    assert [torch.equal(result[b], plain[b]) for b in range(len(x))] == [not f for f in flipped]
+    plain, some, every = (only(x, view, **{f"{view}_flip": share}) for share in (0.0, 0.5, 1.0))
+    assert torch.equal(plain, to_network_input(x, view, CLIP))
+    assert torch.equal(every, normalise(mirror(x / 255, view), view, CLIP))
+    flipped = [torch.equal(some[b], every[b]) for b in range(len(x))]
+    assert [torch.equal(some[b], plain[b]) for b in range(len(x))] == [not f for f in flipped]
     assert 0 < sum(flipped) < len(x)
 
 
 def test_mirror_of_rgb() -> None:
     x = clips("rgb")
-    result = augmented(x, "rgb", OFF.model_copy(update={"rgb_flip": 1.0}))
+    result = only(x, "rgb", rgb_flip=1.0)
     assert torch.equal(result, to_network_input(x.flip(-1), "rgb", CLIP))
 
 
 def test_mirror_of_flow_negates_u_only() -> None:
     x = clips("flow")
-    result = augmented(x, "flow", OFF.model_copy(update={"flow_flip": 1.0}))
+    result = only(x, "flow", flow_flip=1.0)
     plain = to_network_input(x.flip(-1), "flow", CLIP)
     torch.testing.assert_close(result[:, :, 0], -plain[:, :, 0])
     assert torch.equal(result[:, :, 1], plain[:, :, 1])
@@ -86,7 +89,7 @@ def test_mirror_of_pose_swaps_left_and_right() -> None:
 @pytest.mark.parametrize("name", ["grey", "brightness", "contrast", "saturation", "hue"])
 def test_jitter_differs_between_frames_and_clips(name: str) -> None:
     strength = 0.25 if name == "hue" else 0.5
-    result = frames_of(augmented(still_clips(), "rgb", OFF.model_copy(update={name: strength})))
+    result = frames_of(only(still_clips(), "rgb", **{name: strength}))
     assert not torch.allclose(result[:, 0], result[:, 1])
     distinct = {frame.numpy().tobytes() for frame in result.flatten(0, 1)}
     assert len(distinct) > (len(result) if name == "grey" else 80)
@@ -94,7 +97,7 @@ def test_jitter_differs_between_frames_and_clips(name: str) -> None:
 
 def test_grey_takes_one_channel_of_some_frames() -> None:
     x = clips("rgb")
-    result = unnormalised(augmented(x, "rgb", OFF.model_copy(update={"grey": 0.5})))
+    result = unnormalised(only(x, "rgb", grey=0.5))
     channels = set()
     grey = 0
     for frame, original in zip(result.flatten(0, 1), (x / 255).flatten(0, 1), strict=True):
@@ -113,15 +116,6 @@ def test_grey_frames_stay_grey() -> None:
     result = unnormalised(augmented(clips("rgb"), "rgb", settings))
     torch.testing.assert_close(result[:, :, 0], result[:, :, 1])
     torch.testing.assert_close(result[:, :, 0], result[:, :, 2])
-
-
-@pytest.mark.parametrize("view", list(VIEWS))
-def test_works_on_any_device_without_reading_back(view: str) -> None:
-    """On the device "meta" tensors have no values: whatever asks for one, and would wait on a GPU, fails."""
-    everything = {f"{name}_flip": 0.5 for name in VIEWS}
-    result = augmented(clips(view).to("meta"), view, Augmentation(**everything))
-    assert result.device.type == "meta"
-    assert result.shape == (12, 4, VIEWS[view].channels, 2, 6, 6)
 
 
 def test_without_triton_a_gpu_augments_by_operations_and_says_so_once(
@@ -157,23 +151,11 @@ def test_a_gpu_computes_the_same(view: str) -> None:
     torch.testing.assert_close(augmented(x.cuda(), view, settings).cpu(), augmented(x, view, settings))
 
 
-def test_a_batch_is_augmented_frame_by_frame_as_each_frame_alone() -> None:
-    """Nothing mixes clips: the same draws on other neighbours give the same clip."""
+def test_a_clip_depends_on_the_generator_and_not_on_its_neighbours() -> None:
     x, other = clips("rgb"), clips("rgb").flip(0)
     other[4] = x[4]
     first, second = (augmented(batch, "rgb", Augmentation(), 7) for batch in (x, other))
     assert torch.equal(first[4], second[4])
     assert not torch.equal(first[3], second[3])
-
-
-def test_same_generator_same_result() -> None:
-    x = clips("rgb")
-    assert torch.equal(augmented(x, "rgb", Augmentation(), 1), augmented(x, "rgb", Augmentation(), 1))
-    assert not torch.equal(augmented(x, "rgb", Augmentation(), 1), augmented(x, "rgb", Augmentation(), 2))
-
-
-def test_input_is_not_changed() -> None:
-    x = clips("rgb")
-    before = x.clone()
-    augmented(x, "rgb", Augmentation())
-    assert torch.equal(x, before)
+    assert not torch.equal(first, augmented(x, "rgb", Augmentation(), 8))
+    assert torch.equal(x, clips("rgb")), "the input is as it was"

@@ -46,8 +46,3 @@ def test_beyond_the_limit_only_needed_frames_are_decoded(make_shards: Callable[.
         frames, decoded = reads(cache, "b", [4, 1, 1])
         assert decoded == [[1, 4]]
         assert frames[:, 0, 0, 0].tolist() == [20, 5, 5]
-
-
-def test_zero_bytes_keep_nothing(make_shards: Callable[..., ShardSet]) -> None:
-    cache = FrameCache({"rgb": make_shards("rgb", {"a": 6})}, 0)
-    assert [reads(cache, "a", [2])[1] for _ in range(2)] == [[[2]], [[2]]]

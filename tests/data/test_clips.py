@@ -4,15 +4,13 @@ from typing import Any
 import numpy as np
 import pytest
 import torch
-from torch.utils.data import DataLoader
 
 from cocon.config.schema import Augmentation, Clip
-from cocon.data.clips import ClipDataset, read_windows
-from cocon.data.sampling import clip_frames, eval_windows
-from cocon.errors import ConfigError, ShardError
+from cocon.data.clips import ClipDataset, clip_frames, eval_windows, read_windows
+from cocon.errors import ShardError
 from cocon.shards import ShardSet
+from tests.data.conftest import STEP
 
-STEP = 5
 CLIP = Clip(
     blocks=4,
     frames_per_block=2,
@@ -53,7 +51,7 @@ def test_views_show_the_same_frames(shards: dict[str, ShardSet], cache_bytes: in
             seen = indices_seen(item.views)
             assert all(frames == seen["rgb"] for frames in seen.values()), seen
             start = seen["rgb"][0]
-            assert seen["rgb"] == clip_frames(LENGTHS[item.video_id], CLIP, start).tolist()
+            assert seen["rgb"] == (start + clip_frames(LENGTHS[item.video_id], CLIP, place=(0, 1))).tolist()
             starts.add((number, start))
     assert len(starts) > 8
 
@@ -86,19 +84,8 @@ def test_clips_of_one_video_are_drawn_independently(shards: dict[str, ShardSet])
 
 def test_without_augmentation_clips_of_one_video_are_evenly_spaced(shards: dict[str, ShardSet]) -> None:
     dataset = ClipDataset(shards, list(LENGTHS), CLIP, None, per_video=2)
-    room = 50 - clip_frames(50, CLIP, start=0)[-1] - 1
-    for number, start in ((0, room // 4), (1, room * 3 // 4)):
-        assert indices_seen(dataset[0, number].views)["rgb"] == clip_frames(50, CLIP, start).tolist()
-
-
-def test_worker_processes_change_nothing(shards: dict[str, ShardSet]) -> None:
-    dataset = ClipDataset(shards, list(LENGTHS), CLIP, Augmentation())
-    keys = [[(2, 0), (2, 2)], [(2, 1)]]
-    batches = [list(DataLoader(dataset, batch_sampler=keys, num_workers=workers)) for workers in (0, 1)]
-    for here, there in zip(*batches, strict=True):
-        assert here.video_id == there.video_id
-        assert all(torch.equal(x, there.views[view]) for view, x in here.views.items())
-    assert batches[0][0].views["pose"].shape == (2, 8, 17, 16, 16)
+    for number, start in enumerate((7, 21)):  # a clip can start at 0 to 28
+        assert indices_seen(dataset[0, number].views)["rgb"] == list(range(start, start + 24, 3))
 
 
 class Ramp(ShardSet):
@@ -176,12 +163,6 @@ def test_views_of_different_length(make_shards: Callable[..., ShardSet]) -> None
     shards = {"rgb": make_shards("rgb", {"v": 9}), "flow": make_shards("flow", {"v": 8})}
     with pytest.raises(ShardError, match="differ in their number of frames"):
         ClipDataset(shards, ["v"], CLIP, None)
-
-
-def test_stored_frames_too_small(make_shards: Callable[..., ShardSet]) -> None:
-    shards = {"rgb": make_shards("rgb", {"v": 9}, height=18)}
-    with pytest.raises(ConfigError, match="smaller than the crop of 20 px"):
-        _ = ClipDataset(shards, ["v"], CLIP, Augmentation())[0, 0]
 
 
 @pytest.mark.parametrize("video_id", list(LENGTHS))

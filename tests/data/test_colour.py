@@ -3,7 +3,7 @@ import colorsys
 import pytest
 import torch
 
-from cocon.data import colour
+from cocon.data.augmentation import adjust_brightness, adjust_contrast, adjust_hue, adjust_saturation
 
 
 @pytest.fixture
@@ -17,7 +17,7 @@ def frames() -> torch.Tensor:
 
 def test_hue_against_colorsys(frames: torch.Tensor) -> None:
     shifts = torch.tensor([0.0, 0.1, -0.25, 0.5, 0.33, -0.5])
-    turned = colour.adjust_hue(frames.clone(), shifts)
+    turned = adjust_hue(frames.clone(), shifts)
     for frame, shift, result in zip(frames, shifts, turned, strict=True):
         for before, after in zip(frame.flatten(1).T, result.flatten(1).T, strict=True):
             hue, saturation, value = colorsys.rgb_to_hsv(*before.tolist())
@@ -28,23 +28,23 @@ def test_hue_against_colorsys(frames: torch.Tensor) -> None:
 def test_brightness(frames: torch.Tensor) -> None:
     factors = torch.tensor([0.0, 0.5, 1.0, 1.5, 2.0, 9.0])
     expected = torch.stack([(x * f).clamp(0, 1) for x, f in zip(frames, factors, strict=True)])
-    torch.testing.assert_close(colour.adjust_brightness(frames.clone(), factors), expected)
+    torch.testing.assert_close(adjust_brightness(frames.clone(), factors), expected)
 
 
 def test_contrast_and_saturation_pull_towards_grey(frames: torch.Tensor) -> None:
     none, full = torch.zeros(6), torch.ones(6)
-    for adjust in (colour.adjust_contrast, colour.adjust_saturation):
+    for adjust in (adjust_contrast, adjust_saturation):
         torch.testing.assert_close(adjust(frames.clone(), full), frames)
     luma_F1HW = 0.299 * frames[:, :1] + 0.587 * frames[:, 1:2] + 0.114 * frames[:, 2:]
-    grey = colour.adjust_saturation(frames.clone(), none)
+    grey = adjust_saturation(frames.clone(), none)
     torch.testing.assert_close(grey, luma_F1HW.expand(-1, 3, -1, -1))
-    flat = colour.adjust_contrast(frames.clone(), none)
+    flat = adjust_contrast(frames.clone(), none)
     torch.testing.assert_close(flat, luma_F1HW.mean((2, 3), keepdim=True).expand_as(frames))
 
 
 def test_values_stay_in_range(frames: torch.Tensor) -> None:
     strong = torch.full((6,), 3.0)
-    for adjust in (colour.adjust_brightness, colour.adjust_contrast, colour.adjust_saturation):
+    for adjust in (adjust_brightness, adjust_contrast, adjust_saturation):
         result = adjust(frames.clone(), strong)
         assert result.min() >= 0
         assert result.max() <= 1

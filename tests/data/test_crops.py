@@ -1,11 +1,10 @@
 import numpy as np
 import pytest
 
-from cocon.data.sampling import (
+from cocon.data.clips import (
     Crop,
     best_crop,
     centre_crop,
-    content_map,
     crop_at,
     rescale_vectors,
     resized_crop_at,
@@ -25,24 +24,15 @@ def test_positions_are_equally_likely() -> None:
     assert np.bincount(tops).tolist() == [200] * 5
 
 
-def test_centre() -> None:
+def test_the_centre_of_frames_that_are_large_enough() -> None:
     assert centre_crop(24, 32, 20) == Crop(2, 6, 20, 20)
-
-
-def test_frames_smaller_than_the_crop() -> None:
     with pytest.raises(ConfigError, match="smaller than the crop"):
         centre_crop(24, 32, 25)
 
 
-def test_content_of_flow_is_the_distance_from_zero() -> None:
-    generator = np.random.default_rng(0)
-    flow = generator.integers(0, 256, (3, 4, 5, 2), dtype=np.uint8)
-    expected = np.abs(flow.astype(float) - 128).mean((0, 3))
-    np.testing.assert_allclose(content_map(flow, "flow"), expected)
-    np.testing.assert_allclose(content_map(flow, "mask"), flow.astype(float).mean((0, 3)))
-
-
-@pytest.mark.parametrize(("view", "background", "object_"), [("flow", 128, 90), ("mask", 0, 200)])
+@pytest.mark.parametrize(
+    ("view", "background", "object_"), [("flow", 128, 90), ("flow", 128, 166), ("mask", 0, 200)]
+)
 def test_best_crop_holds_the_object(view: str, background: int, object_: int) -> None:
     frames = np.full((2, 24, 32, 2), background, np.uint8)
     frames[:, 15:20, 25:30] = object_

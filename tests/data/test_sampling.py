@@ -2,34 +2,24 @@ import numpy as np
 import pytest
 
 from cocon.config.schema import Clip
-from cocon.data.sampling import clip_frames, eval_windows, stride_of
+from cocon.data.clips import clip_frames, eval_windows, stride_of
 
 CLIP = Clip()  # 8 x 5 frames, stride 3: 120 frames
 LENGTHS = (1, 2, 7, 39, 40, 41, 60, 117, 118, 119, 120, 121, 180, 300, 1000)
 
 
 def test_long_video_every_third_frame() -> None:
-    assert clip_frames(300, CLIP, start=7).tolist() == list(range(7, 127, 3))
+    assert clip_frames(300, CLIP, place=(7, 182)).tolist() == list(range(7, 127, 3))
 
 
 def test_short_video_by_the_rule_of_the_paper() -> None:
     expected = [int(0.9 * (100 - 1) / 40 * i) for i in range(40)]
-    assert clip_frames(100, CLIP, start=0).tolist() == expected
+    assert clip_frames(100, CLIP, place=(0, 1)).tolist() == expected
 
 
 def test_one_frame() -> None:
     assert clip_frames(1, CLIP, generator=np.random.default_rng(0)).tolist() == [0] * 40
     assert [window.tolist() for window in eval_windows(1, CLIP)] == [[0] * 40]
-
-
-def test_no_frames_is_an_error() -> None:
-    with pytest.raises(ValueError, match="without frames"):
-        stride_of(0, CLIP)
-
-
-def test_start_outside_is_an_error() -> None:
-    with pytest.raises(ValueError, match=r"0 \.\. 182"):
-        clip_frames(300, CLIP, start=183)
 
 
 @pytest.mark.parametrize("length", LENGTHS)

@@ -11,7 +11,7 @@ import pytest
 from cocon.datasets.manifest import Video, read_manifest, write_manifest
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
-from cocon.training.pretrain_job import PretrainJob
+from cocon.training.pretrain import PretrainJob
 from tests.training.small import Job, job_of
 
 SIZE, FRAMES = 36, 10

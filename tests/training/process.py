@@ -16,14 +16,14 @@ from unittest import mock
 import torch
 from torch import Tensor
 
+from cocon.data.augmentation import to_network_input
 from cocon.data.clips import ClipDataset
-from cocon.data.network_input import to_network_input
 from cocon.registry.pretrainings import PRESETS
 from cocon.shards import ShardSet
 from cocon.training.devices import World, world
 from cocon.training.initialise import initial_network
 from cocon.training.interrupt import TrainingInterruptedError
-from cocon.training.pretrain_job import PretrainJob, PretrainSettings
+from cocon.training.pretrain import PretrainJob, PretrainSettings
 from cocon.training.state import RunState
 from cocon.training.step import StepValues, TrainingDivergedError
 from cocon.training.trainer import Trainer

@@ -16,8 +16,7 @@ from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.log import Reporter, Row, read_log
 from cocon.training.loggers import Loggers
 from cocon.training.loop import RunContext
-from cocon.training.pretrain import pretrain
-from cocon.training.pretrain_job import PretrainJob, PretrainSettings
+from cocon.training.pretrain import PretrainJob, PretrainSettings, pretrain
 from cocon.training.state import RunState
 from cocon.training.step import StepValues
 from cocon.training.trainer import Trainer
@@ -54,7 +53,7 @@ def job_of(dataset: Path, folder: Path, name: str = "out", **changes: Any) -> Pr
         split="1",
         views=["rgb"],
         stage="stage1",
-        preset=None,
+        preset="cocon" if own.get("stage") == "stage2" else "cpc",
         init=None,
         output=folder / name,
         log=folder / name / "log.jsonl",

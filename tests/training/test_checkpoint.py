@@ -12,9 +12,8 @@ from cocon.config.schema import Clip, Network
 from cocon.errors import CheckpointError
 from cocon.registry.views import VIEWS
 from cocon.training.checkpoint import load_encoder, read_info, save_encoder
-from cocon.training.initialise import initial_network, write_initial_encoders
+from cocon.training.initialise import InitSettings, initial_network, write_initial_encoders
 from cocon.training.network_file import changed_normalisation
-from cocon.training.pretrain_job import InitSettings
 from tests.damage import flips, mutants, refused
 from tests.models.agreement import assert_same_weights
 

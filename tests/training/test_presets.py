@@ -12,7 +12,7 @@ from cocon.errors import ConfigError
 from cocon.registry.pretrainings import PRESETS, TERMS
 from cocon.training.initialise import write_initial_encoders
 from cocon.training.log import read_log
-from cocon.training.pretrain_job import PretrainJob
+from cocon.training.pretrain import PretrainJob
 from cocon.training.step import StepValues
 from cocon.training.trainer import Trainer
 from tests.training.small import Job, assert_resumes, assert_same_result, run, settings
