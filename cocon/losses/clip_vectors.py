@@ -20,11 +20,7 @@ _EMPTY = -1  # marks an empty row
 
 
 def clip_features(z_BNDSS: Tensor) -> Tensor:
-    """One vector per clip (B, D): the mean of its N instances, L2-normalised.
-
-    Raises:
-        ValueError: if the input is not 5-dimensional.
-    """
+    """One vector per clip (B, D): the mean of its N instances, L2-normalised."""
     h_MD = instance_features(z_BNDSS)
     return F.normalize(h_MD.unflatten(0, z_BNDSS.shape[:2]).mean(1), dim=1)
 

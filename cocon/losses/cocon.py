@@ -93,8 +93,8 @@ class CoConLoss:
                 video and there is none.
             ConfigError: if there is only one view, and all terms of the preset compare views.
         """
-        if not outputs:
-            raise ValueError("a loss needs the output of at least one view")
+        if len({z.shape[:2] for z, _ in outputs.values()}) != 1:
+            raise ValueError("a loss needs the output of at least one view, and the same B and N in all")
         if len(outputs) == 1 and self.needs_views:
             raise ConfigError(f"the loss '{self.preset}' compares views", "train two views or more together")
         views = canonical_order(outputs)

@@ -42,7 +42,7 @@ def cpc_loss(p_BPDSS: Tensor, z_BPDSS: Tensor, temperature: float) -> tuple[Tens
         ValueError: if the shapes differ or the temperature is not positive.
     """
     p_RD, z_RD = location_rows(p_BPDSS, z_BPDSS)
-    return _cross_entropy(p_RD, gather_with_gradient(z_RD), temperature)
+    return cpc_term(p_RD, gather_with_gradient(z_RD), Loss(temperature=temperature))
 
 
 def location_rows(p_BPDSS: Tensor, z_BPDSS: Tensor) -> tuple[Tensor, Tensor]:
@@ -60,14 +60,10 @@ def location_rows(p_BPDSS: Tensor, z_BPDSS: Tensor) -> tuple[Tensor, Tensor]:
     return p_RD, z_RD
 
 
-def _cross_entropy(p_RD: Tensor, candidates_CD: Tensor, temperature: float) -> tuple[Tensor, Tensor]:
-    first = rank_and_world_size()[0] * len(p_RD)
-    return matching_cross_entropy(p_RD, candidates_CD, temperature, first)
-
-
 def cpc_term(p_RD: Tensor, z_CD: Tensor, loss: Loss) -> tuple[Tensor, Tensor]:
     """L_cpc of one view and its accuracy, as a term of kind ``PREDICTIONS``."""
-    return _cross_entropy(p_RD, z_CD, loss.temperature)
+    first = rank_and_world_size()[0] * len(p_RD)
+    return matching_cross_entropy(p_RD, z_CD, loss.temperature, first)
 
 
 def matching_cross_entropy(
@@ -86,12 +82,7 @@ def matching_cross_entropy(
 
     Returns:
         The loss, and the fraction of queries whose own candidate scores highest (no gradient).
-
-    Raises:
-        ValueError: if the temperature is not positive.
     """
-    if temperature <= 0:
-        raise ValueError(f"the temperature must be positive, not {temperature}")
     learning = torch.is_grad_enabled() and (queries_RD.requires_grad or candidates_CD.requires_grad)
     arguments = queries_RD, candidates_CD, temperature, first, learning
     loss, accuracy = _MatchingCrossEntropy.apply(*arguments)  # type: ignore[no-untyped-call]

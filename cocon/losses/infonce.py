@@ -8,7 +8,6 @@ from torch import Tensor
 
 from cocon.config.schema import Loss
 from cocon.losses.cpc import matching_cross_entropy
-from cocon.losses.instances import check_instances
 
 
 def infonce_loss(ha_MD: Tensor, hb_MD: Tensor, temperature: float) -> Tensor:
@@ -21,11 +20,7 @@ def infonce_loss(ha_MD: Tensor, hb_MD: Tensor, temperature: float) -> Tensor:
         ha_MD: instances of one view, L2-normalised.
         hb_MD: the same instances in another view, L2-normalised.
         temperature: tau, > 0.
-
-    Raises:
-        ValueError: if the shapes differ or the temperature is not positive.
     """
-    check_instances(ha_MD, hb_MD)
     there, _ = matching_cross_entropy(ha_MD, hb_MD, temperature)
     back, _ = matching_cross_entropy(hb_MD, ha_MD, temperature)
     return 0.5 * (there + back)

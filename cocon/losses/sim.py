@@ -7,7 +7,6 @@ from torch import Tensor
 
 from cocon.config.schema import Loss
 from cocon.losses.infonce import infonce_loss
-from cocon.losses.instances import check_instances
 
 
 def sim_loss(ha_MD: Tensor, hb_MD: Tensor, margin: float = 1.0) -> Tensor:
@@ -19,17 +18,11 @@ def sim_loss(ha_MD: Tensor, hb_MD: Tensor, margin: float = 1.0) -> Tensor:
     margin / 2.
 
     Args:
-        ha_MD: instances of one view, L2-normalised.
+        ha_MD: two instances or more of one view, L2-normalised.
         hb_MD: the same instances in another view, L2-normalised.
         margin: mu, the distance beyond which different instances add no loss.
-
-    Raises:
-        ValueError: if the shapes differ or M < 2, so that there is no negative pair.
     """
-    check_instances(ha_MD, hb_MD)
     instances = len(ha_MD)
-    if instances < 2:
-        raise ValueError("L_sim needs at least 2 instances: with one there are no negatives")
     cosines = ha_MD @ hb_MD.t()
     same = cosines.diagonal()
     too_near = cosines.sub(1 - margin).relu()

@@ -10,7 +10,6 @@ from torch import Tensor
 
 from cocon.config.schema import Loss
 from cocon.losses.infonce import cmc_term
-from cocon.losses.instances import check_instances
 
 
 def sync_loss(ha_MD: Tensor, hb_MD: Tensor, kind: Literal["l1", "squared"] = "l1") -> Tensor:
@@ -22,17 +21,9 @@ def sync_loss(ha_MD: Tensor, hb_MD: Tensor, kind: Literal["l1", "squared"] = "l1
         ha_MD: instances of one view, L2-normalised.
         hb_MD: the same instances in another view, L2-normalised.
         kind: "l1" for |W_a - W_b|, "squared" for (W_a - W_b)^2.
-
-    Raises:
-        ValueError: if the shapes differ or there is no such kind.
     """
-    check_instances(ha_MD, hb_MD)
     difference = ha_MD @ ha_MD.t() - hb_MD @ hb_MD.t()
-    if kind == "l1":
-        return difference.abs().mean()
-    if kind == "squared":
-        return difference.square().mean()
-    raise ValueError(f"kind must be 'l1' or 'squared', not {kind!r}")
+    return (difference.abs() if kind == "l1" else difference.square()).mean()
 
 
 def sync_term(ha_MD: Tensor, hb_MD: Tensor, loss: Loss) -> Tensor:

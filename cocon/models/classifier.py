@@ -27,9 +27,6 @@ class Classifier(nn.Module):
         dropout: probability of dropout before the linear layer.
         head: which features are read.
         frozen: encoder and aggregator are not trained, batch norm statistics included.
-
-    Raises:
-        ValueError: if there are no classes.
     """
 
     def __init__(
@@ -42,8 +39,6 @@ class Classifier(nn.Module):
         frozen: bool = False,
     ) -> None:
         super().__init__()
-        if classes < 1:
-            raise ValueError(f"a classifier needs at least one class, not {classes}")
         self.head, self.frozen = head, frozen
         self.encoder = network.encoder
         self.aggregator = network.aggregator

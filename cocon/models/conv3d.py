@@ -47,13 +47,6 @@ class TapwiseConv(nn.Conv3d):
         return y_FCKHW
 
 
-class Conv3x3x3(TapwiseConv):
-    """3x3x3 convolution, padding 1, without bias, with the same stride along time, height and width."""
-
-    def __init__(self, inputs: int, outputs: int, stride: int = 1) -> None:
-        super().__init__(inputs, outputs, (3, 3, 3), (stride, stride, stride))
-
-
 class _Tapwise(torch.autograd.Function):
     @staticmethod
     def forward(ctx: Any, x_FCKHW: Tensor, weight: Tensor, stride: Sizes, padding: Sizes) -> Tensor:

@@ -33,13 +33,7 @@ class ConvGRU(nn.Module):
             nn.init.zeros_(gate.bias)
 
     def forward(self, x_NRD: Tensor, h_RD: Tensor | None = None) -> Tensor:
-        """Read N inputs (N, R, D), from state ``h_RD`` (default: zeros), and return the last state (R, D).
-
-        Raises:
-            ValueError: if the input is not (N, R, D) with N >= 1.
-        """
-        if x_NRD.dim() != 3 or x_NRD.shape[0] < 1 or x_NRD.shape[2] != self.features:
-            raise ValueError(f"expected (N >= 1, R, {self.features}), got {tuple(x_NRD.shape)}")
+        """Read N inputs (N, R, D), from state ``h_RD`` (default: zeros), and return the last state (R, D)."""
         gates = (self.update, self.reset, self.candidate)
         from_x, from_h = torch.cat([gate.weight for gate in gates]).split(self.features, dim=1)
         bias = torch.cat([gate.bias for gate in gates])

@@ -45,18 +45,13 @@ class ViewNetwork(nn.Module):
 
     def __init__(self, channels: int, settings: Network) -> None:
         super().__init__()
-        self.channels = channels
         self.settings = settings
         self.encoder = build_encoder(channels, settings)
         self.aggregator = ConvGRU(settings.features, settings.dropout)
         self.predictor = Predictor(settings.features)
 
     def encode(self, x_BNCKHW: Tensor) -> Tensor:
-        """Features z (B, N, D, S, S) of N blocks of K frames, L2-normalised over D at every location.
-
-        Raises:
-            ValueError: if the input is not 6-dimensional with the channels of this view.
-        """
+        """Features z (B, N, D, S, S) of N blocks of K frames, L2-normalised over D at every location."""
         return encode_blocks(self.encoder, x_BNCKHW)
 
     def context(self, z_BNDSS: Tensor) -> Tensor:
@@ -76,15 +71,9 @@ class ViewNetwork(nn.Module):
         Returns:
             z (B, N, D, S, S) of all blocks and p (B, P, D, S, S), the predictions of the last P of them,
             both L2-normalised over D at every location.
-
-        Raises:
-            ValueError: if no block is left as context, or none is predicted.
         """
-        blocks = x_BNCKHW.shape[1]
-        if not 1 <= predicted < blocks:
-            raise ValueError(f"cannot predict {predicted} of {blocks} blocks: need 1 <= predicted < blocks")
         z_BNDSS = self.encode(x_BNCKHW)
-        state = F.normalize(self.aggregator(_to_rows(z_BNDSS[:, : blocks - predicted])), dim=1)
+        state = F.normalize(self.aggregator(_to_rows(z_BNDSS[:, :-predicted])), dim=1)
         predictions = []
         for step in range(predicted):
             predictions.append(self.predictor(state))
@@ -110,8 +99,6 @@ def build_network(view: str, settings: Network) -> ViewNetwork:
 
 def encode_blocks(encoder: EncoderNetwork, x_BNCKHW: Tensor) -> Tensor:
     """:meth:`ViewNetwork.encode` with a given encoder."""
-    if x_BNCKHW.dim() != 6:
-        raise ValueError(f"expected (B, N, C, K, H, W), got {tuple(x_BNCKHW.shape)}")
     z_FDSS = F.normalize(encoder(x_BNCKHW.flatten(0, 1)), dim=1)
     result: Tensor = z_FDSS.unflatten(0, x_BNCKHW.shape[:2])
     return result

@@ -10,7 +10,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from cocon.config.schema import Network
-from cocon.models.conv3d import Conv3x3x3
+from cocon.models.conv3d import TapwiseConv
 from cocon.models.encoder import EncoderNetwork
 from cocon.models.layers import Conv7x7, StridedPointwise, initialise
 
@@ -77,8 +77,6 @@ class ResNet2d3d(EncoderNetwork):
 
     def __init__(self, channels: int, layers: Sequence[int], width: int, features: int) -> None:
         super().__init__(channels, features)
-        if len(layers) != 4:
-            raise ValueError(f"layers must have one entry for each of the 4 stages, not {len(layers)}")
         self.stem = Stem(channels, width)
         self.stage1 = _stage(width, width, layers[0], stride=1, temporal=False)
         self.stage2 = _stage(width, 2 * width, layers[1], stride=2, temporal=False)
@@ -103,7 +101,7 @@ class ResNet2d3d(EncoderNetwork):
 
 def _conv3(inputs: int, outputs: int, stride: int, temporal: bool) -> nn.Module:
     if temporal:
-        return Conv3x3x3(inputs, outputs, stride)
+        return TapwiseConv(inputs, outputs, (3, 3, 3), (stride, stride, stride))
     return nn.Conv2d(inputs, outputs, 3, stride=stride, padding=1, bias=False)
 
 

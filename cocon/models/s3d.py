@@ -127,14 +127,8 @@ def scaled(channels: Sequence[int], width: int) -> list[int]:
 
 
 def last_channels(width: int, features: int) -> list[int]:
-    """Channels of the last block: ``features`` outputs, and reductions in proportion to ``width``.
-
-    Raises:
-        ValueError: if there is not one feature for each of the four branches.
-    """
+    """Channels of the last block: ``features`` >= 4 outputs, and reductions in proportion to ``width``."""
     _, reduced_a, _, reduced_b, _, _ = scaled(_INCEPTION5[-1], width)
-    if features < 4:
-        raise ValueError(f"S3D needs at least 4 features, one for each branch, not {features}")
     small = max(1, features // 8)
     large = (features - 2 * small) // 2
     return [features - 2 * small - large, reduced_a, large, reduced_b, small, small]

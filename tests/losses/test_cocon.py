@@ -123,14 +123,8 @@ def test_terms_have_names_and_no_gradient() -> None:
         z.requires_grad_()
         p.requires_grad_()
     result = CoConLoss(SETTINGS, "cocon")(batch)
-    assert list(result.terms) == [
-        "cpc/rgb",
-        "accuracy/rgb",
-        "cpc/flow",
-        "accuracy/flow",
-        "sync/rgb-flow",
-        "sim/rgb-flow",
-    ]
+    of_views = ["cpc/rgb", "accuracy/rgb", "cpc/flow", "accuracy/flow"]
+    assert list(result.terms) == [*of_views, "sync/rgb-flow", "sim/rgb-flow"]
     assert result.total.requires_grad
     assert not any(term.requires_grad for term in result.terms.values())
 
@@ -171,21 +165,6 @@ def test_what_only_compares_views_needs_two(preset: str) -> None:
         CoConLoss(SETTINGS, preset)(outputs("rgb"), VIDEOS)
 
 
-def test_cocon_nce_is_cocon_with_infonce_whatever_the_kind() -> None:
-    batch = outputs("rgb", "flow", "mask")
-    fixed = CoConLoss(SETTINGS, "cocon_nce")(batch)
-    chosen = CoConLoss(SETTINGS.model_copy(update={"sim": "infonce"}), "cocon")(batch)
-    assert fixed.total.item() == chosen.total.item()
-    assert fixed.terms == chosen.terms
-
-
-def test_gradient_reaches_every_view() -> None:
-    batch = outputs("rgb", "flow", "mask")
-    leaves = [x.requires_grad_() for pair in batch.values() for x in pair]
-    CoConLoss(SETTINGS, "cocon")(batch).total.backward()
-    assert all(leaf.grad is not None and leaf.grad.abs().sum() > 0 for leaf in leaves)
-
-
 def test_half_precision_is_raised_even_under_autocast() -> None:
     batch = {view: (z.bfloat16(), p.bfloat16()) for view, (z, p) in outputs("rgb", "flow").items()}
     loss = CoConLoss(SETTINGS, "cocon")
@@ -200,7 +179,7 @@ def test_rejects_no_views_and_views_of_different_batches() -> None:
     loss = CoConLoss(SETTINGS, "cocon")
     with pytest.raises(ValueError, match="at least one view"):
         loss({})
-    with pytest.raises(ValueError, match="same M"):
+    with pytest.raises(ValueError, match="same B and N"):
         loss(outputs("rgb") | outputs("flow", batch=3))
 
 

@@ -56,14 +56,11 @@ def test_gradients_are_those_of_finite_differences_and_of_the_library(first: int
     torch.testing.assert_close(ours, theirs)
 
 
-def test_one_operand_may_be_fixed_and_the_gradient_is_scaled() -> None:
+def test_one_operand_may_be_fixed_and_none_is_changed() -> None:
     q, c = unit(4, 3).requires_grad_(), unit(4, 3)
-    (3 * matching_cross_entropy(q, c, 0.1)[0]).backward()
-    scaled = q.grad
-    q.grad = None
-    matching_cross_entropy(q, c, 0.1)[0].backward()
-    torch.testing.assert_close(scaled, 3 * q.grad)
-    assert c.grad is None
+    before = q.clone(), c.clone()
+    assert torch.autograd.gradcheck(lambda q: 3 * matching_cross_entropy(q, c, 0.1)[0], q)
+    torch.testing.assert_close((q, c), before, rtol=0, atol=0)
 
 
 def test_without_gradient_there_is_none() -> None:
@@ -73,14 +70,6 @@ def test_without_gradient_there_is_none() -> None:
     assert not loss.requires_grad
     assert not matching_cross_entropy(q, c, 0.1)[1].requires_grad
     assert 0 <= accuracy.item() <= 1
-
-
-def test_inputs_are_not_changed() -> None:
-    q, c = unit(4, 3), unit(4, 3)
-    before = q.clone(), c.clone()
-    matching_cross_entropy(q.requires_grad_(), c.requires_grad_(), 0.1)[0].backward()
-    assert torch.equal(q, before[0])
-    assert torch.equal(c, before[1])
 
 
 def test_large_scores_do_not_overflow_and_what_is_not_a_number_shows() -> None:

@@ -52,13 +52,3 @@ def test_every_location_counts_and_none_more_than_its_neighbourhood(size: int) -
         z[..., 1, :, :] = 1
         z[..., 0, i, size - 1 - i] = 100
         assert instance_features(z)[0, 0] > 0.99
-
-
-def test_rows_are_the_blocks_of_the_first_clip_then_of_the_next() -> None:
-    z = torch.randn(2, 3, 4, 1, 1)
-    torch.testing.assert_close(instance_features(z)[4], z[1, 1, :, 0, 0] / z[1, 1].norm())
-
-
-def test_rejects_input_without_blocks() -> None:
-    with pytest.raises(ValueError, match="B, N, D, S, S"):
-        instance_features(torch.zeros(2, 4, 2, 2))

@@ -83,8 +83,3 @@ def test_a_clip_is_the_mean_of_its_blocks() -> None:
 def test_every_clip_needs_another_of_its_video(videos: list[str]) -> None:
     with pytest.raises(ValueError, match="two clips or more of each"):
         CoConLoss(SETTINGS, "nce")(outputs("rgb", batch=6), videos)
-
-
-def test_rejects_a_temperature_of_zero() -> None:
-    with pytest.raises(ValueError, match="greater than 0"):
-        nce_loss(torch.ones(2, 1), torch.zeros(2), 0)

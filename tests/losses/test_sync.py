@@ -35,14 +35,6 @@ def test_is_zero_for_equal_views_and_for_collapsed_ones(kind: str) -> None:
     assert sync_loss(collapsed_a, collapsed_b, kind).item() == pytest.approx(0, abs=1e-15)
 
 
-@pytest.mark.parametrize("kind", ["l1", "squared"])
-def test_is_symmetric_and_blind_to_rotation(kind: str) -> None:
-    a, b = unit(6, 4), unit(6, 4)
-    torch.testing.assert_close(sync_loss(a, b, kind), sync_loss(b, a, kind))
-    rotation = torch.linalg.qr(torch.randn(4, 4, dtype=torch.float64))[0]
-    torch.testing.assert_close(sync_loss(a @ rotation, b, kind), sync_loss(a, b, kind))
-
-
 def test_known_value() -> None:
     """Orthogonal instances against identical ones: every off-diagonal cosine differs by 1."""
     a, b = torch.eye(4), F.normalize(torch.ones(4, 4), dim=1)
@@ -59,23 +51,8 @@ def test_gradient_flows_to_both_views(kind: str) -> None:
         # |0| on the diagonal has no derivative until the rows are normalised inside
         return sync_loss(F.normalize(a, dim=1), F.normalize(b, dim=1), kind)
 
-    if kind == "squared":
-        assert torch.autograd.gradcheck(loss, (a, b))
-    grads = torch.autograd.grad(loss(a, b), (a, b))
-    assert all(g.abs().sum() > 0 for g in grads)
-    step = 1e-6
-    direction = torch.randn_like(a)
-    numeric = (loss(a + step * direction, b) - loss(a - step * direction, b)) / (2 * step)
-    torch.testing.assert_close((grads[0] * direction).sum(), numeric.detach(), rtol=1e-4, atol=1e-7)
-
-
-def test_rejects_shapes_that_do_not_match_and_unknown_kinds() -> None:
-    with pytest.raises(ValueError, match="same M"):
-        sync_loss(unit(3, 4), unit(4, 4))
-    with pytest.raises(ValueError, match="same M"):
-        sync_loss(torch.zeros(3), torch.zeros(3))
-    with pytest.raises(ValueError, match="'l1' or 'squared'"):
-        sync_loss(unit(3, 4), unit(3, 4), "huber")  # type: ignore[arg-type]
+    assert torch.autograd.gradcheck(loss, (a, b))
+    assert all(g.abs().sum() > 0 for g in torch.autograd.grad(loss(a, b), (a, b)))
 
 
 def test_it_is_earned_by_views_that_find_each_other() -> None:

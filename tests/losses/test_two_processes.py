@@ -16,7 +16,6 @@ from torch import Tensor
 from cocon.config.schema import Loss
 from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss
-from cocon.machine.distributed import alone
 from cocon.registry.pretrainings import PRESETS
 from tests.counting import Collectives
 
@@ -43,8 +42,7 @@ def past() -> ClipQueue:
     generator = torch.Generator().manual_seed(1)
     queue = ClipQueue(VIEWS, 5, 7).double()
     h = {view: F.normalize(torch.randn(5, 5, generator=generator, dtype=torch.float64)) for view in VIEWS}
-    with alone():
-        queue.add(h, torch.arange(5))
+    queue.add(h, torch.arange(5))
     return queue
 
 
@@ -102,17 +100,10 @@ def test_mean_of_loss_and_gradients_is_that_of_the_whole_batch(
             torch.testing.assert_close(both.mean(0), value, msg=name)
         else:
             assert torch.equal(both, value.expand_as(both)), name
-    if preset != "cmc":
-        half = {view: x[:CLIPS] for view, x in data.items()}
-        alone_ = step(half, weights, VIDEOS[:CLIPS], preset, kind)
-        assert alone_["total"] != pytest.approx(results[0]["total"]), "candidates of the other process count"
-
-
-@pytest.mark.parametrize(("preset", "kind"), CASES)
-def test_all_rows_are_gathered_in_one_call_and_their_gradients_reduced_in_another(
-    by_rank: list[list[dict[str, Tensor]]], preset: str, kind: int
-) -> None:
-    for rank in by_rank:
-        found = rank[CASES.index((preset, kind))]
+    for found in results:  # one call for the rows of all views, another for their gradients
         calls = {name: int(count) for name, count in found.items() if name.startswith("calls of ")}
         assert calls == {"calls of _allgather_base_": 1, "calls of _reduce_scatter_base_": 1}
+    if preset != "cmc":
+        half = {view: x[:CLIPS] for view, x in data.items()}
+        alone = step(half, weights, VIDEOS[:CLIPS], preset, kind)
+        assert alone["total"] != pytest.approx(results[0]["total"]), "candidates of the other process count"

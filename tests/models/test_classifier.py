@@ -40,11 +40,6 @@ def test_trains_the_pretrained_network_itself() -> None:
     assert all(p.grad is not None for p in network.aggregator.parameters())
 
 
-def test_rejects_no_classes() -> None:
-    with pytest.raises(ValueError, match="at least one class"):
-        Classifier(ViewNetwork(2, TINY), classes=0, dropout=0.5)
-
-
 def test_head_of_the_encoder_classifies_its_normalised_mean() -> None:
     network = ViewNetwork(2, TINY)
     classifier = Classifier(network, classes=5, dropout=0.0, head="encoder").eval()

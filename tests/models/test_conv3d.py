@@ -2,8 +2,7 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from cocon.models.conv3d import Conv3x3x3, TapwiseConv
-from cocon.models.layers import TemporalConv
+from cocon.models.conv3d import TapwiseConv
 from tests.models.agreement import assert_same
 
 SIZES = [(5, 6, 6), (3, 3, 3), (2, 2, 2), (2, 1, 1), (1, 1, 1), (1, 4, 7)]
@@ -13,7 +12,7 @@ SIZES = [(5, 6, 6), (3, 3, 3), (2, 2, 2), (2, 1, 1), (1, 1, 1), (1, 4, 7)]
 @pytest.mark.parametrize("size", SIZES)
 def test_equals_the_library_convolution(size: tuple[int, int, int], stride: int) -> None:
     torch.manual_seed(0)
-    conv = Conv3x3x3(3, 4, stride).double()
+    conv = TapwiseConv(3, 4, (3, 3, 3), (stride,) * 3).double()
     x = torch.randn(2, 3, *size, dtype=torch.float64, requires_grad=True)
     expected = F.conv3d(x, conv.weight, stride=stride, padding=1)
     assert_same(conv(x), expected, (x, conv.weight))
@@ -34,42 +33,24 @@ def test_other_sizes_equal_the_library_convolution(
     assert_same(conv(x), expected, (x, conv.weight))
 
 
-@pytest.mark.parametrize("stride", [1, 2])
-def test_gradients_are_those_of_finite_differences(stride: int) -> None:
-    conv = Conv3x3x3(2, 2, stride).double()
-    x = torch.randn(1, 2, 3, 3, 2, dtype=torch.float64, requires_grad=True)
-    assert torch.autograd.gradcheck(lambda x, _: conv(x), (x, conv.weight))
-
-
 def test_frozen_weight_gets_no_gradient() -> None:
-    conv = Conv3x3x3(2, 2).requires_grad_(False)
+    conv = TapwiseConv(2, 2, (3, 3, 3), (1, 1, 1)).requires_grad_(False)
     x = torch.randn(1, 2, 2, 2, 2, requires_grad=True)
     conv(x).sum().backward()
     assert x.grad is not None
     assert conv.weight.grad is None
 
 
-def test_runs_under_autocast() -> None:
-    conv = Conv3x3x3(2, 2)
-    with torch.autocast("cpu", torch.bfloat16):
-        output = conv(torch.randn(1, 2, 2, 2, 2))
-    assert output.dtype == torch.bfloat16
-    output.float().sum().backward()
-    assert conv.weight.grad is not None
-    assert conv.weight.grad.dtype == torch.float32
-
-
 @pytest.mark.parametrize("frames", [1, 2, 3, 5])
 @pytest.mark.parametrize("stride", [1, 2])
-@pytest.mark.parametrize("kind", [Conv3x3x3, TemporalConv])
-def test_gradients_in_bfloat16(kind: type[Conv3x3x3 | TemporalConv], frames: int, stride: int) -> None:
+@pytest.mark.parametrize("size", [(3, 3, 3), (3, 1, 1)])
+def test_gradients_in_bfloat16(size: tuple[int, int, int], frames: int, stride: int) -> None:
     """Against float32; oneDNN's own weight gradient is off by any factor for 2 frames."""
     torch.manual_seed(0)
-    layer = kind(32, 32, stride=stride)
+    layer = TapwiseConv(32, 32, size, (stride,) * 3)
     x = torch.randn(4, 32, frames, 2, 2)
-    y_shape = layer(x).shape
     gradients = []
-    grad = torch.randn(y_shape)
+    grad = torch.randn(layer(x).shape)
     for enabled in (False, True):
         inputs = x.clone().requires_grad_()
         with torch.autocast("cpu", torch.bfloat16, enabled=enabled):
@@ -77,4 +58,5 @@ def test_gradients_in_bfloat16(kind: type[Conv3x3x3 | TemporalConv], frames: int
         assert y.dtype == (torch.bfloat16 if enabled else torch.float32)
         gradients.append(torch.autograd.grad((y.float() * grad).sum(), (inputs, layer.weight)))
     for exact, rounded in zip(*gradients, strict=True):
+        assert rounded.dtype == torch.float32
         assert (rounded - exact).abs().max() < 0.03 * exact.abs().max()

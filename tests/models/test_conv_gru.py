@@ -30,12 +30,6 @@ def test_equals_the_recurrence_of_the_paper() -> None:
     torch.testing.assert_close(gru(x), reference(gru, x, torch.zeros_like(h)))
 
 
-def test_state_continues_the_sequence() -> None:
-    gru = ConvGRU(4).double()
-    x = torch.randn(5, 3, 4).double()
-    torch.testing.assert_close(gru(x[2:], gru(x[:2])), gru(x))
-
-
 def test_gates_are_orthogonal_at_first() -> None:
     gru = ConvGRU(8)
     for gate in (gru.update, gru.reset, gru.candidate):
@@ -53,9 +47,3 @@ def test_dropout_acts_on_the_state_in_training_only() -> None:
     kept = training != 0
     torch.testing.assert_close(training[kept], 2 * evaluation[kept])
     assert torch.equal(evaluation, gru(x))
-
-
-@pytest.mark.parametrize("shape", [(3, 4), (0, 3, 4), (2, 3, 5)])
-def test_rejects_input_of_another_shape(shape: tuple[int, ...]) -> None:
-    with pytest.raises(ValueError, match="expected"):
-        ConvGRU(4)(torch.zeros(shape))

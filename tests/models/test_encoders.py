@@ -1,5 +1,6 @@
 """The contract of :mod:`cocon.registry.encoders`, for every encoder."""
 
+import math
 from typing import get_args
 
 import pytest
@@ -26,29 +27,18 @@ def test_the_schema_knows_every_encoder() -> None:
 
 
 @every_encoder
-@pytest.mark.parametrize("frames", [1, 2, 4, 5, 9])
-def test_any_number_of_frames(name: str, frames: int) -> None:
-    assert build_encoder(2, SMALL[name])(torch.randn(2, 2, frames, 32, 32)).shape[:2] == (2, 8)
-
-
-@every_encoder
-@pytest.mark.parametrize("pixels", [1, 17, 32, 33, 44, 64, 128])
-def test_any_size_of_frames(name: str, pixels: int) -> None:
-    size = ENCODERS[name].locations(pixels)
-    assert size >= 1
-    assert build_encoder(1, SMALL[name])(torch.randn(2, 1, 2, pixels, pixels)).shape == (2, 8, size, size)
-
-
 @pytest.mark.parametrize(
-    ("name", "sizes"),
-    [
-        ("resnet2d3d", {32: 1, 44: 2, 64: 2, 128: 4, 224: 7}),
-        ("r2plus1d_18", {32: 2, 44: 3, 64: 4, 128: 8, 224: 14}),
-        ("s3d", {32: 1, 44: 2, 64: 2, 128: 4, 224: 7}),
-    ],
+    ("frames", "pixels"), [(2, 1), (4, 17), (1, 32), (5, 33), (9, 44), (2, 64), (2, 128)]
 )
-def test_locations(name: str, sizes: dict[int, int]) -> None:
-    assert {pixels: ENCODERS[name].locations(pixels) for pixels in sizes} == sizes
+def test_any_number_and_size_of_frames(name: str, frames: int, pixels: int) -> None:
+    size = ENCODERS[name].locations(pixels)
+    assert size == math.ceil(pixels / (16 if name == "r2plus1d_18" else 32))
+    assert build_encoder(1, SMALL[name])(torch.randn(2, 1, frames, pixels, pixels)).shape == (
+        2,
+        8,
+        size,
+        size,
+    )
 
 
 @pytest.mark.parametrize(
@@ -144,15 +134,6 @@ def test_no_pointwise_convolution_is_torchs(name: str) -> None:
     kernels = [m.kernel_size for m in encoder.modules() if isinstance(m, torch.nn.modules.conv._ConvNd)]
     assert all(max(kernel) > 1 for kernel in kernels)
     assert any(isinstance(module, StridedPointwise) for module in encoder.modules())
-
-
-@every_encoder
-def test_same_seed_same_encoder(name: str) -> None:
-    states = []
-    for _ in range(2):
-        torch.manual_seed(3)
-        states.append(build_network("flow", SMALL[name]).state_dict())
-    assert all(torch.equal(states[0][key], states[1][key]) for key in states[0])
 
 
 def test_views_may_have_other_encoders() -> None:

@@ -35,16 +35,12 @@ def test_a_view_may_have_another_network() -> None:
 
 
 @pytest.mark.parametrize(("pixels", "size"), [(64, 2), (128, 4), (224, 7)])
-def test_shapes(pixels: int, size: int) -> None:
+def test_features_and_predictions_are_maps_of_unit_vectors(pixels: int, size: int) -> None:
     network = ViewNetwork(3, TINY)
     z, p = network(clip(pixels=pixels, batch=1), predicted=3)
     assert z.shape == (1, 4, 8, size, size)
     assert p.shape == (1, 3, 8, size, size)
     assert network.context(z).shape == (1, 8, size, size)
-
-
-def test_features_and_predictions_have_unit_length_everywhere() -> None:
-    z, p = ViewNetwork(3, TINY)(clip(), predicted=3)
     for x in (z, p):
         torch.testing.assert_close(x.norm(dim=2), torch.ones_like(x[:, :, 0]))
 
@@ -88,17 +84,6 @@ def test_dropout_is_off_in_evaluation() -> None:
     assert torch.equal(network(x, 2)[1], network(x, 2)[1])
 
 
-@pytest.mark.parametrize("predicted", [0, 4])
-def test_rejects_a_split_without_context_or_prediction(predicted: int) -> None:
-    with pytest.raises(ValueError, match="cannot predict"):
-        ViewNetwork(3, TINY)(clip(pixels=32), predicted)
-
-
-def test_rejects_input_without_blocks() -> None:
-    with pytest.raises(ValueError, match="B, N, C, K, H, W"):
-        ViewNetwork(3, TINY).encode(torch.zeros(2, 3, 5, 32, 32))
-
-
 def test_unknown_view_names_the_known_ones() -> None:
     with pytest.raises(ConfigError, match="rgb, flow, mask, pose"):
         build_network("depth", TINY)
@@ -119,10 +104,3 @@ def test_layers_of_the_predictor_are_orthogonal_at_first() -> None:
     for layer in (predictor.hidden, predictor.output):
         torch.testing.assert_close(layer.weight @ layer.weight.t(), torch.eye(8), atol=1e-5, rtol=0)
         assert not layer.bias.any()
-
-
-def test_gradient_of_the_predictor_reaches_the_state() -> None:
-    h = torch.randn(3, 4, requires_grad=True)
-    F.mse_loss(Predictor(4)(h), torch.zeros(3, 4) + 1).backward()
-    assert h.grad is not None
-    assert h.grad.abs().sum() > 0

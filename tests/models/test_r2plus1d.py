@@ -14,10 +14,7 @@ PUBLISHED, CLASSIFIER = 31_505_325, 400 * (512 + 1)
 def test_parameters_as_published_but_for_the_channels_of_the_view(channels: int) -> None:
     added = (channels - 3) * 49 * 45
     assert parameters(R2plus1d18(channels, width=64, features=512)) == PUBLISHED - CLASSIFIER + added
-
-
-def test_parameters_with_256_features() -> None:
-    assert parameters(R2plus1d18(3, width=64, features=256)) == 14_955_193
+    assert parameters(R2plus1d18(channels, width=64, features=256)) == 14_955_193 + added
 
 
 def test_hidden_channels_keep_the_weights_of_a_3d_convolution() -> None:

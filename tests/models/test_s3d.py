@@ -14,10 +14,7 @@ PUBLISHED, CLASSIFIER = 8_320_048, 400 * (1024 + 1)
 def test_parameters_as_published_but_for_the_channels_of_the_view(channels: int) -> None:
     added = (channels - 3) * 49 * 64
     assert parameters(S3d(channels, width=64, features=1024)) == PUBLISHED - CLASSIFIER + added
-
-
-def test_parameters_with_256_features() -> None:
-    assert parameters(S3d(3, width=64, features=256)) == 6_588_320
+    assert parameters(S3d(channels, width=64, features=256)) == 6_588_320 + added
 
 
 @pytest.mark.parametrize(
@@ -35,11 +32,6 @@ def test_every_number_of_features(features: int) -> None:
     direct, _, a, _, b, pooled = last_channels(64, features)
     assert direct + a + b + pooled == features
     assert min(direct, a, b, pooled) >= 1
-
-
-def test_too_few_features() -> None:
-    with pytest.raises(ValueError, match="at least 4 features"):
-        S3d(3, width=64, features=3)
 
 
 def test_width_scales_all_channels() -> None:
