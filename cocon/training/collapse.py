@@ -55,9 +55,8 @@ def likeness(networks: Mapping[str, ViewNetwork], clips: ClipDataset, batch_size
     videos = scattered(clips.video_ids, "alike")[:_VIDEOS]
     places = {video: place * clips.per_video for place, video in enumerate(clips.video_ids)}
     numbers = [places[video] for video in videos]
-    device = next(next(iter(networks.values())).parameters()).device
     row: Row = {}
-    for view, (_, h_ND) in encoded(networks, clips, batch_size, device, amp, numbers).items():
+    for view, (_, h_ND) in encoded(networks, clips, batch_size, amp, numbers).items():
         count, unit_ND = len(videos), F.normalize(h_ND.double(), dim=1)
         pairs = count * (count - 1)
         row[f"alike/{view}"] = (unit_ND.sum(0).square().sum().item() - count) / pairs if pairs else 0.0

@@ -5,7 +5,7 @@ import ctypes
 import os
 import re
 import sys
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
@@ -24,27 +24,6 @@ class LostContactError(CoConError):
     """Another process of the run does not respond, so this one cannot continue."""
 
     exit_code = LOST
-
-
-class Vote:
-    """The result of an all-reduce over boolean flags, possibly still on its way.
-
-    Args:
-        answers: the values, or a pending transfer of them.
-    """
-
-    def __init__(self, answers: Sequence[bool] | PendingCopy) -> None:
-        self._answers = answers
-
-    @property
-    def known(self) -> bool:
-        """Whether :meth:`read` returns without waiting."""
-        return not isinstance(self._answers, PendingCopy)
-
-    def read(self) -> list[bool]:
-        """Wait for the answers and return them."""
-        answers = self._answers.read() if isinstance(self._answers, PendingCopy) else self._answers
-        return [bool(answer) for answer in answers]
 
 
 @dataclass(frozen=True)
@@ -66,19 +45,13 @@ class World:
         """Whether this is the process that writes files and prints."""
         return self.rank == 0
 
-    def vote(self, *flags: bool) -> Vote:
-        """Find for each flag whether any process sets it; all processes get the same answer."""
+    def vote(self, *flags: bool) -> PendingCopy:
+        """For each flag 1 if any process sets it, else 0; alone, reading it waits for nothing."""
         if self.size == 1:
-            return Vote(flags)
+            return PendingCopy(torch.tensor(flags))
         votes = torch.stack([torch.full((), float(flag), device=self.device) for flag in flags])
         distributed.all_reduce(votes, distributed.ReduceOp.MAX)
-        return Vote(PendingCopy(votes))
-
-    def sum_(self, values: Tensor) -> Tensor:
-        """Sum a tensor over all processes, in place."""
-        if self.size > 1:
-            distributed.all_reduce(values)
-        return values
+        return PendingCopy(votes)
 
     def share(self, tensors: Iterable[Tensor]) -> None:
         """Give all processes the values that the leading one has, in place."""
@@ -86,12 +59,11 @@ class World:
             for tensor in tensors:
                 distributed.broadcast(tensor, 0)
 
-    def mean(self, values: dict[str, float]) -> dict[str, float]:
-        """The mean of each value over all processes, which must have the same keys."""
-        if self.size == 1:
-            return values
-        total = self.sum_(torch.tensor(list(values.values()), dtype=torch.float64, device=self.device))
-        return dict(zip(values, (total / self.size).tolist(), strict=True))
+    def mean(self, values: Tensor) -> Tensor:
+        """The mean of a tensor over all processes; the tensor is overwritten."""
+        if self.size > 1:
+            distributed.all_reduce(values)
+        return values / self.size
 
     def gather(self, value: Any) -> list[Any]:
         """The value of every process, by rank; anything that can be pickled."""

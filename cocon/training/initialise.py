@@ -7,7 +7,7 @@ import torch
 from cocon.config.schema import Clip, Network, Section
 from cocon.models.network import ViewNetwork, build_network
 from cocon.models.published import load_published
-from cocon.training.checkpoint import save_encoder
+from cocon.training.network_file import save_encoder
 from cocon.training.seeds import derived_seed
 
 

@@ -18,20 +18,10 @@ class TrainingInterruptedError(CoConError):
     exit_code = 75  # EX_TEMPFAIL of sysexits.h: try again
 
 
-class StopRequest:
-    """Whether a signal requests a stop, and which one."""
-
-    def __init__(self) -> None:
-        self.signal: signal.Signals | None = None
-
-    def __bool__(self) -> bool:
-        return self.signal is not None
-
-
 @contextlib.contextmanager
-def stop_requests() -> Iterator[StopRequest]:
-    """Record the first signal instead of exiting; a second one has its usual effect."""
-    request = StopRequest()
+def stop_requests() -> Iterator[list[signal.Signals]]:
+    """Put the first signal into a list instead of exiting; a second one has its usual effect."""
+    received: list[signal.Signals] = []
     previous: dict[signal.Signals, Any] = {}
 
     def restore() -> None:
@@ -39,12 +29,12 @@ def stop_requests() -> Iterator[StopRequest]:
             signal.signal(number, handler)
 
     def note(number: int, frame: FrameType | None) -> None:
-        request.signal = signal.Signals(number)
+        received.append(signal.Signals(number))
         restore()
 
     for number in SIGNALS:
         previous[number] = signal.signal(number, note)
     try:
-        yield request
+        yield received
     finally:
         restore()

@@ -1,4 +1,4 @@
-"""The output of a running training: averages, times, a progress bar or plain lines, rows of a log file."""
+"""The output of a running training: times, a progress bar or plain lines, rows of a log file."""
 
 import json
 import logging
@@ -6,7 +6,6 @@ import resource
 import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from time import perf_counter
 from typing import Any, TypeVar
 
 import torch
@@ -21,41 +20,6 @@ ItemT = TypeVar("ItemT")
 #: names of the figure that selects the best epoch, by view and as their mean
 GROUP_KNN = "group_knn"
 _RSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
-
-
-class Averages:
-    """Running means of named values over the steps of an epoch."""
-
-    def __init__(self, sums: dict[str, float] | None = None, count: int = 0) -> None:
-        self.sums = dict(sums or {})
-        self.count = count
-
-    def add(self, values: dict[str, float]) -> None:
-        """Add the values of one step; every step must have the same names."""
-        for name, value in values.items():
-            self.sums[name] = self.sums.get(name, 0.0) + value
-        self.count += 1
-
-    def means(self) -> dict[str, float]:
-        """The mean of every value."""
-        return {name: total / self.count for name, total in self.sums.items()}
-
-
-class Stopwatch:
-    """A stopwatch: each :meth:`lap` returns the time since the last one."""
-
-    def __init__(self) -> None:
-        self._last = perf_counter()
-
-    def start(self) -> None:
-        """Restart, discarding the elapsed time."""
-        self._last = perf_counter()
-
-    def lap(self) -> float:
-        """Seconds since the last lap."""
-        now = perf_counter()
-        seconds, self._last = now - self._last, now
-        return seconds
 
 
 def timing_row(seconds: dict[str, float], clips: int, device: torch.device) -> Row:

@@ -1,6 +1,6 @@
 """Loggers for training curves: ``log.jsonl`` and TensorBoard; W&B and MLflow on request.
 
-How to add one: a subclass of :class:`Logger`, a line in :data:`LOGGERS`, its name in the key ``loggers``.
+How to add one: a function like :func:`_wandb`, a line in :data:`LOGGERS`, its name in the key ``loggers``.
 """
 
 import importlib
@@ -8,8 +8,8 @@ import logging
 import shutil
 import socket
 import time
-from abc import ABC, abstractmethod
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -21,6 +21,8 @@ from cocon.training.log import Row, write_log
 log = logging.getLogger(__name__)
 _PROJECT = "cocon"
 _FORMAT = "brain.Event:2"  # the first record of every file of TensorBoard
+#: a logger: takes a point of each of some curves, and their step
+Send = Callable[[dict[str, float], int], object]
 
 
 @dataclass(frozen=True)
@@ -42,161 +44,74 @@ class Run:
     rows: Path
     settings: Mapping[str, Any]
 
-    @property
-    def curves(self) -> Path:
-        """Folder for TensorBoard: ``tensorboard/<name>`` next to the file."""
-        return self.file.parent / "tensorboard" / self.file.name.removesuffix("log.jsonl").rstrip(".")
 
+def _tensorboard(run: Run, first_step: int, stack: ExitStack) -> Send:
+    """TensorBoard, in ``tensorboard/<name>`` next to the log.
 
-class Logger(ABC):
-    """The interface of loggers, which take rows of numbers.
-
-    Args:
-        run: what is logged.
+    A new file voids later steps of earlier files; a run that starts over removes them. The records are
+    written synchronously, not by the thread of ``SummaryWriter``, which prints a traceback of its own on a
+    full disk.
     """
+    from tensorboard.compat.proto.event_pb2 import Event, SessionLog
+    from tensorboard.compat.proto.summary_pb2 import Summary
+    from tensorboard.summary.writer.record_writer import RecordWriter
 
-    def __init__(self, run: Run) -> None:
-        self.run = run
+    folder = run.file.parent / "tensorboard" / run.file.name.removesuffix("log.jsonl").rstrip(".")
+    if first_step == 0:
+        shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True, exist_ok=True)
+    now = time.time_ns()  # TensorBoard reads the files in the order of their names
+    name = f"events.out.tfevents.{now // 10**9}.{now % 10**9:09}.{socket.gethostname()}"
+    records = RecordWriter(stack.enter_context((folder / name).open("xb")))
 
-    def begin(self, rows: list[Row], step: int) -> None:  # noqa: B027 (most need nothing)
-        """The run starts, or resumes after ``step`` steps with these rows of past epochs."""
+    def write(**content: Any) -> None:
+        records.write(Event(wall_time=time.time(), **content).SerializeToString())
 
-    def step(self, row: Row) -> None:  # noqa: B027
-        """Some steps of the optimiser (about one a second): ``step``, loss, terms, times."""
-
-    @abstractmethod
-    def epoch(self, row: Row) -> None:
-        """A finished epoch: ``epoch``, ``step``, means and times."""
-
-    def close(self) -> None:  # noqa: B027
-        """The run ends or stops."""
-
-
-class JsonLines(Logger):
-    """One JSON object per epoch, in a file that is complete after every epoch; the caller moves it into
-    place."""
-
-    def begin(self, rows: list[Row], step: int) -> None:
-        """Keep the rows of past epochs."""
-        self._rows = list(rows)
-
-    def epoch(self, row: Row) -> None:
-        """Rewrite the file with one more line."""
-        self._rows.append(row)
-        write_log(self.run.rows, self._rows)
-
-
-class TensorBoard(Logger):
-    """TensorBoard curves over optimiser steps; those of single steps are named ``step/...``.
-
-    The records are written synchronously, not by the thread of ``SummaryWriter``, which prints a traceback of
-    its own on a full disk.
-    """
-
-    def begin(self, rows: list[Row], step: int) -> None:
-        """Open a new file, which voids later steps of earlier files; a run that starts over removes them."""
-        from tensorboard.compat.proto.event_pb2 import SessionLog
-        from tensorboard.summary.writer.record_writer import RecordWriter
-
-        folder = self.run.curves
-        if step == 0:
-            shutil.rmtree(folder, ignore_errors=True)
-        folder.mkdir(parents=True, exist_ok=True)
-        now = time.time_ns()  # TensorBoard reads the files in the order of their names
-        name = f"events.out.tfevents.{now // 10**9}.{now % 10**9:09}.{socket.gethostname()}"
-        self._file = RecordWriter((folder / name).open("xb"))
-        self._write(file_version=_FORMAT)
-        if step:
-            self._write(step=step + 1, session_log=SessionLog(status=SessionLog.START))
-
-    def step(self, row: Row) -> None:
-        """Add points."""
-        self._points(_prefixed(row), row["step"])
-
-    def epoch(self, row: Row) -> None:
-        """Add points."""
-        self._points(_values(row), row["step"])
-
-    def close(self) -> None:
-        """Close the file."""
-        self._file.close()
-
-    def _points(self, values: Mapping[str, float], step: int) -> None:
-        from tensorboard.compat.proto.summary_pb2 import Summary
-
+    def send(values: dict[str, float], step: int) -> None:
         points = [Summary.Value(tag=tag, simple_value=value) for tag, value in values.items()]
-        self._write(step=step, summary=Summary(value=points))
-        self._file.flush()
+        write(step=step, summary=Summary(value=points))
+        records.flush()
 
-    def _write(self, **content: Any) -> None:
-        from tensorboard.compat.proto.event_pb2 import Event
+    write(file_version=_FORMAT)
+    if first_step:
+        write(step=first_step + 1, session_log=SessionLog(status=SessionLog.START))
+    return send
 
-        self._file.write(Event(wall_time=time.time(), **content).SerializeToString())
 
-
-class WandB(Logger):
+def _wandb(run: Run, first_step: int, stack: ExitStack) -> Send:
     """Weights & Biases (https://docs.wandb.ai); its environment variables apply."""
-
-    def begin(self, rows: list[Row], step: int) -> None:
-        """Start the run, or resume the one of the same key."""
-        self._run = _optional("wandb").init(
-            project=_PROJECT,
-            name=self.run.name,
-            id=self.run.key,
-            resume="allow",
-            config=dict(self.run.settings),
-            dir=str(self.run.file.parent),
-        )
-
-    def step(self, row: Row) -> None:
-        """Send points."""
-        self._run.log(_prefixed(row), step=row["step"])
-
-    def epoch(self, row: Row) -> None:
-        """Send points."""
-        self._run.log(_values(row), step=row["step"])
-
-    def close(self) -> None:
-        """Finish sending."""
-        self._run.finish()
+    session = _optional("wandb").init(
+        project=_PROJECT,
+        name=run.name,
+        id=run.key,
+        resume="allow",
+        config=dict(run.settings),
+        dir=str(run.file.parent),
+    )
+    stack.callback(session.finish)
+    return lambda values, step: session.log(values, step=step)
 
 
-class MLflow(Logger):
+def _mlflow(run: Run, first_step: int, stack: ExitStack) -> Send:
     """MLflow (https://mlflow.org), epochs only; the server is set by ``MLFLOW_TRACKING_URI``."""
-
-    def begin(self, rows: list[Row], step: int) -> None:
-        """Start the run, or resume the one of the same key."""
-        self._mlflow = _optional("mlflow")
-        self._mlflow.set_experiment(_PROJECT)
-        past = self._mlflow.search_runs(
-            filter_string=f"tags.cocon_key = '{self.run.key}'", output_format="list", max_results=1
-        )
-        if past:
-            self._mlflow.start_run(run_id=past[0].info.run_id)
-        else:
-            self._mlflow.start_run(run_name=self.run.name, tags={"cocon_key": self.run.key})
-            self._mlflow.log_dict(dict(self.run.settings), "settings.json")
-
-    def epoch(self, row: Row) -> None:
-        """Send points."""
-        self._mlflow.log_metrics(_values(row), step=row["step"])
-
-    def close(self) -> None:
-        """End the run."""
-        self._mlflow.end_run()
+    mlflow = _optional("mlflow")
+    mlflow.set_experiment(_PROJECT)
+    same_key = f"tags.cocon_key = '{run.key}'"
+    if past := mlflow.search_runs(filter_string=same_key, output_format="list", max_results=1):
+        mlflow.start_run(run_id=past[0].info.run_id)
+    else:
+        mlflow.start_run(run_name=run.name, tags={"cocon_key": run.key})
+        mlflow.log_dict(dict(run.settings), "settings.json")
+    stack.callback(mlflow.end_run)
+    return lambda values, step: mlflow.log_metrics(values, step=step) if "epoch" in values else None
 
 
-LOGGERS: dict[str, type[Logger]] = {
-    "jsonl": JsonLines,
-    "tensorboard": TensorBoard,
-    "wandb": WandB,
-    "mlflow": MLflow,
-}
-ALWAYS = ("jsonl", "tensorboard")
+LOGGERS = {"tensorboard": _tensorboard, "wandb": _wandb, "mlflow": _mlflow}
+"""Each starts a run, or resumes the one of the same key after so many steps, and lets the stack close it."""
 
 
 class Loggers:
-    """Forwards everything to the default loggers and to those requested.
+    """Writes the rows of a run to its file, and sends them to TensorBoard and to the loggers requested.
 
     Without the package tensorboard its curves are left out, with a message.
 
@@ -208,33 +123,34 @@ class Loggers:
         ConfigError: when the package of a logger is not installed.
     """
 
-    def __init__(self, run: Run | None, names: Iterable[str] = ()) -> None:
+    def __init__(self, run: Run | None, names: Sequence[str] = ()) -> None:
         for name in names:
             _optional(name)  # now, not after hours
-        self._all = []
-        if run is not None:
-            always = [name for name in ALWAYS if name != "tensorboard" or _has_tensorboard()]
-            self._all = [LOGGERS[name](run) for name in (*always, *names)]
+        self._run = run
+        self._names = ["tensorboard", *names] if run and _has_tensorboard() else names
+        self._open: list[Send] = []
 
-    def begin(self, rows: list[Row], step: int) -> None:
-        """See :meth:`Logger.begin`."""
-        for logger in self._all:
-            logger.begin(rows, step)
+    @contextmanager
+    def opened(self, step: int) -> Iterator[None]:
+        """The context of a run that starts, or resumes after so many steps."""
+        with ExitStack() as stack:
+            if self._run:
+                self._open = [LOGGERS[name](self._run, step, stack) for name in self._names]
+            yield
 
     def step(self, row: Row) -> None:
-        """See :meth:`Logger.step`."""
-        for logger in self._all:
-            logger.step(row)
+        """Log a step of the optimiser (about one a second); its curves are named ``step/...``."""
+        self._send(row, "step/")
 
-    def epoch(self, row: Row) -> None:
-        """See :meth:`Logger.epoch`."""
-        for logger in self._all:
-            logger.epoch(row)
+    def epoch(self, rows: list[Row]) -> None:
+        """Log the last of the epochs so far; the file is complete after each."""
+        if self._run:
+            write_log(self._run.rows, rows)
+        self._send(rows[-1], "")
 
-    def close(self) -> None:
-        """See :meth:`Logger.close`."""
-        for logger in self._all:
-            logger.close()
+    def _send(self, row: Row, prefix: str) -> None:
+        for send in self._open:
+            send({prefix + name: value for name, value in row.items() if name != "step"}, row["step"])
 
 
 def _has_tensorboard() -> bool:
@@ -256,11 +172,3 @@ def _optional(package: str) -> Any:
     except ImportError as error:
         install = f"{how_to_install(package)}, or take it out of the key loggers"
         raise ConfigError(*failed_import(f"the logger '{package}'", package, error, install)) from error
-
-
-def _values(row: Row) -> dict[str, float]:
-    return {name: value for name, value in row.items() if name != "step"}
-
-
-def _prefixed(row: Row) -> dict[str, float]:
-    return {f"step/{name}": value for name, value in _values(row).items()}

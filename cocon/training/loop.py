@@ -4,28 +4,32 @@ A subclass defines the loss of a batch (:meth:`Loop.loss_of`) and what is measur
 (:meth:`Loop.evaluate`).
 """
 
-from collections.abc import Iterable, Iterator
+import math
+from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from itertools import islice
 from pathlib import Path
+from signal import Signals
 from time import perf_counter
 from typing import Any, Literal, NoReturn
 
+import torch
 from torch import nn
 from torch.utils.data import Dataset
 
 from cocon.config.schema import Training
-from cocon.data.clips import Key
 from cocon.data.loader import EpochBatches, Loader, steps_per_epoch, workers_watched
 from cocon.errors import CheckpointError
 from cocon.files.checked import reading
-from cocon.training.devices import Vote, World
-from cocon.training.interrupt import StopRequest, TrainingInterruptedError, stop_requests
-from cocon.training.log import Averages, Reporter, Row, Stopwatch, timing_row
+from cocon.machine.host_to_device import PendingCopy
+from cocon.training.devices import World
+from cocon.training.interrupt import TrainingInterruptedError, stop_requests
+from cocon.training.log import Reporter, Row, timing_row
 from cocon.training.loggers import Loggers
 from cocon.training.schedule import Schedule
-from cocon.training.state import BestEpoch, RunState
-from cocon.training.step import BatchT, Optimisation, StepValues, check_validation
+from cocon.training.state import RunState
+from cocon.training.step import BatchT, Optimisation, StepValues, TrainingDivergedError
 from cocon.training.switches import Switches
 
 _LOG_SECONDS = 1.0  # between two rows about single steps
@@ -103,20 +107,21 @@ class Loop(Optimisation[BatchT]):
         )
         self.epochs, self.batch_size = schedule.epochs, batch_size
         self.state, self.reporter, self.loggers = context.state, context.reporter, context.loggers
-        self.best = BestEpoch(self.state, keep_best or "first", keep=keep_best is not None and world.leads)
+        self.keep_best, self.best_figure = keep_best, math.inf
+        self._unwritten_best: dict[str, Any] | None = None
         self.order = EpochBatches(
             videos, batch_size, seed=self.seed, rank=world.rank, size=world.size, per_video=per_video
         )
         self.workers = min(workers, steps * accumulate)
-        self.loader = self.load(clips, self.order, self.workers)
+        self.loader = Loader(clips, self.order, workers=self.workers, pin=self.switches.pinned)
 
-        self.averages = Averages()
+        self.sums: dict[str, float] = defaultdict(float)  # over the steps of this epoch
         self.seconds = {"data": 0.0, "compute": 0.0}
         self.rows: list[Row] = []
         self._logged_at = self._saved_at = perf_counter()
         self._unread: tuple[StepValues, Row, Row] | None = None
 
-    def measure_start(self) -> Row:
+    def probe(self) -> Row:
         """Measurements before the first step; if not empty, they become a row of epoch 0."""
         return {}
 
@@ -128,12 +133,6 @@ class Loop(Optimisation[BatchT]):
         """The figure to minimise for the best epoch; None: not measured after this one."""
         return row.get("validation/loss")
 
-    def load(
-        self, clips: Dataset[BatchT], batches: Iterable[list[Key]], workers: int, *, once: bool = False
-    ) -> Loader[BatchT]:
-        """A loader of the given batches of keys."""
-        return Loader(clips, batches, workers=workers, pin=self.switches.pinned, once=once)
-
     # ---------------------------------------------------------------------------------- the loop
 
     def fit(self, resume: Path | None = None) -> list[Row]:
@@ -144,7 +143,7 @@ class Loop(Optimisation[BatchT]):
 
         Returns:
             One row per epoch: means over its steps, learning rate, times, and the result of :meth:`evaluate`.
-            A row of epoch 0 comes first if :meth:`measure_start` returns values.
+            A row of epoch 0 comes first if :meth:`probe` returns values.
 
         Raises:
             TrainingInterruptedError: after a signal, with the state saved.
@@ -157,47 +156,44 @@ class Loop(Optimisation[BatchT]):
         if self.workers:
             self.reporter.say(f"{self.workers} processes load data")
         self._restore(resume)
-        self.loggers.begin(self.rows, self._global_step())
-        self._saved_at = perf_counter()
-        try:
-            with workers_watched(), stop_requests() as stop:
-                self._begin()
-                while self.epoch < self.epochs:
-                    self._train_epoch(stop)
-                    self._end_epoch()
-                    if self._due_after_epoch():
-                        self._save()
-        finally:
-            self.loggers.close()
+        with self.loggers.opened(self._global_step()), workers_watched(), stop_requests() as stop:
+            self._saved_at = perf_counter()
+            # A resumed run has the row of epoch 0 already, or can no longer measure it.
+            if self._global_step() == 0 and (measured := self.probe()):
+                self._report_epoch({"epoch": 0, "step": 0, **measured})
+            while self.epoch < self.epochs:
+                self._train_epoch(stop)
+                self._end_epoch()
+                if self._due_after_epoch():
+                    self._save()
         return self.rows
 
-    def _train_epoch(self, stop: StopRequest) -> None:
+    def _train_epoch(self, stop: list[Signals]) -> None:
         self.model.train()
         self.order.epoch, self.order.first = self.epoch, self.step * self.accumulate
-        watch, vote = Stopwatch(), Vote([False, False])
-        windows = self._windows()
-        for window in self.reporter.steps(windows, self.epoch, self.epochs, self.step, self.steps):
-            data = watch.lap()
+        began, vote = perf_counter(), PendingCopy(torch.zeros(2))
+        for window in self.reporter.steps(self._windows(), self.epoch, self.epochs, self.step, self.steps):
+            loaded = perf_counter()
             values = self.train_step(window)
             self.step += 1
             rate = self.optimiser.param_groups[0]["lr"]
             self._read_step()  # the previous one, while a GPU computes this one
-            compute = watch.lap()
+            data, compute = loaded - began, perf_counter() - loaded
             self.seconds["data"] += data
             self.seconds["compute"] += compute
             times = {"learning_rate": rate, "data_seconds": data, "compute_seconds": compute}
             self._unread = values, {"step": self._global_step()}, times
             asked = self.world.vote(bool(stop), self._due_within_epoch())
-            if not asked.known:
+            if self.world.size > 1:  # the answers of the others are read a step later
                 asked, vote = vote, asked
             self._act(asked, stop)
-            watch.start()
+            began = perf_counter()
         began = perf_counter()
         self._read_step()
         self.seconds["compute"] += perf_counter() - began
         self._act(vote, stop)
 
-    def _act(self, vote: Vote, stop: StopRequest) -> None:
+    def _act(self, vote: PendingCopy, stop: list[Signals]) -> None:
         """Stop or write a checkpoint; all processes do the same."""
         stops, saves = vote.read()
         if stops:
@@ -210,7 +206,8 @@ class Loop(Optimisation[BatchT]):
         if self._unread is not None:
             (values, place, times), self._unread = self._unread, None
             means = values.read()
-            self.averages.add(means)
+            for name, value in means.items():
+                self.sums[name] += value
             self.reporter.step(means["loss"])
             if perf_counter() - self._logged_at > _LOG_SECONDS:
                 self._logged_at = perf_counter()
@@ -223,28 +220,29 @@ class Loop(Optimisation[BatchT]):
 
     # ------------------------------------------------------------------------ around the loop
 
-    def _begin(self) -> None:
-        """Write the row of epoch 0; a resumed run has it already or can no longer measure it."""
-        if self._global_step() == 0 and (measured := self.measure_start()):
-            self._report_epoch({"epoch": 0, "step": 0, **measured})
-
     def _report_epoch(self, row: Row) -> None:
         self.rows.append(row)
-        self.loggers.epoch(row)
+        self.loggers.epoch(self.rows)
         self.reporter.epoch(row, self.epochs)
 
     def _end_epoch(self) -> None:
         row: Row = {"epoch": self.epoch + 1, "step": (self.epoch + 1) * self.steps}
-        row |= self.averages.means()
+        row |= {name: total / self.step for name, total in self.sums.items()}
         row["learning_rate"] = self.optimiser.param_groups[0]["lr"]
-        timing = timing_row(
-            self.seconds, self.order.steps * self.batch_size * self.world.size, self.world.device
-        )
+        clips = self.order.steps * self.batch_size * self.world.size
+        timing = timing_row(self.seconds, clips, self.world.device)
         row |= timing | self.evaluate()
         if "validation/loss" in row:
-            check_validation(row, self.section)
+            if not math.isfinite(row["validation/loss"]):
+                raise TrainingDivergedError(
+                    f"the validation loss is not finite after epoch {row['epoch']}, although the training "
+                    f"loss is {row['loss']:.4g}",
+                    f"lower the learning_rate of {self.section}, turn amp off, or look at the videos "
+                    "held out",
+                )
             self.schedule.observe(row["validation/loss"])
-        self.best.note(self.figure(row), self.module, self.epoch + 1)
+        if (figure := self.figure(row)) is not None:
+            self._note_if_best(figure)
         self._report_epoch(row)
         if timing["data_share"] > _STARVED:
             self.reporter.warn(
@@ -252,20 +250,30 @@ class Loop(Optimisation[BatchT]):
                 f"{self.section}.workers or cache_megabytes help, if there are cores and memory for them"
             )
         self.epoch, self.step = self.epoch + 1, 0
-        self.averages = Averages()
+        self.sums.clear()
         self.seconds = {"data": 0.0, "compute": 0.0}
+
+    def _note_if_best(self, figure: float) -> None:
+        """Copy the weights; they are written with the next checkpoint, so the files on disk always match."""
+        if figure < self.best_figure or (self.keep_best == "last" and figure == self.best_figure):
+            self.best_figure = figure
+            if self.keep_best and self.world.leads:
+                weights = {name: x.detach().cpu().clone() for name, x in self.module.state_dict().items()}
+                self._unwritten_best = {"module": weights, "epoch": self.epoch + 1}
 
     def load_best(self) -> int:
         """Load the best weights into the module; returns their epoch."""
-        return self.best.load(self.module)
+        best = self.state.load_best()
+        self.module.load_state_dict(best["module"])
+        return int(best["epoch"])
 
     def _global_step(self) -> int:
         return self.epoch * self.steps + self.step
 
-    def _interrupt(self, stop: StopRequest) -> NoReturn:
+    def _interrupt(self, stop: list[Signals]) -> NoReturn:
         self._save()
         self.world.wait()
-        name = stop.signal.name if stop.signal else "a signal to another process"
+        name = stop[0].name if stop else "a signal to another process"
         raise TrainingInterruptedError(
             f"stopped by {name} in epoch {self.epoch + 1} after step {self.step} of {self.steps}; "
             "the state is saved",
@@ -288,8 +296,10 @@ class Loop(Optimisation[BatchT]):
         """Write a checkpoint, in the leading process."""
         self._read_step()  # so that only finite values are written
         self._saved_at = perf_counter()
+        if self._unwritten_best:  # first: a checkpoint refers to this best state
+            self.state.save_best(self._unwritten_best)
+            self._unwritten_best = None
         if self.world.leads:
-            self.best.write()  # first: a checkpoint refers to this best state
             self.state.save(self._content(), self._global_step())
 
     def _content(self) -> dict[str, Any]:
@@ -301,10 +311,10 @@ class Loop(Optimisation[BatchT]):
             "schedule": self.schedule.state_dict(),
             "epoch": self.epoch,
             "step": self.step,
-            "sums": self.averages.sums,
+            "sums": dict(self.sums),
             "seconds": self.seconds,
             "rows": self.rows,
-            "best": self.best.figure,
+            "best": self.best_figure,
         }
 
     def _newest(self) -> Path | None:
@@ -336,9 +346,9 @@ class Loop(Optimisation[BatchT]):
             self.scaler.load_state_dict(stored["scaler"])
             self.schedule.load_state_dict(stored["schedule"])
             self.epoch, self.step = stored["epoch"], stored["step"]
-            self.averages = Averages(stored["sums"], self.step)
+            self.sums.update(stored["sums"])
             self.seconds, self.rows = self.seconds | stored["seconds"], stored["rows"]
-            self.best.figure = stored["best"]
+            self.best_figure = stored["best"]
             theirs = Switches(**stored.get("switches", asdict(self.switches)))
         self.reporter.say(f"resuming after epoch {self.epoch}, step {self.step}, from {path}")
         if theirs != self.switches:

@@ -1,11 +1,12 @@
 """Reads and writes networks: safetensors files with metadata on content and training.
 
-A file records its kind: an encoder (:mod:`cocon.training.checkpoint`) or a classifier
-(:mod:`cocon.evaluation.classifier_file`), the normalisation of its view, and a checksum of its content.
+A file records its kind: an encoder, one file per view, or a classifier
+(:mod:`cocon.evaluation.classifier_file`); the normalisation of its view; and a checksum of its content.
 """
 
 import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -15,15 +16,22 @@ from safetensors import safe_open
 from safetensors.torch import save
 from torch import Tensor, nn
 
-from cocon.config.schema import Network
+from cocon.config.schema import Clip, Network
 from cocon.errors import CheckpointError
 from cocon.files import atomic_path
 from cocon.files.checked import CHECKSUM, checksum, in_short, parse_object, reading
 from cocon.models.encoder import encoder_class
+from cocon.models.network import ViewNetwork, build_network
 from cocon.registry.views import VIEWS
 
 AGAIN = "give a file that CoCon wrote; if this is one, delete it and run the command that wrote it again"
 """What to do about a file that cannot be used."""
+#: how the epoch of an encoder was chosen, by pretraining.best_by; recorded in files and model cards
+CHOSEN_BY = {
+    "validation_loss": "the loss on training videos held out",
+    "probe": "k-NN on labelled training videos",
+}
+_ENCODER = "encoder"
 _METADATA = "cocon"
 _FORMAT = 1
 _SHOWN = 5
@@ -36,6 +44,90 @@ _UNRECORDED = {
 }
 SectionT = TypeVar("SectionT", bound=BaseModel)
 ModuleT = TypeVar("ModuleT", bound=nn.Module)
+
+
+@dataclass(frozen=True)
+class EncoderInfo:
+    """The metadata of a checkpoint.
+
+    Attributes:
+        view: the view that the network sees.
+        network: its architecture.
+        clip: the clips that it was trained on.
+        pretraining: ``random``, ``stage1`` or the name of a preset.
+        extra: other stored values (seed, epochs, ...).
+    """
+
+    view: str
+    network: Network
+    clip: Clip
+    pretraining: str
+    extra: dict[str, Any] = field(default_factory=dict)
+
+
+def save_encoder(
+    path: Path, model: ViewNetwork, view: str, clip: Clip, pretraining: str, **extra: Any
+) -> None:
+    """Write one view's network atomically.
+
+    Args:
+        path: final name, by convention ``<pretraining>/<view>.safetensors``.
+        model: the network; it may be on any device.
+        view: name of the view.
+        clip: what it was trained on.
+        pretraining: how it was trained.
+        **extra: JSON-like values to keep with it.
+    """
+    document = {
+        "view": view,
+        "network": model.settings.model_dump(mode="json"),
+        "clip": clip.model_dump(mode="json"),
+        "pretraining": pretraining,
+        **extra,
+    }
+    write_network(path, model, _ENCODER, document)
+
+
+def load_encoder(
+    path: Path, device: str | torch.device = "cpu", *, view: str | None = None, network: Network | None = None
+) -> tuple[ViewNetwork, EncoderInfo]:
+    """Build the network that a checkpoint describes and load its weights.
+
+    Args:
+        path: a file of :func:`save_encoder`.
+        device: the device to load onto.
+        view: the expected view; None: any.
+        network: the expected architecture; None: any.
+
+    Raises:
+        CheckpointError: as :func:`read_network`, and for another view or architecture than expected.
+    """
+    document, tensors = read_network(path, _ENCODER, "run `cocon init` or `cocon pretrain` first")
+    info = _encoder_info(document, path)
+    if view is not None and info.view != view:
+        raise CheckpointError(f"{path} is an encoder of the view '{info.view}', not of '{view}'")
+    if network is not None and info.network != network.of(info.view):
+        theirs, ours = info.network.model_dump(), network.of(info.view).model_dump()
+        differences = ", ".join(
+            f"{key} {theirs[key]} (not {ours[key]})"
+            for key in ours
+            if key in theirs and theirs[key] != ours[key]
+        )
+        raise CheckpointError(
+            f"{path} contains another network: {differences}",
+            "use the network settings that it was trained with",
+        )
+    model = built_with(path, tensors, info.network, lambda: build_network(info.view, info.network))
+    return model.to(device), info
+
+
+def _encoder_info(document: dict[str, Any], path: Path) -> EncoderInfo:
+    network = settings_in(document, path, "network", Network)
+    clip = settings_in(document, path, "clip", Clip)
+    view, pretraining = document.pop("view"), document.pop("pretraining", None)
+    if not isinstance(pretraining, str) or not isinstance(document.get("extraction", {}), dict):
+        raise CheckpointError(f"{path} does not record how it was trained", AGAIN)
+    return EncoderInfo(view, network.of(view), clip, pretraining, document)
 
 
 def write_network(path: Path, model: nn.Module, kind: str, document: dict[str, Any]) -> None:
@@ -90,8 +182,8 @@ def check_weights(whose: str, tensors: Mapping[str, Tensor]) -> None:
         )
 
 
-def read_document(path: Path, kind: str, hint: str) -> dict[str, Any]:
-    """Read the document of :func:`write_network` only; the checksum is not compared.
+def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict[str, Tensor]]:
+    """Document and weights of :func:`write_network`.
 
     Args:
         path: the file.
@@ -99,16 +191,8 @@ def read_document(path: Path, kind: str, hint: str) -> dict[str, Any]:
         hint: what to do if there is no such file.
 
     Raises:
-        CheckpointError: when it is missing, not from this project, of another kind, or of an unknown view.
-    """
-    return _document(path, read_tensors(path, hint, only_metadata=True)[0], kind)
-
-
-def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict[str, Tensor]]:
-    """Document and weights of :func:`write_network`; arguments as of :func:`read_document`.
-
-    Raises:
-        CheckpointError: as :func:`read_document`, and when the file is damaged or has non-finite weights.
+        CheckpointError: when it is missing, damaged, not from this project, of another kind, of an unknown
+            view or another normalisation, or has non-finite weights.
     """
     text, tensors = read_tensors(path, hint)
     document = _document(path, text, kind)
@@ -116,7 +200,7 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
     return document, tensors
 
 
-def read_tensors(path: Path, hint: str, *, only_metadata: bool = False) -> tuple[str, dict[str, Tensor]]:
+def read_tensors(path: Path, hint: str) -> tuple[str, dict[str, Tensor]]:
     """The text of the metadata and the tensors of a safetensors file of this project.
 
     The checksum is compared; a file of an earlier version has none.
@@ -129,12 +213,11 @@ def read_tensors(path: Path, hint: str, *, only_metadata: bool = False) -> tuple
             raise CheckpointError(f"there is no checkpoint {path}", hint)
         with safe_open(path, framework="pt") as file:
             metadata = file.metadata() or {}
-            names = [] if only_metadata else list(file.keys())
-            tensors = {name: file.get_tensor(name) for name in names}
+            tensors = {name: file.get_tensor(name) for name in file.keys()}  # noqa: SIM118 (no dict)
         if _METADATA not in metadata:
             raise CheckpointError(f"{path} is a safetensors file of another program", hint)
         text = metadata[_METADATA]
-        if not only_metadata and metadata.get(CHECKSUM, found := _checksum(text, tensors)) != found:
+        if metadata.get(CHECKSUM, found := _checksum(text, tensors)) != found:
             raise CheckpointError(f"{path} is damaged: its checksum is wrong", AGAIN)
         return text, tensors
 

@@ -14,7 +14,7 @@ from cocon.config.schema import Pretraining, Stage
 from cocon.data.clips import ClipDataset, centre_crop, crop_size
 from cocon.data.loader import steps_per_epoch
 from cocon.data.training_videos import BestEpochVideos, Selection, choosing_videos, select_videos
-from cocon.datasets.manifest import Video, read_manifest
+from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
 from cocon.files import check_output, fingerprint, sha256_of
 from cocon.losses.clip_vectors import ClipQueue
@@ -23,15 +23,20 @@ from cocon.models.network import ViewNetwork
 from cocon.registry.pretrainings import PRESETS, STAGE1, WITHOUT_STAGE1
 from cocon.shards import ShardSet, membership
 from cocon.shards.parameters import common_parameters, read_with
-from cocon.training.checkpoint import CHOSEN_BY, load_encoder, save_encoder
 from cocon.training.collapse import findings
 from cocon.training.devices import World
 from cocon.training.initialise import InitSettings, initial_network
 from cocon.training.log import Reporter, write_log
 from cocon.training.loggers import Loggers, Run
 from cocon.training.loop import RunContext
-from cocon.training.network_file import changed_normalisation, check_weights
-from cocon.training.probe import GroupProbe, Probe, choose_videos
+from cocon.training.network_file import (
+    CHOSEN_BY,
+    changed_normalisation,
+    check_weights,
+    load_encoder,
+    save_encoder,
+)
+from cocon.training.probe import probe_videos
 from cocon.training.provenance import processor
 from cocon.training.state import RunState
 from cocon.training.switches import Switches
@@ -165,7 +170,11 @@ def pretrain(job: PretrainJob, world: World) -> None:
     _check_sizes(job, shards, selection)
     epochs, steps = job.length(len(selection.train), world.size)
     reporter.say(f"{epochs} epochs of {steps} steps")
-    choosing = None
+    probed = choosing = None
+    if settings.probe_every:
+        probed = probe_videos(videos, selection, settings.probe_videos, job.seed)
+        if probed is None:
+            reporter.warn("the probe is off: it needs labelled training videos of two classes and two groups")
     if settings.reads_labels:
         choosing = choosing_videos(videos, selection, settings.best_videos, job.seed)
     networks, start = _networks(job)
@@ -186,9 +195,11 @@ def pretrain(job: PretrainJob, world: World) -> None:
             epochs=epochs,
             settings=settings,
             loss=CoConLoss(settings.loss, job.preset, queue),
-            probe=_probe(job, videos, shards, selection, reporter),
-            choice=GroupProbe(choosing, shards, job.settings.clip, stage.batch_size) if choosing else None,
+            probed=probed,
+            choosing=choosing,
         )
+        if settings.schedule == "plateau" and not selection.validation:
+            reporter.say("no videos are held out for validation: the learning rate does not change")
         trainer.fit(job.resume)
         if world.leads:
             _write(job, trainer, start, extraction)
@@ -269,23 +280,6 @@ def _check_sizes(job: PretrainJob, shards: dict[str, ShardSet], selection: Selec
         size, infos = crop_size(job.settings.clip, view), shard_set.videos
         for video in (*selection.validation, *(() if scaled else selection.train)):
             centre_crop(infos[video].height, infos[video].width, size)
-
-
-def _probe(
-    job: PretrainJob,
-    videos: Sequence[Video],
-    shards: dict[str, ShardSet],
-    selection: Selection,
-    reporter: Reporter,
-) -> Probe | None:
-    settings = job.settings.pretraining
-    if not settings.probe_every:
-        return None
-    chosen = choose_videos(videos, selection, settings.probe_videos, job.seed)
-    if chosen is None:
-        reporter.warn("the probe is off: it needs labelled training videos of two classes and two groups")
-        return None
-    return Probe(chosen, shards, job.settings.clip, job.stage_settings.batch_size)
 
 
 def _description(

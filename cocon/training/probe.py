@@ -1,8 +1,8 @@
 """Online probes: evaluate the features during pretraining, on training videos only.
 
 Test videos are never used. A probe is tested on videos of other groups than those it is fitted to. If videos
-are held out for validation, it is tested on those, so the networks have not seen them either. :class:`Probe`
-gives curves, :class:`GroupProbe` selects the best epoch.
+are held out for validation, it is tested on those, so the networks have not seen them either. :func:`curves`
+measures for the log, :func:`choice` for the best epoch. Neither uses random numbers or affects the training.
 """
 
 import math
@@ -10,12 +10,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations_with_replacement
 
-import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from cocon.config.schema import Clip
 from cocon.data.augmentation import to_network_input
 from cocon.data.clips import ClipDataset
 from cocon.data.training_videos import BestEpochVideos, Selection, group_of, scattered
@@ -23,25 +21,26 @@ from cocon.datasets.manifest import Video
 from cocon.losses.cocon import canonical_order
 from cocon.losses.instances import instance_features
 from cocon.models.network import ViewNetwork
-from cocon.shards import ShardSet
 from cocon.training.class_similarity import NEAREST, Pairs, mean_products, nearest_share
 from cocon.training.devices import autocast
 from cocon.training.log import GROUP_KNN, Row
 
 _TEST_SHARE = 4
 _RIDGE = 1.0
+#: of N clips by view, on the CPU: features averaged over blocks and locations (N, D), mean instance (N, D)
+Features = Mapping[str, tuple[Tensor, Tensor]]
 
 
 @dataclass(frozen=True)
 class ProbeVideos:
-    """Ids and class numbers of a probe's training and test videos, and all their groups."""
+    """Class numbers by id and groups of a probe's videos; it learns from the first ``train`` of them."""
 
-    train: dict[str, int]
-    test: dict[str, int]
-    groups: dict[str, str]
+    labels: dict[str, int]
+    groups: list[str]
+    train: int
 
 
-def choose_videos(videos: Sequence[Video], selection: Selection, count: int, seed: int) -> ProbeVideos | None:
+def probe_videos(videos: Sequence[Video], selection: Selection, count: int, seed: int) -> ProbeVideos | None:
     """At most ``count`` labelled training videos, one in four for the test, chosen by a hash of their names.
 
     Args:
@@ -66,98 +65,59 @@ def choose_videos(videos: Sequence[Video], selection: Selection, count: int, see
     train = [name for name in ids if group[name] not in testing][: count - len(test)]
     if len(classes) < 2 or not train or not test:
         return None
-    learned, tested = ({name: label_of[name] for name in names} for names in (train, test))
-    return ProbeVideos(learned, tested, {name: group[name] for name in (*train, *test)})
+    chosen = train + test
+    return ProbeVideos(
+        {name: label_of[name] for name in chosen}, [group[name] for name in chosen], len(train)
+    )
 
 
-class Probe:
-    """Encodes one clip of every video, its middle, and measures the features of each view.
+def curves(videos: ProbeVideos, features: Features) -> Row:
+    """Measure the features of each view, of one clip per video.
 
-    Uses no random numbers, so it does not affect the training.
+    Returns:
+        Per view ``linear/<view>`` and ``knn/<view>``, accuracies, and ``neighbours/<view>``, the mean
+        share of videos of the same class among the 5 nearest ones of other groups. Its expectation in a
+        random order is ``neighbours/chance``. These read the features that encoders are evaluated by.
 
-    Args:
-        videos: which.
-        shards: the frames by view.
-        clip: what a clip is.
-        batch_size: clips at once.
+        ``cosine_same/<view>`` and ``cosine_other/<view>``: mean cosine of two instances, the pooled
+        blocks that the loss compares (:mod:`cocon.losses.instances`), of videos of one class and of
+        different classes, in different groups. ``cosine_same/<view>-<view>`` and
+        ``cosine_other/<view>-<view>``: the second instance is one of another view; these are negatives
+        of L_sim and L_cmc. L_nce and L_coclr compare means of a clip's instances, scaled to length 1,
+        so their cosines are larger in size. When all cosines of a view approach 1, its features have
+        collapsed.
+
+        Figures without a pair of videos are left out.
     """
-
-    def __init__(self, videos: ProbeVideos, shards: dict[str, ShardSet], clip: Clip, batch_size: int) -> None:
-        labels = {**videos.train, **videos.test}
-        self._clips, self._batch_size = ClipDataset(shards, list(labels), clip, None), batch_size
-        self._labels_N = torch.tensor(list(labels.values()))
-        self._pairs = Pairs.of(list(labels.values()), [videos.groups[name] for name in labels])
-        self._train = len(videos.train)
-
-    def __call__(self, networks: Mapping[str, ViewNetwork], device: torch.device, amp: str) -> Row:
-        """Measure the networks, which are put into evaluation mode.
-
-        Returns:
-            Per view ``linear/<view>`` and ``knn/<view>``, accuracies, and ``neighbours/<view>``, the mean
-            share of videos of the same class among the 5 nearest ones of other groups. Its expectation in a
-            random order is ``neighbours/chance``. These read the features that encoders are evaluated by.
-
-            ``cosine_same/<view>`` and ``cosine_other/<view>``: mean cosine of two instances, the pooled
-            blocks that the loss compares (:mod:`cocon.losses.instances`), of videos of one class and of
-            different classes, in different groups. ``cosine_same/<view>-<view>`` and
-            ``cosine_other/<view>-<view>``: the second instance is one of another view; these are negatives
-            of L_sim and L_cmc. L_nce and L_coclr compare means of a clip's instances, scaled to length 1,
-            so their cosines are larger in size. When all cosines of a view approach 1, its features have
-            collapsed.
-
-            Figures without a pair of videos are left out.
-        """
-        row: dict[str, float | None] = {}
-        labels_N, train = self._labels_N, self._train
-        means: dict[str, np.ndarray] = {}
-        for view, (x_ND, h_ND) in encoded(networks, self._clips, self._batch_size, device, amp).items():
-            arguments = x_ND[:train], labels_N[:train], x_ND[train:], labels_N[train:]
-            row[f"linear/{view}"] = ridge_accuracy(*arguments)
-            row[f"knn/{view}"] = knn_accuracy(*arguments)
-            unit_ND = F.normalize(x_ND.double(), dim=1).numpy()
-            row[f"neighbours/{view}"], row["neighbours/chance"], _ = nearest_share(unit_ND, self._pairs)
-            means[view] = h_ND.double().numpy()
-        for a, b in combinations_with_replacement(canonical_order(means), 2):
-            name = a if a == b else f"{a}-{b}"
-            same, other = mean_products(means[a], means[b], self._pairs)
-            row[f"cosine_same/{name}"], row[f"cosine_other/{name}"] = same, other
-        return {name: value for name, value in row.items() if value is not None}
+    labels, train = list(videos.labels.values()), videos.train
+    labels_N, pairs = torch.tensor(labels), Pairs.of(labels, videos.groups)
+    row: dict[str, float | None] = {}
+    for view, (x_ND, _) in features.items():
+        arguments = x_ND[:train], labels_N[:train], x_ND[train:], labels_N[train:]
+        row[f"linear/{view}"] = ridge_accuracy(*arguments)
+        row[f"knn/{view}"] = knn_accuracy(*arguments)
+        unit_ND = F.normalize(x_ND.double(), dim=1).numpy()
+        row[f"neighbours/{view}"], row["neighbours/chance"], _ = nearest_share(unit_ND, pairs)
+    means = {view: h_ND.double().numpy() for view, (_, h_ND) in features.items()}
+    for a, b in combinations_with_replacement(canonical_order(means), 2):
+        name = a if a == b else f"{a}-{b}"
+        row[f"cosine_same/{name}"], row[f"cosine_other/{name}"] = mean_products(means[a], means[b], pairs)
+    return {name: value for name, value in row.items() if value is not None}
 
 
-class GroupProbe:
-    """Encodes the middle clip of every video and classifies each by its neighbours in other groups.
+def choice(videos: BestEpochVideos, features: Features) -> Row:
+    """Classify the queries by their neighbours in other groups, with one clip per video.
 
-    Uses no random numbers.
-
-    Args:
-        videos: all labelled; see :func:`cocon.data.training_videos.choosing_videos`.
-        shards: the frames by view.
-        clip: what a clip is.
-        batch_size: clips at once.
+    Returns:
+        Accuracies: ``group_knn/<view>`` per view, and their mean ``group_knn/mean``.
     """
-
-    def __init__(
-        self, videos: BestEpochVideos, shards: dict[str, ShardSet], clip: Clip, batch_size: int
-    ) -> None:
-        ids = list(videos.labels)
-        self._clips, self._batch_size = ClipDataset(shards, ids, clip, None), batch_size
-        self._labels_N = torch.tensor(list(videos.labels.values()))
-        self._groups_N = torch.tensor([videos.groups[name] for name in ids])
-        places = {name: place for place, name in enumerate(ids)}
-        self._queries_Q = torch.tensor([places[name] for name in videos.queries])
-
-    def __call__(self, networks: Mapping[str, ViewNetwork], device: torch.device, amp: str) -> Row:
-        """Measure the networks, which are put into evaluation mode.
-
-        Returns:
-            Accuracies: ``group_knn/<view>`` per view, and their mean ``group_knn/mean``.
-        """
-        arguments = self._labels_N, self._groups_N, self._queries_Q
-        features = encoded(networks, self._clips, self._batch_size, device, amp)
-        right = {view: group_knn(x_ND, *arguments) for view, (x_ND, _) in features.items()}
-        count = len(self._queries_Q)
-        row: Row = {f"{GROUP_KNN}/{view}": number / count for view, number in right.items()}
-        return row | {f"{GROUP_KNN}/mean": sum(right.values()) / (count * len(right))}
+    places = {name: place for place, name in enumerate(videos.labels)}
+    labels_N = torch.tensor(list(videos.labels.values()))
+    groups_N = torch.tensor([videos.groups[name] for name in places])
+    queries_Q = torch.tensor([places[name] for name in videos.queries])
+    right = {view: group_knn(x_ND, labels_N, groups_N, queries_Q) for view, (x_ND, _) in features.items()}
+    row: Row = {f"{GROUP_KNN}/{view}": number / len(queries_Q) for view, number in right.items()}
+    return row | {f"{GROUP_KNN}/mean": sum(right.values()) / (len(queries_Q) * len(right))}
 
 
 @torch.no_grad()
@@ -165,22 +125,17 @@ def encoded(
     networks: Mapping[str, ViewNetwork],
     clips: ClipDataset,
     batch_size: int,
-    device: torch.device,
     amp: str,
     numbers: Sequence[int] = (),
-) -> dict[str, tuple[Tensor, Tensor]]:
+) -> Features:
     """Encode N clips by networks, which are put into evaluation mode.
 
     Args:
         networks: by view.
         clips: a data set.
         batch_size: clips at once.
-        device: where to compute.
         amp: precision.
         numbers: of the clips, those to encode; by default all.
-
-    Returns:
-        By view, on the CPU: features averaged over blocks and locations (N, D), mean instance (N, D).
     """
     numbers = numbers or range(len(clips))
     parts: dict[str, list[tuple[Tensor, Tensor]]] = {view: [] for view in networks}
@@ -189,6 +144,7 @@ def encoded(
     for first in range(0, len(numbers), batch_size):
         batch = [clips[0, number] for number in numbers[first : first + batch_size]]
         for view, network in networks.items():
+            device = next(network.parameters()).device
             x_u8_BTCHW = torch.stack([clip.views[view] for clip in batch]).to(device)
             with autocast(device, amp):
                 z_BNDSS = network.encode(to_network_input(x_u8_BTCHW, view, clips.clip))

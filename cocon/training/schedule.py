@@ -33,8 +33,7 @@ class Schedule:
         patience: of ``plateau``, epochs.
 
     Raises:
-        ConfigError: when the learning rate is infinite or not above 0, or the warm-up is longer than the
-            training.
+        ConfigError: when the warm-up is longer than the training.
     """
 
     kind: Kind
@@ -48,10 +47,6 @@ class Schedule:
     patience: int = 10
 
     def __post_init__(self) -> None:
-        if not 0 < self.learning_rate < math.inf:
-            raise ConfigError(
-                f"a learning rate of {self.learning_rate:g} cannot be trained with", "give a number above 0"
-            )
         if not self.warmup_epochs <= self.epochs:
             raise ConfigError(
                 f"a warm-up of {self.warmup_epochs:g} epochs does not fit into {self.epochs} epochs",

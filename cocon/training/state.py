@@ -2,17 +2,15 @@
 
 import contextlib
 import logging
-import math
 import shutil
 import time
 import zipfile
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from types import MappingProxyType
-from typing import Any, Literal
+from typing import Any
 
 import torch
-from torch import nn
 
 from cocon.config.differences import differences
 from cocon.errors import CheckpointError, CoConError
@@ -151,8 +149,7 @@ class RunState:
                 self.folder.mkdir(exist_ok=True)
                 for path in folder.glob("*.*"):
                     path.replace(self.folder / path.name)
-            with contextlib.suppress(OSError):
-                folder.rmdir()
+            _remove_if_empty(folder)
 
     def _changes(self, theirs: Mapping[str, Any]) -> list[str]:
         """Lines ``key: theirs -> ours`` for what differs."""
@@ -168,7 +165,7 @@ class RunState:
             CoConError: when another process has the lock.
         """
         with contextlib.ExitStack() as stack:
-            stack.callback(self._remove_if_empty)
+            stack.callback(_remove_if_empty, self.folder)
             deadline = time.monotonic() + PATIENCE
             while True:
                 try:
@@ -182,10 +179,6 @@ class RunState:
                         ) from None
                 time.sleep(_LOOK)
             yield
-
-    def _remove_if_empty(self) -> None:
-        with contextlib.suppress(OSError):
-            self.folder.rmdir()
 
     @property
     def rows(self) -> Path:
@@ -206,49 +199,13 @@ class RunState:
             torch.save(document | {"content": dict(content)}, temporary)
 
 
-class BestEpoch:
-    """The epoch with the lowest figure.
-
-    Its weights are written together with the next checkpoint, which holds the figure, so the files on disk
-    always match.
-
-    Args:
-        state: where it is written.
-        of_equal: which epoch wins among those with equal figures.
-        keep: whether this process stores the weights.
-    """
-
-    def __init__(self, state: RunState, of_equal: Literal["first", "last"], *, keep: bool) -> None:
-        self.figure = math.inf
-        self._state, self._of_equal, self._keep = state, of_equal, keep
-        self._unwritten: dict[str, Any] | None = None
-
-    def note(self, figure: float | None, module: nn.Module, epoch: int) -> None:
-        """Copy the module after ``epoch`` epochs if it is the best so far; a figure of None means not
-        measured."""
-        last = self._of_equal == "last"
-        if figure is None or not (figure < self.figure or (last and figure == self.figure)):
-            return
-        self.figure = figure
-        if self._keep:
-            weights = {name: x.detach().cpu().clone() for name, x in module.state_dict().items()}
-            self._unwritten = {"module": weights, "epoch": epoch}
-
-    def write(self) -> None:
-        """Write the weights, if they are newer than those on disk."""
-        if self._unwritten is not None:
-            self._state.save_best(self._unwritten)
-            self._unwritten = None
-
-    def load(self, module: nn.Module) -> int:
-        """Load the best weights into the module; returns their epoch."""
-        best = self._state.load_best()
-        module.load_state_dict(best["module"])
-        return int(best["epoch"])
-
-
 def _check_sums(path: Path) -> None:
     """Refuse a corrupted file; torch.load would read a changed byte as a weight."""
     with zipfile.ZipFile(path) as file:
         if damaged := file.testzip():
             raise zipfile.BadZipFile(f"the checksum of {damaged} is wrong")
+
+
+def _remove_if_empty(folder: Path) -> None:
+    with contextlib.suppress(OSError):
+        folder.rmdir()

@@ -17,7 +17,6 @@ from cocon.config.schema import Training
 from cocon.errors import CoConError
 from cocon.machine.host_to_device import PendingCopy
 from cocon.training.devices import World, autocast
-from cocon.training.log import Row
 from cocon.training.schedule import Schedule
 from cocon.training.seeds import derived_seed
 from cocon.training.switches import Switches
@@ -76,24 +75,6 @@ class StepValues:
         raise TrainingDivergedError(
             f"the {what} is not finite in {self.place} ({terms}); videos of the batch: {', '.join(videos)}",
             f"lower the learning_rate of {self.section}, turn amp off, or look at these videos",
-        )
-
-
-def check_validation(row: Row, section: str) -> None:
-    """Refuse an epoch whose validation loss is not finite.
-
-    Args:
-        row: of the epoch; the same in all processes.
-        section: of the settings, for the hint.
-
-    Raises:
-        TrainingDivergedError: when it is not.
-    """
-    if not math.isfinite(row["validation/loss"]):
-        raise TrainingDivergedError(
-            f"the validation loss is not finite after epoch {row['epoch']}, although the training loss "
-            f"is {row['loss']:.4g}",
-            f"lower the learning_rate of {section}, turn amp off, or look at the videos held out",
         )
 
 
@@ -220,7 +201,7 @@ class Optimisation(ABC, Generic[BatchT]):
         means = sums.div_(len(window)).double()
         result = StepValues(
             (*names, "gradient_norm"),
-            PendingCopy(self.world.sum_(means) / self.world.size),
+            PendingCopy(self.world.mean(means)),
             [name for batch in window for name in batch.video_id],
             self.world,
             scaled=self.scaler.is_enabled(),

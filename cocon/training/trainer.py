@@ -2,8 +2,8 @@
 
 import contextlib
 import math
-from collections.abc import Sequence
-from pathlib import Path
+from collections.abc import Iterable, Sequence
+from functools import reduce
 from typing import Literal
 
 import torch
@@ -12,17 +12,17 @@ from torch import Tensor, nn
 from cocon.config.schema import Pretraining, Stage
 from cocon.data.augmentation import Augmenter, to_network_input
 from cocon.data.clips import ClipDataset, Clips
-from cocon.data.loader import clip_bytes, fixed_batches, number_of_workers, steps_per_epoch
+from cocon.data.loader import Loader, clip_bytes, fixed_batches, number_of_workers, steps_per_epoch
+from cocon.data.training_videos import BestEpochVideos
 from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss
 from cocon.machine.distributed import alone
-from cocon.machine.host_to_device import PendingCopy
 from cocon.models.network import ViewNetwork
 from cocon.training.collapse import likeness, terms_at_chance
-from cocon.training.log import GROUP_KNN, Averages, Row
+from cocon.training.log import GROUP_KNN, Row
 from cocon.training.loop import Loop, RunContext
 from cocon.training.muon import Muon
-from cocon.training.probe import GroupProbe, Probe
+from cocon.training.probe import Features, ProbeVideos, choice, curves, encoded
 from cocon.training.schedule import Schedule
 from cocon.training.switches import Switches
 from cocon.training.sync_norm import synchronised
@@ -65,8 +65,8 @@ class Trainer(Loop[Clips]):
         epochs: length.
         settings: everything else.
         loss: what is minimised; both sets of clips must have as many per video as it needs.
-        probe: measures before the first epoch and every ``probe_every`` epochs; None: no probe.
-        choice: measures for the best epoch; None: use the validation loss.
+        probed: videos that are measured on before the first epoch and every ``probe_every`` epochs.
+        choosing: videos that choose the best epoch; None: the validation loss does.
     """
 
     def __init__(
@@ -81,8 +81,8 @@ class Trainer(Loop[Clips]):
         settings: Pretraining,
         loss: CoConLoss | None = None,
         preset: str = "",  # SHIM: without it, loss is required
-        probe: Probe | None = None,
-        choice: GroupProbe | None = None,
+        probed: ProbeVideos | None = None,
+        choosing: BestEpochVideos | None = None,
     ) -> None:
         loss = loss or CoConLoss(settings.loss, preset)  # SHIM
         world = context.world
@@ -99,7 +99,7 @@ class Trainer(Loop[Clips]):
                 network.aggregator.requires_grad_(False)
                 network.predictor.requires_grad_(False)
         # The accuracy of a probe takes few values, so ties occur; then the later epoch wins.
-        of_equal: Literal["first", "last"] = "first" if choice is None else "last"
+        of_equal: Literal["first", "last"] = "first" if choosing is None else "last"
         steps = steps_per_epoch(len(train), stage.batch_size, accumulate=stage.accumulate, size=world.size)
         super().__init__(
             context,
@@ -125,7 +125,7 @@ class Trainer(Loop[Clips]):
         )
         self.loss = loss
         self.augment = Augmenter(settings.augmentation, self.clip)
-        self.probe, self.choice = probe, choice
+        self.probed, self.choosing = probed, choosing
         # presets from random networks train for both stages' epochs; in the first, no terms between views
         self.mines_from = settings.stage1.whole_epochs(self.steps)
         self.chooses_every = settings.best_every or math.ceil(epochs / _CHOICES)
@@ -141,12 +141,6 @@ class Trainer(Loop[Clips]):
         if self.pretraining.optimiser == "adam":
             return super().make_optimiser()
         return Muon(self.parameters, self.schedule.learning_rate, weight_decay=self.settings.weight_decay)
-
-    def fit(self, resume: Path | None = None) -> list[Row]:
-        """See :meth:`Loop.fit`."""
-        if self.schedule.kind == "plateau" and not self.validation_batches:
-            self.reporter.say("no videos are held out for validation: the learning rate does not change")
-        return super().fit(resume)
 
     def loss_of(self, batch: Clips, number: int) -> dict[str, Tensor]:
         """Loss and terms of a batch of clips, augmented on the device."""
@@ -168,31 +162,33 @@ class Trainer(Loop[Clips]):
             row |= {f"validation/{name}": value for name, value in self.validate().items()}
         every = self.pretraining.probe_every
         if every and (self.epoch + 1) % every == 0:
-            row |= self._probed()
+            row |= self.probe()
         last = self.epoch + 1 == self.epochs
         if last:
             row |= terms_at_chance(self.loss, self.networks, self.train, self.batch_size)
             if self.world.leads:
                 row |= likeness(self.networks, self.train, self.batch_size, self.switches.amp)
-        if self.choice and self.world.leads and (last or (self.epoch + 1) % self.chooses_every == 0):
-            row |= self.choice(self.networks, self.world.device, self.switches.amp)
+        if self.choosing and self.world.leads and (last or (self.epoch + 1) % self.chooses_every == 0):
+            row |= choice(self.choosing, self._features(self.choosing.labels))
         return row
 
     def figure(self, row: Row) -> float | None:
         """The validation loss, or the error rate of the selecting probe."""
-        if self.choice is None:
+        if self.choosing is None:
             return super().figure(row)
         accuracy = row.get(f"{GROUP_KNN}/mean")
         return None if accuracy is None else 1 - accuracy
 
-    def measure_start(self) -> Row:
-        """Run the curve probe on the initial networks."""
-        return self._probed()
-
-    def _probed(self) -> Row:
-        if self.probe is None or not self.world.leads:
+    def probe(self) -> Row:
+        """The curves of the probe, if there is one; in the leading process."""
+        if self.probed is None or not self.world.leads:
             return {}
-        return self.probe(self.networks, self.world.device, self.switches.amp)
+        return curves(self.probed, self._features(self.probed.labels))
+
+    def _features(self, video_ids: Iterable[str]) -> Features:
+        """Of the middle clip of each video."""
+        clips = ClipDataset(self.train.shards, list(video_ids), self.clip, None)
+        return encoded(self.networks, clips, self.batch_size, self.switches.amp)
 
     @torch.no_grad()
     def validate(self) -> dict[str, float]:
@@ -203,16 +199,15 @@ class Trainer(Loop[Clips]):
         assert self.validation_clips is not None
         self.world.share(self.module.buffers())
         self.model.eval()
-        averages, late = Averages(), []
-        workers = min(self.workers, len(self.validation_batches))
-        for batch in self.load(self.validation_clips, self.validation_batches, workers, once=True):
+        batches, found = self.validation_batches, []
+        workers, pin = min(self.workers, len(batches)), self.switches.pinned
+        for batch in Loader(self.validation_clips, batches, workers=workers, pin=pin, once=True):
             inputs = {
                 view: to_network_input(x.to(self.world.device, non_blocking=True), view, self.clip)
                 for view, x in batch.views.items()
             }
             with contextlib.nullcontext() if self.shares_validation else alone():
                 values = self.compare(inputs, batch.video_id)
-            late.append((values.keys(), PendingCopy(torch.stack(list(values.values())))))
-        for names, values_of_batch in late:
-            averages.add(dict(zip(names, values_of_batch.read(), strict=True)))
-        return self.world.mean(averages.means())
+            found.append(torch.stack(list(values.values())).double())
+        means = self.world.mean(reduce(torch.add, found) / len(found))
+        return dict(zip(values, means.tolist(), strict=True))

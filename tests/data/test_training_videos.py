@@ -26,26 +26,25 @@ ALL = {"rgb": shards(*(v.id for v in PEOPLE))}
 def test_training_videos_of_the_split_labelled_or_not() -> None:
     videos = [video("a"), video("b", label=""), video("c", role="test"), video("d", role="validation")]
     selection = select_videos(videos, "1", {"rgb": shards("a", "b", "c", "d")}, 0, 0)
-    assert selection.train == ["a", "b"]
-    assert selection.validation == []
-    assert selection.left_out == {}
+    assert selection == Selection(["a", "b"], [], {})
+    halves = select_videos(videos, "1", {"rgb": shards("a", "b", "c", "d")}, 0.99, 0)
+    assert sorted(halves.train + halves.validation) == ["a", "b"], "no other video is held out"
 
 
 def test_every_view_must_have_the_video() -> None:
-    views = {"rgb": shards("a", "b", "c"), "flow": shards("a", "c", skipped=("d",)), "mask": shards("a", "d")}
-    selection = select_videos([video(name) for name in "abcd"], "1", views, 0, 0)
+    views = {
+        "rgb": shards(*"abce"),
+        "flow": shards(*"ace", skipped=("d",)),
+        "mask": shards(*"ad", skipped=("e",)),
+    }
+    selection = select_videos([video(name) for name in "abcde"], "1", views, 0, 0)
     assert selection.train == ["a"]
     assert selection.left_out == {
         "not in the shards of flow, mask": 1,
         "not in the shards of mask": 1,
         "not in the shards of rgb": 1,
+        "skipped by the extraction of mask": 1,
     }
-
-
-def test_skipped_videos_are_reported() -> None:
-    selection = select_videos([video("a"), video("b")], "1", {"rgb": shards("a", skipped=("b",))}, 0, 0)
-    assert selection.train == ["a"]
-    assert selection.left_out == {"skipped by the extraction of rgb": 1}
 
 
 @pytest.mark.parametrize("fraction", [0.01, 0.1, 0.25, 0.9, 0.999])
@@ -61,22 +60,9 @@ def test_validation_holds_whole_groups(fraction: float) -> None:
     assert fraction * 40 <= len(selection.validation) < fraction * 40 + 4 or len(train) == 1
 
 
-def test_validation_never_from_test() -> None:
-    videos = [*PEOPLE, *(video(f"t{i}", f"t{i}", role="test") for i in range(20))]
-    views = {"rgb": shards(*(v.id for v in videos))}
-    selection = select_videos(videos, "1", views, 0.5, 0)
-    assert not [name for name in selection.train + selection.validation if name.startswith("t")]
-
-
 def test_the_seed_decides_who_is_held_out() -> None:
     assert select_videos(PEOPLE, "1", ALL, 0.2, 0) == select_videos(PEOPLE[::-1], "1", ALL, 0.2, 0)
     assert len({tuple(select_videos(PEOPLE, "1", ALL, 0.2, seed).validation) for seed in range(9)}) > 4
-
-
-def test_videos_without_a_group_stand_for_themselves() -> None:
-    videos = [video(f"v{i}") for i in range(20)]
-    selection = select_videos(videos, "1", {"rgb": shards(*(v.id for v in videos))}, 0.25, 0)
-    assert len(selection.validation) == 5
 
 
 def test_one_group_cannot_be_divided() -> None:
@@ -94,7 +80,8 @@ def test_no_training_videos() -> None:
         select_videos([video("a")], "3", {"rgb": shards("a")}, 0, 0)
 
 
-def test_names_that_are_no_utf8_can_be_held_out() -> None:
+def test_videos_without_a_group_stand_for_themselves() -> None:
+    """Also those whose names are no UTF-8."""
     videos = [video(f"{name}\udcff") for name in "abcd"]
     selection = select_videos(videos, "1", {"rgb": shards(*(v.id for v in videos))}, 0.5, 0)
     assert sorted(selection.train + selection.validation) == [v.id for v in videos]

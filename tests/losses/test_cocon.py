@@ -10,7 +10,7 @@ from cocon.config.schema import Loss
 from cocon.errors import ConfigError
 from cocon.losses.cocon import CoConLoss
 from cocon.losses.cpc import cpc_loss
-from cocon.registry.pretrainings import PRESETS, TERMS
+from cocon.registry.pretrainings import PRESETS, TERMS, keys_read
 from tests.losses.vectors import dot, instances, outputs
 
 SETTINGS = Loss(temperature=0.1, cooperation=7.0, similarity=0.5)
@@ -188,7 +188,11 @@ def test_unknown_preset_names_the_known_ones() -> None:
         CoConLoss(SETTINGS, "cocoon")
 
 
-@pytest.mark.parametrize("preset", ["cocon", "cpc_sync", "cocon_nce"])
-def test_published_losses_are_the_same_with_earned(preset: str) -> None:
-    batch = outputs("rgb", "flow")
-    assert CoConLoss(Loss(earned=20), preset)(batch).total == CoConLoss(Loss(), preset)(batch).total
+@pytest.mark.parametrize("preset", PRESETS)
+def test_no_key_has_an_effect_that_a_training_would_not_get(preset: str) -> None:
+    """A training gets the keys that its terms list. So published losses are the same with ``earned``."""
+    batch, usual = outputs("rgb", "flow"), Loss().model_dump()
+    others = {key: 2 * value or 20 for key, value in usual.items()} | {"sync": "squared", "sim": "infonce"}
+    read = keys_read(preset, usual)
+    changed = Loss(**{key: value for key, value in others.items() if key not in read})
+    assert CoConLoss(changed, preset)(batch, VIDEOS).total == CoConLoss(Loss(), preset)(batch, VIDEOS).total

@@ -11,6 +11,7 @@ import pytest
 from cocon.datasets.manifest import Video, read_manifest, write_manifest
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
+from cocon.training.initialise import write_initial_encoders
 from cocon.training.pretrain import PretrainJob
 from tests.training.small import Job, job_of
 
@@ -66,6 +67,21 @@ def labelled(job: Job, tmp_path: Path) -> Job:
         videos = read_manifest(job().manifest)
         write_manifest(path, [dataclasses.replace(video, label=relabel(video.id)) for video in videos])
         return job(name, manifest=path, **changes)
+
+    return make
+
+
+@pytest.fixture
+def together(job: Job, tmp_path: Path) -> Job:
+    """A job of stage 2, for both views, from random networks."""
+
+    def make(preset: str, name: str = "out", **changes: Any) -> PretrainJob:
+        changes = {"loss": {"temperature": 0.1, "queue": 24, "nearest": 2}} | changes
+        this = job(
+            name, views=["rgb", "mask"], stage="stage2", preset=preset, init=tmp_path / "random", **changes
+        )
+        write_initial_encoders(this.views, this.init, this.settings, 0)
+        return this
 
     return make
 

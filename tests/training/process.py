@@ -13,22 +13,21 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
+import pytest
 import torch
 from torch import Tensor
 
-from cocon.data.augmentation import to_network_input
 from cocon.data.clips import ClipDataset
 from cocon.registry.pretrainings import PRESETS
 from cocon.shards import ShardSet
 from cocon.training.devices import World, world
-from cocon.training.initialise import initial_network
 from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.pretrain import PretrainJob, PretrainSettings
 from cocon.training.state import RunState
-from cocon.training.step import StepValues, TrainingDivergedError
+from cocon.training.step import TrainingDivergedError
 from cocon.training.trainer import Trainer
 from tests.counting import Collectives
-from tests.training.small import AS_ONE, job_of, run, settings, silent_context
+from tests.training.small import AS_ONE, job_of, run, settings, silent_context, spy, trainer_of
 
 
 def first_steps(
@@ -37,37 +36,22 @@ def first_steps(
     shards = {view: ShardSet.of_folder(dataset / "shards" / view) for view in ("rgb", "mask")}
     per_video = PRESETS[preset].clips
     clips = ClipDataset(shards, sorted(shards["rgb"].videos)[:12], settings.clip, None, per_video=per_video)
-    trainer = Trainer(
-        silent_context(RunState(output / "state", {}), here),
-        {view: initial_network(view, settings.network, 0) for view in shards},
-        clips,
-        clips,
-        stage=settings.pretraining.stage2,
-        epochs=1,
-        settings=settings.pretraining,
-        preset=preset,
-    )
-    with mock.patch.object(
-        trainer.augment,
-        "batch",
-        lambda views, device, generator: {
-            view: to_network_input(x, view, settings.clip) for view, x in views.items()
-        },
-    ):
-        trainer.model.eval()
-        first, second, *_ = trainer.loader
-        with Collectives() as counting:
-            values = trainer.train_step([first])
-        terms = values.read()
-        parameters = dict(trainer.module.named_parameters())
-        gradients = {name: p.grad.clone() for name, p in parameters.items() if p.grad is not None}
-        if not trainer.world.leads:  # what other processes know of batch norm's statistics does not count
-            for buffer in trainer.module.buffers():
-                buffer.zero_()
-        validation = trainer.validate()
-        trainer.epoch = trainer.mines_from  # from here on views find positives
-        trainer.model.eval()
-        next_terms = trainer.train_step([second]).read()
+    context = silent_context(RunState(output / "state", {}), here)
+    trainer = trainer_of(context, clips, settings.network, settings.pretraining, preset, validation=clips)
+    trainer.model.eval()
+    first, second, *_ = trainer.loader
+    with Collectives() as counting:
+        values = trainer.train_step([first])
+    terms = values.read()
+    parameters = dict(trainer.module.named_parameters())
+    gradients = {name: p.grad.clone() for name, p in parameters.items() if p.grad is not None}
+    if not trainer.world.leads:  # what other processes know of batch norm's statistics does not count
+        for buffer in trainer.module.buffers():
+            buffer.zero_()
+    validation = trainer.validate()
+    trainer.epoch = trainer.mines_from  # from here on views find positives
+    trainer.model.eval()
+    next_terms = trainer.train_step([second]).read()
     calls = dict(counting.calls)
     return {
         "terms": terms, "gradients": gradients, "validation": validation, "next": next_terms, "calls": calls
@@ -80,24 +64,25 @@ def runs(dataset: Path, output: Path, settings: PretrainSettings, here: World) -
 
     rows = {"straight": run(job("straight"), here)}
 
-    take_step, compare = Trainer.train_step, Trainer.compare
-    last = here.size - 1
+    last = here.rank == here.size - 1
 
-    def step(self: Trainer, window: Any) -> StepValues:
-        if here.rank == last and (self.epoch, self.step) == (1, 0):
+    def tell(trainer: Trainer, window: Any) -> None:
+        if last and (trainer.epoch, trainer.step) == (1, 0):
             os.kill(os.getpid(), signal.SIGTERM)  # one process alone is told
-        return take_step(self, window)
 
-    with mock.patch.object(Trainer, "train_step", step):
+    with pytest.MonkeyPatch.context() as patch:
+        spy(patch, "train_step", tell)
         try:
             run(job("resumed"), here)
         except TrainingInterruptedError as error:
             rows["stopped"] = error.message
     rows["resumed"] = run(job("resumed"), here)
 
+    compare = Trainer.compare
+
     def poisoned(self: Trainer, inputs: dict[str, Tensor], videos: list[str]) -> dict[str, Tensor]:
         values = compare(self, inputs, videos)
-        if here.rank == last:
+        if last:
             values["loss"] = values["loss"] * torch.nan
         return values
 

@@ -1,6 +1,7 @@
 """Small trainings on the data set of conftest.py: how they are set up, stopped and compared."""
 
 import dataclasses
+import itertools
 import os
 import signal
 from collections.abc import Callable
@@ -11,14 +12,19 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
+from cocon.config.schema import Network, Pretraining
+from cocon.losses.clip_vectors import ClipQueue
+from cocon.losses.cocon import CoConLoss
+from cocon.registry.pretrainings import PRESETS
 from cocon.training.devices import World
+from cocon.training.initialise import initial_network
 from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.log import Reporter, Row, read_log
 from cocon.training.loggers import Loggers
 from cocon.training.loop import RunContext
+from cocon.training.network_file import EncoderInfo, load_encoder
 from cocon.training.pretrain import PretrainJob, PretrainSettings, pretrain
 from cocon.training.state import RunState
-from cocon.training.step import StepValues
 from cocon.training.trainer import Trainer
 from tests.models.agreement import assert_same_weights
 
@@ -74,22 +80,47 @@ def silent_context(state: RunState, world: World = CPU) -> RunContext:
     return RunContext(world, 0, state, Reporter("test", silent=True), Loggers(None))
 
 
+def trainer_of(
+    context: RunContext,
+    clips: Any,
+    network: Network,
+    chosen: Pretraining,
+    preset: str,
+    validation: Any = None,
+) -> Trainer:
+    """A trainer of stage 2 from random networks, for the views of the clips."""
+    networks = {view: initial_network(view, network, 0) for view in clips[0, 0].views}
+    queue = ClipQueue(networks, network.features, chosen.loss.queue) if PRESETS[preset].queues else None
+    loss = CoConLoss(chosen.loss, preset, queue)
+    return Trainer(
+        context, networks, clips, validation, stage=chosen.stage2, epochs=3, settings=chosen, loss=loss
+    )
+
+
+def info_of(job: PretrainJob, view: str = "rgb") -> EncoderInfo:
+    return load_encoder(job.output / f"{view}.safetensors")[1]
+
+
+def spy(patch: pytest.MonkeyPatch, method: str, before: Callable[..., object]) -> None:
+    """Call ``before`` with the arguments of each call of a method of the trainer, the trainer first."""
+    original = getattr(Trainer, method)
+    patch.setattr(Trainer, method, lambda *arguments: (before(*arguments), original(*arguments))[1])
+
+
 def without(keys: set[str], rows: list[Row]) -> list[Row]:
     return [{key: value for key, value in row.items() if key not in keys} for row in rows]
 
 
 def interrupt(job: PretrainJob, steps: int, number: signal.Signals = signal.SIGTERM) -> None:
     """Run a job that gets a signal during the given step, counted over all epochs, and stops."""
-    original, seen = Trainer.train_step, []
+    numbers = itertools.count(1)
 
-    def step(self: Trainer, *args: Any) -> StepValues:
-        seen.append(self.step)
-        if len(seen) == steps:
+    def tell(*_: object) -> None:
+        if next(numbers) == steps:
             os.kill(os.getpid(), number)
-        return original(self, *args)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Trainer, "train_step", step)
+        spy(patch, "train_step", tell)
         with pytest.raises(TrainingInterruptedError, match=f"{number.name} .* state is saved") as error:
             run(job)
     assert "same command" in error.value.hint

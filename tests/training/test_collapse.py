@@ -57,11 +57,9 @@ def test_findings_name_the_term_and_the_views() -> None:
     assert findings("cmc_sync", row | {"cmc/rgb-flow": 3.0, "alike/pose": 0.5}) == []
 
 
-def test_a_training_that_teaches_nothing_says_so(job: Job, caplog: pytest.LogCaptureFixture) -> None:
-    views, still = ["rgb", "mask"], {"epochs": 1, "batch_size": 4, "learning_rate": 1e-12}
-    for view in views:
-        run(job("stage1", views=[view]))
-    last = run(job(views=views, stage="stage2", preset="cmc", init=job("stage1").output, stage2=still))[-1]
+def test_a_training_that_teaches_nothing_says_so(together: Job, caplog: pytest.LogCaptureFixture) -> None:
+    stage = {"epochs": 1, "batch_size": 4, "learning_rate": 1e-12}
+    last = run(together("cmc", stage1=stage, stage2=stage))[-1]
     assert -1 <= last["alike/rgb"] <= 1
     assert last["findings"] == findings("cmc", last) != []
     assert all(finding in caplog.text for finding in last["findings"])

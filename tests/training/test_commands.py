@@ -9,8 +9,8 @@ import torch
 from safetensors.torch import load_file
 
 from cocon.cli import main
-from cocon.training.checkpoint import read_info
 from cocon.training.log import read_log
+from cocon.training.network_file import load_encoder
 from tests import warm
 from tests.training.small import settings
 
@@ -29,8 +29,11 @@ def arguments(dataset: Path, tmp_path: Path) -> list[str]:
 
 def test_pretrain(arguments: list[str], tmp_path: Path) -> None:
     assert main(arguments) == 0
-    assert read_info(tmp_path / "stage1" / "rgb.safetensors").pretraining == "stage1"
+    assert load_encoder(tmp_path / "stage1" / "rgb.safetensors")[1].pretraining == "stage1"
     assert len(read_log(tmp_path / "stage1" / "rgb.log.jsonl")) == 3
+    stage2 = ["--stage", "stage2", "--init", f"{tmp_path}/stage1", "--output-dir", str(tmp_path)]
+    assert main([*arguments, *stage2]) == 0
+    assert load_encoder(tmp_path / "rgb.safetensors")[1].pretraining == "cocon"
 
 
 def test_a_mistake_is_told_without_a_traceback(
@@ -46,7 +49,7 @@ def test_shards_of_another_list_are_not_trained_on(
     """The first run after a change of the table: shards that lack a video, or have a removed one."""
     lines = (dataset / "manifest.csv").read_text().splitlines()
     table = tmp_path / "manifest.csv"
-    arguments[arguments.index("--manifest") + 1] = str(table)
+    arguments += ["--manifest", str(table)]
     table.write_text("\n".join([*lines, lines[-1].replace("p8_1", "new")]))
     assert main(arguments) == 2
     assert "1 in no shard (first: 'new')" in capsys.readouterr().err
@@ -63,7 +66,7 @@ def test_shards_that_are_left_over_are_not_trained_on(
     folder.mkdir(parents=True)
     for name in ("00000.h5", "00001.h5"):
         (folder / name).write_bytes((dataset / "shards" / "rgb" / "00000.h5").read_bytes())
-    arguments[arguments.index("--shards") + 1] = str(tmp_path / "shards")
+    arguments += ["--shards", str(folder.parent)]
     assert main(arguments) == 2
     assert "is listed in" in capsys.readouterr().err
     assert main([*arguments, "--shard-count", "1"]) == 0
@@ -74,7 +77,7 @@ def test_init(tmp_path: Path) -> None:
     document = settings().model_dump(mode="json", include={"clip", "network"})
     settings_ = ["--settings", json.dumps(document)]
     assert main(["init", "--views", "rgb", "mask", "--output-dir", str(tmp_path), *settings_]) == 0
-    assert {read_info(path).view for path in tmp_path.glob("*.safetensors")} == {"rgb", "mask"}
+    assert {load_encoder(path)[1].view for path in tmp_path.glob("*.safetensors")} == {"rgb", "mask"}
 
 
 def test_help_needs_no_torch() -> None:
@@ -85,7 +88,7 @@ def test_help_needs_no_torch() -> None:
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
 def test_a_killed_command_goes_on(arguments: list[str], tmp_path: Path, number: signal.Signals) -> None:
     longer = settings(stage1={"epochs": 15, "batch_size": 4})
-    arguments[arguments.index("--settings") + 1] = longer.model_dump_json()
+    arguments += ["--settings", longer.model_dump_json()]
     command = [warm.folder() / "cocon", *arguments]
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, cwd=ROOT) as process:
         assert process.stderr is not None

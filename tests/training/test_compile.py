@@ -14,10 +14,10 @@ from torch.nn.parallel import DistributedDataParallel
 
 from cocon.config.schema import Network
 from cocon.registry.views import VIEWS as ALL
-from cocon.training.loop import Loop, RunContext
+from cocon.training.loop import RunContext
 from cocon.training.state import RunState
 from tests.training.small import silent_context
-from tests.training.test_host_waits import finetuning, pretraining
+from tests.training.test_host_waits import finetuning, losses, pretraining
 
 VIEWS = ("rgb", "flow")
 SHAPES: dict[str, dict[str, Any]] = {"resnet2d3d": {"layers": (1, 1, 1, 1)}, "r2plus1d_18": {}, "s3d": {}}
@@ -45,12 +45,6 @@ def context(tmp_path: Path) -> RunContext:
     return silent_context(RunState(tmp_path, {}))
 
 
-def steps(trainer: Loop[Any], count: int = 2) -> list[float]:
-    trainer.model.train()
-    batch = next(iter(trainer.loader))
-    return [trainer.train_step([batch]).read()["loss"] for _ in range(count)]
-
-
 def network(encoder: str) -> Network:
     return Network(encoder=encoder, width=8, features=16, dropout=0.0, **SHAPES[encoder])
 
@@ -59,10 +53,10 @@ def network(encoder: str) -> Network:
 def test_every_view_is_compiled_once_and_losses_stay(context: RunContext, encoder: str) -> None:
     shape = network(encoder)
     views = VIEWS if encoder == "resnet2d3d" else VIEWS[:1]  # deep ones take long to trace
-    plain = steps(pretraining(context, "cocon", 4, views, shape))
+    plain = losses(pretraining(context, "cocon", 4, views, shape))
     assert made() == 0
     trainer = pretraining(context, "cocon", 4, views, shape, compile=True)
-    found = steps(trainer)
+    found = losses(trainer)
     assert found[0] == pytest.approx(plain[0], rel=1e-4)
     assert found == pytest.approx(plain, rel=1e-2)  # Adam's first steps enlarge any rounding
     assert made() == len(views)
@@ -72,7 +66,7 @@ def test_every_view_is_compiled_once_and_losses_stay(context: RunContext, encode
 def test_evaluation_is_not_compiled_and_names_stay(context: RunContext) -> None:
     trainer = pretraining(context, "cocon", 4, VIEWS, network("resnet2d3d"), compile=True)
     names = list(trainer.module.state_dict())
-    steps(trainer, 2)
+    losses(trainer, 2)
     before = made()
     trainer.model.eval()
     with torch.no_grad():
@@ -81,7 +75,7 @@ def test_evaluation_is_not_compiled_and_names_stay(context: RunContext) -> None:
     assert made() == before
     assert list(trainer.module.state_dict()) == names
     assert not [name for name in names if "_orig_mod" in name]
-    assert steps(trainer, 1)
+    assert losses(trainer, 1)
     assert made() == before
 
 
@@ -90,23 +84,23 @@ def test_the_layout_of_weights_stays(context: RunContext, monkeypatch: pytest.Mo
     monkeypatch.setattr(nn.Module, "compile", partialmethod(nn.Module.compile, backend="aot_eager"))
     settings = {"channels_last_3d": True, "clip_gradient": 1.0}
     shape = network("resnet2d3d")
-    plain = steps(pretraining(context, "cocon", 4, VIEWS, shape, **settings), 2)
+    plain = losses(pretraining(context, "cocon", 4, VIEWS, shape, **settings), 2)
     trainer = pretraining(context, "cocon", 4, VIEWS, shape, compile=True, **settings)
-    assert steps(trainer, 2) == pytest.approx(plain, rel=1e-3)
+    assert losses(trainer, 2) == pytest.approx(plain, rel=1e-3)
     weights = [p for p in trainer.parameters if p.dim() == 5]
     assert all(p.is_contiguous(memory_format=torch.channels_last_3d) for p in weights)
 
 
 def test_under_ddp_losses_and_graphs_are_the_same(context: RunContext) -> None:
     shape = network("resnet2d3d")
-    plain = steps(pretraining(context, "cocon", 4, VIEWS, shape))
+    plain = losses(pretraining(context, "cocon", 4, VIEWS, shape))
     trainer = pretraining(context, "cocon", 4, VIEWS, shape, compile=True)
     dist.init_process_group("gloo", store=dist.HashStore(), rank=0, world_size=1)
     try:
         trainer.model = DistributedDataParallel(
             trainer.module, gradient_as_bucket_view=True, static_graph=True
         )
-        found = steps(trainer)
+        found = losses(trainer)
     finally:
         dist.destroy_process_group()
     assert found == pytest.approx(plain, rel=1e-2)
@@ -115,13 +109,13 @@ def test_under_ddp_losses_and_graphs_are_the_same(context: RunContext) -> None:
 
 @pytest.mark.parametrize("frozen", [False, True])
 def test_fine_tuning(context: RunContext, frozen: bool) -> None:
-    def losses(**settings: Any) -> list[float]:
+    def tuned(**settings: Any) -> list[float]:
         torch.manual_seed(0)  # of the new layer
         trainer = finetuning(context, 8, dropout=0.0, backbone_rate=0.0 if frozen else 1.0, **settings)
         trainer.classifier.frozen = frozen
         trainer.classifier.dropout.p = trainer.classifier.aggregator.dropout = 0.0
-        return steps(trainer, 2)
+        return losses(trainer, 2)
 
-    plain = losses()
-    assert losses(compile=True) == pytest.approx(plain, rel=1e-3)
+    plain = tuned()
+    assert tuned(compile=True) == pytest.approx(plain, rel=1e-3)
     assert made() == 1

@@ -3,6 +3,7 @@ import platform
 import subprocess
 import sys
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 import torch
@@ -20,14 +21,6 @@ def test_device() -> None:
 def test_missing_gpu() -> None:
     with pytest.raises(ConfigError, match="no CUDA device"):
         resolve_device("cuda")
-
-
-def test_one_process() -> None:
-    alone = World(torch.device("cpu"))
-    assert alone.leads
-    assert alone.vote(True, False).read() == [True, False]
-    assert alone.mean({"loss": 2.0}) == {"loss": 2.0}
-    alone.wait()
 
 
 def test_threads() -> None:
@@ -70,29 +63,18 @@ def test_kept_memory_is_not_cleared_again() -> None:
     assert kept < usual / 10
 
 
-class Pair(World):
-    """One of two processes; what they exchange is noted, and has an answer."""
+def test_the_others_have_the_result_of_the_leader_or_its_error(monkeypatch: pytest.MonkeyPatch) -> None:
+    sent: list[bytes] = []
 
-    def gather(self, value: Any) -> list[Any]:
-        return [value if self.leads else self.answer, None]
+    def gather(world: World, value: Any) -> list[Any]:
+        if world.leads:
+            sent.append(pickle.dumps(value))
+        return [pickle.loads(sent[-1]), None]
 
-    answer: Any = None
-
-
-def test_the_leader_works_and_the_others_have_its_result(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Pair, "answer", "newest.pt")
-    leader, other = (Pair(torch.device("cpu"), rank, 2) for rank in range(2))
-    assert leader.of_leader(lambda: "newest.pt") == "newest.pt"
-    assert other.of_leader(lambda: pytest.fail("works too")) == "newest.pt"
-
-
-def test_where_the_leader_fails_all_do(monkeypatch: pytest.MonkeyPatch) -> None:
-    def fail() -> None:
-        raise CheckpointError("locked", "wait")
-
-    error = pickle.loads(pickle.dumps(CheckpointError("locked", "wait")))  # as it travels
-    monkeypatch.setattr(Pair, "answer", error)
-    for rank in range(2):
+    monkeypatch.setattr(World, "gather", gather)
+    leader, other = (World(torch.device("cpu"), rank, 2) for rank in range(2))
+    assert leader.of_leader(lambda: "newest.pt") == other.of_leader(pytest.fail) == "newest.pt"
+    for process in (leader, other):
         with pytest.raises(CheckpointError, match="locked") as caught:
-            Pair(torch.device("cpu"), rank, 2).of_leader(fail)
+            process.of_leader(Mock(side_effect=CheckpointError("locked", "wait")))
         assert caught.value.hint == "wait"

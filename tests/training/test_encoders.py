@@ -6,14 +6,13 @@ from typing import Any
 
 import pytest
 import torch
-from safetensors.torch import load_file
 
 from cocon.config.schema import Clip, Network
 from cocon.errors import CheckpointError
 from cocon.registry.encoders import ENCODERS
-from cocon.training.checkpoint import load_encoder, read_info, save_encoder
 from cocon.training.initialise import initial_network
-from tests.training.small import Job, assert_resumes, run
+from cocon.training.network_file import load_encoder, save_encoder
+from tests.training.small import Job, assert_resumes, info_of, run
 
 SHAPES: dict[str, dict[str, Any]] = {
     "resnet2d3d": {"layers": [1, 1, 1, 1], "width": 8},
@@ -37,14 +36,12 @@ def test_learns_and_goes_on_after_an_interruption(job: Job, name: str) -> None:
     assert (info.network.encoder, network.encoder.features) == (name, 16)
 
 
-def test_views_with_other_encoders_train_together(job: Job, tmp_path: Path) -> None:
+def test_views_with_other_encoders_train_together(together: Job) -> None:
     """S = 1 of one view and 2 of the other: what is compared is pooled."""
     shape = Network(features=16, width=4, layers=(1, 1, 1, 1), views={"mask": {"encoder": "r2plus1d_18"}})
-    for view in ("rgb", "mask"):
-        run(job("stage1", views=[view], network=shape))
-    this = job(views=["rgb", "mask"], stage="stage2", init=tmp_path / "stage1", network=shape)
+    this = together("cocon", network=shape)
     assert {"sync/rgb-mask", "sim/rgb-mask"} <= run(this)[-1].keys()
-    kinds = {view: read_info(this.output / f"{view}.safetensors").network for view in ("rgb", "mask")}
+    kinds = {view: info_of(this, view).network for view in ("rgb", "mask")}
     assert [network.encoder for network in kinds.values()] == ["resnet2d3d", "r2plus1d_18"]
     assert kinds["mask"] == Network(encoder="r2plus1d_18", features=16, width=4)
 
@@ -61,11 +58,9 @@ def test_a_file_has_what_its_encoder_reads_and_no_more(tmp_path: Path, name: str
     network = small(name)
     path = tmp_path / "rgb.safetensors"
     save_encoder(path, initial_network("rgb", network, 0), "rgb", Clip(), "random")
-    info = read_info(path)
-    assert info.network == network
+    assert load_encoder(path)[1].network == network
     stored = json.loads(network.model_dump_json())
     assert stored.keys() == {"encoder", "features", "dropout", "views", *ENCODERS[name].reads}
-    assert load_file(path).keys() == load_encoder(path)[0].state_dict().keys()
 
 
 @pytest.mark.parametrize("name", OTHERS)

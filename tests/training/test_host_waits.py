@@ -8,7 +8,7 @@ import pytest
 import torch
 from torch.utils.data import Dataset
 
-from cocon.config.schema import Augmentation, Clip, Finetune, Network, Pretraining, Stage
+from cocon.config.schema import Augmentation, Clip, Finetune, Network, Pretraining
 from cocon.data.augmentation import Augmenter
 from cocon.data.clips import Clips
 from cocon.evaluation.finetune import ClassifierTrainer
@@ -23,7 +23,7 @@ from cocon.training.state import RunState
 from cocon.training.step import Optimisation
 from cocon.training.trainer import Trainer
 from tests.counting import META, Counting, let_meta_pass_for_a_gpu
-from tests.training.small import silent_context
+from tests.training.small import silent_context, trainer_of
 
 CLIP = Clip(blocks=4, frames_per_block=2, predicted_blocks=2, crop=dict.fromkeys(VIEWS, 32))
 NETWORK = Network(layers=(1, 1, 1, 1), width=8, features=16)
@@ -79,16 +79,9 @@ def pretraining(
     accumulate: int = 1,
     **settings: Any,
 ) -> Trainer:
-    return Trainer(
-        context,
-        {view: initial_network(view, network, 0) for view in views},
-        Noise(views, PRESETS[preset].clips),  # type: ignore[arg-type]
-        None,
-        stage=Stage(epochs=3, batch_size=batch, accumulate=accumulate),
-        epochs=3,
-        settings=Pretraining.model_validate({"augmentation": FLIPS, **settings}),
-        preset=preset,
-    )
+    stage = {"batch_size": batch, "accumulate": accumulate}
+    chosen = Pretraining.model_validate({"augmentation": FLIPS, "stage2": stage, **settings})
+    return trainer_of(context, Noise(views, PRESETS[preset].clips), network, chosen, preset)
 
 
 def finetuning(context: RunContext, batch: int, **settings: Any) -> ClassifierTrainer:
@@ -99,6 +92,13 @@ def finetuning(context: RunContext, batch: int, **settings: Any) -> ClassifierTr
         Finetune.model_validate({"batch_size": batch, **settings}),
         section="finetune",
     )
+
+
+def losses(trainer: Optimisation[Any], steps: int = 2) -> list[float]:
+    """Of steps on the first batch."""
+    trainer.model.train()
+    batch = next(iter(trainer.loader))  # type: ignore[attr-defined]
+    return [trainer.train_step([batch]).read()["loss"] for _ in range(steps)]
 
 
 def counted(trainer: Optimisation[Any], batches: int = 1) -> Counting:

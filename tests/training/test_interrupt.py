@@ -12,8 +12,7 @@ def test_first_signal_is_noted(number: signal.Signals) -> None:
     with stop_requests() as stop:
         assert not stop
         os.kill(os.getpid(), number)
-        assert stop
-        assert stop.signal == number
+        assert stop == [number]
     assert [signal.getsignal(s) for s in SIGNALS] == before
 
 
@@ -22,4 +21,4 @@ def test_second_signal_has_its_usual_effect() -> None:
         os.kill(os.getpid(), signal.SIGTERM)
         with pytest.raises(KeyboardInterrupt):
             os.kill(os.getpid(), signal.SIGINT)
-        assert stop.signal == signal.SIGTERM
+        assert stop == [signal.SIGTERM]

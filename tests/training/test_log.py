@@ -2,23 +2,7 @@ from pathlib import Path
 
 import pytest
 
-from cocon.training.log import Averages, Reporter, read_log, write_log
-
-
-def test_averages() -> None:
-    averages = Averages()
-    averages.add({"loss": 1.0, "accuracy/rgb": 0.0})
-    averages.add({"loss": 4.0, "accuracy/rgb": 0.5})
-    assert averages.means() == {"loss": 2.5, "accuracy/rgb": 0.25}
-    again = Averages(averages.sums, averages.count)
-    again.add({"loss": 1.0, "accuracy/rgb": 1.0})
-    assert again.means() == {"loss": 2.0, "accuracy/rgb": 0.5}
-
-
-def test_log_round_trip(tmp_path: Path) -> None:
-    rows = [{"epoch": 1, "loss": 0.1 + 0.2}, {"epoch": 2, "loss": 1e-9}]
-    write_log(tmp_path / "log.jsonl", rows)
-    assert read_log(tmp_path / "log.jsonl") == rows
+from cocon.training.log import Reporter, write_log
 
 
 def test_log_refuses_what_is_no_number(tmp_path: Path) -> None:

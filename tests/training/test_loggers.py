@@ -10,8 +10,9 @@ from tensorboard.backend.event_processing.event_accumulator import EventAccumula
 from cocon.config.schema import Training
 from cocon.errors import ConfigError
 from cocon.training.log import read_log
-from cocon.training.loggers import ALWAYS, LOGGERS, Loggers, Run
+from cocon.training.loggers import LOGGERS, Loggers, Run
 
+PAST = {"epoch": 0, "step": 0, "loss": 3.0}
 STEP = {"step": 3, "loss": 2.0}
 EPOCH = {"epoch": 1, "step": 4, "loss": 1.5}
 
@@ -23,65 +24,39 @@ def run(tmp_path: Path) -> Run:
 
 
 def log_all(loggers: Loggers, step: int = 0) -> None:
-    loggers.begin([], step)
-    loggers.step(STEP)
-    loggers.epoch(EPOCH)
-    loggers.close()
-
-
-def test_rows_and_curves_always(run: Run) -> None:
-    log_all(Loggers(run))
-    assert read_log(run.rows) == [EPOCH]
-    assert not run.file.exists(), "its name is for a run that is done"
-    assert run.curves == run.file.parent / "tensorboard" / "rgb"
-    assert len(list(run.curves.iterdir())) == 1
-    assert Run("", "", Path("a/log.jsonl"), Path(), {}).curves == Path("a/tensorboard")
-
-
-def test_past_rows_come_first_and_the_file_is_whole_after_every_epoch(run: Run) -> None:
-    loggers = Loggers(run)
-    past = {"epoch": 0, "step": 2, "loss": 3.0}
-    loggers.begin([past], 2)
-    loggers.epoch(EPOCH)
-    assert read_log(run.rows) == [past, EPOCH]
+    with loggers.opened(step):
+        loggers.step(STEP)
+        loggers.epoch([PAST, EPOCH])
 
 
 def curves(run: Run) -> dict[str, list[tuple[int, float]]]:
     """What TensorBoard itself reads: the points (step, value) of every curve."""
-    reader = EventAccumulator(str(run.curves)).Reload()
+    reader = EventAccumulator(str(run.file.parent / "tensorboard" / "rgb")).Reload()
     names = reader.Tags()["scalars"]
     return {name: [(point.step, point.value) for point in reader.Scalars(name)] for name in names}
 
 
-def test_tensorboard_reads_the_curves(run: Run) -> None:
-    log_all(Loggers(run))
-    assert curves(run) == {"step/loss": [(3, 2.0)], "epoch": [(4, 1.0)], "loss": [(4, 1.5)]}
-
-
-def test_points_can_be_read_while_the_run_is_under_way(run: Run) -> None:
+def test_rows_and_curves_can_be_read_while_the_run_is_under_way(run: Run) -> None:
     loggers = Loggers(run)
-    loggers.begin([], 0)
-    loggers.step(STEP)
-    assert curves(run) == {"step/loss": [(3, 2.0)]}
-    loggers.close()
+    with loggers.opened(0):
+        loggers.step(STEP)
+        loggers.epoch([PAST, EPOCH])
+        assert curves(run) == {"step/loss": [(3, 2.0)], "epoch": [(4, 1.0)], "loss": [(4, 1.5)]}
+        assert read_log(run.rows) == [PAST, EPOCH]
+    assert not run.file.exists(), "its name is for a run that is done"
 
 
 def test_curves_of_a_resumed_run_do_not_appear_twice(run: Run) -> None:
     """The checkpoint was written after step 4; what followed it was lost, and is computed again."""
     for first, last, loss in ((0, 9, 1.0), (4, 7, 2.0), (6, 8, 3.0)):
         loggers = Loggers(run)
-        loggers.begin([], first)
-        for step in range(first + 1, last + 1):
-            loggers.step({"step": step, "loss": loss})
-        loggers.close()
+        with loggers.opened(first):
+            for step in range(first + 1, last + 1):
+                loggers.step({"step": step, "loss": loss})
     expected = [1.0, 1.0, 1.0, 1.0, 2.0, 2.0, 3.0, 3.0]
     assert curves(run) == {"step/loss": list(enumerate(expected, start=1))}
-
-
-def test_curves_of_a_resumed_run_stay_and_those_of_a_new_one_do_not(run: Run) -> None:
-    for step, files in ((0, 1), (4, 2), (0, 1)):
-        log_all(Loggers(run), step)
-        assert len(list(run.curves.iterdir())) == files
+    log_all(Loggers(run))
+    assert curves(run)["step/loss"] == [(3, 2.0)], "a run that starts over has none of them"
 
 
 @pytest.mark.parametrize("missing", ["tensorboard", "tensorboard.summary.writer.record_writer"])
@@ -95,8 +70,8 @@ def test_without_tensorboard_a_line_says_so_and_the_rest_is_logged(
     line = record.getMessage()
     assert line.startswith("no curves for TensorBoard: tensorboard/ needs the package tensorboard, ")
     assert line.endswith("; to have it: pip install -e '.[tensorboard]' in your clone of this project")
-    assert read_log(run.rows) == [EPOCH]
-    assert not run.curves.exists()
+    assert read_log(run.rows) == [PAST, EPOCH]
+    assert not (run.file.parent / "tensorboard").exists()
 
 
 def test_processes_that_do_not_lead_write_nothing(run: Run) -> None:
@@ -151,4 +126,4 @@ def test_a_missing_package_is_told_at_once(run: Run, monkeypatch: pytest.MonkeyP
 
 def test_the_key_names_all_that_there_are() -> None:
     field = Training.model_fields["loggers"].annotation
-    assert set(get_args(get_args(field)[0])) == LOGGERS.keys() - set(ALWAYS)
+    assert set(get_args(get_args(field)[0])) == LOGGERS.keys() - {"tensorboard"}

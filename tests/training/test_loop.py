@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
-from unittest.mock import DEFAULT, Mock
+from unittest.mock import DEFAULT, Mock, create_autospec
 
 import pytest
 import torch
@@ -158,14 +158,6 @@ def test_a_chosen_checkpoint(fit: Any) -> None:
     assert len(list(whole.state.folder.glob("step_*"))) == 3
 
 
-def test_best_is_that_of_the_lowest_validation_loss(fit: Any) -> None:
-    trainer = fit(keep_best="first", epochs=4)
-    losses = [row["validation/loss"] for row in trainer.fit()]
-    epoch = trainer.load_best()
-    assert losses[epoch - 1] == min(losses)
-    assert trainer.evaluate()["validation/loss"] == min(losses)
-
-
 def test_clipping_bounds_what_adam_sees(fit: Any) -> None:
     trainer = fit(clip_gradient=0.5, epochs=1, batch=20)
     (row,) = trainer.fit()
@@ -287,8 +279,13 @@ def test_a_validation_loss_that_is_no_number_stops(fit: Any) -> None:
 def test_waiting_for_data_is_told_once(fit: Any, caplog: Any, monkeypatch: Any) -> None:
     trainer = fit()
     trainer.reporter = Reporter("test")
-    laps = iter([0.9, 0.1] * 100)
-    monkeypatch.setattr(module.Stopwatch, "lap", lambda self: next(laps))
+    loads, steps = (
+        create_autospec(Line.__getitem__, side_effect=Line.__getitem__),
+        Mock(wraps=trainer.train_step),
+    )
+    trainer.train_step = steps
+    monkeypatch.setattr(Line, "__getitem__", loads)
+    monkeypatch.setattr(module, "perf_counter", lambda: 0.9 * loads.call_count / 4 + 0.1 * steps.call_count)
     rows = trainer.fit()
     assert rows[0]["data_share"] == pytest.approx(0.9, abs=1e-3)
     assert rows[0]["clips_per_second"] == pytest.approx(4, abs=1e-2)

@@ -10,7 +10,7 @@ from cocon.training.devices import World
 from cocon.training.state import RunState
 from cocon.training.switches import Switches
 from tests.training.small import silent_context
-from tests.training.test_host_waits import NETWORK, TRAINED, finetuning, pretraining
+from tests.training.test_host_waits import NETWORK, TRAINED, finetuning, losses, pretraining
 
 pytestmark = [pytest.mark.gpu, pytest.mark.skipif(not torch.cuda.is_available(), reason="there is no GPU")]
 EXACT = {"amp": "off", "tf32": False}
@@ -19,12 +19,6 @@ EXACT = {"amp": "off", "tf32": False}
 @pytest.fixture
 def context(tmp_path: Path) -> Any:
     return lambda device: silent_context(RunState(tmp_path, {}), World(torch.device(device)))
-
-
-def losses(trainer: Any, steps: int = 2) -> list[float]:
-    trainer.model.train()
-    loaded = iter(trainer.loader)
-    return [trainer.train_step([next(loaded)]).read()["loss"] for _ in range(steps)]
 
 
 @pytest.mark.parametrize("preset", ["cocon", "coclr"])

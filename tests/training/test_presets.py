@@ -2,7 +2,6 @@
 
 import dataclasses
 import math
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -10,32 +9,13 @@ import torch
 
 from cocon.errors import ConfigError
 from cocon.registry.pretrainings import PRESETS, TERMS
-from cocon.training.initialise import write_initial_encoders
-from cocon.training.log import read_log
-from cocon.training.pretrain import PretrainJob
-from cocon.training.step import StepValues
-from cocon.training.trainer import Trainer
-from tests.training.small import Job, assert_resumes, assert_same_result, run, settings
-
-VIEWS = ["rgb", "mask"]
-LOSS = {"temperature": 0.1, "queue": 24, "nearest": 2}
-
-
-@pytest.fixture
-def together(job: Job, tmp_path: Path) -> Job:
-    """A job of stage 2 from random networks."""
-
-    def make(preset: str, name: str = "out", **changes: Any) -> PretrainJob:
-        start, changes = tmp_path / "random", {"loss": LOSS} | changes
-        if not start.exists():
-            write_initial_encoders(VIEWS, start, settings(), 0)
-        return job(name, views=VIEWS, stage="stage2", preset=preset, init=start, **changes)
-
-    return make
+from cocon.training.network_file import load_encoder
+from tests.training.small import Job, assert_resumes, assert_same_result, run, spy
 
 
 @pytest.mark.parametrize("preset", PRESETS)
 def test_the_loss_of_every_preset_falls(together: Job, preset: str) -> None:
+    """What has no stage 1 has the epochs of both stages."""
     stage = {"batch_size": 4, "learning_rate": 3e-3}
     both = preset in ("cmc", "cmc_sync", "nce", "coclr")
     this = together(
@@ -51,6 +31,12 @@ def test_the_loss_of_every_preset_falls(together: Job, preset: str) -> None:
     assert all(math.isfinite(value) for row in rows for value in row.values())
     terms = {name.partition("/")[0] for name in rows[0] if "/" in name}
     assert terms - {"accuracy"} == set(PRESETS[preset].terms) <= TERMS.keys()
+    for view in this.views:
+        (before, _), (after, info) = (
+            load_encoder(at / f"{view}.safetensors") for at in (this.init, this.output)
+        )
+        assert (info.pretraining, info.extra["epoch"]) == (preset, 8)
+        assert not torch.equal(before.encoder.stem.conv.weight, after.encoder.stem.conv.weight)
     losses = [row["loss"] for row in rows]
     assert sum(losses[-2:]) < 0.95 * sum(losses[:2])
 
@@ -64,26 +50,14 @@ def test_resumed_is_the_same_as_uninterrupted(together: Job, preset: str, steps:
     assert all(f"validation/{preset}/rgb" in row for row in rows)
 
 
-def test_coclr_asks_other_views_after_the_epochs_of_stage_1(
-    together: Job, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Until then it does what it would do with no neighbours at all."""
-    seen: dict[str, list[float]] = {}
-    step = Trainer.train_step
-    for name, nearest in (("none", 1), ("some", 5)):
-        values = seen.setdefault(name, [])
-
-        def noted(self: Trainer, window: Any, values: list[float] = values) -> StepValues:
-            taken = step(self, window)
-            values.append(taken.read()["loss"])
-            return taken
-
-        monkeypatch.setattr(Trainer, "train_step", noted)
-        run(together("coclr", name, loss=LOSS | {"nearest": nearest}))
-    first = 3 * 4
-    assert len(seen["none"]) == (3 + 2) * 4
-    assert seen["none"][:first] == seen["some"][:first]
-    assert seen["none"][first] > seen["some"][first]
+def test_coclr_asks_other_views_after_the_epochs_of_stage_1(together: Job) -> None:
+    """Until then the number of neighbours changes nothing."""
+    few, many = (
+        [row["loss"] for row in run(together("coclr", loss={"queue": 24, "nearest": nearest}))]
+        for nearest in (1, 5)
+    )
+    assert few[:3] == many[:3]
+    assert few[3] > many[3]
 
 
 def test_an_odd_batch_does_not_hold_pairs(together: Job) -> None:
@@ -96,17 +70,10 @@ def test_an_odd_batch_does_not_hold_pairs(together: Job) -> None:
 
 def test_every_video_is_seen_with_two_clips(together: Job, monkeypatch: pytest.MonkeyPatch) -> None:
     """As many clips and steps as with one clip per video; two epochs show every video once."""
-    batches: list[list[str]] = []
-    clips: list[torch.Tensor] = []
-    loss_of = Trainer.loss_of
-
-    def noted(self: Trainer, batch: Any, number: int) -> dict[str, torch.Tensor]:
-        batches.append(batch.video_id)
-        clips.append(batch.views["rgb"])
-        return loss_of(self, batch, number)
-
-    monkeypatch.setattr(Trainer, "loss_of", noted)
+    seen: list[Any] = []
+    spy(monkeypatch, "loss_of", lambda trainer, batch, number: seen.append(batch))
     run(together("nce", stage1={"epochs": 1}, stage2={"epochs": 1, "batch_size": 8}))
+    batches, clips = [batch.video_id for batch in seen], [batch.views["rgb"] for batch in seen]
     assert [len(batch) for batch in batches] == [8] * 4
     assert all(batch[::2] == batch[1::2] for batch in batches)
     videos = [video for batch in batches for video in batch[::2]]
@@ -121,9 +88,8 @@ def test_steps_are_whole_epochs_also_for_the_start_of_mining(together: Job) -> N
         "coclr", "steps", stage1={"steps": 11, "batch_size": 4}, stage2={"steps": 8, "batch_size": 4}
     )
     run(by_epochs)
-    run(by_steps)
+    assert len(run(by_steps)) == 3 + 2
     assert_same_result(by_steps, by_epochs)
-    assert len(read_log(by_steps.log)) == 3 + 2
 
 
 def test_every_view_has_a_part_in_the_choice(together: Job, labelled: Job) -> None:

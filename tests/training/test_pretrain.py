@@ -3,6 +3,7 @@ import math
 import os
 import shutil
 import signal
+from copy import deepcopy
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -13,24 +14,25 @@ from safetensors.torch import load_file
 
 from cocon.data import loader
 from cocon.errors import CheckpointError, CoConError, ConfigError, DatasetError, ShardError
-from cocon.models.network import ViewNetwork
+from cocon.registry.views import VIEWS
 from cocon.training import probe, state, switches, trainer
-from cocon.training.checkpoint import load_encoder, read_info
 from cocon.training.devices import World, resolve_device
 from cocon.training.initialise import initial_network
-from cocon.training.log import Row, read_log
-from cocon.training.step import TrainingDivergedError
+from cocon.training.log import read_log
+from cocon.training.network_file import load_encoder
 from cocon.training.trainer import Trainer
+from tests.models.agreement import assert_same_weights
 from tests.training.small import (
     CLIP,
     MEASURED,
-    NETWORK,
     Job,
     assert_resumes,
     assert_same_result,
+    info_of,
     interrupt,
     run,
     settings,
+    spy,
     without,
 )
 
@@ -46,37 +48,10 @@ def test_stage1_learns_and_writes_encoder_and_log(job: Job) -> None:
     assert rows[-1]["loss"] < 0.6 * rows[0]["loss"]
     assert {"loss", "cpc/rgb", "accuracy/rgb", "learning_rate", "gradient_norm"} | MEASURED <= rows[0].keys()
     assert all(0 <= row["data_share"] <= 1 and row["clips_per_second"] > 0 for row in rows)
-    info = read_info(this.output / "rgb.safetensors")
+    info = info_of(this)
     assert (info.view, info.pretraining, info.extra["epoch"]) == ("rgb", "stage1", 12)
     assert info.extra["hardware"].endswith(f"{torch.get_num_threads()} threads")
     assert not list(this.state.iterdir())
-
-
-@pytest.mark.parametrize("preset", ["cpc", "cocon"])
-def test_stage2_trains_all_views_from_stage1(job: Job, tmp_path: Path, preset: str) -> None:
-    for view in ("rgb", "mask"):
-        run(job("stage1", views=[view]))
-    this = job(views=["rgb", "mask"], stage="stage2", preset=preset, init=tmp_path / "stage1")
-    row = run(this)[-1]
-    assert {"cpc/rgb", "cpc/mask"} <= row.keys()
-    assert ("sync/rgb-mask" in row) == ("sim/rgb-mask" in row) == (preset == "cocon")
-    for view in ("rgb", "mask"):
-        before = load_file(tmp_path / "stage1" / f"{view}.safetensors")
-        after = load_file(this.output / f"{view}.safetensors")
-        assert read_info(this.output / f"{view}.safetensors").pretraining == preset
-        assert any(not torch.equal(before[name], after[name]) for name in before)
-
-
-def test_cmc_starts_anywhere_and_has_the_epochs_of_both_stages(job: Job, tmp_path: Path) -> None:
-    """L_cpc of stage 1 is no part of it, yet all presets have the same number of epochs."""
-    for view in ("rgb", "mask"):
-        run(job("stage1", views=[view]))
-    epochs = {}
-    for preset in ("cmc", "cocon"):
-        this = job(preset, views=["rgb", "mask"], stage="stage2", preset=preset, init=tmp_path / "stage1")
-        epochs[preset] = len(run(this))
-        assert read_info(this.output / "rgb.safetensors").extra["epoch"] == epochs[preset]
-    assert epochs == {"cmc": 3 + 2, "cocon": 2}
 
 
 @pytest.mark.parametrize(("steps", "checkpoint_every"), [(2, 1), (5, 1), (8, 2), (3, 100)])
@@ -95,6 +70,8 @@ def test_every_signal_stops_and_several_stops_are_no_harm(job: Job) -> None:
     run(job("whole"))
     for number in (signal.SIGINT, signal.SIGUSR1, signal.SIGTERM):
         interrupt(job(), 3, number)
+    assert not job().log.exists(), "it has its name when the run is done"
+    assert [row["epoch"] for row in read_log(next(job().state.glob("*/log.jsonl")))] == [1, 2]
     run(job())
     assert_same_result(job(), job("whole"))
 
@@ -108,6 +85,14 @@ def test_a_state_of_other_settings_is_not_used(job: Job, tmp_path: Path) -> None
         run(fresh)
         assert_same_result(other, fresh)
     assert len(list(job().state.iterdir())) == 1
+
+
+def test_a_state_of_another_normalisation_is_not_used(job: Job, monkeypatch: pytest.MonkeyPatch) -> None:
+    interrupt(job(), 1)
+    (path,) = job().state.glob("*/step_*.pt")
+    monkeypatch.setitem(VIEWS, "rgb", dataclasses.replace(VIEWS["rgb"], std=(0.5,) * 3))
+    with pytest.raises(CheckpointError, match=r"normalisation\.rgb\.std"):
+        run(job(resume=path))
 
 
 def test_damaged_checkpoints(job: Job, caplog: pytest.LogCaptureFixture) -> None:
@@ -157,22 +142,6 @@ def test_cosine_and_warm_up_also_when_resumed(job: Job) -> None:
     assert rates == pytest.approx([1e-3, *expected])
 
 
-def test_loss_that_is_no_number_names_the_videos(job: Job, monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Trainer.compare
-
-    def poisoned(self: Trainer, inputs: dict[str, torch.Tensor], videos: Any) -> dict[str, torch.Tensor]:
-        if self.step == 1:
-            inputs["rgb"][0] = torch.nan
-        return original(self, inputs, videos)
-
-    monkeypatch.setattr(Trainer, "compare", poisoned)
-    with pytest.raises(
-        TrainingDivergedError, match=r"not finite in epoch 1, step 2 .*p\d_\d, p\d_\d, p\d_\d"
-    ):
-        run(job())
-    assert not list(job().output.glob("*.safetensors"))
-
-
 @pytest.mark.parametrize(("amp", "epochs"), [("bf16", 8), ("fp16", 20)])
 def test_reduced_precision_learns_too(
     job: Job, amp: str, epochs: int, monkeypatch: pytest.MonkeyPatch
@@ -184,23 +153,13 @@ def test_reduced_precision_learns_too(
     assert rows[-1]["loss"] < 0.8 * rows[0]["loss"]
 
 
-def test_channels_last_changes_layout_and_not_the_loss(job: Job) -> None:
-    plain = run(job("plain"))
-    this = job(channels_last_3d=True)
+def test_channels_last_changes_layout_and_not_the_loss(job: Job, monkeypatch: pytest.MonkeyPatch) -> None:
+    plain, this, trainers = run(job("plain")), job(channels_last_3d=True), []
     interrupt(this, 4)
-    layouts: list[bool] = []
-    original = Trainer.compare
-
-    def compare(self: Trainer, inputs: dict[str, torch.Tensor], videos: Any) -> dict[str, torch.Tensor]:
-        weights = [p for p in self.module.parameters() if p.dim() == 5]
-        layouts.extend(w.is_contiguous(memory_format=torch.channels_last_3d) for w in weights)
-        return original(self, inputs, videos)
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Trainer, "compare", compare)
-        assert run(this)[0]["loss"] == pytest.approx(plain[0]["loss"], rel=1e-3)
-    assert layouts
-    assert all(layouts)
+    spy(monkeypatch, "evaluate", trainers.append)
+    assert run(this)[0]["loss"] == pytest.approx(plain[0]["loss"], rel=1e-3)
+    weights = [p for p in trainers[-1].parameters if p.dim() == 5]
+    assert {weight.is_contiguous(memory_format=torch.channels_last_3d) for weight in weights} == {True}
 
 
 def test_the_probe_changes_nothing_else(job: Job, labelled: Job) -> None:
@@ -239,7 +198,7 @@ def test_stage_2_starts_where_stage_1_has_ended(labelled: Job, tmp_path: Path) -
 def test_best_encoders(job: Job) -> None:
     rows = run(job(validation_fraction=0.2, result="best", stage1={"epochs": 5, "batch_size": 4}))
     losses = [row["validation/loss"] for row in rows]
-    info = read_info(job().output / "rgb.safetensors")
+    info = info_of(job())
     assert losses[info.extra["epoch"] - 1] == min(losses)
 
 
@@ -250,7 +209,7 @@ def test_steps_are_whole_epochs_bit_for_bit(job: Job, steps: int, accumulate: in
     by_epochs = job("epochs", stage1=stage | {"epochs": 3}, schedule="cosine", warmup_epochs=1)
     by_steps = job("steps", stage1=stage | {"steps": steps}, schedule="cosine", warmup_steps=4 // accumulate)
     for this in (by_epochs, by_steps):
-        assert len(run(this)) == read_info(this.output / "rgb.safetensors").extra["epochs"] == 3
+        assert len(run(this)) == info_of(this).extra["epochs"] == 3
     assert_same_result(by_epochs, by_steps)
 
 
@@ -282,26 +241,18 @@ def test_the_best_epoch_by_neighbours_of_other_groups(labelled: Job, monkeypatch
     monkeypatch.setattr(probe, "group_knn", lambda *_: next(figures))
     this = labelled(stage1={"epochs": 4, "batch_size": 4}, **BY_PROBE)
     kept: list[dict[str, torch.Tensor]] = []
-    figure_of = Trainer.figure
-
-    def noted(self: Trainer, row: Row) -> float | None:
-        kept.append({name: x.clone() for name, x in self.networks["rgb"].state_dict().items()})
-        return figure_of(self, row)
-
-    monkeypatch.setattr(Trainer, "figure", noted)
-    run(this)
-    assert [row["group_knn/rgb"] for row in read_log(this.log)] == [n / 16 for n in (5, 9, 9, 4)]
-    info = read_info(this.output / "rgb.safetensors")
+    spy(monkeypatch, "figure", lambda trainer, _: kept.append(deepcopy(trainer.networks["rgb"].state_dict())))
+    assert [row["group_knn/rgb"] for row in run(this)] == [n / 16 for n in (5, 9, 9, 4)]
+    info = info_of(this)
     assert (info.extra["epoch"], info.extra["epochs"]) == (3, 4)
     assert info.extra["chosen_by"] == "k-NN on labelled training videos"
-    weights = load_file(this.output / "rgb.safetensors")
-    assert all(torch.equal(weights[name], x) for name, x in kept[2].items())
+    assert_same_weights(load_file(this.output / "rgb.safetensors"), dict(kept[2]))
 
 
 @pytest.mark.parametrize("steps", [2, 6, 9])
-def test_a_choice_by_probe_is_the_same_when_resumed(labelled: Job, tmp_path: Path, steps: int) -> None:
+def test_a_choice_by_probe_is_the_same_when_resumed(labelled: Job, steps: int) -> None:
     accuracies = [row["group_knn/mean"] for row in assert_resumes(labelled(**BY_PROBE), steps)]
-    epochs = [read_info(tmp_path / name / "rgb.safetensors").extra["epoch"] for name in ("out", "whole")]
+    epochs = [info_of(labelled(name)).extra["epoch"] for name in ("out", "whole")]
     assert epochs == [max(n + 1 for n, value in enumerate(accuracies) if value == max(accuracies))] * 2
 
 
@@ -328,10 +279,11 @@ def test_other_labels_are_another_run(labelled: Job) -> None:
         assert len(list(labelled().state.glob("*/"))) == kept
 
 
-def test_without_labels_nothing_can_be_chosen_by_them(job: Job) -> None:
+def test_without_labels_there_is_no_probe_and_no_choice(job: Job, caplog: pytest.LogCaptureFixture) -> None:
     with pytest.raises(DatasetError, match="best_by: probe needs labelled training videos") as error:
-        run(job(**BY_PROBE))
+        run(job(probe_every=1, **BY_PROBE))
     assert "validation_loss" in error.value.hint
+    assert "the probe is off" in caplog.text
     assert not job().state.exists()
 
 
@@ -339,7 +291,7 @@ def test_stage2_says_that_labels_chose_what_it_starts_from(labelled: Job, tmp_pa
     run(labelled("stage1", **BY_PROBE))
     this = labelled(stage="stage2", preset="cpc", init=tmp_path / "stage1")
     run(this)
-    extra = read_info(this.output / "rgb.safetensors").extra
+    extra = info_of(this).extra
     assert "chosen_by" not in extra
     assert extra["start_chosen_by"] == "k-NN on labelled training videos"
 
@@ -372,14 +324,6 @@ def test_learns_on_a_gpu(job: Job, amp: str) -> None:
     assert rows[-1]["loss"] < 0.8 * rows[0]["loss"]
 
 
-@pytest.mark.parametrize("on", [False, True])
-def test_compile_is_a_switch(job: Job, monkeypatch: pytest.MonkeyPatch, on: bool) -> None:
-    compiled: list[torch.nn.Module] = []
-    monkeypatch.setattr(torch.nn.Module, "compile", lambda self, **_: compiled.append(self))
-    run(job(compile=on))
-    assert [type(module) for module in compiled] == ([ViewNetwork] if on else [])
-
-
 def test_workers_and_cache_do_not_change_the_result(job: Job) -> None:
     plain = job("plain", cache_megabytes=0)
     run(plain)
@@ -410,12 +354,6 @@ def test_mistakes(job: Job, changes: dict[str, Any], error: type[Exception], mes
         run(job(**changes))
 
 
-def test_stage2_refuses_encoders_of_another_network(job: Job, tmp_path: Path) -> None:
-    run(job("stage1"))
-    with pytest.raises(CheckpointError, match=r"another network: width 8 \(not 16\)"):
-        run(job(stage="stage2", init=tmp_path / "stage1", network=NETWORK | {"width": 16}))
-
-
 def test_random_initialisation_is_where_stage1_starts(job: Job) -> None:
     this = job(stage1={"epochs": 1, "batch_size": 16, "learning_rate": 1e-30})
     run(this)
@@ -425,70 +363,33 @@ def test_random_initialisation_is_where_stage1_starts(job: Job) -> None:
         torch.testing.assert_close(one, other, msg=name)
 
 
-def test_a_learning_rate_without_bounds_is_refused_before_the_first_step(job: Job) -> None:
-    known = settings()
-    stage = known.pretraining.stage1.model_copy(update={"learning_rate": float("inf")})  # past the schema
-    pretraining = known.pretraining.model_copy(update={"stage1": stage})
-    with pytest.raises(ConfigError, match="a learning rate of inf"):
-        run(job(settings=known.model_copy(update={"pretraining": pretraining})))
+def test_two_at_once_are_refused_but_not_two_runs(job: Job, monkeypatch: pytest.MonkeyPatch) -> None:
+    def meanwhile(trainer: Trainer, resume: Path | None) -> None:
+        if trainer.seed == 0:
+            with pytest.raises(CoConError, match="another process is at work on this run"):
+                run(job())
+            run(job("other", seed=1))
+
+    monkeypatch.setattr(state, "PATIENCE", 0.0)
+    spy(monkeypatch, "fit", meanwhile)
+    assert len(run(job())) == len(read_log(job("other").log))
+
+
+def test_workers_without_shared_memory_are_refused_at_the_start(
+    job: Job, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr(loader, "_SHARED_MEMORY", tmp_path)
+    monkeypatch.setattr(os, "statvfs", lambda path: SimpleNamespace(f_bavail=0, f_frsize=1))
+    with pytest.raises(loader.WorkerError, match="load up to 0 MiB in advance"):
+        run(job(workers=1))
     assert not list(job().state.iterdir())
 
 
-def test_the_log_has_its_name_when_the_run_is_done(job: Job) -> None:
-    interrupt(job(), 5)
-    assert not job().log.exists()
-    assert [row["epoch"] for row in read_log(next(job().state.glob("*/log.jsonl")))] == [1]
-    run(job())
-    assert [row["epoch"] for row in read_log(job().log)] == [1, 2, 3]
-
-
-def test_two_at_once_are_refused_but_not_two_runs(job: Job, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(state, "PATIENCE", 0.0)
-    other = job("other", seed=1)
-    original, met = Trainer.fit, []
-
-    def fit(self: Trainer, resume: Path | None) -> list[Row]:
-        if not met:
-            met.append(True)
-            with pytest.raises(CoConError, match="another process is at work on this run"):
-                run(job())
-            run(other)
-        return original(self, resume)
-
-    monkeypatch.setattr(Trainer, "fit", fit)
-    run(job())
-    assert job().log.exists()
-    assert other.log.exists()
-
-
-@pytest.mark.parametrize("free", [0, 2**40])
-def test_workers_without_shared_memory_are_refused_at_the_start(
-    job: Job, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, free: int
-) -> None:
-    monkeypatch.setattr(loader, "_SHARED_MEMORY", tmp_path)
-    monkeypatch.setattr(os, "statvfs", lambda path: SimpleNamespace(f_bavail=free, f_frsize=1))
-    this = job(workers=1)
-    if free:
-        run(this)
-        return
-    with pytest.raises(loader.WorkerError, match="load up to 0 MiB in advance"):
-        run(this)
-    assert not list(this.state.iterdir())
-
-
-@pytest.mark.parametrize(
-    ("changes", "refused"), [({}, True), ({"validation_fraction": 0.2}, True), ({}, False)]
-)
-def test_frames_smaller_than_the_crop_are_refused_at_the_start(
-    job: Job, changes: dict[str, Any], refused: bool
-) -> None:
+def test_frames_smaller_than_the_crop_are_refused_at_the_start(job: Job) -> None:
     """Unless they are scaled to it, and there is nothing that is not."""
-    augmentation = {"resized_crop": ("rgb",)} if changes or not refused else {}
-    clip = CLIP | {"crop": {"rgb": 40}}
-    this = job(clip=clip, augmentation=augmentation, stage1={"epochs": 1, "batch_size": 4}, **changes)
-    if not refused:
-        run(this)
-        return
-    with pytest.raises(ConfigError, match="36 x 36 px are smaller than the crop of 40 px"):
-        run(this)
-    assert not this.state.exists()
+    clip, scaled = CLIP | {"crop": {"rgb": 40}}, {"augmentation": {"resized_crop": ("rgb",)}}
+    for changes in ({}, scaled | {"validation_fraction": 0.2}):
+        with pytest.raises(ConfigError, match="36 x 36 px are smaller than the crop of 40 px"):
+            run(job(clip=clip, **changes))
+    assert not job().state.exists()
+    run(job(clip=clip, **scaled))

@@ -2,6 +2,7 @@ import itertools
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -12,12 +13,21 @@ from sklearn.model_selection import LeaveOneGroupOut, cross_val_predict
 from sklearn.neighbors import KNeighborsClassifier
 from sklearn.preprocessing import StandardScaler
 
+from cocon.data.clips import ClipDataset
 from cocon.data.training_videos import Selection
 from cocon.datasets.manifest import Video
 from cocon.losses.instances import instance_features
 from cocon.shards import ShardSet
 from cocon.training.log import Row
-from cocon.training.probe import Probe, ProbeVideos, choose_videos, group_knn, knn_accuracy, ridge_accuracy
+from cocon.training.probe import (
+    ProbeVideos,
+    curves,
+    encoded,
+    group_knn,
+    knn_accuracy,
+    probe_videos,
+    ridge_accuracy,
+)
 from tests.training.small import settings
 
 
@@ -38,35 +48,31 @@ def blobs(noise: float) -> tuple[torch.Tensor, torch.Tensor]:
 
 def test_groups_are_not_torn_apart() -> None:
     table = videos(20)
-    chosen = choose_videos(table, Selection([v.id for v in table], [], {}), 24, 0)
-    assert chosen is not None
-    assert (len(chosen.train), len(chosen.test)) == (18, 6)
-    group = {video.id: video.group for video in table}
-    assert not {group[name] for name in chosen.train} & {group[name] for name in chosen.test}
-    assert all(number == (name[0] == "w") for name, number in {**chosen.train, **chosen.test}.items())
-    assert chosen.groups == {name: group[name] for name in (*chosen.train, *chosen.test)}
+    chosen = probe_videos(table, Selection([v.id for v in table], [], {}), 24, 0)
+    assert (len(chosen.labels), chosen.train) == (24, 18)
+    assert not set(chosen.groups[:18]) & set(chosen.groups[18:])
+    assert all(number == (name[0] == "w") for name, number in chosen.labels.items())
+    assert chosen.groups == [{video.id: video.group for video in table}[name] for name in chosen.labels]
 
 
 def test_held_out_videos_test_the_probe() -> None:
     table = videos(8)
     held_out = [v.id for v in table if v.group in ("g2", "g5")]
     rest = [v.id for v in table if v.id not in held_out]
-    chosen = choose_videos(table, Selection(rest, held_out, {}), 100, 0)
-    assert chosen is not None
-    assert set(chosen.test) == set(held_out)
-    assert set(chosen.train) == set(rest)
+    chosen = probe_videos(table, Selection(rest, held_out, {}), 100, 0)
+    ids = list(chosen.labels)
+    assert (set(ids[: chosen.train]), set(ids[chosen.train :])) == (set(rest), set(held_out))
 
 
 def test_names_that_are_no_utf8_can_be_chosen() -> None:
     table = [Video(f"{v.id}\udcff", v.location, v.label, f"{v.group}\udcff", v.splits) for v in videos(8)]
-    chosen = choose_videos(table, Selection([v.id for v in table], [], {}), 100, 0)
-    assert chosen is not None
-    assert {*chosen.train, *chosen.test} == {v.id for v in table}
+    chosen = probe_videos(table, Selection([v.id for v in table], [], {}), 100, 0)
+    assert chosen.labels.keys() == {v.id for v in table}
 
 
 @pytest.mark.parametrize("table", [videos(5, labelled=False), videos(1)])
 def test_without_labels_or_groups_there_is_no_probe(table: list[Video]) -> None:
-    assert choose_videos(table, Selection([v.id for v in table], [], {}), 100, 0) is None
+    assert probe_videos(table, Selection([v.id for v in table], [], {}), 100, 0) is None
 
 
 @pytest.mark.parametrize("noise", [0.3, 2.0])
@@ -84,20 +90,6 @@ def test_knn_is_that_of_scikit_learn(noise: float) -> None:
     theirs = KNeighborsClassifier(5, metric="cosine", weights=lambda distance: 2 - distance)
     expected = theirs.fit(x[:80], labels[:80]).score(x[80:], labels[80:])
     assert knn_accuracy(x[:80], labels[:80], x[80:], labels[80:]) == pytest.approx(expected)
-
-
-class Constructed:
-    """Stands for the network of a view: gives maps z of the videos in the order in which it is asked."""
-
-    def __init__(self, z_NBDSS: torch.Tensor) -> None:
-        self.left_NBDSS = z_NBDSS
-
-    def eval(self) -> None:
-        pass
-
-    def encode(self, x: torch.Tensor) -> torch.Tensor:
-        given, self.left_NBDSS = self.left_NBDSS[: len(x)], self.left_NBDSS[len(x) :]
-        return given
 
 
 @pytest.mark.parametrize("noise", [0.3, 2.0])
@@ -121,11 +113,7 @@ def test_neighbours_of_the_same_group_do_not_count() -> None:
     assert group_knn(x, labels, torch.tensor([0, 0, 1, 1]), everyone) == 0
 
 
-PEOPLE = [f"p{person}" for person in range(8)]
-IDS = {f"{person}_{take}": take for person in PEOPLE for take in range(2)}
-CHOSEN = ProbeVideos(
-    dict(list(IDS.items())[:12]), dict(list(IDS.items())[12:]), {video: video[:2] for video in IDS}
-)
+CHOSEN = ProbeVideos({f"p{n // 2}_{n % 2}": n % 2 for n in range(16)}, [f"p{n // 2}" for n in range(16)], 12)
 """The 16 training videos of the blobs: one of each of two classes by each person."""
 
 
@@ -135,9 +123,11 @@ def measure(dataset: Path) -> Callable[..., Row]:
 
     def measure(**z_NBDSS: torch.Tensor) -> Row:
         shards = {view: ShardSet.of_folder(dataset / "shards" / view) for view in z_NBDSS}
-        probe = Probe(CHOSEN, shards, settings().clip, batch_size=5)
-        networks: Any = {view: Constructed(z) for view, z in z_NBDSS.items()}
-        return probe(networks, torch.device("cpu"), "off")
+        networks: Any = {view: torch.nn.Linear(1, 1) for view in z_NBDSS}
+        for view, z in z_NBDSS.items():
+            networks[view].encode = Mock(side_effect=z.split(5))
+        clips = ClipDataset(shards, list(CHOSEN.labels), settings().clip, None)
+        return curves(CHOSEN, encoded(networks, clips, 5, "off"))
 
     return measure
 
@@ -196,9 +186,6 @@ def test_a_collapse_shows(measure: Callable[..., Row]) -> None:
     assert (row["neighbours/rgb"], row["cosine_same/rgb"], row["cosine_other/rgb"]) == (0.5, 1, 1)
 
 
-def test_what_no_pair_says_is_left_out(dataset: Path) -> None:
-    few = ProbeVideos({"p0_0": 0}, {"p1_1": 1}, {"p0_0": "p0", "p1_1": "p1"})
-    shards = {"rgb": ShardSet.of_folder(dataset / "shards" / "rgb")}
-    networks: Any = {"rgb": Constructed(maps(torch.eye(2)))}
-    row = Probe(few, shards, settings().clip, 4)(networks, torch.device("cpu"), "off")
+def test_what_no_pair_says_is_left_out() -> None:
+    row = curves(ProbeVideos({"p0_0": 0, "p1_1": 1}, ["p0", "p1"], 1), {"rgb": (torch.eye(2), torch.eye(2))})
     assert row == {"linear/rgb": 0, "knn/rgb": 0, "cosine_other/rgb": 0}

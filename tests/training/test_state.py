@@ -25,33 +25,20 @@ def state(tmp_path: Path) -> RunState:
 def test_round_trip_and_the_newest_are_kept(tmp_path: Path) -> None:
     state = RunState(tmp_path, OURS, keep=2)
     assert state.newest() is None
+    state.save_best({})
     for step in (9, 10, 100):
         state.save({"weights": torch.full((3,), step), "rows": [{"loss": 0.5}]}, step)
-    assert sorted(os.listdir(state.folder)) == ["step_000000010.pt", "step_000000100.pt"]
+    assert sorted(os.listdir(state.folder)) == ["best.pt", "step_000000010.pt", "step_000000100.pt"]
     newest = state.newest()
     assert newest is not None
     content = state.load(newest)
     assert torch.equal(content["weights"], torch.full((3,), 100))
     assert content["rows"] == [{"loss": 0.5}]
+    noted = torch.load(newest, weights_only=True)["provenance"]
+    assert noted == provenance()
+    assert {"python", "torch", "cocon", "git"} <= noted.keys()
     state.remove()
     assert not state.folder.exists()
-
-
-def test_best_stays_beside_the_newest(tmp_path: Path) -> None:
-    state = RunState(tmp_path, OURS, keep=1)
-    state.save_best({"epoch": 1})
-    for step in (1, 2):
-        state.save({}, step)
-    state.save_best({"epoch": 2})
-    assert state.load_best() == {"epoch": 2}
-    assert state.newest() == state.folder / "step_000000002.pt"
-
-
-def test_a_checkpoint_says_where_it_comes_from(tmp_path: Path) -> None:
-    stored = torch.load(RunState(tmp_path, OURS).save({}, 1), weights_only=True)
-    assert stored["description"] == OURS
-    assert stored["provenance"] == provenance()
-    assert {"python", "torch", "cocon", "git"} <= stored["provenance"].keys()
 
 
 def test_another_run_is_refused_with_the_differences(tmp_path: Path) -> None:
@@ -100,11 +87,12 @@ def test_damage_is_noticed_and_set_aside(
     assert new.with_name(new.name + ".damaged").exists()
 
 
-def test_another_format(state: RunState, tmp_path: Path) -> None:
+def test_a_file_of_another_format_is_no_reason_to_delete_the_run(state: RunState, tmp_path: Path) -> None:
     path = tmp_path / "x.pt"
     torch.save({"version": 1, "content": {}}, path)
-    with pytest.raises(CheckpointError, match="another version of this program"):
+    with pytest.raises(CheckpointError, match="another version of this program") as error:
         state.load(path)
+    assert error.value.hint == "give a checkpoint of this run, or leave --resume out"
 
 
 def test_one_process_at_a_time_and_other_runs_are_free(
@@ -208,10 +196,3 @@ def test_a_checkpoint_that_may_not_be_read_is_not_set_aside(
     with pytest.raises(CheckpointError, match="cannot be read: Permission denied"):
         state.newest()
     assert path.exists()
-
-
-def test_a_file_of_something_else_is_no_reason_to_delete_the_run(tmp_path: Path) -> None:
-    torch.save([1, 2], tmp_path / "list.pt")
-    with pytest.raises(CheckpointError) as error:
-        RunState(tmp_path / "state", OURS).load(tmp_path / "list.pt")
-    assert error.value.hint == "give a checkpoint of this run, or leave --resume out"

@@ -10,10 +10,10 @@ from safetensors.torch import load_file, save_file
 
 from cocon.config.schema import Clip, Network
 from cocon.errors import CheckpointError
+from cocon.registry.encoders import ENCODERS
 from cocon.registry.views import VIEWS
-from cocon.training.checkpoint import load_encoder, read_info, save_encoder
 from cocon.training.initialise import InitSettings, initial_network, write_initial_encoders
-from cocon.training.network_file import changed_normalisation
+from cocon.training.network_file import changed_normalisation, load_encoder, save_encoder
 from tests.damage import flips, mutants, refused
 from tests.models.agreement import assert_same_weights
 
@@ -28,11 +28,14 @@ def path(tmp_path: Path) -> Path:
     return path
 
 
-def edited(path: Path, **changes: object) -> Path:
-    """The same checkpoint with other metadata."""
+def document_of(path: Path) -> dict[str, Any]:
     with safe_open(path, "pt") as file:
-        document = json.loads(file.metadata()["cocon"])
-    save_file(load_file(path), path, {"cocon": json.dumps(document | changes)})
+        return json.loads(file.metadata()["cocon"])
+
+
+def edited(path: Path, tensors: Any = (), **changes: object) -> Path:
+    """The same file with other tensors or metadata, and without a checksum, as by hand."""
+    save_file(load_file(path) | dict(tensors), path, {"cocon": json.dumps(document_of(path) | changes)})
     return path
 
 
@@ -41,6 +44,11 @@ def test_round_trip(path: Path) -> None:
     assert (info.view, info.network, info.clip, info.pretraining) == ("flow", NETWORK, CLIP, "cocon")
     assert info.extra == {"epoch": 7, "seed": 3}
     assert_same_weights(model.state_dict(), initial_network("flow", NETWORK, 3).state_dict())
+    content = path.read_bytes()
+    for _ in range(3):
+        save_encoder(path, model, "flow", CLIP, "cocon", **info.extra)
+        assert path.read_bytes() == content, "equal networks are equal files"
+    assert load_encoder(edited(path))[1] == info, "a file of an earlier version has no checksum"
 
 
 def test_the_expected_view_and_network_are_checked(path: Path) -> None:
@@ -62,7 +70,7 @@ def test_the_expected_view_and_network_are_checked(path: Path) -> None:
 def test_something_else_in_its_place(path: Path, write: Any, message: str) -> None:
     write(path)
     with pytest.raises(CheckpointError, match=message):
-        read_info(path)
+        load_encoder(path)
 
 
 @pytest.mark.parametrize(
@@ -72,7 +80,15 @@ def test_something_else_in_its_place(path: Path, write: Any, message: str) -> No
         ({"format": 2}, "not an encoder"),
         ({"view": "sound"}, "view 'sound'; known are rgb"),
         ({"network": {"depth": 3}}, "settings that this version does not support"),
-        ({"network": NETWORK.model_copy(update={"layers": (1, 1, 1, 2)}).model_dump()}, "does not match"),
+        ({"network": NETWORK.model_dump() | {"layers": (1, 1, 1, 2)}}, "does not match"),
+        *[
+            ({"network": {"encoder": name, "width": 1, "features": 4}}, "network it describes: aggregator")
+            for name in ENCODERS
+        ],
+        # What is larger than its file is never built.
+        ({"network": NETWORK.model_dump() | {"layers": (1, 1, 1, 10**9)}}, "too few weights"),
+        *[({"network": {"encoder": name, "width": 10**6}}, "too few weights") for name in ENCODERS],
+        *[({"network": {"encoder": name, "features": 10**15}}, "too few weights") for name in ENCODERS],
     ],
 )
 def test_metadata_that_do_not_fit(path: Path, changes: dict[str, object], message: str) -> None:
@@ -98,14 +114,6 @@ def test_initialising_leaves_the_global_generator_alone() -> None:
     assert torch.equal(torch.rand(1), expected)
 
 
-def rewritten(path: Path, metadata: dict[str, str] | None = None, **changes: torch.Tensor) -> Path:
-    """The same checkpoint with other tensors, or other metadata, and without a checksum, as by hand."""
-    with safe_open(path, "pt") as file:
-        metadata = metadata or {"cocon": file.metadata()["cocon"]}
-    save_file(load_file(path) | changes, path, metadata)
-    return path
-
-
 def test_a_flipped_bit_is_noticed_wherever_it_is(path: Path) -> None:
     model, info = load_encoder(path)
     before = {name: tensor.clone() for name, tensor in model.state_dict().items()}
@@ -121,11 +129,6 @@ def test_a_flipped_bit_is_noticed_wherever_it_is(path: Path) -> None:
     assert "delete it and run" in str(errors[-1])
     for damaged in mutants(content, 40):
         refused(path, damaged, lambda: load_encoder(path), same)
-
-
-def test_a_file_of_an_earlier_version_has_no_checksum(path: Path) -> None:
-    _, info = load_encoder(path)
-    assert load_encoder(rewritten(path))[1] == info
 
 
 @pytest.mark.parametrize(
@@ -144,37 +147,18 @@ def test_a_file_of_an_earlier_version_has_no_checksum(path: Path) -> None:
     ],
 )
 def test_metadata_of_another_kind(path: Path, text: str, message: str) -> None:
-    rewritten(path, {"cocon": text})
-    for read in (read_info, load_encoder):
-        with pytest.raises(CheckpointError, match=message) as error:
-            read(path)
-        assert str(path) in error.value.message
-        assert "\n" not in error.value.message
-        assert error.value.hint
-
-
-@pytest.mark.parametrize("changes", [{"width": 10**6}, {"layers": (1, 1, 1, 10**9)}, {"features": 10**15}])
-def test_a_network_larger_than_its_file_is_never_built(path: Path, changes: dict[str, object]) -> None:
-    edited(path, network=NETWORK.model_dump() | changes)
-    with pytest.raises(CheckpointError, match="too few weights"):
+    save_file(load_file(path), path, {"cocon": text})
+    with pytest.raises(CheckpointError, match=message) as error:
         load_encoder(path)
-
-
-@pytest.mark.parametrize("encoder", ["r2plus1d_18", "s3d"])
-def test_no_other_encoder_is_built_that_is_larger_than_its_file(path: Path, encoder: str) -> None:
-    for changes in ({"width": 10**6}, {"features": 10**15}):
-        edited(path, network={"encoder": encoder, **changes})
-        with pytest.raises(CheckpointError, match="too few weights"):
-            load_encoder(path)
-    edited(path, network={"encoder": encoder, "width": 1, "features": 4})
-    with pytest.raises(CheckpointError, match="does not match the network it describes: aggregator"):
-        load_encoder(path)
+    assert str(path) in error.value.message
+    assert "\n" not in error.value.message
+    assert error.value.hint
 
 
 def test_weights_of_another_type_are_refused(path: Path) -> None:
     name, tensor = next(iter(load_file(path).items()))
     with pytest.raises(CheckpointError, match=f"does not match the network it describes: {name}"):
-        load_encoder(rewritten(path, **{name: tensor.half()}))
+        load_encoder(edited(path, {name: tensor.half()}))
 
 
 @pytest.mark.parametrize("value", [float("nan"), float("inf")])
@@ -188,25 +172,16 @@ def test_weights_that_are_not_finite_are_neither_written_nor_loaded(path: Path, 
     assert "learning rate" in error.value.hint
     assert path.read_bytes() == before
     assert [file.name for file in path.parent.iterdir()] == [path.name]
-    rewritten(path, **{"aggregator.update.bias": model.aggregator.update.bias.detach()})
+    edited(path, {"aggregator.update.bias": model.aggregator.update.bias.detach()})
     with pytest.raises(CheckpointError, match=r"flow.safetensors has weights that are not finite"):
         load_encoder(path)
-
-
-def test_equal_networks_are_equal_files(tmp_path: Path) -> None:
-    for name in ("a", "b", "c", "d"):
-        network = initial_network("mask", NETWORK, 0)
-        save_encoder(tmp_path / name, network, "mask", CLIP, "random", seed=0)
-    assert len({(tmp_path / name).read_bytes() for name in "abcd"}) == 1
-    assert load_encoder(tmp_path / "a")[1].extra == {"seed": 0}
 
 
 def test_the_normalisation_of_the_view_is_that_of_the_training(
     path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A file that does not record it was trained with the values in `unrecorded`."""
-    with safe_open(path, "pt") as file:
-        document = json.loads(file.metadata()["cocon"])
+    document = document_of(path)
     assert document.pop("normalisation") == {"mean": [128 / 255] * 2, "std": [127 / 255] * 2}
     unrecorded = path.with_name("unrecorded.safetensors")
     save_file(load_file(path), unrecorded, {"cocon": json.dumps(document)})
