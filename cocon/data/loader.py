@@ -114,8 +114,6 @@ def fixed_batches(
     one: then every process takes an equal share of it. When there are fewer videos than processes, every
     process takes all of them, and each has to compute the loss separately.
     """
-    if not videos:
-        return []
     if videos < size:
         rank, size = 0, 1
     share = min(batch_size // per_video, videos // size)

@@ -6,7 +6,7 @@ A file records its kind: an encoder, one file per view, or a classifier
 
 import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -62,7 +62,7 @@ class EncoderInfo:
     network: Network
     clip: Clip
     pretraining: str
-    extra: dict[str, Any] = field(default_factory=dict)
+    extra: dict[str, Any]
 
 
 def save_encoder(
@@ -103,7 +103,12 @@ def load_encoder(
         CheckpointError: as :func:`read_network`, and for another view or architecture than expected.
     """
     document, tensors = read_network(path, _ENCODER, "run `cocon init` or `cocon pretrain` first")
-    info = _encoder_info(document, path)
+    stored = settings_in(document, path, "network", Network)
+    clip = settings_in(document, path, "clip", Clip)
+    found, pretraining = document.pop("view"), document.pop("pretraining", None)
+    if not isinstance(pretraining, str) or not isinstance(document.get("extraction", {}), dict):
+        raise CheckpointError(f"{path} does not record how it was trained", AGAIN)
+    info = EncoderInfo(found, stored.of(found), clip, pretraining, document)
     if view is not None and info.view != view:
         raise CheckpointError(f"{path} is an encoder of the view '{info.view}', not of '{view}'")
     if network is not None and info.network != network.of(info.view):
@@ -119,15 +124,6 @@ def load_encoder(
         )
     model = built_with(path, tensors, info.network, lambda: build_network(info.view, info.network))
     return model.to(device), info
-
-
-def _encoder_info(document: dict[str, Any], path: Path) -> EncoderInfo:
-    network = settings_in(document, path, "network", Network)
-    clip = settings_in(document, path, "clip", Clip)
-    view, pretraining = document.pop("view"), document.pop("pretraining", None)
-    if not isinstance(pretraining, str) or not isinstance(document.get("extraction", {}), dict):
-        raise CheckpointError(f"{path} does not record how it was trained", AGAIN)
-    return EncoderInfo(view, network.of(view), clip, pretraining, document)
 
 
 def write_network(path: Path, model: nn.Module, kind: str, document: dict[str, Any]) -> None:

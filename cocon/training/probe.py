@@ -178,7 +178,7 @@ def knn_accuracy(x_ND: Tensor, labels_N: Tensor, x_MD: Tensor, labels_M: Tensor)
 
 
 def group_knn(x_ND: Tensor, labels_N: Tensor, groups_N: Tensor, queries_Q: Tensor) -> int:
-    """Accuracy on Q rows of a vote of their 5 nearest rows of other groups; weights as above.
+    """How many of Q rows a vote of their 5 nearest rows of other groups gets right; weights as above.
 
     Args:
         x_ND: features.

@@ -14,8 +14,7 @@ class GatheredBatchNorm(_BatchNorm):
     """
 
     def _check_input_dim(self, input: Tensor) -> None:
-        if input.dim() < 2:
-            raise ValueError(f"expected at least (B, C), got {tuple(input.shape)}")
+        """Any number of dimensions will do."""
 
     def forward(self, input: Tensor) -> Tensor:
         """(B, C, ...) to the same shape."""

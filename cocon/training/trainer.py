@@ -41,7 +41,7 @@ class ViewNetworks(nn.Module):
     """
 
     def __init__(
-        self, networks: dict[str, ViewNetwork], predicted_blocks: int, queue: ClipQueue | None = None
+        self, networks: dict[str, ViewNetwork], predicted_blocks: int, queue: ClipQueue | None
     ) -> None:
         super().__init__()
         self.by_view = nn.ModuleDict(networks)
@@ -123,18 +123,12 @@ class Trainer(Loop[Clips]):
             per_video=train.per_video,
             keep_best=of_equal if settings.result == "best" else None,
         )
-        self.loss = loss
+        self.loss, self.validation = loss, validation
         self.augment = Augmenter(settings.augmentation, self.clip)
         self.probed, self.choosing = probed, choosing
         # presets from random networks train for both stages' epochs; in the first, no terms between views
         self.mines_from = settings.stage1.whole_epochs(self.steps)
         self.chooses_every = settings.best_every or math.ceil(epochs / _CHOICES)
-        self.validation_clips = validation
-        held_out = len(validation) if validation else 0
-        self.shares_validation = held_out >= world.size
-        self.validation_batches = fixed_batches(
-            held_out, stage.batch_size, rank=world.rank, size=world.size, per_video=train.per_video
-        )
 
     def make_optimiser(self) -> torch.optim.Optimizer:
         """The one that ``pretraining.optimiser`` names."""
@@ -158,8 +152,8 @@ class Trainer(Loop[Clips]):
     def evaluate(self) -> Row:
         """Validation loss, where videos are held out, and the probes in their epochs."""
         row: Row = {}
-        if self.validation_batches:
-            row |= {f"validation/{name}": value for name, value in self.validate().items()}
+        if self.validation:
+            row |= {f"validation/{name}": value for name, value in self.validate(self.validation).items()}
         every = self.pretraining.probe_every
         if every and (self.epoch + 1) % every == 0:
             row |= self.probe()
@@ -191,23 +185,25 @@ class Trainer(Loop[Clips]):
         return encoded(self.networks, clips, self.batch_size, self.switches.amp)
 
     @torch.no_grad()
-    def validate(self) -> dict[str, float]:
-        """Mean loss and terms on the validation clips: networks in evaluation mode, no augmentation.
+    def validate(self, clips: ClipDataset) -> dict[str, float]:
+        """Mean loss and terms on held-out clips: networks in evaluation mode, no augmentation.
 
         All processes use the statistics of batch norm of the leading one, which are those that are stored.
         """
-        assert self.validation_clips is not None
-        self.world.share(self.module.buffers())
+        world, found = self.world, []
+        world.share(self.module.buffers())
         self.model.eval()
-        batches, found = self.validation_batches, []
-        workers, pin = min(self.workers, len(batches)), self.switches.pinned
-        for batch in Loader(self.validation_clips, batches, workers=workers, pin=pin, once=True):
+        batches = fixed_batches(
+            len(clips), self.batch_size, rank=world.rank, size=world.size, per_video=clips.per_video
+        )
+        workers = min(self.workers, len(batches))
+        for batch in Loader(clips, batches, workers=workers, pin=self.switches.pinned, once=True):
             inputs = {
-                view: to_network_input(x.to(self.world.device, non_blocking=True), view, self.clip)
+                view: to_network_input(x.to(world.device, non_blocking=True), view, self.clip)
                 for view, x in batch.views.items()
             }
-            with contextlib.nullcontext() if self.shares_validation else alone():
+            with alone() if len(clips) < world.size else contextlib.nullcontext():
                 values = self.compare(inputs, batch.video_id)
             found.append(torch.stack(list(values.values())).double())
-        means = self.world.mean(reduce(torch.add, found) / len(found))
+        means = world.mean(reduce(torch.add, found) / len(found))
         return dict(zip(values, means.tolist(), strict=True))

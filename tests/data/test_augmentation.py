@@ -1,3 +1,4 @@
+import colorsys
 import sys
 from typing import Any
 
@@ -7,6 +8,10 @@ import torch
 from cocon.config.schema import Augmentation, Clip
 from cocon.data.augmentation import (
     Augmenter,
+    adjust_brightness,
+    adjust_contrast,
+    adjust_hue,
+    adjust_saturation,
     by_operations,
     check,
     mirror,
@@ -159,3 +164,63 @@ def test_a_clip_depends_on_the_generator_and_not_on_its_neighbours() -> None:
     assert not torch.equal(first[3], second[3])
     assert not torch.equal(first, augmented(x, "rgb", Augmentation(), 8))
     assert torch.equal(x, clips("rgb")), "the input is as it was"
+
+
+@pytest.mark.parametrize("view", list(VIEWS))
+@pytest.mark.parametrize("channels_last", [False, True])
+def test_values_and_order_of_network_input(view: str, channels_last: bool) -> None:
+    channels = VIEWS[view].channels
+    x = torch.randint(0, 256, (2, 8, channels, 5, 4), dtype=torch.uint8)
+    if channels_last:
+        x = x.permute(0, 1, 3, 4, 2).contiguous().permute(0, 1, 4, 2, 3)
+    y = to_network_input(x, view, CLIP)
+    assert y.shape == (2, 4, channels, 2, 5, 4)
+    assert y.permute(0, 1, 3, 4, 5, 2).is_contiguous(), "channels are last in memory"
+    for block in range(4):
+        for frame in range(2):
+            for c in range(channels):
+                expected = (x[:, 2 * block + frame, c] / 255 - VIEWS[view].mean[c]) / VIEWS[view].std[c]
+                torch.testing.assert_close(y[:, block, c, frame], expected)
+
+
+def test_no_motion_is_zero_and_the_bound_is_one() -> None:
+    x = torch.tensor([128, 1, 255], dtype=torch.uint8).repeat(8, 2, 1, 1)[None]
+    y = to_network_input(x, "flow", CLIP)
+    torch.testing.assert_close(y[0, 0, 0, 0, 0], torch.tensor([0.0, -1.0, 1.0]))
+
+
+@pytest.fixture
+def frames() -> torch.Tensor:
+    x_FCHW = torch.rand(6, 3, 5, 4, generator=torch.Generator().manual_seed(0))
+    x_FCHW[0, :, 0] = 0.5  # grey
+    x_FCHW[1, :2, 0] = 0.75  # two equal largest channels
+    x_FCHW[2, :, 1] = 0.0  # black
+    return x_FCHW
+
+
+def test_hue_against_colorsys(frames: torch.Tensor) -> None:
+    shifts = torch.tensor([0.0, 0.1, -0.25, 0.5, 0.33, -0.5])
+    turned = adjust_hue(frames.clone(), shifts)
+    for frame, shift, result in zip(frames, shifts, turned, strict=True):
+        for before, after in zip(frame.flatten(1).T, result.flatten(1).T, strict=True):
+            hue, saturation, value = colorsys.rgb_to_hsv(*before.tolist())
+            expected = colorsys.hsv_to_rgb((hue + shift.item()) % 1, saturation, value)
+            assert after.tolist() == pytest.approx(expected, abs=2e-6)
+
+
+def test_brightness(frames: torch.Tensor) -> None:
+    factors = torch.tensor([0.0, 0.5, 1.0, 1.5, 2.0, 9.0])
+    expected = torch.stack([(x * f).clamp(0, 1) for x, f in zip(frames, factors, strict=True)])
+    torch.testing.assert_close(adjust_brightness(frames.clone(), factors), expected)
+
+
+def test_contrast_and_saturation_pull_towards_grey(frames: torch.Tensor) -> None:
+    none, full = torch.zeros(6), torch.ones(6)
+    for adjust in (adjust_contrast, adjust_saturation):
+        torch.testing.assert_close(adjust(frames.clone(), full), frames)
+        assert [bound.item() for bound in adjust(frames.clone(), 3 * full).aminmax()] == [0, 1]
+    luma_F1HW = 0.299 * frames[:, :1] + 0.587 * frames[:, 1:2] + 0.114 * frames[:, 2:]
+    grey = adjust_saturation(frames.clone(), none)
+    torch.testing.assert_close(grey, luma_F1HW.expand(-1, 3, -1, -1))
+    flat = adjust_contrast(frames.clone(), none)
+    torch.testing.assert_close(flat, luma_F1HW.mean((2, 3), keepdim=True).expand_as(frames))

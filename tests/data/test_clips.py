@@ -1,29 +1,41 @@
 from collections.abc import Callable
+from types import SimpleNamespace
 from typing import Any
+from unittest.mock import patch
 
 import numpy as np
 import pytest
 import torch
 
 from cocon.config.schema import Augmentation, Clip
-from cocon.data.clips import ClipDataset, clip_frames, eval_windows, read_windows
-from cocon.errors import ShardError
+from cocon.data.clips import (
+    ClipDataset,
+    Crop,
+    FrameCache,
+    best_crop,
+    centre_crop,
+    clip_frames,
+    crop_at,
+    eval_windows,
+    read_windows,
+    rescale_vectors,
+    resized_crop_at,
+    scaled,
+    stride_of,
+)
+from cocon.errors import ConfigError, ShardError
+from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 from tests.data.conftest import STEP
 
-CLIP = Clip(
-    blocks=4,
-    frames_per_block=2,
-    stride=3,
-    predicted_blocks=1,
-    crop={"rgb": 20, "flow": 20, "mask": 16, "pose": 16},
-)
-VIEWS = ("rgb", "flow", "mask", "pose")
+MakeShards = Callable[..., ShardSet]
+CROPS = {"rgb": 20, "flow": 20, "mask": 16, "pose": 16}
+CLIP = Clip(blocks=4, frames_per_block=2, stride=3, predicted_blocks=1, crop=CROPS)
 LENGTHS = {"long": 50, "short": 12, "one": 1}
 
 
 @pytest.fixture
-def shards(make_shards: Callable[..., ShardSet]) -> dict[str, ShardSet]:
+def shards(make_shards: MakeShards) -> dict[str, ShardSet]:
     return {view: make_shards(view, LENGTHS) for view in VIEWS}
 
 
@@ -42,12 +54,8 @@ def test_views_show_the_same_frames(shards: dict[str, ShardSet], cache_bytes: in
     for epoch in range(8):
         for number in range(3):
             item = dataset[epoch, number]
-            assert {view: x.shape[1:] for view, x in item.views.items()} == {
-                "rgb": (3, 20, 20),
-                "flow": (2, 20, 20),
-                "mask": (1, 16, 16),
-                "pose": (17, 16, 16),
-            }
+            for view, x in item.views.items():
+                assert x.shape == (8, VIEWS[view].channels, CROPS[view], CROPS[view])
             seen = indices_seen(item.views)
             assert all(frames == seen["rgb"] for frames in seen.values()), seen
             start = seen["rgb"][0]
@@ -98,7 +106,7 @@ class Ramp(ShardSet):
 
 
 @pytest.fixture
-def ramps(make_shards: Callable[..., ShardSet]) -> dict[str, ShardSet]:
+def ramps(make_shards: MakeShards) -> dict[str, ShardSet]:
     shards = {view: make_shards(view, {"v": 9}) for view in ("rgb", "mask", "pose")}
     return {view: Ramp([s.path for s in shard_set.shards]) for view, shard_set in shards.items()}
 
@@ -159,7 +167,7 @@ def test_crops_of_sparse_views_are_the_fullest_of_several_or_just_random(ramps: 
     assert abs(means[1]["rgb"] - means[12]["rgb"]) < 3
 
 
-def test_views_of_different_length(make_shards: Callable[..., ShardSet]) -> None:
+def test_views_of_different_length(make_shards: MakeShards) -> None:
     shards = {"rgb": make_shards("rgb", {"v": 9}), "flow": make_shards("flow", {"v": 8})}
     with pytest.raises(ShardError, match="differ in their number of frames"):
         ClipDataset(shards, ["v"], CLIP, None)
@@ -174,3 +182,152 @@ def test_windows_of_a_whole_video(shards: dict[str, ShardSet], video_id: str, vi
     assert x_WTCHW.shape[0] == len(expected)
     for x, window in zip(x_WTCHW, expected, strict=True):
         assert indices_seen({view: torch.from_numpy(x)})[view] == window.tolist()
+
+
+BYTES = 6 * 24 * 32 * 3  # of one video below
+
+
+def reads(cache: FrameCache, video_id: str, indices: list[int]) -> tuple[np.ndarray, list[list[int]]]:
+    """The frames that the cache hands out, and which it decoded for that."""
+    with patch.object(ShardSet, "read", autospec=True, side_effect=ShardSet.read) as spy:
+        frames, rows = cache.read("rgb", video_id, np.array(indices))
+    return frames[rows], [list(call.args[2]) for call in spy.call_args_list]
+
+
+def test_a_video_is_decoded_once(make_shards: MakeShards) -> None:
+    cache = FrameCache({"rgb": make_shards("rgb", {"a": 6, "b": 6})}, BYTES)
+    first, decoded = reads(cache, "a", [4, 1, 1])
+    assert decoded == [[0, 1, 2, 3, 4, 5]]
+    again, decoded = reads(cache, "a", [4, 1, 1])
+    assert decoded == []
+    np.testing.assert_array_equal(first, again)
+    assert first[:, 0, 0, 0].tolist() == [20, 5, 5]
+
+
+@pytest.mark.parametrize(("workers", "kept"), [(1, True), (2, True), (3, False)])
+def test_workers_share_the_memory(
+    make_shards: MakeShards, monkeypatch: pytest.MonkeyPatch, workers: int, kept: bool
+) -> None:
+    monkeypatch.setattr("cocon.data.clips.get_worker_info", lambda: SimpleNamespace(num_workers=workers))
+    cache = FrameCache({"rgb": make_shards("rgb", {"a": 6})}, 2 * BYTES)
+    reads(cache, "a", [0])
+    assert (reads(cache, "a", [1])[1] == []) == kept
+
+
+def test_beyond_the_limit_only_needed_frames_are_decoded(make_shards: MakeShards) -> None:
+    cache = FrameCache({"rgb": make_shards("rgb", {"a": 6, "b": 6})}, BYTES)
+    reads(cache, "a", [0])
+    for _ in range(2):
+        frames, decoded = reads(cache, "b", [4, 1, 1])
+        assert decoded == [[1, 4]]
+        assert frames[:, 0, 0, 0].tolist() == [20, 5, 5]
+
+
+PAPER = Clip()  # 8 x 5 frames, stride 3: 120 frames
+FRAMES = (1, 2, 7, 39, 40, 41, 60, 117, 118, 119, 120, 121, 180, 300, 1000)
+
+
+def test_long_video_every_third_frame() -> None:
+    assert clip_frames(300, PAPER, place=(7, 182)).tolist() == list(range(7, 127, 3))
+
+
+def test_short_video_by_the_rule_of_the_paper() -> None:
+    expected = [int(0.9 * (100 - 1) / 40 * i) for i in range(40)]
+    assert clip_frames(100, PAPER, place=(0, 1)).tolist() == expected
+
+
+def test_one_frame() -> None:
+    assert clip_frames(1, PAPER, generator=np.random.default_rng(0)).tolist() == [0] * 40
+    assert [window.tolist() for window in eval_windows(1, PAPER)] == [[0] * 40]
+
+
+@pytest.mark.parametrize("length", FRAMES)
+def test_random_clips_reach_both_ends_and_others_lie_in_the_middle(length: int) -> None:
+    generator = np.random.default_rng(1)
+    clips = np.stack([clip_frames(length, PAPER, generator=generator) for _ in range(2000)])
+    assert clips.shape == (2000, 40)
+    assert clips.min() == 0
+    assert clips.max() == length - 1
+    assert (np.diff(clips, axis=1) >= 0).all()
+    middle = clip_frames(length, PAPER)
+    assert 0 <= (length - 1 - middle[-1]) - middle[0] <= 1
+
+
+@pytest.mark.parametrize(
+    "clip", [PAPER, Clip(stride=1), Clip(blocks=3, frames_per_block=4, predicted_blocks=1)]
+)
+@pytest.mark.parametrize("length", FRAMES)
+def test_windows_cover_the_video_with_half_overlap(length: int, clip: Clip) -> None:
+    windows = eval_windows(length, clip)
+    stride = stride_of(length, clip)
+    assert all(len(window) == clip.frames for window in windows)
+    assert windows[0][0] == 0
+    assert length - 1 - windows[-1][-1] < max(stride, 1) + 1
+    starts = np.array([window[0] for window in windows])
+    half = clip.blocks // 2 * clip.frames_per_block
+    assert (np.diff(starts) <= np.ceil(half * stride)).all()
+    assert (np.diff(starts)[:-1] == half * stride).all() or length < clip.frames * clip.stride
+    assert len({window.tobytes() for window in windows}) == len(windows) or length < clip.frames
+
+
+def test_number_of_windows() -> None:
+    expected = {40: 1, 41: 2, 48: 2, 60: 2, 61: 3, 80: 3}
+    assert {length: len(eval_windows(length, Clip(stride=1))) for length in expected} == expected
+
+
+def test_positions_reach_both_corners_and_are_equally_likely() -> None:
+    assert crop_at(24, 32, 20, (0.0, 0.0)) == Crop(0, 0, 20, 20)
+    assert crop_at(24, 32, 20, (1.0, 1.0)) == Crop(4, 12, 20, 20)
+    tops = [crop_at(24, 32, 20, (y, 0)).top for y in np.linspace(0, 1, 1000, endpoint=False)]
+    assert np.bincount(tops).tolist() == [200] * 5
+
+
+def test_the_centre_of_frames_that_are_large_enough() -> None:
+    assert centre_crop(24, 32, 20) == Crop(2, 6, 20, 20)
+    with pytest.raises(ConfigError, match="smaller than the crop"):
+        centre_crop(24, 32, 25)
+
+
+@pytest.mark.parametrize(
+    ("view", "background", "object_"), [("flow", 128, 90), ("flow", 128, 166), ("mask", 0, 200)]
+)
+def test_best_crop_holds_the_object(view: str, background: int, object_: int) -> None:
+    frames = np.full((2, 24, 32, 2), background, np.uint8)
+    frames[:, 15:20, 25:30] = object_
+    crops = [Crop(0, 0, 10, 10), Crop(14, 20, 10, 10), Crop(5, 5, 10, 10)]
+    assert best_crop(frames, view, crops) == crops[1]
+
+
+def test_best_crop_judges_crops_of_different_size_per_pixel() -> None:
+    frames = np.zeros((2, 24, 32, 1), np.uint8)
+    frames[:, 15:20, 25:30] = 200
+    tight, all_of_it = Crop(15, 25, 5, 5), Crop(0, 0, 24, 32)
+    assert best_crop(frames, "mask", [all_of_it, tight]) == tight
+
+
+@pytest.mark.parametrize("area", [0.5, 0.75, 1.0])
+@pytest.mark.parametrize("aspect", [3 / 4, 1.0, 4 / 3])
+def test_resized_crop_has_the_area_and_aspect_that_fit(area: float, aspect: float) -> None:
+    crop = resized_crop_at(300, 400, (1.0, 1.0), area, aspect)
+    wanted = (area * 120_000 / aspect) ** 0.5, (area * 120_000 * aspect) ** 0.5
+    assert crop.height == min(300, round(wanted[0]))
+    assert crop.width == min(400, round(wanted[1]))
+    assert (crop.top + crop.height, crop.left + crop.width) == (300, 400)
+    assert resized_crop_at(300, 400, (0.0, 0.0), area, aspect).top == 0
+
+
+def test_scaling_keeps_a_ramp_and_averages_when_it_shrinks() -> None:
+    ramp = np.broadcast_to(np.arange(0, 240, 3, dtype=np.uint8)[None, None, :, None], (2, 40, 80, 1))
+    half = scaled(np.ascontiguousarray(ramp), 40)
+    assert half.shape == (2, 40, 40, 1)
+    np.testing.assert_allclose(half[0, 0, 2:-2, 0], np.arange(1.5, 240, 6)[2:-2], atol=1)
+    assert scaled(ramp, 80).shape == (2, 80, 80, 1)
+    square = np.zeros((1, 16, 16, 17), np.uint8)
+    assert scaled(square, 16) is square
+
+
+def test_flow_stretches_with_its_picture() -> None:
+    flow = np.array([128, 128, 138, 118, 250, 6], np.uint8).reshape(1, 1, 3, 2)
+    crop = Crop(0, 0, height=40, width=10)
+    expected = [128, 128, 128 + 20, 128 - 5, 255, 128 - 61]  # u doubles, v halves; bytes end at 255
+    assert rescale_vectors(flow, "flow", crop, 20).ravel().tolist() == expected

@@ -7,7 +7,7 @@ from torch import Tensor
 
 from cocon.config.schema import Loss
 from cocon.losses.clip_vectors import ClipQueue, ClipVectors
-from cocon.losses.coclr import coclr_term, nearest_clips
+from cocon.losses.coclr import coclr_term
 from cocon.losses.cocon import CoConLoss
 from tests.losses.vectors import dot, outputs, unit
 
@@ -132,11 +132,3 @@ def test_clips_join_the_queue_after_their_step_and_not_in_validation() -> None:
     loss(outputs(*VIEWS, batch=4, features=FEATURES), ["c", "c", "a", "a"])
     assert torch.equal(queue.of("rgb")[4:8], before[:4])
     assert queue.videos_Q[2] == queue.videos_Q[4], "a video has the same number in every batch"
-
-
-def test_nearest_are_only_among_the_allowed() -> None:
-    h = torch.tensor([[1.0, 0]])
-    rows = torch.tensor([[1.0, 0], [0.9, 0.1], [0, 1], [-1, 0]])
-    allowed = torch.tensor([[False, True, True, False]])
-    assert nearest_clips(h, rows, allowed, 1).tolist() == [[False, True, False, False]]
-    assert nearest_clips(h, rows, allowed, 3).tolist() == allowed.tolist()

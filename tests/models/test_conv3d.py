@@ -2,34 +2,20 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from cocon.models.conv3d import TapwiseConv
+from cocon.models.conv3d import Sizes, TapwiseConv
 from tests.models.agreement import assert_same
 
 SIZES = [(5, 6, 6), (3, 3, 3), (2, 2, 2), (2, 1, 1), (1, 1, 1), (1, 4, 7)]
 
 
-@pytest.mark.parametrize("stride", [1, 2])
+@pytest.mark.parametrize("stride", [(1, 1, 1), (2, 2, 2), (3, 1, 2)])
+@pytest.mark.parametrize("kernel", [(3, 3, 3), (3, 1, 1), (5, 1, 1), (7, 1, 1), (1, 3, 5), (1, 1, 1)])
 @pytest.mark.parametrize("size", SIZES)
-def test_equals_the_library_convolution(size: tuple[int, int, int], stride: int) -> None:
+def test_equals_the_library_convolution(size: Sizes, kernel: Sizes, stride: Sizes) -> None:
     torch.manual_seed(0)
-    conv = TapwiseConv(3, 4, (3, 3, 3), (stride,) * 3).double()
+    conv = TapwiseConv(3, 4, kernel, stride).double()
     x = torch.randn(2, 3, *size, dtype=torch.float64, requires_grad=True)
-    expected = F.conv3d(x, conv.weight, stride=stride, padding=1)
-    assert_same(conv(x), expected, (x, conv.weight))
-
-
-@pytest.mark.parametrize("stride", [1, 2, 3])
-@pytest.mark.parametrize("size", [(3, 1, 1), (5, 1, 1), (7, 1, 1), (1, 3, 5), (1, 1, 1)])
-@pytest.mark.parametrize("frames", [1, 2, 5])
-def test_other_sizes_equal_the_library_convolution(
-    frames: int, size: tuple[int, int, int], stride: int
-) -> None:
-    torch.manual_seed(0)
-    conv = TapwiseConv(3, 4, size, (stride, 1, 2)).double()
-    x = torch.randn(2, 3, frames, 4, 5, dtype=torch.float64, requires_grad=True)
-    padding = tuple(taps // 2 for taps in size)
-    expected = F.conv3d(x, conv.weight, stride=(stride, 1, 2), padding=padding)
-    assert expected.shape[2:] == (-(-frames // stride), 4, 3)
+    expected = F.conv3d(x, conv.weight, stride=stride, padding=tuple(taps // 2 for taps in kernel))
     assert_same(conv(x), expected, (x, conv.weight))
 
 
@@ -44,7 +30,7 @@ def test_frozen_weight_gets_no_gradient() -> None:
 @pytest.mark.parametrize("frames", [1, 2, 3, 5])
 @pytest.mark.parametrize("stride", [1, 2])
 @pytest.mark.parametrize("size", [(3, 3, 3), (3, 1, 1)])
-def test_gradients_in_bfloat16(size: tuple[int, int, int], frames: int, stride: int) -> None:
+def test_gradients_in_bfloat16(size: Sizes, frames: int, stride: int) -> None:
     """Against float32; oneDNN's own weight gradient is off by any factor for 2 frames."""
     torch.manual_seed(0)
     layer = TapwiseConv(32, 32, size, (stride,) * 3)

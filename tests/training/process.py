@@ -37,7 +37,7 @@ def first_steps(
     per_video = PRESETS[preset].clips
     clips = ClipDataset(shards, sorted(shards["rgb"].videos)[:12], settings.clip, None, per_video=per_video)
     context = silent_context(RunState(output / "state", {}), here)
-    trainer = trainer_of(context, clips, settings.network, settings.pretraining, preset, validation=clips)
+    trainer = trainer_of(context, clips, settings.network, settings.pretraining, preset)
     trainer.model.eval()
     first, second, *_ = trainer.loader
     with Collectives() as counting:
@@ -48,7 +48,7 @@ def first_steps(
     if not trainer.world.leads:  # what other processes know of batch norm's statistics does not count
         for buffer in trainer.module.buffers():
             buffer.zero_()
-    validation = trainer.validate()
+    validation = trainer.validate(clips)
     trainer.epoch = trainer.mines_from  # from here on views find positives
     trainer.model.eval()
     next_terms = trainer.train_step([second]).read()

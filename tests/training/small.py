@@ -81,20 +81,13 @@ def silent_context(state: RunState, world: World = CPU) -> RunContext:
 
 
 def trainer_of(
-    context: RunContext,
-    clips: Any,
-    network: Network,
-    chosen: Pretraining,
-    preset: str,
-    validation: Any = None,
+    context: RunContext, clips: Any, network: Network, chosen: Pretraining, preset: str
 ) -> Trainer:
     """A trainer of stage 2 from random networks, for the views of the clips."""
     networks = {view: initial_network(view, network, 0) for view in clips[0, 0].views}
     queue = ClipQueue(networks, network.features, chosen.loss.queue) if PRESETS[preset].queues else None
     loss = CoConLoss(chosen.loss, preset, queue)
-    return Trainer(
-        context, networks, clips, validation, stage=chosen.stage2, epochs=3, settings=chosen, loss=loss
-    )
+    return Trainer(context, networks, clips, None, stage=chosen.stage2, epochs=3, settings=chosen, loss=loss)
 
 
 def info_of(job: PretrainJob, view: str = "rgb") -> EncoderInfo:

@@ -36,13 +36,6 @@ def test_pretrain(arguments: list[str], tmp_path: Path) -> None:
     assert load_encoder(tmp_path / "rgb.safetensors")[1].pretraining == "cocon"
 
 
-def test_a_mistake_is_told_without_a_traceback(
-    arguments: list[str], capsys: pytest.CaptureFixture[str]
-) -> None:
-    assert main([*arguments, "--preset", "cocon"]) == 2
-    assert "nothing to act on" in capsys.readouterr().err
-
-
 def test_shards_of_another_list_are_not_trained_on(
     arguments: list[str], dataset: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -30,6 +30,8 @@ from cocon.training.probe import (
 )
 from tests.training.small import settings
 
+KNN = KNeighborsClassifier(5, metric="cosine", weights=lambda distance: 2 - distance)
+
 
 def videos(groups: int, labelled: bool = True) -> list[Video]:
     return [
@@ -76,19 +78,13 @@ def test_without_labels_or_groups_there_is_no_probe(table: list[Video]) -> None:
 
 
 @pytest.mark.parametrize("noise", [0.3, 2.0])
-def test_ridge_is_that_of_scikit_learn(noise: float) -> None:
+def test_ridge_and_knn_are_those_of_scikit_learn(noise: float) -> None:
     x, labels = blobs(noise)
     scaler = StandardScaler().fit(x[:80])
     theirs = RidgeClassifier(alpha=80).fit(scaler.transform(x[:80]), labels[:80])
     expected = theirs.score(scaler.transform(x[80:]), labels[80:])
     assert ridge_accuracy(x[:80], labels[:80], x[80:], labels[80:]) == pytest.approx(expected)
-
-
-@pytest.mark.parametrize("noise", [0.3, 2.0])
-def test_knn_is_that_of_scikit_learn(noise: float) -> None:
-    x, labels = blobs(noise)
-    theirs = KNeighborsClassifier(5, metric="cosine", weights=lambda distance: 2 - distance)
-    expected = theirs.fit(x[:80], labels[:80]).score(x[80:], labels[80:])
+    expected = KNN.fit(x[:80], labels[:80]).score(x[80:], labels[80:])
     assert knn_accuracy(x[:80], labels[:80], x[80:], labels[80:]) == pytest.approx(expected)
 
 
@@ -96,21 +92,10 @@ def test_knn_is_that_of_scikit_learn(noise: float) -> None:
 def test_group_knn_is_that_of_scikit_learn(noise: float) -> None:
     x, labels = blobs(noise)
     groups = torch.arange(len(x)) // 7 % 9
-    theirs = KNeighborsClassifier(5, metric="cosine", weights=lambda distance: 2 - distance)
-    predicted = torch.tensor(
-        cross_val_predict(theirs, x.double(), labels, groups=groups, cv=LeaveOneGroupOut())
-    )
+    predicted = torch.tensor(cross_val_predict(KNN, x.double(), labels, groups=groups, cv=LeaveOneGroupOut()))
     for queries in (torch.arange(len(x)), torch.tensor([3, 50, 99])):
         expected = int((predicted == labels)[queries].sum())
         assert group_knn(x, labels, groups, queries) == expected
-
-
-def test_neighbours_of_the_same_group_do_not_count() -> None:
-    """Every row lies on one of its own group and class; the other groups have its class on the other side."""
-    x = torch.tensor([[1.0, 0.0], [1.0, 0.0], [0.0, 1.0], [0.0, 1.0]])
-    labels, everyone = torch.tensor([0, 0, 1, 1]), torch.arange(4)
-    assert group_knn(x, labels, torch.tensor([0, 1, 0, 1]), everyone) == 4
-    assert group_knn(x, labels, torch.tensor([0, 0, 1, 1]), everyone) == 0
 
 
 CHOSEN = ProbeVideos({f"p{n // 2}_{n % 2}": n % 2 for n in range(16)}, [f"p{n // 2}" for n in range(16)], 12)

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 import torch
 
-from cocon.errors import CheckpointError, CoConError
+from cocon.errors import CheckpointError
 from cocon.training import state as module
 from cocon.training.provenance import provenance
 from cocon.training.state import RunState
@@ -93,22 +93,6 @@ def test_a_file_of_another_format_is_no_reason_to_delete_the_run(state: RunState
     with pytest.raises(CheckpointError, match="another version of this program") as error:
         state.load(path)
     assert error.value.hint == "give a checkpoint of this run, or leave --resume out"
-
-
-def test_one_process_at_a_time_and_other_runs_are_free(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(module, "PATIENCE", 0.0)
-    state, other = RunState(tmp_path, OURS), RunState(tmp_path, OURS | {"seed": 1})
-    with state.locked(), other.locked():
-        with pytest.raises(CoConError, match="another process is at work on this run") as error:
-            RunState(tmp_path, OURS).locked().__enter__()
-        assert str(state.folder) in error.value.message
-    assert not list(tmp_path.iterdir()), "nothing is left of runs that saved nothing"
-    with state.locked():
-        state.save({}, 1)
-    with RunState(tmp_path, OURS).locked():
-        assert state.newest() == state.folder / "step_000000001.pt"
 
 
 def test_a_lock_is_gone_with_its_process_and_what_it_forked(

@@ -16,38 +16,21 @@ from cocon.training.pretrain import hardware
 from cocon.training.switches import Switches, _say_no_bf16, allow_compilations
 
 CPU, GPU = torch.device("cpu"), torch.device("cuda", 0)
+ASKS = {
+    "x86_64": "torch.cpu._is_avx512_bf16_supported",
+    "arm64": "torch.ops.mkldnn._is_mkldnn_bf16_supported",
+}
 FAST = Switches(amp="bf16", tf32=True, channels_last_3d=True, fused=True, pinned=True)
 
 
-@pytest.fixture
-def card(monkeypatch: pytest.MonkeyPatch) -> Any:
-    """A GPU of this compute capability."""
-
-    def put(capability: tuple[int, int]) -> None:
-        monkeypatch.setattr(torch.cuda, "get_device_capability", lambda device: capability)
-
-    put((9, 0))
-    return put
+@pytest.fixture(autouse=True)
+def with_bf16(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A GPU and a processor that have instructions for it."""
+    monkeypatch.setattr(torch.cuda, "get_device_capability", lambda device: (9, 0))
+    monkeypatch.setattr(platform, "machine", lambda: "x86_64")
+    monkeypatch.setattr(ASKS["x86_64"], lambda: True)
 
 
-@pytest.fixture
-def processor(monkeypatch: pytest.MonkeyPatch) -> Any:
-    """A processor of this kind, with instructions for bf16 or without."""
-
-    def put(machine: str, has_bf16: bool) -> None:
-        monkeypatch.setattr(platform, "machine", lambda: machine)
-        ask = (
-            "torch.ops.mkldnn._is_mkldnn_bf16_supported"
-            if machine == "arm64"
-            else "torch.cpu._is_avx512_bf16_supported"
-        )
-        monkeypatch.setattr(ask, lambda: has_bf16)
-
-    put("x86_64", True)
-    return put
-
-
-@pytest.mark.usefixtures("card", "processor")
 @pytest.mark.parametrize(
     ("settings", "cpu", "gpu"),
     [
@@ -71,33 +54,34 @@ def test_the_fast_ones_are_the_defaults_of_a_gpu_and_each_can_be_switched_off(
     assert Switches.of(chosen, GPU) == replace(FAST, **gpu)
 
 
-@pytest.mark.usefixtures("card")
 def test_muon_is_not_reported_as_fused() -> None:
     assert Switches.of(Pretraining(optimiser="adam"), GPU) == FAST
     assert Switches.of(Pretraining(optimiser="muon"), GPU) == replace(FAST, fused=False)
 
 
 @pytest.mark.parametrize(("capability", "amp"), [((7, 5), "off"), ((8, 0), "bf16"), ((12, 0), "bf16")])
-def test_bf16_where_the_card_has_it(card: Any, capability: tuple[int, int], amp: str) -> None:
-    card(capability)
+def test_bf16_where_the_card_has_it(
+    monkeypatch: pytest.MonkeyPatch, capability: tuple[int, int], amp: str
+) -> None:
+    monkeypatch.setattr(torch.cuda, "get_device_capability", lambda device: capability)
     assert Switches.of(Training(), GPU).amp == Switches.of(Training(amp="bf16"), GPU).amp == amp
 
 
-@pytest.mark.parametrize("machine", ["x86_64", "arm64"])
+@pytest.mark.parametrize("machine", ASKS)
 def test_a_recipe_with_bf16_computes_in_it_where_the_processor_can(
-    processor: Any, caplog: pytest.LogCaptureFixture, machine: str
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, machine: str
 ) -> None:
     caplog.set_level("INFO")
-    processor(machine, True)
+    monkeypatch.setattr(platform, "machine", lambda: machine)
+    monkeypatch.setattr(ASKS[machine], lambda: True)
     assert Switches.of(Training(amp="bf16"), CPU).amp == "bf16"
     assert not caplog.messages
-    processor(machine, False)
+    monkeypatch.setattr(ASKS[machine], lambda: False)
     _say_no_bf16.cache_clear()
     assert [Switches.of(Training(amp="bf16"), CPU).amp for _ in range(2)] == ["off", "off"]
     assert caplog.messages == ["computing in float32: this processor has no instructions for bf16"]
 
 
-@pytest.mark.usefixtures("processor")
 def test_compiled_and_rounded_is_refused_on_a_cpu() -> None:
     with pytest.raises(ConfigError, match="cannot be combined on a CPU"):
         Switches.of(Training(compile=True, amp="bf16"), CPU)
