@@ -118,6 +118,7 @@ class Loop(Optimisation[BatchT]):
         self.sums: dict[str, float] = defaultdict(float)  # over the steps of this epoch
         self.seconds = {"data": 0.0, "compute": 0.0}
         self.rows: list[Row] = []
+        self._starved = False
         self._logged_at = self._saved_at = perf_counter()
         self._unread: tuple[StepValues, Row, Row] | None = None
 
@@ -244,7 +245,8 @@ class Loop(Optimisation[BatchT]):
         if (figure := self.figure(row)) is not None:
             self._note_if_best(figure)
         self._report_epoch(row)
-        if timing["data_share"] > _STARVED:
+        if timing["data_share"] > _STARVED and not self._starved:
+            self._starved = True
             self.reporter.warn(
                 f"{timing['data_share']:.0%} of the epoch was spent waiting for data; more "
                 f"{self.section}.workers or cache_megabytes help, if there are cores and memory for them"

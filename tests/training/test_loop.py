@@ -285,11 +285,14 @@ def test_waiting_for_data_is_told_once(fit: Any, caplog: Any, monkeypatch: Any) 
     )
     trainer.train_step = steps
     monkeypatch.setattr(Line, "__getitem__", loads)
-    monkeypatch.setattr(module, "perf_counter", lambda: 0.9 * loads.call_count / 4 + 0.1 * steps.call_count)
+    monkeypatch.setattr(
+        module, "perf_counter", lambda: 0.9 * loads.call_count / 4 + 0.02 * steps.call_count**2
+    )
     rows = trainer.fit()
-    assert rows[0]["data_share"] == pytest.approx(0.9, abs=1e-3)
+    assert [row["data_share"] for row in rows] == pytest.approx([4.5 / 5, 4.5 / 6, 4.5 / 7])
     assert rows[0]["clips_per_second"] == pytest.approx(4, abs=1e-2)
-    assert caplog.text.count("test: 90% of the epoch was spent waiting for data") == 1
+    (warning,) = caplog.messages
+    assert warning.startswith("test: 90% of the epoch was spent waiting for data")
 
 
 @pytest.mark.parametrize(
