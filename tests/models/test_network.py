@@ -36,11 +36,12 @@ def test_a_view_may_have_another_network() -> None:
 
 @pytest.mark.parametrize(("pixels", "size"), [(64, 2), (128, 4), (224, 7)])
 def test_features_and_predictions_are_maps_of_unit_vectors(pixels: int, size: int) -> None:
-    network = ViewNetwork(3, TINY)
+    torch.manual_seed(0)
+    network = ViewNetwork(3, TINY.model_copy(update={"features": 64}))
     z, p = network(clip(pixels=pixels, batch=1), predicted=3)
-    assert z.shape == (1, 4, 8, size, size)
-    assert p.shape == (1, 3, 8, size, size)
-    assert network.context(z).shape == (1, 8, size, size)
+    assert z.shape == (1, 4, 64, size, size)
+    assert p.shape == (1, 3, 64, size, size)
+    assert network.context(z).shape == (1, 64, size, size)
     for x in (z, p):
         torch.testing.assert_close(x.norm(dim=2), torch.ones_like(x[:, :, 0]))
 
