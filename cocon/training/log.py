@@ -53,7 +53,6 @@ class Reporter:
     def __init__(self, name: str, *, silent: bool = False) -> None:
         self.name = name
         self._silent = silent
-        self._has_bar = not silent and has_bars()
         self._bar: tqdm[Any] | None = None
         self._warned: set[str] = set()
 
@@ -73,9 +72,8 @@ class Reporter:
     ) -> Iterator[ItemT]:
         """Yield the batches of an epoch (counted from 0, of ``epochs``) and advance the bar."""
         title = f"{self.name} epoch {epoch + 1}/{epochs}"
-        self._bar = tqdm(
-            items, title, total, initial=done, leave=False, disable=not self._has_bar, file=sys.stderr
-        )
+        hidden = self._silent or not has_bars()
+        self._bar = tqdm(items, title, total, initial=done, leave=False, disable=hidden, file=sys.stderr)
         yield from self._bar
 
     def step(self, loss: float) -> None:

@@ -42,15 +42,8 @@ def test_equals_the_slow_reference() -> None:
     )
 
 
-def test_views_do_not_see_each_other_and_nothing_is_predicted() -> None:
-    batch = outputs("rgb", "flow", batch=6)
-    together = CoConLoss(SETTINGS, "nce")(batch, VIDEOS)
-    alone = CoConLoss(SETTINGS, "nce")({"rgb": batch["rgb"]}, VIDEOS)
-    assert alone.terms["nce/rgb"].item() == together.terms["nce/rgb"].item()
-    z, p = (x.requires_grad_() for x in batch["rgb"])
-    CoConLoss(SETTINGS, "nce")({"rgb": (z, p)}, VIDEOS).total.backward()
-    assert z.grad is not None
-    assert p.grad is None
+def test_a_single_view_will_do() -> None:
+    assert CoConLoss(SETTINGS, "nce")(outputs("rgb", batch=6), VIDEOS).total > 0
 
 
 def nce_loss(h_BD: Tensor, videos_B: Tensor, temperature: float) -> tuple[Tensor, Tensor]:

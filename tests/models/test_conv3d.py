@@ -19,12 +19,11 @@ def test_equals_the_library_convolution(size: Sizes, kernel: Sizes, stride: Size
     assert_same(conv(x), expected, (x, conv.weight))
 
 
-def test_frozen_weight_gets_no_gradient() -> None:
-    conv = TapwiseConv(2, 2, (3, 3, 3), (1, 1, 1)).requires_grad_(False)
-    x = torch.randn(1, 2, 2, 2, 2, requires_grad=True)
-    conv(x).sum().backward()
-    assert x.grad is not None
-    assert conv.weight.grad is None
+@pytest.mark.parametrize("frozen", [False, True])
+def test_weight_or_input_may_be_fixed(frozen: bool) -> None:
+    conv = TapwiseConv(2, 2, (3, 3, 3), (1, 1, 1)).requires_grad_(not frozen)
+    x = torch.randn(1, 2, 2, 2, 2, requires_grad=frozen)
+    assert_same(conv(x), F.conv3d(x, conv.weight, padding=1), (x if frozen else conv.weight,))
 
 
 @pytest.mark.parametrize("frames", [1, 2, 3, 5])
