@@ -2,7 +2,7 @@
 
 from abc import abstractmethod
 from collections.abc import Sequence
-from typing import Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
 import cv2
 import numpy as np
@@ -10,6 +10,10 @@ import numpy as np
 from cocon.config.schema import FlowExtraction
 from cocon.registry.views import FLOW_ZERO
 from view_extractors.base import Extractor, resize, scaled_size
+from view_extractors.networks.resizing import resized
+
+if TYPE_CHECKING:
+    import torch
 
 #: bytes on either side of FLOW_ZERO
 REACH = 127
@@ -107,3 +111,16 @@ def flow_to_bytes(flow_HW2: np.ndarray, bound: float) -> np.ndarray:
 def bytes_to_flow(stored_HW2: np.ndarray, bound: float) -> np.ndarray:
     """The inverse of :func:`flow_to_bytes`: float32 px at the stored size."""
     return (stored_HW2.astype(np.float32) - FLOW_ZERO) * np.float32(bound / REACH)
+
+
+def stored_bytes(flow_B2HW: "torch.Tensor", size: tuple[int, int], bound: float) -> "torch.Tensor":
+    """:func:`rescale_flow` and :func:`flow_to_bytes` in torch, so that only bytes leave a GPU.
+
+    Returns:
+        ``uint8`` (B, h, w, 2); the same as theirs, except for values that rounding has moved across a half.
+    """
+    height, width = flow_B2HW.shape[2:]
+    factors = flow_B2HW.new_tensor([size[1] / width, size[0] / height])
+    flow_BHW2 = resized(flow_B2HW, size, by_area=size[0] < height).permute(0, 2, 3, 1) * factors
+    fraction = (flow_BHW2 / flow_B2HW.new_tensor(bound)).clamp(-1, 1)
+    return (FLOW_ZERO + REACH * fraction).round().byte()

@@ -13,8 +13,8 @@ import numpy as np
 
 from cocon.files.weights import WEIGHTS, load_weights
 from view_extractors.base import Resources
-from view_extractors.flow.base import FlowExtractor
-from view_extractors.networks.devices import at_once, torch_device, torchvision_models, upload
+from view_extractors.flow.base import FlowExtractor, stored_bytes
+from view_extractors.networks.devices import at_once, import_for, torch_device, upload
 
 if TYPE_CHECKING:
     import torch
@@ -44,7 +44,7 @@ class Raft(FlowExtractor):
         """Load the network."""
         super().prepare(resources)
         name = f"raft_{self.options.model}"
-        network = getattr(torchvision_models("optical_flow", self.backend), name)(weights=None)
+        network = getattr(import_for(self.backend, "torchvision.models.optical_flow"), name)(weights=None)
         load_weights(network, name)
         self._device = torch_device(resources)
         self._on_gpu = self._device.type == "cuda"
@@ -54,35 +54,27 @@ class Raft(FlowExtractor):
         """Flow from a CPU; from a GPU stored bytes, which are less to copy."""
         if not self._on_gpu:
             return super().between(pictures)
-        from view_extractors.flow.storing import stored_bytes
-
-        parts = self._parts(np.stack(pictures))
+        parts = self._parts(pictures)
         size, bound = self.stored_size, self.settings.bound
         return [stored for part in parts for stored in stored_bytes(part, size, bound).cpu().numpy()]
 
     def flows(self, pictures: np.ndarray) -> np.ndarray:
         """Motion between neighbours, see :meth:`FlowExtractor.flows`."""
-        return np.concatenate([part.permute(0, 2, 3, 1).cpu().numpy() for part in self._parts(pictures)])
+        return np.concatenate([x.permute(0, 2, 3, 1).cpu().numpy() for x in self._parts(list(pictures))])
 
-    def _parts(self, pictures: np.ndarray) -> Iterator[torch.Tensor]:
+    def _parts(self, pictures: list[np.ndarray]) -> Iterator[torch.Tensor]:
         """The flow (n, 2, h, w) of as many pairs at once as fit, on the device."""
-        step = at_once(self._device, bytes_per_pair(*pictures.shape[1:3]))
-        for first in range(0, len(pictures) - 1, step):
-            yield self._flow(pictures[first : first + step + 1])
-
-    def _flow(self, pictures_THWC: np.ndarray) -> torch.Tensor:
         import torch
 
-        height, width = pictures_THWC.shape[1:3]
-        top, bottom = padding(height)
-        left, right = padding(width)
-        with torch.inference_mode(), torch.autocast("cuda", torch.float16, enabled=self._on_gpu):
-            pixels_TCHW = upload(pictures_THWC, self._device).float() / 127.5 - 1
-            border = (left, right, top, bottom)
-            pixels_TCHW = torch.nn.functional.pad(pixels_TCHW, border, mode="replicate")
-            updates = self._network(pixels_TCHW[:-1], pixels_TCHW[1:], self.options.updates)
-            flow: torch.Tensor = updates[-1][:, :, top : top + height, left : left + width].float()
-        return flow
+        height, width = pictures[0].shape[:2]
+        (top, bottom), (left, right) = padding(height), padding(width)
+        step = at_once(self._device, bytes_per_pair(height, width))
+        for first in range(0, len(pictures) - 1, step):
+            with torch.inference_mode(), torch.autocast("cuda", torch.float16, enabled=self._on_gpu):
+                x_TCHW = upload(pictures[first : first + step + 1], self._device).float() / 127.5 - 1
+                x_TCHW = torch.nn.functional.pad(x_TCHW, (left, right, top, bottom), mode="replicate")
+                flow = self._network(x_TCHW[:-1], x_TCHW[1:], self.options.updates)[-1]
+            yield flow[:, :, top : top + height, left : left + width].float()
 
 
 def padding(size: int) -> tuple[int, int]:

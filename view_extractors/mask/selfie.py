@@ -6,8 +6,7 @@ picture; hence the squares.
 """
 
 import math
-from collections.abc import Callable, Iterable, Sequence
-from pathlib import Path
+from collections.abc import Sequence
 from typing import Any
 
 import cv2
@@ -17,8 +16,7 @@ from cocon.config.schema import MovenetParameters
 from cocon.files import assets
 from view_extractors.base import Resources, resize
 from view_extractors.mask.persons import PersonMask
-from view_extractors.networks.devices import OnGpu
-from view_extractors.networks.litert import LiteRt, Pool
+from view_extractors.networks.litert import LiteRt, on_cpu
 from view_extractors.networks.movenet import MoveNet
 from view_extractors.networks.persons import Persons
 
@@ -49,7 +47,13 @@ class SelfieMask(PersonMask):
         """Load the network."""
         super().prepare(resources)
         file = assets.fetch("selfie")
-        self._masks = _on_gpu(file, resources) if resources.device == "cuda" else _on_cpu(file, resources)
+        # From pictures to the probability of persons in each, float32 (256, 256).
+        if resources.device == "cuda":
+            from view_extractors.networks.tflite import on_gpu
+
+            self._masks = on_gpu(file, resources, lambda net, x: net(x / 255)[0][..., 0], _BYTES_PER_PIXEL)
+        else:
+            self._masks = on_cpu(file, resources.threads, _mask)
 
     def process(self, batch: Sequence[Persons]) -> list[Persons]:
         """The squares around the persons of each frame, with masks."""
@@ -95,32 +99,5 @@ def cut_out(frame: np.ndarray | None, square_4: np.ndarray) -> np.ndarray:
     return resize(cv2.copyMakeBorder(inside, above, below, left, right, cv2.BORDER_CONSTANT), (_PX, _PX))
 
 
-Masks = Callable[[Sequence[np.ndarray]], Iterable[np.ndarray]]
-"""From pictures ``uint8`` (256, 256, 3) to the probability of persons in each, float32 (256, 256)."""
-
-
-def _on_cpu(file: Path, resources: Resources) -> Masks:
-    networks = Pool(file, resources.threads)
-
-    def mask(network: LiteRt, picture: np.ndarray) -> np.ndarray:
-        return network(picture / np.float32(255))[1, _PX, _PX, 1][0, :, :, 0]
-
-    return lambda pictures: networks.map(mask, pictures)
-
-
-def _on_gpu(file: Path, resources: Resources) -> Masks:
-    import torch
-
-    from view_extractors.networks.tflite import TfliteModule
-
-    class Selfie(torch.nn.Module):
-        def __init__(self) -> None:
-            super().__init__()
-            self._network = TfliteModule(file)
-
-        def forward(self, pictures_BHW3: torch.Tensor) -> torch.Tensor:
-            (mask_BHW1,) = self._network(pictures_BHW3 / 255)
-            result: torch.Tensor = mask_BHW1[..., 0]
-            return result
-
-    return OnGpu(Selfie(), resources, _BYTES_PER_PIXEL)
+def _mask(network: LiteRt, picture: np.ndarray) -> np.ndarray:
+    return network(picture / np.float32(255))[1, _PX, _PX, 1][0, :, :, 0]

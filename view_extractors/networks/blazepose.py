@@ -7,8 +7,6 @@ next frame comes from the landmarks of this one; the detector runs again only wh
 The networks are the two TensorFlow Lite files of MediaPipe 0.10.21 (Apache-2.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -50,31 +48,21 @@ class Person:
     crop_to_frame: np.ndarray
 
 
-@dataclass(frozen=True)
-class RotatedSquare:
-    """A rotated square in the frame: centre (px), side (px), and the rotation that makes it upright."""
+def crop_around(centre: np.ndarray, edge: np.ndarray) -> np.ndarray | None:
+    """The square around a body circle in which the body is upright: ``edge`` lies on it, above the head.
 
-    centre: np.ndarray
-    side: float
-    angle: float
-
-    @classmethod
-    def around(cls, centre: np.ndarray, edge: np.ndarray) -> RotatedSquare | None:
-        """The crop of a body circle: ``edge`` lies on it, above the head. None if the circle is a point."""
-        x, y = edge - centre
-        radius = float(np.hypot(x, y))
-        if not np.isfinite(radius) or radius < 1:
-            return None
-        return cls(centre, 2 * CROP_MARGIN * radius, float(np.arctan2(x, -y)))
-
-    @property
-    def to_frame(self) -> np.ndarray:
-        """2 x 3 affine map from crop pixels to frame pixels (corners at integers in both)."""
-        scale = self.side / CROP_PX
-        cos, sin = scale * np.cos(self.angle), scale * np.sin(self.angle)
-        turn = np.array([[cos, -sin], [sin, cos]])
-        shift = self.centre - turn @ np.full(2, CROP_PX / 2)
-        return np.column_stack([turn, shift])
+    Returns:
+        2 x 3 affine map from crop pixels to frame pixels (corners at integers in both). None if the circle
+        is a point.
+    """
+    x, y = edge - centre
+    radius = float(np.hypot(x, y))
+    if not np.isfinite(radius) or radius < 1:
+        return None
+    scale, angle = 2 * CROP_MARGIN * radius / CROP_PX, float(np.arctan2(x, -y))
+    cos, sin = scale * np.cos(angle), scale * np.sin(angle)
+    turn = np.array([[cos, -sin], [sin, cos]])
+    return np.column_stack([turn, centre - turn @ np.full(2, CROP_PX / 2)])
 
 
 class BlazePose(SharedNetwork):
@@ -90,7 +78,7 @@ class BlazePose(SharedNetwork):
         self._detector = LiteRt(assets.fetch("blazepose_detector"), resources.threads)
         self._landmarks = LiteRt(assets.fetch("blazepose_landmarks"), resources.threads)
         self._anchors_A2 = _anchors()
-        self._crop: RotatedSquare | None = None
+        self._crop: np.ndarray | None = None
 
     def start(self) -> None:
         """Reset the tracked person, at the start of a video."""
@@ -100,7 +88,7 @@ class BlazePose(SharedNetwork):
         """Find the person in consecutive RGB frames; None where there is no person."""
         return [self._look(frame, self._crop) or self._look(frame, self._detect(frame)) for frame in frames]
 
-    def _detect(self, frame: np.ndarray) -> RotatedSquare | None:
+    def _detect(self, frame: np.ndarray) -> np.ndarray | None:
         """The crop around the most certain detection, averaged over its neighbours."""
         height, width = frame.shape[:2]
         scale = DETECTOR_PX / max(height, width)
@@ -117,25 +105,25 @@ class BlazePose(SharedNetwork):
         # Of the four keypoints in a box, the first is the hips' centre, the second a point of the circle.
         points_A22 = boxes_A12[near_A, 4:8].reshape(-1, 2, 2) + DETECTOR_PX * self._anchors_A2[near_A, None]
         points_22 = np.average(points_A22, axis=0, weights=score_A[near_A])
-        return RotatedSquare.around(*((points_22 - border) / scale))
+        return crop_around(*((points_22 - border) / scale))
 
-    def _look(self, frame: np.ndarray, crop: RotatedSquare | None) -> Person | None:
-        """Read the landmarks and the mask in ``crop``, and place the crop of the next frame."""
+    def _look(self, frame: np.ndarray, crop: np.ndarray | None) -> Person | None:
+        """Read landmarks and mask in a crop from :func:`crop_around`, and place that of the next frame."""
         self._crop = None
         if crop is None:
             return None
-        picture = _warp(frame, crop.to_frame, CROP_PX)
+        picture = _warp(frame, crop, CROP_PX)
         outputs = self._landmarks(picture / np.float32(255))
         if outputs[1, 1][0, 0] < MINIMUM_SCORE:
             return None
         landmarks_L5 = outputs[1, 195].reshape(LANDMARKS, 5)
         wanted = [*COCO_LANDMARKS, *CENTRE_AND_EDGE]
         points_L2 = refine(landmarks_L5[wanted, :2], outputs[1, 64, 64, 39][0][:, :, wanted])
-        points_L2 = points_L2 @ crop.to_frame[:, :2].T + crop.to_frame[:, 2]
+        points_L2 = points_L2 @ crop[:, :2].T + crop[:, 2]
         scores = sigmoid(landmarks_L5[list(COCO_LANDMARKS), 3:]).prod(axis=1)
-        self._crop = RotatedSquare.around(*points_L2[-2:])
+        self._crop = crop_around(*points_L2[-2:])
         keypoints_J3 = np.column_stack([points_L2[:-2], scores]).astype(np.float32)
-        return Person(keypoints_J3, outputs[1, 256, 256, 1][0, :, :, 0], crop.to_frame)
+        return Person(keypoints_J3, outputs[1, 256, 256, 1][0, :, :, 0], crop)
 
 
 def refine(points_L2: np.ndarray, heatmaps_HWL: np.ndarray) -> np.ndarray:

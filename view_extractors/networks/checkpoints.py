@@ -72,6 +72,10 @@ def read_tensors(path: Path) -> dict[str, torch.Tensor]:
     """
     import torch
 
+    def is_weight(name: Any, value: Any) -> bool:
+        numbers = isinstance(value, np.ndarray | np.generic) and value.dtype.kind in "fiub"
+        return isinstance(name, str) and (numbers or isinstance(value, torch.Tensor))
+
     with reading(path, "file of weights", AssetError, missing=_AGAIN, damaged=_AGAIN):
         if path.suffix == ".pkl":
             with path.open("rb") as file:
@@ -82,16 +86,9 @@ def read_tensors(path: Path) -> dict[str, torch.Tensor]:
         if isinstance(content, dict):
             parts = (content.get(key) for key in ("state_dict", "model"))
             content = next((part for part in parts if isinstance(part, dict) and part), content)
-        if not isinstance(content, dict) or not all(_is_weight(*pair) for pair in content.items()):
+        if not isinstance(content, dict) or not all(is_weight(*pair) for pair in content.items()):
             raise AssetError(f"{path} contains no tensors", _AGAIN)
         return {name: torch.as_tensor(value) for name, value in content.items()}
-
-
-def _is_weight(name: Any, value: Any) -> bool:
-    import torch
-
-    numbers = isinstance(value, np.ndarray | np.generic) and value.dtype.kind in "fiub"
-    return isinstance(name, str) and (numbers or isinstance(value, torch.Tensor))
 
 
 def load_published(network: torch.nn.Module, name: str) -> None:

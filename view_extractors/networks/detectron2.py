@@ -1,4 +1,4 @@
-"""Shared by Detectron2's networks: from frames to raw detections of persons.
+"""Detectron2's panoptic FPN and Keypoint R-CNN: from frames to persons.
 
 https://github.com/facebookresearch/detectron2 with the weights of its model zoo, trained on COCO. Results are
 taken before Detectron2 postprocesses them, because that binarises masks at .5.
@@ -6,7 +6,6 @@ taken before Detectron2 postprocesses them, because that binarises masks at .5.
 
 from __future__ import annotations
 
-import importlib
 from abc import abstractmethod
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
@@ -14,13 +13,11 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import numpy as np
 
 from cocon.config.schema import RcnnParameters
-from cocon.errors import CoConError
 from cocon.files.weights import WEIGHTS
-from cocon.installation import failed_import
 from view_extractors.base import Resources, SharedNetwork
 from view_extractors.networks.checkpoints import load_published
-from view_extractors.networks.devices import at_once, half_precision, keep_float32, placed, torch_device
-from view_extractors.networks.persons import best_persons
+from view_extractors.networks.devices import half_precision, import_for, in_parts, placed, torch_device
+from view_extractors.networks.persons import Persons, best_persons, by_frame, with_certainty
 from view_extractors.networks.resizing import scaled_by_pillow
 
 if TYPE_CHECKING:
@@ -29,9 +26,12 @@ if TYPE_CHECKING:
 INSTALL = (
     "pip install 'setuptools<82' && "
     "pip install --no-build-isolation 'git+https://github.com/facebookresearch/detectron2'"
+    ", or from conda-forge; see docs/backends.md"
 )
 #: the class of persons, counted as Detectron2 does
 PERSON = 0
+#: the channel of the semantic branch that stands for all countable things together
+THINGS = 0
 #: longer sides than this many shorter ones are scaled further down; the weights were trained with it
 LONGEST_SIDE = 1333 / 800
 #: layers that give boxes, scores and logits; and the poolers, which take boxes in the precision of features
@@ -65,16 +65,14 @@ class Detectron2Network(SharedNetwork):
     def __init__(self, options: RcnnParameters, resources: Resources) -> None:
         self.options: Any = options
         self._device = torch_device(resources)
-        settings = _import("detectron2.model_zoo").get_config(f"{self.config}.yaml")
+        settings = import_for("detectron2", "detectron2.model_zoo", INSTALL).get_config(f"{self.config}.yaml")
         settings.MODEL.DEVICE = self._device.type
         settings.MODEL.ROI_HEADS.SCORE_THRESH_TEST = options.score
         settings.TEST.DETECTIONS_PER_IMAGE = self.detections(settings.TEST.DETECTIONS_PER_IMAGE)
         self._bgr = settings.INPUT.FORMAT == "BGR"
-        self._pillow = _import("PIL.Image")
-        self._network: Any = _import("detectron2.modeling").build_model(settings)
-        load_published(self._network, self.name)
-        self._network = placed(self._network, self._device)
-        keep_float32(self._network, _FLOAT32)
+        network = import_for("detectron2", "detectron2.modeling", INSTALL).build_model(settings)
+        load_published(network, self.name)
+        self._network = placed(network, self._device, _FLOAT32)
 
     def start(self) -> None:
         """Start a new video; frames are independent of each other."""
@@ -83,33 +81,32 @@ class Detectron2Network(SharedNetwork):
         """The result of :meth:`read` for each RGB frame; as many frames at once as fit."""
         height, width = frames[0].shape[:2]
         size = network_size(height, width, self.options.frame_short_side)
-        step = at_once(self._device, _BYTES_PER_PIXEL * size[0] * size[1])
-        parts = [self._infer(frames[i : i + step], size) for i in range(0, len(frames), step)]
-        return [result for part in parts for result in part]
+        parts = in_parts(frames, self._device, _BYTES_PER_PIXEL * size[0] * size[1])
+        return [result for part in parts for result in self._infer(part, size)]
 
     def _infer(self, frames: Sequence[np.ndarray], size: tuple[int, int]) -> list[Any]:
         import torch
 
-        scale_2 = np.array(frames[0].shape[1::-1], np.float32) / np.array(size[::-1], np.float32)
         with torch.inference_mode():
-            x_BCHW = scaled_by_pillow(frames, size, self._device, self._pillow)
+            x_BCHW = scaled_by_pillow(frames, size, self._device)
             inputs = [{"image": x_CHW.flip(0) if self._bgr else x_CHW} for x_CHW in x_BCHW]
             with half_precision(self._device):
                 found = self._network.inference(inputs, do_postprocess=False)
-            return self.read(found, scale_2)
+            return self.read(found, frames[0].shape, size)
 
     @abstractmethod
     def detections(self, usual: int) -> int:
         """How many detections of a frame, the best of all classes, the second head reads."""
 
     @abstractmethod
-    def read(self, found: Any, scale_2: np.ndarray) -> list[Any]:
+    def read(self, found: Any, frame: Sequence[int], size: Sequence[int]) -> list[Any]:
         """One result per frame, from the raw output for all of them.
 
         Args:
             found: what the network's ``inference`` returns with ``do_postprocess=False``; coordinates are px
                 of its input, continuous, with the corner of the first pixel at (0, 0).
-            scale_2: leads from there to the frame, in x and y.
+            frame: shape of the frames.
+            size: height and width of the input.
         """
 
     def persons(self, found: Sequence[Any], fields: Sequence[str]) -> tuple[list[int], list[torch.Tensor]]:
@@ -122,25 +119,52 @@ class Detectron2Network(SharedNetwork):
         Returns:
             How many persons each frame has; and boxes, scores and the fields of all of them, on the device.
         """
-        import torch
-
-        counts, places_P = best_persons(
-            [instances.pred_classes for instances in found], PERSON, self.options.persons
-        )
         columns = [[instances.pred_boxes.tensor for instances in found]]
         columns += [[getattr(instances, field) for instances in found] for field in ("scores", *fields)]
-        return counts, [torch.cat(column)[places_P] for column in columns]
+        return best_persons([each.pred_classes for each in found], columns, PERSON, self.options.persons)
+
+
+class Detectron2PanopticFpn(Detectron2Network):
+    """Panoptic FPN (Kirillov et al. 2019) with a ResNet-101: instances, and a class for every pixel."""
+
+    name = "panoptic_fpn_R_101_3x"
+    config = "COCO-PanopticSegmentation/panoptic_fpn_R_101_3x"
+
+    def detections(self, usual: int) -> int:
+        """``usual`` where persons count, else 1, because other classes may have better detections."""
+        return usual if self.options.confidence == "persons" else 1
+
+    def read(self, found: Any, frame: Sequence[int], size: Sequence[int]) -> list[Persons] | list[np.ndarray]:
+        """Per frame the persons, with masks; or, with ``confidence: things``, float32 (h, w)."""
+        all_instances, logits_BCHW = found
+        if self.options.confidence == "persons":
+            counts, columns = self.persons(all_instances, ["pred_masks"])
+            boxes_P4, scores_P, masks_P1MM = (column.cpu().numpy() for column in columns)
+            return by_frame(Persons(boxes_P4, scores_P, masks_P=list(masks_P1MM[:, 0])), counts, frame, size)
+        # The network's input is padded at its right and lower side.
+        return list(logits_BCHW.softmax(dim=1)[:, THINGS].cpu().numpy()[:, : size[0], : size[1]])
+
+
+class Detectron2KeypointRcnn(Detectron2Network):
+    """Keypoint R-CNN (He et al. 2017) with a ResNet-50 feature pyramid."""
+
+    name = "keypoint_rcnn_R_50_FPN_3x"
+    config = "COCO-Keypoints/keypoint_rcnn_R_50_FPN_3x"
+
+    def detections(self, usual: int) -> int:
+        """The number of persons: the network has no other class."""
+        return int(self.options.persons)
+
+    def read(self, found: Any, frame: Sequence[int], size: Sequence[int]) -> list[Persons]:
+        """The persons in each frame, with keypoints."""
+        counts, columns = self.persons(found, ["pred_keypoints", "pred_keypoint_heatmaps"])
+        boxes_P4, scores_P, points_PJ3, logits_PJMM = columns
+        keypoints_PJ3 = with_certainty(logits_PJMM, boxes_P4, points_PJ3[:, :, :2])
+        persons = Persons(boxes_P4.cpu().numpy(), scores_P.cpu().numpy(), keypoints_PJ3)
+        return by_frame(persons, counts, frame, size)
 
 
 def network_size(height: int, width: int, short_side: int) -> tuple[int, int]:
     """The size (h, w) that a frame is scaled to: by its shorter side, unless the longer gets too long."""
     scale = min(short_side / min(height, width), LONGEST_SIDE * short_side / max(height, width))
     return max(1, int(height * scale + 0.5)), max(1, int(width * scale + 0.5))
-
-
-def _import(module: str) -> Any:
-    try:
-        return importlib.import_module(module)
-    except ImportError as error:
-        install = f"{INSTALL}, or from conda-forge; see docs/backends.md"
-        raise CoConError(*failed_import("the backend 'detectron2'", "detectron2", error, install)) from error

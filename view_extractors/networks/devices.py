@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import functools
-import importlib
 import importlib.util
-from collections.abc import Callable, Iterable, Sequence
-from types import ModuleType
-from typing import TYPE_CHECKING, Any, TypeVar
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -24,20 +22,20 @@ _SHARE = 0.5
 _GPUS = ("cuda",)
 #: torch's name of the type of half precision
 _HALF = "float16"
-Module = TypeVar("Module", bound="torch.nn.Module")
 
 
-def torchvision_models(module: str, backend: str) -> ModuleType:
-    """The module ``torchvision.models.<module>``.
+def import_for(backend: str, module: str, install: str = "") -> Any:
+    """A module of a package that a backend needs; ``install`` says how to get one that is no extra.
 
     Raises:
-        CoConError: torchvision is not installed.
+        CoConError: it cannot be imported.
     """
     try:
-        return importlib.import_module(f"torchvision.models.{module}")
+        return importlib.import_module(module)
     except ImportError as error:
-        install = f"{how_to_install('torchvision')} (docs/backends.md)"
-        raise CoConError(*failed_import(f"the backend '{backend}'", "torchvision", error, install)) from error
+        package = module.partition(".")[0]
+        install = install or f"{how_to_install(package)} (docs/backends.md)"
+        raise CoConError(*failed_import(f"the backend '{backend}'", package, error, install)) from error
 
 
 def uses_gpu(resources: Resources) -> bool:
@@ -74,51 +72,44 @@ def is_gpu(device: torch.device) -> bool:
     return device.type in _GPUS
 
 
-def placed(network: Module, device: torch.device) -> Module:
-    """The network on the device, to infer; a GPU convolves in half precision with the channels last."""
+def placed(network: Any, device: torch.device, in_float32: Sequence[str] = ()) -> Any:
+    """The network on the device, to infer; a GPU convolves in half precision with the channels last.
+
+    Half precision has 11 bits: steps of .5 px at coordinates above 512, and steps between the logits of a
+    heatmap that move its maximum. The last layers, from which such numbers come, cost little in float32.
+
+    Args:
+        network: a module of torch.
+        device: where it runs.
+        in_float32: names of modules, wherever they are in the network, that compute in float32, from and to
+            float32, also inside of :func:`half_precision`; of a list of modules, for each of them.
+    """
     import torch
 
     network = network.eval().to(device)
     if is_gpu(device):
-        network.to(memory_format=torch.channels_last)  # type: ignore[call-overload]  # not in torch's stubs
+        network.to(memory_format=torch.channels_last)
+    for path, module in network.named_modules():
+        if set(in_float32).intersection([part for part in path.split(".") if not part.isdigit()][-1:]):
+            module.forward = functools.partial(_in_float32, module.forward, device)
     return network
 
 
 def half_precision(device: torch.device) -> torch.autocast:
     """A context in which convolutions and matrix products are in half precision on a GPU; no change on a CPU.
 
-    See :func:`keep_float32` for the layers whose results become coordinates and scores.
+    See :func:`placed` for the layers whose results become coordinates and scores.
     """
     import torch
 
     return torch.autocast(device.type, getattr(torch, _HALF), enabled=is_gpu(device))
 
 
-def keep_float32(network: torch.nn.Module, names: Iterable[str]) -> None:
-    """Let parts of a network compute in float32, from and to float32, also inside of :func:`half_precision`.
+def _in_float32(forward: Callable[..., Any], device: torch.device, *inputs: Any) -> Any:
+    import torch
 
-    Half precision has 11 bits: steps of .5 px at coordinates above 512, and steps between the logits of a
-    heatmap that move its maximum. The last layers, from which such numbers come, cost little in float32.
-
-    Args:
-        network: with the parts, on its device.
-        names: of modules, wherever they are in the network; of a list of modules, for each of them.
-    """
-    wanted, device = set(names), next(network.parameters()).device
-    for path, module in network.named_modules():
-        if wanted.intersection([part for part in path.split(".") if not part.isdigit()][-1:]):
-            module.forward = _in_float32(module.forward, device)
-
-
-def _in_float32(forward: Callable[..., Any], device: torch.device) -> Callable[..., Any]:
-    @functools.wraps(forward)
-    def run(*inputs: Any) -> Any:
-        import torch
-
-        with torch.autocast(device.type, enabled=False):
-            return forward(*map(_float32, inputs))
-
-    return run
+    with torch.autocast(device.type, enabled=False):
+        return forward(*_float32(inputs))
 
 
 def _float32(value: Any) -> Any:
@@ -147,15 +138,9 @@ def stacked_on(pictures: Sequence[np.ndarray], device: torch.device) -> torch.Te
     return host.to(device, non_blocking=True)
 
 
-def upload(pictures_BHWC: np.ndarray | Sequence[np.ndarray], device: torch.device) -> torch.Tensor:
+def upload(pictures: Sequence[np.ndarray], device: torch.device) -> torch.Tensor:
     """``uint8`` pictures of one size (H, W, C) on the device as (B, C, H, W); a GPU copies asynchronously."""
-    import torch
-
-    if device.type == "cuda":
-        pixels_BHWC = stacked_on(list(pictures_BHWC), device)
-    else:
-        pixels_BHWC = torch.from_numpy(np.ascontiguousarray(pictures_BHWC))
-    return pixels_BHWC.permute(0, 3, 1, 2)
+    return stacked_on(pictures, device).permute(0, 3, 1, 2)
 
 
 def at_once(device: torch.device, bytes_each: int) -> int:
@@ -169,29 +154,7 @@ def at_once(device: torch.device, bytes_each: int) -> int:
     return max(1, int(_SHARE * free) // bytes_each)
 
 
-class OnGpu:
-    """Runs a network on as many pictures at once as fit the GPU's memory.
-
-    Args:
-        network: from ``uint8`` (B, H, W, 3) to a tensor with B items.
-        resources: with the device.
-        bytes_per_pixel: memory for a picture.
-
-    Raises:
-        CoConError: there is no GPU.
-    """
-
-    def __init__(self, network: torch.nn.Module, resources: Resources, bytes_per_pixel: int) -> None:
-        self._device = torch_device(resources)
-        self._network = network.to(self._device)
-        self._bytes_per_pixel = bytes_per_pixel
-
-    def __call__(self, pictures: Sequence[np.ndarray]) -> list[np.ndarray]:
-        """The network's output for each of some pictures (H, W, 3) of one size."""
-        found: list[np.ndarray] = []
-        pixels = pictures[0].shape[0] * pictures[0].shape[1] if pictures else 1
-        step = at_once(self._device, self._bytes_per_pixel * pixels)
-        for rest in range(0, len(pictures), step):
-            pixels_BCHW = upload(np.stack(pictures[rest : rest + step]), self._device)
-            found.extend(self._network(pixels_BCHW.permute(0, 2, 3, 1)).cpu().numpy())
-        return found
+def in_parts(items: Sequence[Any] | torch.Tensor, device: torch.device, bytes_each: int) -> Iterator[Any]:
+    """Slices of the items, of as many as :func:`at_once` allows."""
+    step = at_once(device, bytes_each)
+    return (items[first : first + step] for first in range(0, len(items), step))

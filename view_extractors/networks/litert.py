@@ -1,18 +1,32 @@
 """Networks in TensorFlow Lite files, run by LiteRT on a CPU."""
 
-from collections.abc import Callable, Iterable
+import importlib
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from queue import SimpleQueue
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 
 from cocon.errors import AssetError
 from cocon.installation import failed_import, how_to_install
 
-T = TypeVar("T")
-R = TypeVar("R")
+Runner = Callable[[Sequence[np.ndarray]], list[np.ndarray]]
+"""From pictures of one size, ``uint8`` (H, W, 3), to an array for each."""
+
+
+def import_litert(module: str, user: str) -> Any:
+    """The module ``ai_edge_litert.<module>``; ``user`` is what needs it.
+
+    Raises:
+        AssetError: ai-edge-litert is not installed.
+    """
+    try:
+        return importlib.import_module(f"ai_edge_litert.{module}")
+    except ImportError as error:
+        install = how_to_install("ai_edge_litert")
+        raise AssetError(*failed_import(user, "ai-edge-litert", error, install)) from error
 
 
 class LiteRt:
@@ -23,12 +37,8 @@ class LiteRt:
     """
 
     def __init__(self, path: Path, threads: int = 1) -> None:
-        try:
-            from ai_edge_litert.interpreter import Interpreter
-        except ImportError as error:
-            install = how_to_install("ai_edge_litert")
-            raise AssetError(*failed_import(path.name, "ai-edge-litert", error, install)) from error
-        self._interpreter: Any = Interpreter(str(path), num_threads=threads)
+        litert = import_litert("interpreter", path.name)
+        self._interpreter = litert.Interpreter(str(path), num_threads=threads)
         self._input = self._interpreter.get_input_details()[0]
         self._shape: tuple[int, ...] = ()
 
@@ -47,23 +57,18 @@ class LiteRt:
         return {shape: self._interpreter.get_tensor(index) for shape, index in self._outputs.items()}
 
 
-class Pool:
-    """Copies of one network, one per thread, for pictures that do not depend on each other."""
+def on_cpu(path: Path, threads: int, work: Callable[[LiteRt, np.ndarray], np.ndarray]) -> Runner:
+    """Copies of a file's network, one per thread; the result for a picture is ``work(network, picture)``."""
+    free: SimpleQueue[LiteRt] = SimpleQueue()
+    for _ in range(threads):
+        free.put(LiteRt(path))
+    each: Callable[..., Any] = ThreadPoolExecutor(threads).map if threads > 1 else map
 
-    def __init__(self, path: Path, threads: int) -> None:
-        self._free: SimpleQueue[LiteRt] = SimpleQueue()
-        for _ in range(threads):
-            self._free.put(LiteRt(path))
-        self._map: Callable[..., Iterable[Any]] = ThreadPoolExecutor(threads).map if threads > 1 else map
+    def with_one(picture: np.ndarray) -> np.ndarray:
+        network = free.get()
+        try:
+            return work(network, picture)
+        finally:
+            free.put(network)
 
-    def map(self, work: Callable[[LiteRt, T], R], items: Iterable[T]) -> list[R]:
-        """``work(network, item)`` of every item, in their order."""
-
-        def with_one(item: T) -> R:
-            network = self._free.get()
-            try:
-                return work(network, item)
-            finally:
-                self._free.put(network)
-
-        return list(self._map(with_one, items))
+    return lambda pictures: list(each(with_one, pictures))

@@ -5,9 +5,9 @@ A MobileNetV2 with a feature pyramid, whose heads give centres of persons, heatm
 weights are TensorFlow Hub's, as a TensorFlow Lite file (Apache-2.0).
 """
 
-from collections.abc import Callable, Sequence
-from functools import partial
+from collections.abc import Sequence
 
+import cv2
 import numpy as np
 
 from cocon.config.schema import MovenetParameters
@@ -15,8 +15,7 @@ from cocon.files import assets
 from cocon.registry.views import COCO_KEYPOINTS
 from cocon.shards.tracks import Tracks
 from view_extractors.base import Resources, SharedNetwork, resize
-from view_extractors.networks.devices import OnGpu
-from view_extractors.networks.litert import Pool
+from view_extractors.networks.litert import on_cpu
 from view_extractors.networks.persons import Persons
 
 #: sides of the network's input are multiples of it, px
@@ -47,26 +46,27 @@ class MoveNet(SharedNetwork):
         self._tracks = Tracks()
         file = assets.fetch("movenet")
         # From pictures of one size to the network's output for each, float32 (6, 56).
-        self._rows: Callable[[Sequence[np.ndarray]], list[np.ndarray]]
         if resources.device == "cuda":
-            from view_extractors.networks.movenet_torch import MoveNetMultiPose
+            from view_extractors.networks.movenet_torch import MAPS, read_maps
+            from view_extractors.networks.tflite import on_gpu
 
-            self._rows = OnGpu(MoveNetMultiPose(file), resources, _BYTES_PER_PIXEL)
+            self._rows = on_gpu(file, resources, lambda maps, x: read_maps(*maps(x)), _BYTES_PER_PIXEL, MAPS)
         else:
-            networks, shape = Pool(file, resources.threads), (1, PERSONS, 3 * _JOINTS + 5)
-            self._rows = partial(networks.map, lambda network, picture: network(picture)[shape][0])
+            shape = (1, PERSONS, 3 * _JOINTS + 5)
+            self._rows = on_cpu(file, resources.threads, lambda network, x: network(x)[shape][0])
 
     def start(self) -> None:
         """Reset the tracked persons, at the start of a video."""
         self._tracks = Tracks()
 
     def infer(self, frames: Sequence[np.ndarray]) -> list[Persons]:
-        """The persons in each RGB frame."""
-        pictures = [picture_of(frame, self._options.frame_long_side) for frame in frames]
-        size_2 = np.array(pictures[0].shape[:2]) / scaled(frames[0], self._options.frame_long_side)
-        size_2 *= frames[0].shape[:2]
+        """The persons in RGB frames of one size."""
+        sides = frames[0].shape[:2]
+        height, width = (max(1, round(side * self._options.frame_long_side / max(sides))) for side in sides)
+        pictures = [picture_of(frame, height, width) for frame in frames]
+        size_2 = np.array(pictures[0].shape[:2]) / (height, width) * sides
         return [
-            self._in_order(read(self._best(rows_P56), size_2), frame)
+            self._persons(self._best(rows_P56), size_2, frame)
             for frame, rows_P56 in zip(frames, self._rows(pictures), strict=True)
         ]
 
@@ -79,43 +79,27 @@ class MoveNet(SharedNetwork):
         result: np.ndarray = rows_P56[best_P][rows_P56[best_P, -1] >= least_P]
         return result
 
-    def _in_order(self, persons: Persons, frame: np.ndarray) -> Persons:
-        order_P = np.argsort(self._tracks.follow(persons.boxes_P4))
-        assert persons.keypoints_PJ3 is not None
-        boxes_P4, keypoints_PJ3 = persons.boxes_P4[order_P], persons.keypoints_PJ3[order_P]
-        return Persons(boxes_P4, persons.scores_P, keypoints_PJ3, frame=frame)
+    def _persons(self, rows_P56: np.ndarray, size_2: np.ndarray, frame: np.ndarray) -> Persons:
+        """The network's output as persons with the score 1, in the order of their tracks.
+
+        Args:
+            rows_P56: per person y, x and certainty of 17 keypoints; y1, x1, y2, x2 of the box; the score of
+                the person. Coordinates are fractions of the input.
+            size_2: height and width of the input, px of the frame.
+            frame: in which they are.
+        """
+        points_PJ3 = rows_P56[:, : 3 * _JOINTS].reshape(-1, _JOINTS, 3)
+        points_PJ3 = (points_PJ3[:, :, [1, 0, 2]] * np.append(size_2[::-1], 1)).astype(np.float32)
+        boxes_P4 = (rows_P56[:, 3 * _JOINTS : -1] * np.tile(size_2, 2))[:, [1, 0, 3, 2]].astype(np.float32)
+        order_P = np.argsort(self._tracks.follow(boxes_P4))
+        return Persons(boxes_P4[order_P], np.ones(len(order_P), np.float32), points_PJ3[order_P], frame=frame)
 
 
-def picture_of(frame: np.ndarray, long_side: int) -> np.ndarray:
-    """The network's input: the frame, scaled to ``long_side`` px, with black below and right of it.
+def picture_of(frame: np.ndarray, height: int, width: int) -> np.ndarray:
+    """The network's input: the frame, scaled to this size (px), with black below and right of it.
 
     Returns:
         ``uint8`` (h, w, 3) with sides that are multiples of 32 px.
     """
-    height, width = size = scaled(frame, long_side)
-    picture = np.zeros((*(-(-side // _CELL) * _CELL for side in size), 3), np.uint8)
-    picture[:height, :width] = resize(frame, size)
-    return picture
-
-
-def scaled(frame: np.ndarray, long_side: int) -> tuple[int, int]:
-    """Height and width of the frame in the network's input, px."""
-    height, width = (max(1, round(side * long_side / max(frame.shape[:2]))) for side in frame.shape[:2])
-    return height, width
-
-
-def read(rows_P56: np.ndarray, size_2: np.ndarray) -> Persons:
-    """The network's output as persons with the score 1.
-
-    Args:
-        rows_P56: per person y, x and certainty of 17 keypoints; y1, x1, y2, x2 of the box; the score of the
-            person. Coordinates are fractions of the input.
-        size_2: height and width of the input, px of the frame.
-    """
-    points_PJ3 = rows_P56[:, : 3 * _JOINTS].reshape(-1, _JOINTS, 3)
-    boxes_P4 = rows_P56[:, 3 * _JOINTS : -1] * np.tile(size_2, 2)
-    return Persons(
-        boxes_P4[:, [1, 0, 3, 2]].astype(np.float32),
-        np.ones(len(rows_P56), np.float32),
-        (points_PJ3[:, :, [1, 0, 2]] * np.append(size_2[::-1], 1)).astype(np.float32),
-    )
+    below, right = -height % _CELL, -width % _CELL
+    return cv2.copyMakeBorder(resize(frame, (height, width)), 0, below, 0, right, cv2.BORDER_CONSTANT)

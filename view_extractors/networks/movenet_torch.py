@@ -6,20 +6,16 @@ maxima of the map of centres are persons, each is led from its centre to 17 keyp
 the best place near it in the map of its kind and inside the person's box.
 """
 
-from pathlib import Path
-
 import numpy as np
 import torch
 import torch.nn.functional as F
-from torch import nn
 
 from cocon.registry.views import COCO_KEYPOINTS
 from view_extractors.networks.movenet import PERSONS
-from view_extractors.networks.tflite import TfliteModule
 
 _JOINTS = len(COCO_KEYPOINTS)
 #: what :func:`read_maps` reads, by name in the file
-_MAPS = (
+MAPS = (
     "center_0/conv2d_4/BiasAdd",
     "box_offset_0/conv2d_6/BiasAdd",
     "box_scale_0/conv2d_5/BiasAdd",
@@ -37,28 +33,6 @@ _NEAR = float(np.float16(0.3))
 _SURE = float(np.float16(0.127))
 
 
-class MoveNetMultiPose(nn.Module):
-    """The network of the file at ``path``.
-
-    Raises:
-        AssetError: it is another file.
-    """
-
-    def __init__(self, path: Path) -> None:
-        super().__init__()
-        self._maps = TfliteModule(path, _MAPS)
-
-    @torch.inference_mode()
-    def forward(self, pictures_BHW3: torch.Tensor) -> torch.Tensor:
-        """Persons in RGB pictures with values 0 .. 255, whose sides are multiples of 32.
-
-        Returns:
-            float32 (B, 6, 56), as the file's own output: 17 times y, x and a score, then the box as y1, x1,
-            y2, x2, then the person's score; coordinates are fractions of the picture. Best first.
-        """
-        return read_maps(*self._maps(pictures_BHW3))
-
-
 def read_maps(
     centre_BHW1: torch.Tensor,
     offset_BHW2: torch.Tensor,
@@ -67,7 +41,7 @@ def read_maps(
     heat_offset_BHWD: torch.Tensor,
     way_BHWD: torch.Tensor,
 ) -> torch.Tensor:
-    """Persons (B, 6, 56) from maps of h x w cells, y before x in all of them.
+    """Persons from maps of h x w cells, y before x in all of them.
 
     Args:
         centre_BHW1: logits of there being the centre of a person.
@@ -76,6 +50,10 @@ def read_maps(
         heat_BHWJ: logits of there being a keypoint of a kind.
         heat_offset_BHWD: from the cell to the keypoint of each kind, (17, 2) in one axis, cells.
         way_BHWD: from a person's centre to each keypoint, alike.
+
+    Returns:
+        float32 (B, 6, 56), as the file's own output: 17 times y, x and a score, then the box as y1, x1, y2,
+        x2, then the person's score; coordinates are fractions of the picture. Best first.
     """
     height, width = centre_BHW1.shape[1:3]
     score_BP, cell_BP = _centres(centre_BHW1.sigmoid()[..., 0])

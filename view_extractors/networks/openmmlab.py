@@ -6,7 +6,6 @@ an hour of compiling, empty modules replace them.
 
 from __future__ import annotations
 
-import importlib
 import importlib.util
 import sys
 import warnings
@@ -15,16 +14,13 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-import numpy as np
-
-from cocon.errors import CoConError
-from cocon.installation import failed_import
 from view_extractors.networks.checkpoints import load_published
-from view_extractors.networks.devices import placed, upload
+from view_extractors.networks.devices import import_for, placed
 
 if TYPE_CHECKING:
     import torch
 
+_INSTALL = "make .venv-backends/ready; docs/backends.md says how to use it from there"
 _NOT_NEEDED = ("mmcv._ext", "xtcocotools", "xtcocotools.coco", "xtcocotools.cocoeval", "xtcocotools.mask")
 
 
@@ -51,6 +47,7 @@ class OpenMMLabNetwork:
         config: path of the configuration in the package.
         weights: name of the weights, see :data:`cocon.files.weights.WEIGHTS`.
         device: where it runs.
+        in_float32: see :func:`~view_extractors.networks.devices.placed`.
 
     Attributes:
         module: the network in evaluation mode.
@@ -61,7 +58,9 @@ class OpenMMLabNetwork:
         AssetError: the weights are not available.
     """
 
-    def __init__(self, package: str, config: str, weights: str, device: torch.device) -> None:
+    def __init__(
+        self, package: str, config: str, weights: str, device: torch.device, in_float32: Sequence[str] = ()
+    ) -> None:
         import_packages()
         from mmengine.config import Config
         from mmengine.registry import DefaultScope
@@ -70,27 +69,17 @@ class OpenMMLabNetwork:
         self.settings = Config.fromfile(path)
         models = importlib.import_module(f"{package}.registry").MODELS
         with DefaultScope.overwrite_default_scope(package):
-            self.module: torch.nn.Module = models.build(self.settings.model)
-        load_published(self.module, weights)
-        self.module = placed(self.module, device)
-        self._device = device
+            module = models.build(self.settings.model)
+        load_published(module, weights)
+        self.module = placed(module, device, in_float32)
 
-    def normalise(self, pictures: np.ndarray | Sequence[np.ndarray] | torch.Tensor) -> torch.Tensor:
-        """Float32 (B, 3, H, W) on the device, as the network expects it.
-
-        Args:
-            pictures: RGB: ``uint8`` (B, H, W, 3), or (B, 3, H, W) on the device.
-        """
-        import torch
-
+    def normalise(self, x_BCHW: torch.Tensor) -> torch.Tensor:
+        """RGB pictures, ``float32`` (B, 3, H, W) in 0 .. 255 on the device, as the network expects them."""
         preprocessor = self.settings.model.data_preprocessor
-        x_BCHW = pictures if isinstance(pictures, torch.Tensor) else upload(pictures, self._device)
         # The packages read pictures as BGR; a network either takes them so, or has them swapped.
         if not preprocessor.bgr_to_rgb:
             x_BCHW = x_BCHW.flip(1)
-        mean, std = (
-            torch.tensor(preprocessor[name], device=self._device).view(-1, 1, 1) for name in ("mean", "std")
-        )
+        mean, std = (x_BCHW.new_tensor(preprocessor[name]).view(-1, 1, 1) for name in ("mean", "std"))
         return (x_BCHW - mean) / std
 
 
@@ -100,19 +89,11 @@ def import_packages() -> None:
     Raises:
         CoConError: they are not installed.
     """
-    _import("mmpose", "mmpose")
+    import_for("mmpose", "mmpose", _INSTALL)
     for name in _NOT_NEEDED:
         if name not in sys.modules and importlib.util.find_spec(name) is None:
             sys.modules[name] = _NotNeeded(name)
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
-        _import("mmpose", "mmpose.models")
-        _import("mmdet", "mmdet.models")
-
-
-def _import(package: str, module: str) -> None:
-    try:
-        importlib.import_module(module)
-    except ImportError as error:
-        install = "make .venv-backends/ready; docs/backends.md says how to use it from there"
-        raise CoConError(*failed_import("the backend 'mmpose'", package, error, install)) from error
+        import_for("mmpose", "mmpose.models", _INSTALL)
+        import_for("mmpose", "mmdet.models", _INSTALL)

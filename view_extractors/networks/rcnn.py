@@ -1,4 +1,4 @@
-"""Base class of torchvision's R-CNNs: boxes of persons in frames, and a second head's output for them.
+"""torchvision's R-CNNs: boxes of persons in frames, and a second head's output for them.
 
 He et al., "Mask R-CNN" (ICCV 2017) with a ResNet-50 feature pyramid, in torchvision's implementation and with
 its weights.
@@ -15,15 +15,8 @@ import numpy as np
 from cocon.config.schema import RcnnParameters
 from cocon.files.weights import WEIGHTS, load_weights
 from view_extractors.base import MAX_SIDE, Resources, SharedNetwork, scaled_size
-from view_extractors.networks.devices import (
-    at_once,
-    half_precision,
-    keep_float32,
-    placed,
-    torch_device,
-    torchvision_models,
-)
-from view_extractors.networks.persons import Persons, best_persons, by_frame
+from view_extractors.networks.devices import half_precision, import_for, in_parts, placed, torch_device
+from view_extractors.networks.persons import Persons, best_persons, by_frame, with_certainty
 from view_extractors.networks.resizing import scaled
 
 if TYPE_CHECKING:
@@ -38,6 +31,9 @@ _FLOAT32 = ("cls_logits", "bbox_pred", "box_predictor", "mask_fcn_logits", "kps_
 _BYTES_PER_PIXEL = 1000
 #: longer sides than this many shorter ones are scaled further down; the weights were trained with it
 _LONGEST_SIDE = 1333 / 800
+#: The mask head's targets and features are sampled as if pixel i had its centre at i, not at i + .5:
+#: its output for a box belongs half a pixel further right and down.
+_SHIFT = 0.5
 
 
 class Rcnn(SharedNetwork):
@@ -62,7 +58,7 @@ class Rcnn(SharedNetwork):
         import torch
 
         self._options = options
-        network = getattr(torchvision_models("detection", "torchvision"), self.name)(
+        network = getattr(import_for("torchvision", "torchvision.models.detection"), self.name)(
             weights=None,
             weights_backbone=None,
             min_size=options.frame_short_side,
@@ -74,8 +70,7 @@ class Rcnn(SharedNetwork):
             if isinstance(module, torch.nn.BatchNorm2d):
                 module.eps = self.epsilon
         self._device = torch_device(resources)
-        self._network: Any = placed(network, self._device)
-        keep_float32(self._network, _FLOAT32)
+        self._network = placed(network, self._device, _FLOAT32)
 
     def start(self) -> None:
         """Start a new video; frames are independent of each other."""
@@ -85,44 +80,70 @@ class Rcnn(SharedNetwork):
         height, width = frames[0].shape[:2]
         longest = MAX_SIDE * min(height, width) // max(height, width)
         size = scaled_size(height, width, min(self._options.frame_short_side, longest))
-        step = at_once(self._device, _BYTES_PER_PIXEL * size[0] * size[1])
-        parts = [self._infer(frames[i : i + step], size) for i in range(0, len(frames), step)]
-        return [persons for part in parts for persons in part]
+        parts = in_parts(frames, self._device, _BYTES_PER_PIXEL * size[0] * size[1])
+        return [persons for part in parts for persons in self._infer(part, size)]
 
     def _infer(self, frames: Sequence[np.ndarray], size: tuple[int, int]) -> list[Persons]:
         import torch
 
+        heads = self._network.roi_heads
         with torch.inference_mode():
             pixels_BCHW = scaled(frames, size, self._device) / 255
             with half_precision(self._device):
                 images, _ = self._network.transform(list(pixels_BCHW))
-                features = self._network.backbone(images.tensors)
+                features, sizes = self._network.backbone(images.tensors), images.image_sizes
             # In float32, because torchvision gives boxes the type of the features.
             proposals, _ = self._network.rpn(images, {name: x.float() for name, x in features.items()})
             with half_precision(self._device):
-                boxes, scores_P = self._find(features, proposals, images.image_sizes)
-                logits = self._logits(features, boxes, images.image_sizes)
+                pooled = heads.box_roi_pool(features, proposals, sizes)
+                classes, offsets = heads.box_predictor(heads.box_head(pooled))
+                *fields, labels = heads.postprocess_detections(classes, offsets, proposals, sizes)
+                counts, (boxes_P4, scores_P) = best_persons(labels, fields, PERSON, self._options.persons)
+                logits = self._logits(heads, features, list(boxes_P4.split(counts)), sizes)
             # What several frames have found leaves the device in one copy.
-            found_P5 = torch.cat([torch.cat(boxes), scores_P[:, None]], dim=1).cpu()
+            found_P5 = torch.cat([boxes_P4, scores_P[:, None]], dim=1).cpu()
             found = self._persons(logits, found_P5[:, :4], found_P5[:, 4].numpy())
-        height, width = images.image_sizes[0]
-        scale_2 = np.array([frames[0].shape[1] / width, frames[0].shape[0] / height], np.float32)
-        return by_frame(found, [len(boxes_P4) for boxes_P4 in boxes], scale_2)
-
-    def _find(self, features: Any, proposals: Any, sizes: Any) -> tuple[list[torch.Tensor], torch.Tensor]:
-        """The best persons: boxes (P, 4) in px of the network's input per frame, and the scores of all."""
-        import torch
-
-        heads = self._network.roi_heads
-        logits, offsets = heads.box_predictor(heads.box_head(heads.box_roi_pool(features, proposals, sizes)))
-        boxes, scores, labels = heads.postprocess_detections(logits, offsets, proposals, sizes)
-        counts, places_P = best_persons(labels, PERSON, self._options.persons)
-        return list(torch.cat(boxes)[places_P].split(counts)), torch.cat(scores)[places_P]
+        return by_frame(found, counts, frames[0].shape, sizes[0])
 
     @abstractmethod
-    def _logits(self, features: Any, boxes: list[torch.Tensor], sizes: Any) -> torch.Tensor:
-        """The second head's output for the boxes of all frames together, on the device."""
+    def _logits(self, heads: Any, *regions: Any) -> Any:
+        """The second head's output for all frames together; regions are their features, boxes and sizes."""
 
     @abstractmethod
     def _persons(self, logits: torch.Tensor, boxes_P4: torch.Tensor, scores_P: np.ndarray) -> Persons:
         """The persons of all frames together, in px of the network's input; the boxes are on the CPU."""
+
+
+class MaskRcnn(Rcnn):
+    """Mask R-CNN with the improved head and training of Li et al. 2021 (arXiv 2111.11429)."""
+
+    name = "maskrcnn_resnet50_fpn_v2"
+    epsilon = 1e-5
+
+    def _logits(self, heads: Any, *regions: Any) -> Any:
+        """(P, 28, 28)."""
+        return heads.mask_predictor(heads.mask_head(heads.mask_roi_pool(*regions)))[:, PERSON]
+
+    def _persons(self, logits: torch.Tensor, boxes_P4: torch.Tensor, scores_P: np.ndarray) -> Persons:
+        """With probabilities, float32 (28, 28) for each."""
+        masks_P = list(logits.sigmoid().cpu().numpy())
+        return Persons(boxes_P4.numpy() + np.float32(_SHIFT), scores_P, masks_P=masks_P)
+
+
+class KeypointRcnn(Rcnn):
+    """Keypoint R-CNN; it has no other class than persons."""
+
+    name = "keypointrcnn_resnet50_fpn"
+    epsilon = 0.0
+
+    def _logits(self, heads: Any, *regions: Any) -> Any:
+        """(P, 17, 56, 56)."""
+        return heads.keypoint_predictor(heads.keypoint_head(heads.keypoint_roi_pool(*regions)))
+
+    def _persons(self, logits: torch.Tensor, boxes_P4: torch.Tensor, scores_P: np.ndarray) -> Persons:
+        """With keypoints (all persons, 17, 3) in px of the network's input, and their certainty."""
+        from torchvision.models.detection.roi_heads import heatmaps_to_keypoints
+
+        # It reads the size of each box: from the CPU's copy, because it would wait for the device each time.
+        points_PJ2 = heatmaps_to_keypoints(logits, boxes_P4)[0][:, :, :2]
+        return Persons(boxes_P4.numpy(), scores_P, with_certainty(logits, boxes_P4, points_PJ2))

@@ -6,16 +6,16 @@ implementation, with its published weights for the 80 classes of COCO.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 import cv2
 import numpy as np
 
-from view_extractors.networks.devices import at_once, half_precision, keep_float32
+from view_extractors.networks.devices import half_precision, in_parts, upload
 from view_extractors.networks.openmmlab import OpenMMLabNetwork
 from view_extractors.networks.persons import Persons
-from view_extractors.networks.resizing import resized
+from view_extractors.networks.resizing import Frames, resized, rounded
 
 if TYPE_CHECKING:
     import torch
@@ -31,8 +31,7 @@ OVERLAP = 0.65
 _FLOAT32 = ("rtm_cls", "rtm_reg")
 #: memory for a picture: tensors take 43 MB in half precision (counted on a CPU), and convolutions need room
 _BYTES = 120 << 20
-#: what the detector finds: persons without keypoints, best first
-Boxes = Persons
+Boxes = Persons  # SHIM
 
 
 class Rtmdet:
@@ -47,29 +46,22 @@ class Rtmdet:
 
     def __init__(self, size: str, score: float, persons: int, device: torch.device) -> None:
         config = f"rtmdet/rtmdet_{size}_8xb32-300e_coco.py"
-        self._network: Any = OpenMMLabNetwork("mmdet", config, f"rtmdet-{size}", device)
-        keep_float32(self._network.module, _FLOAT32)
+        self._network = OpenMMLabNetwork("mmdet", config, f"rtmdet-{size}", device, _FLOAT32)
         self._score, self._persons, self._device = score, persons, device
 
-    def __call__(self, frames: Sequence[np.ndarray] | torch.Tensor) -> Iterator[Boxes]:
-        """The persons in RGB frames of one size: ``uint8`` (H, W, 3) each, or (B, 3, H, W) on the device."""
-        step = at_once(self._device, _BYTES)
-        for start in range(0, len(frames), step):
-            yield from self._detect(frames[start : start + step])
+    def __call__(self, frames: Frames) -> list[Persons]:
+        """The persons in RGB frames of one size: without keypoints, best first."""
+        parts = in_parts(frames, self._device, _BYTES)
+        return [persons for part in parts for persons in self._detect(part)]
 
-    def _detect(self, frames: Sequence[np.ndarray] | torch.Tensor) -> list[Boxes]:
+    def _detect(self, frames: Frames) -> list[Persons]:
         import torch
 
-        pictures: np.ndarray | torch.Tensor
-        if isinstance(frames, torch.Tensor):
-            height, width = frames.shape[2:]
-            pictures, scale_2 = letterbox_on_device(frames)
-        else:
-            height, width = frames[0].shape[:2]
-            pictures, scale_2 = letterbox(frames)
+        height, width = frames[0].shape[:2]
+        square_BCHW, scale_2 = letterbox(frames)
         with torch.inference_mode():
             module = self._network.module
-            x_BCHW = self._network.normalise(pictures)
+            x_BCHW = self._network.normalise(square_BCHW)
             with half_precision(self._device):
                 scores_levels, distances_levels = module.bbox_head(module.extract_feat(x_BCHW))
             boxes_BA4, scores_BA = decode(scores_levels, distances_levels)
@@ -83,43 +75,32 @@ class Rtmdet:
             ).cpu()
             return [self._best(sure_S6[sure_S6[:, 5] == frame, :5]) for frame in range(len(frames))]
 
-    def _best(self, sure_A5: torch.Tensor) -> Boxes:
+    def _best(self, sure_A5: torch.Tensor) -> Persons:
         from torchvision.ops import nms
 
         boxes_A4, scores_A = sure_A5[:, :4].contiguous(), sure_A5[:, 4].contiguous()
         kept_P = nms(boxes_A4, scores_A, OVERLAP)[: self._persons]
-        return Boxes(boxes_A4[kept_P].numpy(), scores_A[kept_P].numpy())
+        return Persons(boxes_A4[kept_P].numpy(), scores_A[kept_P].numpy())
 
 
-def letterbox(frames: Sequence[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
-    """Frames of one size in the upper left corner of the network's square.
+def letterbox(frames: Frames) -> tuple[torch.Tensor, np.ndarray]:
+    """Frames of one size in the upper left corner of the network's square, where they are.
 
     Returns:
-        ``uint8`` (B, 640, 640, 3), and the scale in x and y, float32 (2,): px of the square per px of the
+        ``float32`` (B, 3, 640, 640), and the scale in x and y, float32 (2,): px of the square per px of the
         frame.
     """
+    import torch
+
     height, width = frames[0].shape[:2]
-    size = _size_in_square(height, width)
-    pictures_BHWC = np.full((len(frames), INPUT_PX, INPUT_PX, 3), GREY, np.uint8)
-    for picture, frame in zip(pictures_BHWC, frames, strict=True):
-        picture[: size[0], : size[1]] = cv2.resize(frame, size[::-1], interpolation=cv2.INTER_LINEAR)
-    return pictures_BHWC, np.array([size[1] / width, size[0] / height], np.float32)
-
-
-def letterbox_on_device(pixels_BCHW: torch.Tensor) -> tuple[torch.Tensor, np.ndarray]:
-    """:func:`letterbox` of ``uint8`` (B, 3, H, W) where they are: float32 (B, 3, 640, 640), and the scale."""
-    height, width = pixels_BCHW.shape[2:]
-    size = _size_in_square(height, width)
-    picture_BCHW = resized(pixels_BCHW, size, by_area=False)
-    square_BCHW = picture_BCHW.new_full((*picture_BCHW.shape[:2], INPUT_PX, INPUT_PX), GREY)
-    square_BCHW[:, :, : size[0], : size[1]] = picture_BCHW
-    return square_BCHW, np.array([size[1] / width, size[0] / height], np.float32)
-
-
-def _size_in_square(height: int, width: int) -> tuple[int, int]:
-    """Height and width of a frame whose longer side is the square's."""
     scale = INPUT_PX / max(height, width)
-    return max(1, int(height * scale + 0.5)), max(1, int(width * scale + 0.5))
+    rows, columns = max(1, int(height * scale + 0.5)), max(1, int(width * scale + 0.5))
+    if isinstance(frames, torch.Tensor):
+        x_BCHW = rounded(resized(frames.permute(0, 3, 1, 2).float(), (rows, columns), by_area=False))
+    else:
+        x_BCHW = upload([cv2.resize(frame, (columns, rows)) for frame in frames], torch.device("cpu"))
+    square_BCHW = torch.nn.functional.pad(x_BCHW, (0, INPUT_PX - columns, 0, INPUT_PX - rows), value=GREY)
+    return square_BCHW.float(), np.array([columns / width, rows / height], np.float32)
 
 
 def decode(

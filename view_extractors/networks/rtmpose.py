@@ -9,18 +9,17 @@ along y.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-import cv2
 import numpy as np
 
 from cocon.config.schema import MmposeParameters
 from view_extractors.base import Resources, SharedNetwork
-from view_extractors.networks.devices import at_once, half_precision, is_gpu, torch_device, upload
+from view_extractors.networks.devices import half_precision, in_parts, is_gpu, stacked_on, torch_device
 from view_extractors.networks.openmmlab import OpenMMLabNetwork, import_packages
 from view_extractors.networks.persons import Persons
-from view_extractors.networks.resizing import cut_out
-from view_extractors.networks.rtmdet import Boxes, Rtmdet
+from view_extractors.networks.resizing import Frames, cut_out
+from view_extractors.networks.rtmdet import Rtmdet
 
 if TYPE_CHECKING:
     import torch
@@ -63,44 +62,34 @@ class RtmPose(SharedNetwork):
 
     def infer(self, frames: Sequence[np.ndarray]) -> list[Persons]:
         """The persons in RGB frames of one size, with keypoints."""
-        source = upload(frames, self._device) if is_gpu(self._device) else frames
-        found = list(self._detector(source)) if self._detector else list(map(whole_frame, frames))
+        source = stacked_on(frames, self._device) if is_gpu(self._device) else frames
+        height, width = frames[0].shape[:2]
+        whole_frame = Persons(np.array([[0, 0, width, height]], np.float32), np.ones(1, np.float32))
+        found = self._detector(source) if self._detector else [whole_frame] * len(frames)
         crops = [(index, crop_to_frame(box)) for index, boxes in enumerate(found) for box in boxes.boxes_P4]
         keypoints = map(in_frame, self._keypoints(source, crops), (to_frame for _, to_frame in crops))
         return [self._persons(boxes, [next(keypoints) for _ in boxes.boxes_P4]) for boxes in found]
 
-    def _keypoints(self, frames: Sequence[np.ndarray] | torch.Tensor, crops: Sequence[Crop]) -> np.ndarray:
-        """Per crop (17, 3): x, y in pixels of the crop, and a score; frames are as for the detector."""
+    def _keypoints(self, frames: Frames, crops: Sequence[Crop]) -> np.ndarray:
+        """Per crop (17, 3): x, y in pixels of the crop, and a score."""
         import torch
 
-        step = at_once(self._device, _BYTES)
-        module: Any = self._network.module
-        parts = [torch.zeros(0, 17, 3, device=self._device)]
+        module = self._network.module
+        found = [torch.zeros(0, 17, 3, device=self._device)]
         with torch.inference_mode():
-            for start in range(0, len(crops), step):
-                indices, maps = zip(*crops[start : start + step], strict=True)
-                input_BCHW = self._network.normalise(
-                    cut_out(frames, np.stack(indices), np.stack(maps), CROP_PX[::-1])
-                    if isinstance(frames, torch.Tensor)
-                    else [cut(frames[index], to_frame) for index, to_frame in zip(indices, maps, strict=True)]
-                )
+            for part in in_parts(crops, self._device, _BYTES):
+                frame_N, to_frame_N23 = map(np.stack, zip(*part, strict=True))
+                x_NCHW = self._network.normalise(cut_out(frames, frame_N, to_frame_N23, CROP_PX[::-1]))
                 with half_precision(self._device):
-                    features = module.backbone(input_BCHW)
+                    features = module.backbone(x_NCHW)
                 # The head is small, and the places of its maxima are the result.
-                parts.append(read_bins(*module.head([level_BCHW.float() for level_BCHW in features])))
-            result: np.ndarray = torch.cat(parts).cpu().numpy()
-        return result
+                found.append(read_bins(*module.head([level_NCHW.float() for level_NCHW in features])))
+            return torch.cat(found).cpu().numpy()
 
-    def _persons(self, boxes: Boxes, keypoints: Sequence[np.ndarray]) -> Persons:
+    def _persons(self, boxes: Persons, keypoints: Sequence[np.ndarray]) -> Persons:
         keypoints_PJ3 = np.array(keypoints, np.float32).reshape(-1, 17, 3)
         sure_P = keypoints_PJ3[:, :, 2].mean(axis=1) >= self._options.score
         return Persons(boxes.boxes_P4[sure_P], boxes.scores_P[sure_P], keypoints_PJ3[sure_P])
-
-
-def whole_frame(frame: np.ndarray) -> Boxes:
-    """One person who fills the frame."""
-    height, width = frame.shape[:2]
-    return Boxes(np.array([[0, 0, width, height]], np.float32), np.ones(1, np.float32))
 
 
 def crop_to_frame(box_4: np.ndarray) -> np.ndarray:
@@ -112,11 +101,6 @@ def crop_to_frame(box_4: np.ndarray) -> np.ndarray:
     scale = max(*(size_2 / CROP_PX), 1e-6)
     shift_2 = (box_4[:2] + box_4[2:]) / 2 - scale * np.array(CROP_PX) / 2
     return np.column_stack([scale * np.eye(2), shift_2])
-
-
-def cut(frame: np.ndarray, to_frame: np.ndarray) -> np.ndarray:
-    """The crop, ``uint8`` (256, 192, 3); black outside the frame."""
-    return cv2.warpAffine(frame, to_frame, CROP_PX, flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP)
 
 
 def read_bins(x_BJW: torch.Tensor, y_BJH: torch.Tensor) -> torch.Tensor:

@@ -3,8 +3,17 @@
 import cv2
 import numpy as np
 
+from cocon.config.schema import FlowExtraction
 from cocon.shards.codecs import decode
-from view_extractors.base import finished
+from view_extractors.base import Resources, finished
+from view_extractors.registry import extractor_class
+
+
+def prepared(backend: str, threads: int = 1, **settings):
+    """The extractor of a backend, on the CPU."""
+    extractor = extractor_class("flow", backend)(FlowExtraction(backend=backend, **settings))
+    extractor.prepare(Resources(threads, device="cpu"))
+    return extractor
 
 
 def grey(frames) -> np.ndarray:

@@ -2,11 +2,12 @@ import itertools
 
 import numpy as np
 import pytest
+import torch
 
 from cocon.config.schema import FlowExtraction
 from cocon.shards.codecs import decode
 from tests.view_extractors.flow.frames import stored_by
-from view_extractors.flow.base import FlowExtractor, bytes_to_flow, flow_to_bytes, rescale_flow
+from view_extractors.flow.base import FlowExtractor, bytes_to_flow, flow_to_bytes, rescale_flow, stored_bytes
 
 
 class Constant(FlowExtractor):
@@ -36,11 +37,26 @@ def frames(count):
     return [np.full((40, 60, 3), 20 * i, np.uint8) for i in range(count)]
 
 
-def test_zero_is_128_and_the_bound_clips():
-    flow = np.float32([[[0, 0], [8, -8], [100, -100], [4, -0.01]]])
-    stored = flow_to_bytes(flow, 8)
-    np.testing.assert_array_equal(stored[0], [[128, 128], [255, 1], [255, 1], [192, 128]])
-    np.testing.assert_allclose(bytes_to_flow(stored, 8)[0, :2], flow[0, :2], atol=1e-6)
+def test_zero_is_128_halves_go_to_the_even_byte_and_the_bound_clips():
+    flow = np.float32([[[0, -0.1], [0.5, 1.5], [-0.5, 63.5], [127, -127], [200, -200]]]) * np.float32(2 / 127)
+    expected = [[[128, 128], [128, 130], [128, 192], [255, 1], [255, 1]]]
+    assert flow_to_bytes(flow, 2).tolist() == expected
+    assert stored_bytes(torch.from_numpy(flow).permute(2, 0, 1)[None], (1, 5), 2).tolist() == [expected]
+    np.testing.assert_allclose(bytes_to_flow(np.uint8([128, 255, 1]), 2), [0, 2, -2], atol=1e-6)
+
+
+SHRINKING = [((48, 64), (24, 32)), ((240, 320), (150, 200)), ((61, 97), (20, 32)), ((97, 61), (96, 60))]
+OTHERS = [((1, 9), (1, 9)), ((7, 1), (3, 1)), ((2, 3), (1, 2)), ((40, 50), (75, 94)), ((100, 100), (33, 33))]
+
+
+@pytest.mark.parametrize(("source", "target"), SHRINKING + OTHERS)
+def test_the_bytes_of_torch_are_those_of_the_cpu(source, target):
+    flow_B2HW = np.random.default_rng(0).normal(0, 3, (3, 2, *source)).astype(np.float32)
+    found = stored_bytes(torch.from_numpy(flow_B2HW), target, 4.7).numpy()
+    scaled = np.stack([rescale_flow(flow, target) for flow in flow_B2HW.transpose(0, 2, 3, 1)])
+    assert found.dtype == np.uint8
+    # Only what lies within rounding of a half may fall to the other side.
+    assert np.abs(found - (128 + 127 * np.clip(scaled.astype(np.float64) / 4.7, -1, 1))).max() < 0.501
 
 
 def test_rounding_error_is_at_most_half_a_step():

@@ -2,32 +2,22 @@ import cv2
 import numpy as np
 import pytest
 
-from cocon.config.schema import MaskExtraction
-from cocon.shards.codecs import decode
+from tests.view_extractors.networks.helpers import stored
 from view_extractors.mask.persons import PersonMask
 from view_extractors.networks.persons import Persons
 
 
-def persons(boxes, scores=None, masks=None):
-    boxes = np.float32(boxes).reshape(-1, 4)
+def drawn(boxes, masks, frame_size, short_side, scores=None) -> np.ndarray:
+    """The stored mask (h, w)."""
     scores = np.ones(len(boxes), np.float32) if scores is None else np.float32(scores)
-    return Persons(boxes, scores, masks_P=masks)
-
-
-def mask_picture(found, frame_size, stored_size):
-    """What is stored, ``uint8`` (h, w, 1)."""
-    mask = PersonMask(MaskExtraction(short_side=min(stored_size)))
-    mask.start(*frame_size)
-    (stored,) = map(mask.store, mask.process([found]))
-    return decode(stored, 1)
+    persons = Persons(np.float32(boxes).reshape(-1, 4), scores, masks_P=masks)
+    return stored(PersonMask, [persons], frame_size, short_side=short_side)[0]
 
 
 def test_full_mask_covers_exactly_its_box():
     # Twice the stored size: the box is (10, 5)-(30, 25) as stored.
-    found = persons([[20, 10, 60, 50]], masks=[np.ones((40, 40), np.float32)])
-    mask = mask_picture(found, (80, 100), (40, 50))[..., 0]
+    mask = drawn([[20, 10, 60, 50]], [np.ones((40, 40), np.float32)], (80, 100), 40)
     assert mask.shape == (40, 50)
-    assert mask.dtype == np.uint8
     assert mask[6:24, 11:29].min() == 255
     assert mask.sum() / 255 == pytest.approx(20 * 20, rel=1e-3), "the area is kept"
     row, column = mask.mean(axis=1), mask.mean(axis=0)
@@ -50,22 +40,16 @@ def test_agrees_with_fine_sampling(box, cells):
     grid_x, grid_y = np.meshgrid(np.float32(x), np.float32(y))
     sampled = cv2.remap(mask_MN, grid_x, grid_y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_CONSTANT)
     expected = 255 * sampled.reshape(height, fine, width, fine).mean(axis=(1, 3))
-    found = mask_picture(persons([box], masks=[mask_MN]), (height, width), (height, width))[..., 0]
-    np.testing.assert_allclose(found, expected, atol=2.5)
+    np.testing.assert_allclose(drawn([box], [mask_MN], (height, width), height), expected, atol=2.5)
 
 
 def test_union_takes_the_more_certain_person():
     full = np.ones((50, 50), np.float32)
-    both = persons([[0, 0, 30, 20], [10, 0, 40, 20]], [0.9, 0.6], [full, full])
-    mask = mask_picture(both, (20, 40), (20, 40))[10, :, 0]
-    np.testing.assert_allclose(mask[[5, 20, 35]], [0.9 * 255, 0.9 * 255, 0.6 * 255], atol=0.5 + 1e-3)
+    mask = drawn([[0, 0, 30, 20], [10, 0, 40, 20]], [full, full], (20, 40), 20, scores=[0.9, 0.6])
+    np.testing.assert_allclose(mask[10, [5, 20, 35]], [0.9 * 255, 0.9 * 255, 0.6 * 255], atol=0.5 + 1e-3)
 
 
-def test_a_box_without_area_is_no_person():
-    flat = persons([[10, 10, 10, 10], [5, 8, 4, 7]], masks=[np.ones((4, 4), np.float32)] * 2)
-    assert mask_picture(flat, (20, 20), (20, 20)).max() == 0
-
-
-def test_frames_without_persons():
-    nobody = mask_picture(persons([], masks=[]), (40, 60), (10, 15))
-    np.testing.assert_array_equal(nobody, np.zeros((10, 15, 1)))
+@pytest.mark.parametrize("boxes", [[], [[10, 10, 10, 10], [5, 8, 4, 7]]])
+def test_without_a_box_that_has_an_area_the_mask_is_zero(boxes):
+    mask = drawn(boxes, [np.ones((4, 4), np.float32)] * len(boxes), (40, 60), 10)
+    np.testing.assert_array_equal(mask, np.zeros((10, 15)))

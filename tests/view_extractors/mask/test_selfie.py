@@ -29,9 +29,11 @@ def test_a_square_inside_of_the_frame_is_cut_out():
 @pytest.mark.parametrize(
     ("square", "inside"),
     [
-        ([-128, -64, 128, 192], (slice(64, 256), slice(128, 256))),
-        ([100, 50, 356, 306], (slice(0, 150), slice(0, 200))),
-        ([-28, -28, 484, 484], (slice(14, 114), slice(14, 164))),
+        ([-128, -64, 128, 192], np.s_[64:, 128:]),
+        ([100, 50, 356, 306], np.s_[:150, :200]),
+        ([-28, -28, 484, 484], np.s_[14:114, 14:164]),
+        ([400, 0, 500, 100], np.s_[:0]),
+        ([-90, -90, -10, -10], np.s_[:0]),
     ],
 )
 def test_outside_of_the_frame_it_is_black(square, inside):
@@ -39,11 +41,6 @@ def test_outside_of_the_frame_it_is_black(square, inside):
     expected = np.zeros((256, 256, 3), np.uint8)
     expected[inside] = 200
     np.testing.assert_array_equal(picture, expected)
-
-
-@pytest.mark.parametrize("square", [[400, 0, 500, 100], [-90, -90, -10, -10]])
-def test_a_square_apart_from_the_frame_is_black(square):
-    assert cut_out(np.full((50, 60, 3), 255, np.uint8), np.array(square)).max() == 0
 
 
 def started(size, **options):
@@ -59,10 +56,7 @@ def test_masks_are_drawn_where_the_squares_are():
     frame = np.zeros((100, 160, 3), np.uint8)
     frame[20:84, 40:72], frame[30:70, 110:150], frame[0:10, 0:10] = 255, 255, 255
     boxes = np.array([[40, 20, 72, 84], [110, 30, 150, 70]], np.float32)
-    batch = [
-        Persons(boxes, np.ones(2, np.float32), frame=frame),
-        Persons(np.zeros((0, 4), np.float32), np.zeros(0, np.float32), frame=frame),
-    ]
+    batch = [Persons(boxes[:count], np.ones(count, np.float32), frame=frame) for count in (2, 0)]
     both, nobody = (decode(extractor.store(result), 1)[..., 0] for result in extractor.process(batch))
     expected = np.zeros((50, 80))
     expected[10:42, 20:36], expected[15:35, 55:75] = 255, 255

@@ -24,16 +24,17 @@ class SumsInFloat32(TorchDispatchMode):
 
 @pytest.fixture
 def as_on_a_gpu(monkeypatch) -> Iterator[Callable[[str], None]]:
-    """From the call on, the CPU counts as a GPU, with this type as half precision.
+    """From the call on, the CPU counts as a GPU, with this type as half precision and two items at once.
 
     With ``float32`` only the rest of a GPU's path is taken (torch says that it switches its casts off).
     bfloat16 has fewer bits than a GPU's float16, and numpy does not take it: it shows every place where
     something leaves the network in half precision.
     """
 
-    def start(half: str) -> None:
+    def start(half: str = "float16") -> None:
         monkeypatch.setattr(devices, "_GPUS", ("cuda", "cpu"))
         monkeypatch.setattr(devices, "_HALF", half)
+        monkeypatch.setattr(devices, "at_once", lambda device, each: 2)
 
     with SumsInFloat32():
         yield start

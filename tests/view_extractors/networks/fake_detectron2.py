@@ -55,7 +55,9 @@ class FakeNetwork(torch.nn.Module):
         assert not self.training
         assert not do_postprocess
         self.batches.append(len(batched_inputs))
-        pictures = [self._rgb(item["image"]) for item in batched_inputs]
+        # Pixels are float32 (3, H, W) in 0 .. 255, as BGR.
+        pictures = [item["image"].flip(0) for item in batched_inputs]
+        assert {(picture.dtype, len(picture)) for picture in pictures} == {(torch.float32, 3)}
         self.pictures += pictures
         found = [self._instances(picture) for picture in pictures]
         self._layers(batched_inputs[0]["image"], found[0].pred_boxes)
@@ -71,12 +73,6 @@ class FakeNetwork(torch.nn.Module):
         values = {"backbone": features, "box_pooler": pooled, "box_head": head}
         values["box_predictor"] = self.roi_heads.box_predictor(head)
         self.dtypes = {name: value.dtype for name, value in values.items()}
-
-    @staticmethod
-    def _rgb(image: torch.Tensor) -> torch.Tensor:
-        assert image.dtype == torch.float32, "pixels are float32 (3, H, W) in 0 .. 255, as BGR"
-        assert image.shape[0] == 3
-        return image.flip(0)
 
     @staticmethod
     def _where(picture: torch.Tensor, colour: tuple[int, int, int]) -> torch.Tensor:

@@ -1,21 +1,12 @@
 import numpy as np
 import pytest
 
-from cocon.config.schema import MaskExtraction, PoseExtraction
-from cocon.errors import AssetError
 from cocon.registry.views import COCO_KEYPOINTS
-from cocon.shards.codecs import decode
+from tests.view_extractors.networks.helpers import stored
 from view_extractors.base import Resources
 from view_extractors.mask.blazepose import BlazePoseMask
-from view_extractors.networks.blazepose import (
-    COCO_LANDMARKS,
-    CROP_PX,
-    BlazePose,
-    Person,
-    RotatedSquare,
-    pixel_centres,
-    refine,
-)
+from view_extractors.networks import blazepose
+from view_extractors.networks.blazepose import CROP_PX, BlazePose, Person, crop_around, pixel_centres, refine
 from view_extractors.pose.blazepose import BlazePosePose
 
 # The 33 landmarks in the order that MediaPipe documents.
@@ -35,26 +26,22 @@ def person(to_frame):
 
 def test_landmarks_are_mapped_to_coco_by_name():
     names = LANDMARK_NAMES.split()
-    assert tuple(names[index] for index in COCO_LANDMARKS) == COCO_KEYPOINTS
+    assert tuple(names[index] for index in blazepose.COCO_LANDMARKS) == COCO_KEYPOINTS
 
 
-def test_upright_crop_is_a_scaled_shift():
-    crop = RotatedSquare.around(np.array([100.0, 80.0]), np.array([100.0, 40.0]))
-    assert crop.side == pytest.approx(2 * 1.25 * 40)
-    corners = np.array([[0, 0, 1], [CROP_PX, CROP_PX, 1]]) @ crop.to_frame.T
-    np.testing.assert_allclose(corners, [[50, 30], [150, 130]])
-
-
-def test_crop_turns_a_lying_body_upright():
-    # The head is to the right of the hips: up in the crop is right in the frame.
-    crop = RotatedSquare.around(np.array([100.0, 80.0]), np.array([140.0, 80.0]))
-    top_middle = crop.to_frame @ [CROP_PX / 2, 0, 1]
-    np.testing.assert_allclose(top_middle, [150, 80], atol=1e-9)
+@pytest.mark.parametrize(
+    ("head", "corners"),
+    [([100, 40], [[50, 30], [150, 130]]), ([140, 80], [[150, 30], [50, 130]])],
+    ids=["upright: scaled and shifted", "lying: up in the crop is right in the frame"],
+)
+def test_the_crop_shows_the_body_upright_with_a_margin(head, corners):
+    crop = crop_around(np.array([100.0, 80.0]), np.array(head))
+    np.testing.assert_allclose([[0, 0, 1], [CROP_PX, CROP_PX, 1]] @ crop.T, corners)
 
 
 @pytest.mark.parametrize("edge", [[100.0, 80.0], [np.nan, 0.0]])
 def test_circle_without_a_size_gives_no_crop(edge):
-    assert RotatedSquare.around(np.array([100.0, 80.0]), np.array(edge)) is None
+    assert crop_around(np.array([100.0, 80.0]), np.array(edge)) is None
 
 
 def test_refinement_by_a_heatmap():
@@ -89,39 +76,26 @@ def test_refinement_agrees_with_a_slow_one():
 
 
 def test_keypoints_are_fractions_of_the_frame():
-    extractor = BlazePosePose(PoseExtraction())
-    extractor.start(120, 200)
-    found, nobody = extractor.process([person(np.eye(2, 3)), None])
+    found, nobody = stored(BlazePosePose, [person(np.eye(2, 3)), None], (120, 200))
     assert found.shape == (1, 17, 3)
     np.testing.assert_allclose(found[0, 0], [0.25, 0.75, 0.5])
     assert nobody.shape == (0, 17, 3)
 
 
 def test_mask_is_placed_where_the_crop_is():
-    extractor = BlazePoseMask(MaskExtraction(short_side=50))
-    extractor.start(100, 160)
     # The crop is the square from (40, 20) to (104, 84) of the frame: (20, 10) to (52, 42) as stored.
     persons = [person(np.array([[0.25, 0, 40], [0, 0.25, 20]])), None]
-    inside, nobody = map(extractor.store, extractor.process(persons))
-    mask = decode(inside, 1)[..., 0]
-    assert mask.shape == (50, 80)
+    mask, nobody = stored(BlazePoseMask, persons, (100, 160), short_side=50)
     expected = np.zeros((50, 80))
     expected[10:42, 20:52] = 255
     assert np.abs(mask - expected).mean() < 2
     assert mask[12:40, 22:50].min() > 250
     assert np.abs(mask.mean(axis=0)[[20, 51]] - mask.mean(axis=0)[[51, 20]]).max() < 4, "placed symmetrically"
-    assert decode(nobody, 1).max() == 0
+    assert nobody.max() == 0
 
 
 def test_pixel_centres_of_a_doubling():
-    doubling = pixel_centres(np.array([[2.0, 0, 0], [0, 2.0, 0]]))
-    np.testing.assert_allclose(doubling @ [0, 0, 1], [0.5, 0.5])
-
-
-def test_missing_interpreter_is_named(blazepose_weights, forget):
-    forget("ai_edge_litert", missing=True)
-    with pytest.raises(AssetError, match="ai-edge-litert"):
-        BlazePose(None, Resources())
+    np.testing.assert_allclose(pixel_centres(2 * np.eye(2, 3)) @ [0, 0, 1], [0.5, 0.5])
 
 
 def test_nobody_in_an_empty_scene(blazepose_weights, moving):

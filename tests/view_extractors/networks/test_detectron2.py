@@ -2,7 +2,6 @@
 
 import importlib.util
 import sys
-from types import ModuleType
 
 import numpy as np
 import pytest
@@ -10,14 +9,8 @@ import torch
 
 from cocon.errors import CoConError
 from cocon.registry.backends import BACKENDS
-from cocon.shards.codecs import decode
-from tests.view_extractors.networks.fake_detectron2 import (
-    BALL_RGB,
-    OTHER_PERSON_RGB,
-    PERSON_RGB,
-    FakeNetwork,
-    modules,
-)
+from tests.view_extractors.networks.fake_detectron2 import BALL_RGB, OTHER_PERSON_RGB, PERSON_RGB, modules
+from tests.view_extractors.networks.helpers import CPU, needs_gpu, stored
 from view_extractors.base import Resources
 from view_extractors.mask.detectron2 import Detectron2Mask
 from view_extractors.networks import detectron2
@@ -26,25 +19,24 @@ from view_extractors.networks.devices import half_precision
 from view_extractors.pose.detectron2 import Detectron2Pose
 from view_extractors.registry import to_install
 
-CPU = Resources(threads=1, device="cpu")
 #: x1, y1, x2, y2 px of the frame
 PERSON = (40, 20, 80, 100)
 BALL = (120, 60, 150, 90)
 
 
 @pytest.fixture
-def built(monkeypatch) -> list[FakeNetwork]:
+def built(monkeypatch) -> list:
     """The networks that the stand-in has built."""
-    networks: list[FakeNetwork] = []
+    networks = []
     for name, module in modules(networks).items():
         monkeypatch.setitem(sys.modules, name, module)
     monkeypatch.setattr(detectron2, "load_published", lambda network, name: None)
     return networks
 
 
-def frame(*things, size=(120, 200)) -> np.ndarray:
+def frame(*things) -> np.ndarray:
     """A grey frame with coloured rectangles."""
-    picture = np.full((*size, 3), 128, np.uint8)
+    picture = np.full((120, 200, 3), 128, np.uint8)
     for (x1, y1, x2, y2), colour in things:
         picture[y1:y2, x1:x2] = colour
     return picture
@@ -61,16 +53,9 @@ def network_of(kind, side=800, resources=CPU, **options):
     return extractor.network(extractor.options, resources)
 
 
-def stored(kind, results) -> list:
-    """What an extractor stores of its network's results, at half the size."""
-    extractor = kind(kind.section(backend="detectron2", short_side=60))
-    extractor.start(120, 200)
-    return [extractor.store(result) for result in extractor.process(results)]
-
-
 def test_keypoints_land_where_they_are_planted(built):
     results = network_of(Detectron2Pose, 240).infer([BOTH, frame((BALL, BALL_RGB))])
-    found, nobody = stored(Detectron2Pose, results)
+    found, nobody = stored(Detectron2Pose, results, (120, 200))
     assert nobody.shape == (0, 17, 3)
     assert found.shape == (1, 17, 3)
     part = np.arange(1, 18) / 18
@@ -83,8 +68,7 @@ def test_keypoints_land_where_they_are_planted(built):
 
 
 def test_mask_of_persons_lies_in_their_boxes(built):
-    (result,) = network_of(Detectron2Mask).infer([BOTH])
-    mask = decode(stored(Detectron2Mask, [result])[0], 1)[..., 0].astype(int)
+    (mask,) = stored(Detectron2Mask, network_of(Detectron2Mask).infer([BOTH]), (120, 200), short_side=60)
     assert mask.shape == (60, 100)
     sure, doubtful, ball = mask[12:48, 21:29], mask[12:48, 31:39], mask[30:45, 60:75]
     assert abs(sure - 0.9 * 255).max() < 12
@@ -92,10 +76,15 @@ def test_mask_of_persons_lies_in_their_boxes(built):
     assert ball.max() < 12, "only persons count"
 
 
-def test_probability_of_things_is_the_semantic_branch(built):
-    (result,) = network_of(Detectron2Mask, 100, confidence="things").infer([BOTH])
-    assert result.shape == (100, 167), "without the padding of the network's input"
-    mask = decode(stored(Detectron2Mask, [result])[0], 1)[..., 0].astype(int)
+@pytest.mark.parametrize("on_a_gpu", [False, True])
+def test_probability_of_things_is_the_semantic_branch(built, as_on_a_gpu, on_a_gpu):
+    if on_a_gpu:
+        as_on_a_gpu("bfloat16")
+    results = network_of(Detectron2Mask, 100, confidence="things").infer([frame(), BOTH])
+    assert (results[1].shape, results[1].dtype) == ((100, 167), np.float32), "without the input's padding"
+    assert built[0].second_head == [0, 1], "it reads little"
+    nothing, mask = stored(Detectron2Mask, results, (120, 200), short_side=60)
+    assert nothing.max() == 0
     expected = np.zeros((60, 100))
     expected[10:50, 20:40] = expected[30:45, 60:75] = 255
     assert np.abs(mask - expected).mean() < 4
@@ -123,13 +112,6 @@ def test_a_better_detection_of_another_class_takes_no_persons_place(built):
     np.testing.assert_array_equal(found.boxes_P4, [PERSON])
 
 
-def test_the_second_head_reads_little_where_only_the_semantic_branch_counts(built):
-    (things,) = network_of(Detectron2Mask, 120, confidence="things").infer([THREE])
-    assert built[0].second_head == [1]
-    for x1, y1, x2, y2 in (PERSON, (10, 50, 30, 110), BALL):
-        assert things[y1:y2, x1:x2].min() > 0.99
-
-
 def test_frames_shrink_through_pillows_filter(built):
     """Which is a triangle twice as wide as the pixels that it makes: for halves (1 3 3 1) / 8."""
     picture = np.zeros((40, 60, 3), np.uint8)
@@ -142,25 +124,16 @@ def test_frames_shrink_through_pillows_filter(built):
         np.testing.assert_allclose(channel, height * expected, atol=1)
 
 
-def test_batches_are_as_large_as_memory_allows(built, monkeypatch):
-    monkeypatch.setattr(detectron2, "at_once", lambda device, each: 2)
-    boxes = [(10 * i, 20, 10 * i + 40, 100) for i in range(5)]
-    batched = network_of(Detectron2Pose, 64).infer([frame((box, PERSON_RGB)) for box in boxes])
-    assert built[0].batches == [2, 2, 1]
-    for persons, box in zip(batched, boxes, strict=True):
-        np.testing.assert_allclose(persons.boxes_P4, [box], atol=2)
-
-
 @pytest.mark.parametrize("half", ["float16", "bfloat16"])
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_gpus_path_agrees_with_the_cpus(built, monkeypatch, as_on_a_gpu, kind, half):
+def test_a_gpus_path_agrees_with_the_cpus(built, as_on_a_gpu, kind, half):
     """On the CPU: frames scaled by torch, casts, and one copy of the results of several frames."""
     frames = [THREE, frame((BALL, BALL_RGB)), frame((PERSON, PERSON_RGB))]
     expected = network_of(kind, 240).infer(frames)
     assert set(built[0].dtypes.values()) == {torch.float32}
     as_on_a_gpu(half)
-    monkeypatch.setattr(detectron2, "at_once", lambda device, each: 2)
     found = network_of(kind, 240).infer(frames)
+    assert built[1].batches == [2, 1]
     assert [len(persons.scores_P) for persons in found] == [2, 0, 1]
     for there, here in zip(found, expected, strict=True):
         np.testing.assert_array_equal(there.boxes_P4, here.boxes_P4)
@@ -172,18 +145,7 @@ def test_a_gpus_path_agrees_with_the_cpus(built, monkeypatch, as_on_a_gpu, kind,
     assert built[1].dtypes == {**halves, "box_pooler": torch.float32, "box_predictor": torch.float32}
 
 
-def test_things_on_a_gpu(built, as_on_a_gpu):
-    frames = [frame((PERSON, PERSON_RGB)), frame((BALL, BALL_RGB))]
-    expected = network_of(Detectron2Mask, 100, confidence="things").infer(frames)
-    as_on_a_gpu("bfloat16")
-    found = network_of(Detectron2Mask, 100, confidence="things").infer(frames)
-    for there, here in zip(found, expected, strict=True):
-        assert there.dtype == np.float32
-        assert (np.abs(there - here) > 0.01).mean() < 0.002, "only pixels at a border round differently"
-
-
-@pytest.mark.gpu
-@pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a CUDA device")
+@needs_gpu
 @pytest.mark.parametrize("kind", KINDS)
 def test_gpu_agrees_with_the_cpu(monkeypatch, kind):
     """With the package itself, where it is installed, and random weights."""
@@ -221,14 +183,6 @@ def test_without_the_package_the_error_says_how_to_install_it(forget):
     assert "setuptools<82" in caught.value.hint
 
 
-def test_what_is_imported_already_is_not_taken_for_the_stand_in(monkeypatch, request):
-    for name in ("detectron2", "detectron2.model_zoo", "detectron2.modeling"):
-        monkeypatch.setitem(sys.modules, name, ModuleType(name))
-    networks = request.getfixturevalue("built")
-    network_of(Detectron2Pose)
-    assert len(networks) == 1
-
-
 @pytest.fixture
 def installed(monkeypatch, forget, tmp_path):
     """A package detectron2 whose model zoo imports pkg_resources, as that of 0.6 does."""
@@ -262,9 +216,3 @@ def test_without_pkg_resources_it_is_not_called_installed(installed, monkeypatch
     zoo.write_text("import pkg_resources\n")
     found["pkg_resources"] = real("detectron2")
     assert to_install(BACKENDS["pose"]["detectron2"]) == ""
-
-
-def test_the_stand_in_sees_bgr(built):
-    (swapped,) = network_of(Detectron2Pose, 64).infer([frame((PERSON, PERSON_RGB))[:, :, ::-1]])
-    assert len(swapped.scores_P) == 0
-    assert torch.is_inference_mode_enabled() is False

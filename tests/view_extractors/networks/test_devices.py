@@ -1,3 +1,6 @@
+from functools import partial
+from unittest.mock import Mock
+
 import numpy as np
 import pytest
 import torch
@@ -6,46 +9,27 @@ from cocon.config.schema import FlowExtraction, RcnnParameters
 from cocon.errors import CoConError
 from view_extractors.base import Resources
 from view_extractors.flow.raft import Raft
-from view_extractors.mask.torchvision import MaskRcnn
-from view_extractors.networks.devices import (
-    at_once,
-    half_precision,
-    is_gpu,
-    keep_float32,
-    placed,
-    torch_device,
-    upload,
-)
+from view_extractors.networks.devices import at_once, half_precision, is_gpu, placed, torch_device, upload
 from view_extractors.networks.openmmlab import import_packages
-from view_extractors.pose.torchvision import KeypointRcnn
+from view_extractors.networks.rcnn import KeypointRcnn, MaskRcnn
 
 
-@pytest.fixture
-def threads():
-    """The number of threads is set back afterwards."""
-    before = torch.get_num_threads()
-    yield
-    torch.set_num_threads(before)
-
-
-def test_the_cpu_is_asked_for_or_all_there_is(threads, monkeypatch):
+def test_the_cpu_is_asked_for_or_all_there_is(monkeypatch):
+    monkeypatch.setattr(torch, "set_num_threads", Mock())
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
     assert torch_device(Resources(threads=1, device="cpu")).type == "cpu"
     assert torch_device(Resources(device="auto")).type == "cuda"
     monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
     assert torch_device(Resources(threads=2, device="auto")).type == "cpu"
-    assert torch.get_num_threads() == 2
+    torch.set_num_threads.assert_called_with(2)
     with pytest.raises(CoConError, match="no CUDA device") as error:
         torch_device(Resources(device="cuda"))
     assert "cpu" in error.value.hint
 
 
-@pytest.mark.parametrize("given_as", [np.asarray, list])
-def test_pictures_keep_their_pixels(given_as):
+def test_pictures_keep_their_pixels():
     pictures = np.random.default_rng(0).integers(0, 256, (2, 4, 6, 3), np.uint8)[:, :, ::-1]
-    pixels = upload(given_as(pictures), torch.device("cpu"))
-    assert pixels.shape == (2, 3, 4, 6)
-    np.testing.assert_array_equal(pixels.permute(0, 2, 3, 1).numpy(), pictures)
+    np.testing.assert_array_equal(upload(list(pictures), torch.device("cpu")), pictures.transpose(0, 3, 1, 2))
 
 
 @pytest.mark.filterwarnings("ignore:CUDA is not available")
@@ -79,36 +63,23 @@ class Head(torch.nn.Module):
         return x, kept, [other(x) for other in self.other], self.pooler(kept, [{"box": 1}])
 
 
-def test_last_layers_stay_in_float32(as_on_a_gpu):
+@torch.no_grad()
+def test_a_gpu_has_the_channels_last_and_its_last_layers_in_float32(as_on_a_gpu):
     torch.manual_seed(0)
-    head = Head()
-    pictures = torch.rand(2, 3, 9, 9)
-    with torch.no_grad():
-        _, before, _, _ = head(pictures)
-        keep_float32(head, ["last", "pooler"])
-        _, after, _, _ = head(pictures)
-        for a, b in zip(after, before, strict=True):
-            np.testing.assert_array_equal(a, b, "no change on a CPU")
-        as_on_a_gpu("float16")
-        with half_precision(torch.device("cpu")):
-            x, kept, others, pooled = head(pictures)
-    assert x.dtype == torch.float16
-    assert {y.dtype for y in others} == {torch.float16}
+    head, pictures, cpu = Head(), torch.rand(2, 3, 9, 9), torch.device("cpu")
+    before = head(pictures)
+    torch.testing.assert_close(placed(head, cpu, ["last", "pooler"])(pictures), before, rtol=0, atol=0)
+    assert head.conv.weight.is_contiguous()
+    assert not head.training
+    as_on_a_gpu()
+    assert placed(head, cpu).conv.weight.is_contiguous(memory_format=torch.channels_last)
+    with half_precision(cpu):
+        x, kept, others, pooled = head(pictures)
+    assert {y.dtype for y in (x, *others)} == {torch.float16}
     assert {y.dtype for y in (*kept, pooled)} == {torch.float32}
     # Exact but for the input's own precision.
     exact = torch.nn.functional.conv2d(x.float(), head.last[0].weight, head.last[0].bias)
-    np.testing.assert_allclose(kept[0], exact.detach(), atol=1e-6)
-
-
-def test_a_gpu_has_the_channels_last(as_on_a_gpu):
-    network = torch.nn.Sequential(torch.nn.Conv2d(3, 8, 3))
-    weight = placed(network, torch.device("cpu"))[0].weight
-    assert weight.is_contiguous()
-    assert not network.training
-    as_on_a_gpu("float16")
-    weight = placed(network, torch.device("cpu"))[0].weight
-    assert weight.is_contiguous(memory_format=torch.channels_last)
-    assert not weight.is_contiguous()
+    np.testing.assert_allclose(kept[0], exact, atol=1e-6)
 
 
 def test_a_gpu_takes_what_fits_into_half_of_its_free_memory(monkeypatch):
@@ -133,14 +104,10 @@ def test_the_missing_package_of_openmmlab_is_named(missing, message, forget, mon
         import_packages()
 
 
-@pytest.mark.parametrize("backend", ["raft", "torchvision mask", "torchvision pose"])
-def test_missing_package_is_named(backend, forget):
+@pytest.mark.parametrize("network", [MaskRcnn, KeypointRcnn, None])
+def test_missing_torchvision_is_named(network, forget):
     forget("torchvision", missing=True)
-    start = {
-        "raft": lambda: Raft(FlowExtraction(backend="raft")).prepare(Resources()),
-        "torchvision mask": lambda: MaskRcnn(RcnnParameters(), Resources()),
-        "torchvision pose": lambda: KeypointRcnn(RcnnParameters(), Resources()),
-    }
+    start = partial(network, RcnnParameters()) if network else Raft(FlowExtraction(backend="raft")).prepare
     with pytest.raises(CoConError, match="needs the package torchvision") as error:
-        start[backend]()
+        start(Resources())
     assert "pip install" in error.value.hint

@@ -7,15 +7,13 @@ import pytest
 
 from cocon.errors import AssetError
 from cocon.files import assets
-from view_extractors.networks.litert import LiteRt, Pool
+from view_extractors.networks.litert import LiteRt, on_cpu
 
 
 def test_missing_interpreter_is_named(forget, monkeypatch):
     forget("ai_edge_litert")
     monkeypatch.setattr(sys, "path", [])
-    with pytest.raises(
-        AssetError, match=r"a\.tflite needs the package ai-edge-litert, which is not installed"
-    ):
+    with pytest.raises(AssetError, match=r"a\.tflite needs the package ai-edge-litert, which is not"):
         LiteRt(Path("a.tflite"))
 
 
@@ -28,26 +26,16 @@ def test_the_input_may_change_its_size(movenet_weights):
     np.testing.assert_array_equal(network(first)[1, 6, 56], before)
 
 
-def test_a_pool_keeps_the_order_and_never_lends_a_network_twice(movenet_weights):
-    pool = Pool(assets.fetch("movenet"), 3)
-    lent: set[int] = set()
-    lock = threading.Lock()
-    barrier = threading.Barrier(3)
+def test_threads_keep_the_order_never_share_a_network_and_give_it_back_after_an_error(movenet_weights):
+    lent, barrier = [], threading.Barrier(3)
 
     def work(network, item):
-        with lock:
-            assert id(network) not in lent
-            lent.add(id(network))
+        lent.append(network)
         barrier.wait(30)  # three at a time, or it fails
-        with lock:
-            lent.remove(id(network))
-        return 2 * item
+        return 60 // item
 
-    assert pool.map(work, range(12)) == list(range(0, 24, 2))
-
-
-def test_an_error_gives_the_network_back(movenet_weights):
-    pool = Pool(assets.fetch("movenet"), 1)
+    run = on_cpu(assets.fetch("movenet"), 3, work)
     with pytest.raises(ZeroDivisionError):
-        pool.map(lambda network, item: 1 / item, [0])
-    assert pool.map(lambda network, item: item, [7]) == [7]
+        run([0, 0, 0])
+    assert run(range(1, 7)) == [60, 30, 20, 15, 12, 10]
+    assert [len(set(lent[first : first + 3])) for first in (0, 3, 6)] == [3, 3, 3]

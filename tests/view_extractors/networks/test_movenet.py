@@ -1,3 +1,5 @@
+from unittest.mock import Mock
+
 import numpy as np
 import pytest
 import torch
@@ -8,12 +10,23 @@ from cocon.shards.codecs import decode
 from cocon.video import decode as frames_of
 from view_extractors.base import Output, Resources
 from view_extractors.mask.selfie import SelfieMask
-from view_extractors.networks.movenet import MoveNet, picture_of, read, scaled
+from view_extractors.networks.movenet import MoveNet
 from view_extractors.pipeline.inference import network_key
 from view_extractors.pipeline.run import extract
 from view_extractors.pose.movenet import MoveNetPose
 
-TWO_PERSONS = "sets/ut_interaction/hand_shaking/set1_seq01_clip04_hand_shaking.avi"
+pytestmark = pytest.mark.usefixtures("movenet_weights")
+
+
+def made(threads=1, **options) -> MoveNet:
+    network = MoveNet(MovenetParameters(**options), Resources(threads))
+    network.start()
+    return network
+
+
+def clip(shared_data, name: str) -> list[np.ndarray]:
+    """Every twelfth frame of a clip of UT-Interaction."""
+    return list(frames_of(shared_data / "sets" / "ut_interaction" / f"{name}.avi"))[::12]
 
 
 @pytest.mark.parametrize(
@@ -26,29 +39,25 @@ TWO_PERSONS = "sets/ut_interaction/hand_shaking/set1_seq01_clip04_hand_shaking.a
         ((2, 3000), (32, 256), (1, 256)),
     ],
 )
-def test_sides_of_the_input_are_multiples_of_32(frame, picture, inside):
-    white = np.full((*frame, 3), 255, np.uint8)
-    found, size = picture_of(white, 256), scaled(white, 256)
-    assert found.shape == (*picture, 3)
-    assert size == inside
-    assert (found[: size[0], : size[1]] == 255).all()
-    assert found.sum() == 255 * 3 * size[0] * size[1], "black where the frame is not"
-
-
-def test_output_becomes_pixels_of_the_frame():
+def test_the_input_has_multiples_of_32_and_the_output_becomes_pixels_of_the_frame(frame, picture, inside):
     row = np.zeros((1, 56), np.float32)
     row[0, 15:18] = [0.5, 0.25, 0.9]  # y, x and certainty of the left shoulder
     row[0, 51:] = [0.1, 0.2, 0.3, 0.4, 0.7]
-    persons = read(row, np.array([200.0, 400.0]))
-    np.testing.assert_allclose(persons.keypoints_PJ3[0, 5], [100, 100, 0.9])
-    np.testing.assert_allclose(persons.boxes_P4, [[80, 20, 160, 60]], rtol=1e-6)
+    network = made()
+    network._rows = Mock(return_value=[row])
+    (persons,) = network.infer([np.full((*frame, 3), 255, np.uint8)])
+    expected = np.zeros((1, *picture, 3))
+    expected[0, : inside[0], : inside[1]] = 255
+    np.testing.assert_array_equal(network._rows.call_args.args[0], expected)
+    height, width = np.multiply(frame, picture) / inside
+    np.testing.assert_allclose(persons.keypoints_PJ3[0, 5], [0.25 * width, 0.5 * height, 0.9], rtol=1e-6)
+    np.testing.assert_allclose(persons.boxes_P4 / ([width, height] * 2), [[0.2, 0.1, 0.4, 0.3]], rtol=1e-6)
     assert persons.scores_P.tolist() == [1]
 
 
-def test_nobody_in_an_empty_scene(movenet_weights, moving, write_video, tmp_path):
-    video = write_video(
-        tmp_path / "empty.mkv", [np.zeros((48, 64, 3), np.uint8), moving(1)[0]], "ffv1", "bgr0"
-    )
+def test_nobody_in_an_empty_scene(moving, write_video, tmp_path):
+    frames = [np.zeros((48, 64, 3), np.uint8), *moving(1)]
+    video = write_video(tmp_path / "empty.mkv", frames, "ffv1", "bgr0")
     outputs = [
         Output(MoveNetPose(PoseExtraction()), tmp_path / "pose.h5"),
         Output(SelfieMask(MaskExtraction()), tmp_path / "mask.h5"),
@@ -69,14 +78,11 @@ def test_mask_and_pose_share_the_network_when_it_looks_the_same_way():
 
 @pytest.fixture(scope="module")
 def two(shared_data):
-    frames = list(frames_of(shared_data / TWO_PERSONS))
-    return frames[::12]
+    return clip(shared_data, "hand_shaking/set1_seq01_clip04_hand_shaking")
 
 
-def test_both_persons_are_found_and_keep_their_places(movenet_weights, two):
-    network = MoveNet(MovenetParameters(), Resources())
-    network.start()
-    found = network.infer(two)
+def test_both_persons_are_found_and_keep_their_places(two):
+    found = made().infer(two)
     assert [len(persons.boxes_P4) for persons in found] == [2] * len(two)
     left = np.array([persons.boxes_P4[:, 0].argmin() for persons in found])
     assert (left == left[0]).all(), "they walk towards each other and do not pass"
@@ -87,22 +93,36 @@ def test_both_persons_are_found_and_keep_their_places(movenet_weights, two):
         assert x[:, 11].max() - x[:, 11].min() > 20, "two different persons"
 
 
-def test_neither_threads_nor_batches_matter(movenet_weights, two):
+def test_in_real_clips_everybody_is_found_and_nobody_else(shared_data):
+    def counts(*names):
+        return np.array([len(p.boxes_P4) for name in names for p in made(2).infer(clip(shared_data, name))])
+
+    apart = counts(
+        "hand_shaking/set1_seq04_clip21_hand_shaking",
+        "kicking/set2_seq12_clip11_kicking",
+        "punching/set1_seq05_clip25_punching",
+        "pushing/set2_seq20_clip56_pushing",
+    )
+    assert len(apart) > 30
+    assert (apart == 2).mean() >= 0.95
+    assert min(*apart, *counts("hugging/set1_seq05_clip27_hugging")) >= 1
+    assert set(counts("pointing/set2_seq13_clip15_pointing")) == {1}
+
+
+def test_neither_threads_nor_batches_matter(two):
     def keypoints(threads, *cuts):
-        network = MoveNet(MovenetParameters(frame_long_side=128), Resources(threads=threads))
-        network.start()
-        parts = [network.infer(two[a:b]) for a, b in zip((0, *cuts), (*cuts, len(two)), strict=True)]
+        network = made(threads, frame_long_side=128)
+        parts = map(network.infer, np.split(np.stack(two), cuts))
         return [persons.keypoints_PJ3 for part in parts for persons in part]
 
     alone = keypoints(1)
     for other in (keypoints(2), keypoints(1, 1, 4), keypoints(3, 5)):
-        for a, b in zip(alone, other, strict=True):
-            np.testing.assert_array_equal(a, b)
+        np.testing.assert_equal(other, alone)
 
 
-def test_the_best_persons_are_kept(movenet_weights, two):
+def test_the_best_persons_are_kept(two):
     def boxes(**options):
-        return MoveNet(MovenetParameters(**options), Resources()).infer(two[:1])[0].boxes_P4
+        return made(**options).infer(two[:1])[0].boxes_P4
 
     both = boxes()
     assert len(boxes(persons=1)) == 1
@@ -111,11 +131,10 @@ def test_the_best_persons_are_kept(movenet_weights, two):
     assert len(boxes(score=0)) == 6, "the network always has six rows"
 
 
-def test_torch_finds_the_same_persons(movenet_weights, two, monkeypatch):
+def test_torch_finds_the_same_persons(two, monkeypatch, as_on_a_gpu):
     """What runs on a GPU, run on the CPU: through both networks of the two views."""
-    cpu = torch.device("cpu")
-    monkeypatch.setattr("view_extractors.networks.devices.torch_device", lambda resources: cpu)
-    monkeypatch.setattr("view_extractors.networks.devices.at_once", lambda device, size: 2)
+    as_on_a_gpu()
+    monkeypatch.setattr("view_extractors.networks.tflite.torch_device", lambda _: torch.device("cpu"))
     results = []
     for device in ("cpu", "cuda"):
         resources = Resources(device=device)

@@ -1,21 +1,18 @@
 """What the maps say, on planted ones; and the real network against LiteRT."""
 
-from pathlib import Path
-
 import numpy as np
 import pytest
 import torch
+from scipy.special import logit
 
-from tests.view_extractors.networks.published import fetched, real_frames, with_litert
-from view_extractors.networks.movenet_torch import MoveNetMultiPose, read_maps
+from cocon.files import assets
+from tests.view_extractors.networks.helpers import needs_gpu, real_frames, with_litert
+from view_extractors.networks.movenet_torch import MAPS, read_maps
+from view_extractors.networks.tflite import TfliteNetwork
 
 HEIGHT, WIDTH = 24, 32
 #: centre (y, x), and size (h, w), cells
 PERSONS = [((8, 9), (12, 8)), ((14, 24), (16, 10))]
-
-
-def logit(p: float) -> float:
-    return float(np.log(p / (1 - p)))
 
 
 class Maps:
@@ -50,14 +47,12 @@ class Maps:
 
 def test_persons_are_read_from_their_maps():
     maps = Maps()
-    (first, second), (large, small) = [centre for centre, _ in PERSONS], [size for _, size in PERSONS]
-    points = [maps.person(second, small, 0.6, 0.5), maps.person(first, large, 0.9, 0.8)][::-1]
+    planted = [(*PERSONS[1], 0.9, 0.8), (*PERSONS[0], 0.6, 0.5)]
+    points = [maps.person(*person) for person in planted]
     found = maps.read()
     assert found.shape == (6, 56)
-    for person, (y, x), (h, w), expected, score, keypoint_score in zip(
-        found, (first, second), (large, small), points, (0.9, 0.6), (0.8, 0.5), strict=False
-    ):
-        np.testing.assert_allclose(person[:51].reshape(17, 3)[:, :2], expected, atol=1e-6)
+    for person, true, ((y, x), (h, w), score, keypoint_score) in zip(found, points, planted, strict=False):
+        np.testing.assert_allclose(person[:51].reshape(17, 3)[:, :2], true, atol=1e-6)
         np.testing.assert_allclose(person[2:51:3], keypoint_score, atol=1e-6)
         box = [y + 0.25 - h / 2, x - 0.25 - w / 2, y + 0.25 + h / 2, x - 0.25 + w / 2]
         np.testing.assert_allclose(person[51:55], np.array(box) / ([HEIGHT, WIDTH] * 2), atol=1e-6)
@@ -103,14 +98,9 @@ def test_of_centres_that_are_near_each_other_the_best_is_taken():
     np.testing.assert_array_equal(found[0], maps.read()[0])
 
 
-@pytest.fixture(scope="module")
-def path() -> Path:
-    return fetched("movenet")
-
-
-@pytest.fixture(scope="module")
-def network(path) -> MoveNetMultiPose:
-    return MoveNetMultiPose(path)
+def in_torch(frames: np.ndarray, device: str = "cpu") -> np.ndarray:
+    network = TfliteNetwork(assets.fetch("movenet"), torch.device(device), MAPS)
+    return read_maps(*network(torch.from_numpy(frames).to(device))).cpu().numpy()
 
 
 def same(found: np.ndarray, expected: np.ndarray) -> None:
@@ -122,29 +112,19 @@ def same(found: np.ndarray, expected: np.ndarray) -> None:
 
 
 @pytest.mark.parametrize("size", [(96, 128), (192, 256), (256, 192)])
-def test_persons_in_real_frames_are_those_of_litert(path, network, shared_data, size):
+def test_persons_in_real_frames_are_those_of_litert(movenet_weights, shared_data, size):
     frames = real_frames(shared_data, 2, *size)
-    (expected,) = with_litert(path, frames)
+    (expected,) = with_litert(assets.fetch("movenet"), frames)
     assert (expected[:, :2, 55] > 0.2).all(), "two persons in every frame"
-    same(network(torch.from_numpy(frames)).numpy()[:, :2], expected[:, :2])
+    same(in_torch(frames)[:, :2], expected[:, :2])
 
 
-def test_noise_is_read_as_litert_reads_it(path, network):
+def test_a_batch_of_noise_is_read_as_litert_reads_its_frames_one_by_one(movenet_weights):
     frames = np.random.default_rng(0).integers(0, 256, (3, 64, 96, 3), np.uint8)
-    (expected,) = with_litert(path, frames)
-    same(network(torch.from_numpy(frames)).numpy(), expected)
+    same(in_torch(frames), *with_litert(assets.fetch("movenet"), frames))
 
 
-def test_a_batch_equals_its_frames_one_by_one(network):
-    frames = torch.from_numpy(np.random.default_rng(0).integers(0, 256, (3, 64, 96, 3), np.uint8))
-    single = torch.cat([network(frames[i : i + 1]) for i in range(3)])
-    same(network(frames).numpy(), single.numpy())
-
-
-@pytest.mark.gpu
-@pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a GPU")
-def test_a_gpu_gives_what_a_cpu_gives(path, network, shared_data):
-    frames = torch.from_numpy(real_frames(shared_data, 3, 192, 256))
-    found = MoveNetMultiPose(path).cuda()(frames.cuda())
-    assert found.is_cuda
-    same(found.cpu().numpy()[:, :2], network(frames).numpy()[:, :2])
+@needs_gpu
+def test_a_gpu_gives_what_a_cpu_gives(movenet_weights, shared_data):
+    frames = real_frames(shared_data, 3, 192, 256)
+    same(in_torch(frames, "cuda")[:, :2], in_torch(frames)[:, :2])

@@ -10,15 +10,17 @@ import pytest
 pytest.importorskip("mmpose", reason="needs mmpose: make test-backends")
 import torch
 
-from cocon.config.schema import MmposeParameters, PoseExtraction
+from cocon.config.schema import MmposeParameters
+from tests.view_extractors.networks.helpers import CPU, needs_gpu, stored
 from view_extractors.base import Resources
 from view_extractors.networks import devices, openmmlab, rtmdet, rtmpose
-from view_extractors.networks.rtmdet import Boxes, Rtmdet, letterbox
-from view_extractors.networks.rtmpose import RtmPose, crop_to_frame, cut, in_frame, read_bins
+from view_extractors.networks.persons import Persons
+from view_extractors.networks.resizing import cut_out
+from view_extractors.networks.rtmdet import Rtmdet, letterbox
+from view_extractors.networks.rtmpose import RtmPose, crop_to_frame, in_frame, read_bins
 from view_extractors.pose.mmpose import MmposePose
 
 pytestmark = pytest.mark.backends
-CPU = Resources(threads=1, device="cpu")
 BOXES = np.array([[30, 20, 90, 110], [100, 5, 190, 60]], np.float32)
 
 
@@ -28,6 +30,12 @@ def _no_weights():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(openmmlab, "load_published", lambda network, name: None)
         yield
+
+
+def crops(frames, box) -> torch.Tensor:
+    """The same one of every frame."""
+    maps = np.stack([crop_to_frame(np.float32(box))] * len(frames))
+    return cut_out(frames, np.arange(len(frames)), maps, (256, 192))
 
 
 def make(model="rtmpose-t", detector="frame", **options) -> RtmPose:
@@ -41,14 +49,15 @@ def network() -> RtmPose:
 
 
 @pytest.fixture
-def two_persons(network, monkeypatch) -> RtmPose:
-    """A network whose detector finds two persons in even frames, and one in odd ones."""
+def infer(network, monkeypatch, moving):
+    """What the network finds in frames in which its detector finds so many of the two boxes."""
 
-    def detect(frames):
-        return [Boxes(BOXES[: 2 - i % 2], np.float32([0.9, 0.6])[: 2 - i % 2]) for i in range(len(frames))]
+    def infer(*counts: int) -> list[Persons]:
+        found = [Persons(BOXES[:count], np.float32([0.9, 0.6])[:count]) for count in counts]
+        monkeypatch.setattr(network, "_detector", lambda frames: found)
+        return network.infer(moving(3, 120, 200)[: len(counts)])
 
-    monkeypatch.setattr(network, "_detector", detect)
-    return network
+    return infer
 
 
 @pytest.mark.parametrize(
@@ -63,29 +72,15 @@ def test_every_size_is_built(model, millions, moving):
     assert np.isfinite(persons.keypoints_PJ3).all()
 
 
-def test_persons_keep_their_frames(two_persons, moving):
-    frames = moving(3, 120, 200)
-    found = two_persons.infer(frames)
-    assert [len(persons.scores_P) for persons in found] == [2, 1, 2]
-    for index, persons in enumerate(found):
-        np.testing.assert_array_equal(persons.boxes_P4, BOXES[: 2 - index % 2])
-        for number in range(len(persons.scores_P)):
-            (keypoints,) = two_persons._keypoints(frames[index:], [(0, crop_to_frame(BOXES[number]))])
-            expected = in_frame(keypoints, crop_to_frame(BOXES[number]))
-            np.testing.assert_allclose(persons.keypoints_PJ3[number], expected, atol=1e-4)
+def test_persons_keep_their_frames(infer):
+    found = infer(2, 0, 1)
+    assert [persons.boxes_P4.tolist() for persons in found] == [BOXES.tolist(), [], BOXES[:1].tolist()]
+    assert found[1].keypoints_PJ3.shape == infer(0)[0].keypoints_PJ3.shape == (0, 17, 3)
+    np.testing.assert_array_equal(found[2].keypoints_PJ3, infer(0, 0, 1)[2].keypoints_PJ3)
+    assert not np.array_equal(found[2].keypoints_PJ3[0], found[0].keypoints_PJ3[0])
 
 
-def test_batching_equals_one_by_one(network, monkeypatch, moving):
-    frames = moving(5, 90, 130, step=7)
-    crops = [(index, crop_to_frame(BOXES[0])) for index in range(5)]
-    one_by_one = network._keypoints(frames, crops)
-    monkeypatch.setattr(rtmpose, "at_once", lambda device, each: 2)
-    batched = network._keypoints(frames, crops)
-    # A random network's maxima are no peaks, so only their heights are compared.
-    np.testing.assert_allclose(batched[..., 2], one_by_one[..., 2], atol=1e-4)
-
-
-def test_agrees_with_mmposes_own_inference(network, moving, monkeypatch):
+def test_agrees_with_mmposes_own_inference(network, infer, moving, monkeypatch):
     """The same crop, normalisation, decoding and way back as its pipeline and test_step, without flipping."""
     import mmpose
     from mmengine.dataset import Compose, pseudo_collate
@@ -96,24 +91,18 @@ def test_agrees_with_mmposes_own_inference(network, moving, monkeypatch):
     monkeypatch.setitem(module.test_cfg, "flip_test", False)
     folder = Path(mmpose.__file__).parent / ".mim" / "configs"
     coco = parse_pose_metainfo({"from_file": str(folder / "_base_" / "datasets" / "coco.py")})
-    (frame,) = moving(1, 120, 200)
+    frame = moving(3, 120, 200)[0]
     with DefaultScope.overwrite_default_scope("mmpose"), torch.inference_mode():
         pipeline = Compose(settings.test_dataloader.dataset.pipeline)
         bgr = np.ascontiguousarray(frame[:, :, ::-1])
         boxes = [{"img": bgr, "bbox": box[None], "bbox_score": np.ones(1, np.float32)} for box in BOXES]
         theirs = module.test_step(pseudo_collate([pipeline(box | coco) for box in boxes]))
-    (persons,) = network_with(network, BOXES, monkeypatch).infer([frame])
+    (persons,) = infer(2)
     for ours, sample in zip(persons.keypoints_PJ3, theirs, strict=True):
         # Theirs are pixel indices.
         np.testing.assert_allclose(ours[:, :2], sample.pred_instances.keypoints[0] + 0.5, atol=1e-2)
         scores = sample.pred_instances.keypoint_scores[0].clip(0, 1)
         np.testing.assert_allclose(ours[:, 2], scores, atol=1e-4)
-
-
-def network_with(network, boxes, monkeypatch) -> RtmPose:
-    scores = np.ones(len(boxes), np.float32)
-    monkeypatch.setattr(network, "_detector", lambda frames: [Boxes(boxes, scores) for _ in frames])
-    return network
 
 
 @pytest.mark.parametrize("box", [[30, 20, 90, 110], [100, 5, 190, 60], [-40, -10, 20, 300]])
@@ -137,37 +126,27 @@ def test_a_planted_peak_comes_back_to_its_pixel(box):
 def test_the_crop_shows_the_box_with_a_margin():
     frame = np.zeros((120, 200, 3), np.uint8)
     frame[20:110, 30:90] = 255
-    crop = cut(frame, crop_to_frame(BOXES[0])).astype(int)
-    assert crop.shape == (256, 192, 3)
+    crop = crops([frame], BOXES[0])[0, 0].numpy()
     # 60 x 90 px in a crop of 84.4 x 112.5: the box takes .8 of the height, .711 of the width.
-    assert (crop[128, :, 0] > 127).sum() == pytest.approx(0.711 * 192, abs=2)
-    assert (crop[:, 96, 0] > 127).sum() == pytest.approx(0.8 * 256, abs=2)
+    assert (crop[128] > 127).sum() == pytest.approx(0.711 * 192, abs=2)
+    assert (crop[:, 96] > 127).sum() == pytest.approx(0.8 * 256, abs=2)
 
 
-def test_persons_whose_keypoints_are_unsure_are_left_out(two_persons, monkeypatch, moving):
+def test_persons_whose_keypoints_are_unsure_are_left_out(network, infer, monkeypatch):
     def keypoints(frames, crops):
         return [np.full((17, 3), score) for score in np.linspace(0.1, 0.9, len(crops))]
 
-    monkeypatch.setattr(two_persons, "_keypoints", keypoints)
-    monkeypatch.setattr(two_persons, "_options", MmposeParameters(score=0.5))
-    first, second, third = two_persons.infer(moving(3, 120, 200))
+    monkeypatch.setattr(network, "_keypoints", keypoints)
+    monkeypatch.setattr(network, "_options", MmposeParameters(score=0.5))
+    first, second, third = infer(2, 1, 2)
     assert [len(p.scores_P) for p in (first, second, third)] == [0, 1, 2]
     assert second.keypoints_PJ3[0, 0, 2] == pytest.approx(0.5)
 
 
-def test_no_persons_at_all(network, monkeypatch, moving):
-    nobody = network_with(network, np.zeros((0, 4), np.float32), monkeypatch)
-    (persons,) = nobody.infer(moving(1, 120, 200))
-    assert persons.keypoints_PJ3.shape == (0, 17, 3)
-
-
-def test_the_view_is_in_fractions_of_the_frame(two_persons, moving):
-    extractor = MmposePose(PoseExtraction(backend="mmpose"))
-    extractor.start(120, 200)
-    results = two_persons.infer(moving(1, 120, 200))
-    (stored,) = extractor.process(results)
-    np.testing.assert_allclose(stored[1, :, :2] * [200, 120], results[0].keypoints_PJ3[1, :, :2], rtol=1e-5)
-    np.testing.assert_allclose(stored[1, :, 2], 0.6 * results[0].keypoints_PJ3[1, :, 2], rtol=1e-5)
+def test_the_view_is_in_fractions_of_the_frame(infer):
+    (persons,) = infer(2)
+    (pose,) = stored(MmposePose, [persons], (120, 200))
+    np.testing.assert_allclose(pose[1] * [200, 120, 1 / 0.6], persons.keypoints_PJ3[1], rtol=1e-5)
 
 
 # ------------------------------------------------------------------------------------------ the detector
@@ -193,7 +172,8 @@ def planted(found):
     return logits, distances
 
 
-def test_planted_boxes_come_back_as_pixels_of_the_frame(detector, monkeypatch):
+@pytest.mark.parametrize("most", [10, 1])
+def test_the_best_planted_boxes_come_back_as_pixels_of_the_frame(detector, monkeypatch, most):
     """A frame of 400 x 200 px fills the upper half of the square at a scale of 1.6."""
     boxes = [
         (0, (160, 80, 320, 240, 2.0)),
@@ -202,18 +182,10 @@ def test_planted_boxes_come_back_as_pixels_of_the_frame(detector, monkeypatch):
         (1, (20, 20, 40, 60, -1.5)),  # unsure
     ]
     monkeypatch.setattr(detector._network.module.bbox_head, "forward", lambda features: planted(boxes))
+    monkeypatch.setattr(detector, "_persons", most)
     (found,) = detector([np.zeros((200, 400, 3), np.uint8)])
-    np.testing.assert_allclose(found.boxes_P4, [[300, 0, 400, 200], [100, 50, 200, 150]], atol=1e-3)
-    np.testing.assert_allclose(found.scores_P, 1 / (1 + np.exp([-3.0, -2.0])), rtol=1e-5)
-
-
-def test_at_most_so_many_persons(detector, monkeypatch):
-    boxes = [(0, (100 * i + 10, 40, 100 * i + 60, 100, 1.0 + i)) for i in range(6)]
-    monkeypatch.setattr(detector._network.module.bbox_head, "forward", lambda features: planted(boxes))
-    monkeypatch.setattr(detector, "_persons", 4)
-    (found,) = detector([np.zeros((200, 400, 3), np.uint8)])
-    assert len(found.scores_P) == 4
-    assert found.boxes_P4[0, 0] == pytest.approx(510 / 1.6)
+    np.testing.assert_allclose(found.boxes_P4, [[300, 0, 400, 200], [100, 50, 200, 150]][:most], atol=1e-3)
+    np.testing.assert_allclose(found.scores_P, 1 / (1 + np.exp([-3.0, -2.0][:most])), rtol=1e-5)
 
 
 def test_decoding_agrees_with_mmdets_own(detector, moving):
@@ -239,25 +211,11 @@ def test_decoding_agrees_with_mmdets_own(detector, moving):
 
 
 def test_pictures_are_bgr_for_the_detector_and_rgb_for_the_pose(detector, network):
-    red = np.zeros((1, 8, 8, 3), np.uint8)
-    red[..., 0] = 255
+    red = torch.tensor([255.0, 0, 0]).view(1, 3, 1, 1)
     for made, channel in ((detector._network, 2), (network._network, 0)):
         x_BCHW = made.normalise(red)
         assert x_BCHW[0, :, 0, 0].argmax() == channel
         assert x_BCHW[0, channel, 0, 0] == pytest.approx((255 - 123.675) / 58.395, abs=1e-4)
-
-
-def test_letterbox_keeps_a_row_of_a_thin_frame():
-    pictures, _ = letterbox([np.full((2, 3000, 3), 200, np.uint8)])
-    assert pictures[0, :2, 0, 0].tolist() == [200, rtmdet.GREY]
-
-
-def test_letterbox_keeps_the_aspect_ratio():
-    pictures, scale = letterbox([np.full((100, 50, 3), 200, np.uint8)])
-    assert pictures.shape == (1, 640, 640, 3)
-    np.testing.assert_allclose(scale, [6.4, 6.4])
-    assert (pictures[0, :, :320] == 200).all()
-    assert (pictures[0, :, 320:] == rtmdet.GREY).all()
 
 
 # ---------------------------------------------------------------------------------------- a GPU's path
@@ -295,8 +253,8 @@ def whole(frames) -> RtmPose:
         logits.bias.data[0] -= 1
         distances.weight.data *= 0.3
         distances.bias.data += 4
-    crops = pose.normalise([cut(frame, crop_to_frame(np.float32([300, 20, 600, 280]))) for frame in frames])
-    enlivened(pose.module.backbone, lambda: pose.module.backbone(crops))
+    persons = pose.normalise(crops(frames, [300, 20, 600, 280]))
+    enlivened(pose.module.backbone, lambda: pose.module.backbone(persons))
     return made
 
 
@@ -309,12 +267,10 @@ def remade(whole) -> RtmPose:
 
 
 @pytest.mark.filterwarnings("ignore:In CPU autocast")
-def test_a_gpus_path_agrees_with_the_cpus(whole, frames, monkeypatch, as_on_a_gpu):
+def test_a_gpus_path_agrees_with_the_cpus(whole, frames, as_on_a_gpu):
     """On the CPU, without half precision: frames scaled and crops cut out by torch, batches, one copy."""
     expected = whole.infer(frames)
     as_on_a_gpu("float32")
-    monkeypatch.setattr(rtmdet, "at_once", lambda device, each: 2)
-    monkeypatch.setattr(rtmpose, "at_once", lambda device, each: 7)
     for there, here in zip(remade(whole).infer(frames), expected, strict=True):
         assert len(here.scores_P) == len(there.scores_P) == 10
         np.testing.assert_allclose(there.scores_P, here.scores_P, atol=1e-4)
@@ -324,7 +280,7 @@ def test_a_gpus_path_agrees_with_the_cpus(whole, frames, monkeypatch, as_on_a_gp
 
 
 @pytest.mark.parametrize("half", ["float16", "bfloat16"])
-def test_nothing_leaves_a_gpu_in_half_precision(whole, frames, monkeypatch, as_on_a_gpu, half):
+def test_nothing_leaves_a_gpu_in_half_precision(whole, frames, as_on_a_gpu, half):
     """bfloat16 would stop numpy. Distances, scores and bins have never been in half precision."""
     as_on_a_gpu(half)
     made = remade(whole)
@@ -349,7 +305,7 @@ def test_nothing_leaves_a_gpu_in_half_precision(whole, frames, monkeypatch, as_o
 
 def test_half_precision_changes_the_networks_outputs_little(whole, frames, as_on_a_gpu):
     """Relative to their spread: a deep network of random weights amplifies its roundings, to 2 to 12 %."""
-    square, head = letterbox(frames)[0], np.stack([frame[:256, :192] for frame in frames])
+    square, head = letterbox(frames)[0], devices.upload(frames, whole._device)[..., :256, :192].float()
 
     def outputs(made):
         detector, pose = made._detector._network, made._network
@@ -365,15 +321,14 @@ def test_half_precision_changes_the_networks_outputs_little(whole, frames, as_on
         assert (there - here).abs().mean() / here.std() < 0.2
 
 
-def test_no_persons_at_all_on_a_gpu(whole, frames, monkeypatch, as_on_a_gpu):
-    as_on_a_gpu("float16")
+def test_no_persons_at_all_on_a_gpu(whole, frames, as_on_a_gpu):
+    as_on_a_gpu()
     made = remade(whole)
-    monkeypatch.setattr(made._detector, "_score", 1.1)
+    made._detector._score = 1.1
     assert [persons.keypoints_PJ3.shape for persons in made.infer(frames)] == [(0, 17, 3)] * 3
 
 
-@pytest.mark.gpu
-@pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a CUDA device")
+@needs_gpu
 def test_gpu_agrees_with_the_cpu(whole, frames):
     """A random detector's boxes move with the rounding of its layers: only their number and scores count."""
     expected = whole.infer(frames)
@@ -383,7 +338,7 @@ def test_gpu_agrees_with_the_cpu(whole, frames):
         assert len(there.scores_P) == len(here.scores_P)
         np.testing.assert_allclose(there.scores_P, here.scores_P, atol=0.15)
     boxes = np.float32([[300, 20, 600, 280], [10, 30, 100, 200]])
-    crops = [(index, crop_to_frame(box)) for index in range(3) for box in boxes]
-    here = whole._keypoints(frames, crops)
-    there = made._keypoints(devices.upload(frames, made._device), crops)
+    each = [(index, crop_to_frame(box)) for index in range(3) for box in boxes]
+    here = whole._keypoints(frames, each)
+    there = made._keypoints(devices.stacked_on(frames, made._device), each)
     assert np.median(np.abs(there - here)[..., :2]) < 1

@@ -1,31 +1,21 @@
 import numpy as np
 import pytest
+import torch
 
-from cocon.config.schema import PoseExtraction
+from tests.view_extractors.networks.helpers import stored
 from view_extractors.networks import devices
-from view_extractors.networks.persons import Persons
-from view_extractors.pose.persons import PersonPose, keypoint_certainty, with_certainty
-
-
-def pose_array(persons, frame_size):
-    """What is stored."""
-    pose = PersonPose(PoseExtraction())
-    pose.start(*frame_size)
-    (stored,) = map(pose.store, pose.process([persons]))
-    return stored
+from view_extractors.networks.persons import Persons, keypoint_certainty, with_certainty
+from view_extractors.pose.persons import PersonPose
 
 
 def test_keypoints_are_fractions_weighted_by_the_person():
     keypoints = np.tile(np.float32([[[50, 30, 0.5]], [[100, 60, 1.0]]]), (1, 17, 1))
-    found = pose_array(Persons(np.zeros((2, 4)), np.float32([1.0, 0.8]), keypoints), (120, 200))
+    results = [Persons(np.zeros((n, 4)), np.float32([1.0, 0.8])[:n], keypoints[:n]) for n in (2, 0)]
+    found, nobody = stored(PersonPose, results, (120, 200))
+    assert nobody.shape == (0, 17, 3)
     assert found.dtype == np.float32
     np.testing.assert_allclose(found[:, 3], [[0.25, 0.25, 0.5], [0.5, 0.5, 0.8]], rtol=1e-6)
     np.testing.assert_array_equal(keypoints[0, 0], [50, 30, 0.5])
-
-
-def test_frames_without_persons():
-    nobody = Persons(np.zeros((0, 4), np.float32), np.zeros(0, np.float32), np.zeros((0, 17, 3), np.float32))
-    assert pose_array(nobody, (40, 60)).shape == (0, 17, 3)
 
 
 def test_certainty_is_the_expected_similarity():
@@ -40,14 +30,12 @@ def test_certainty_is_the_expected_similarity():
     for p, (x1, y1, x2, y2) in enumerate(boxes.tolist()):
         for j, sigma in enumerate(sigmas):
             probability = np.exp(logits[p, j]) / np.exp(logits[p, j]).sum()
-            for row in range(8):
-                for column in range(6):
-                    x = x1 + (column + 0.5) * (x2 - x1) / 6
-                    y = y1 + (row + 0.5) * (y2 - y1) / 8
-                    squared = (x - points[p, j, 0]) ** 2 + (y - points[p, j, 1]) ** 2
-                    area = 0.53 * (x2 - x1) * (y2 - y1)
-                    similarity = np.exp(-squared / (2 * area * (2 * sigma) ** 2))
-                    expected[p, j] += probability[row, column] * similarity
+            for row, column in np.ndindex(8, 6):
+                x = x1 + (column + 0.5) * (x2 - x1) / 6
+                y = y1 + (row + 0.5) * (y2 - y1) / 8
+                squared = (x - points[p, j, 0]) ** 2 + (y - points[p, j, 1]) ** 2
+                area = 0.53 * (x2 - x1) * (y2 - y1)
+                expected[p, j] += probability[row, column] * np.exp(-squared / (2 * area * (2 * sigma) ** 2))
     np.testing.assert_allclose(keypoint_certainty(logits, boxes, points), expected, rtol=1e-4)
 
 
@@ -67,22 +55,17 @@ def test_certainty_of_a_sharp_a_blurred_and_an_undecided_heatmap():
     np.testing.assert_allclose(shifted, [sharp, blurred, undecided], rtol=1e-4)
 
 
-def test_certainty_without_persons():
-    nobody = keypoint_certainty(np.zeros((0, 17, 56, 56)), np.zeros((0, 4)), np.zeros((0, 17, 2)))
-    assert nobody.shape == (0, 17)
-
-
-def test_certainty_on_a_gpu_is_the_same(monkeypatch):
+@pytest.mark.parametrize("count", [3, 0])
+def test_certainty_on_a_gpu_is_the_same(monkeypatch, count):
     """Its path, on the CPU."""
-    torch = pytest.importorskip("torch")
     rng = np.random.default_rng(0)
-    logits = torch.from_numpy(rng.normal(0, 5, (3, 17, 56, 56)).astype(np.float32))
-    boxes = torch.tensor([[10.0, 20, 40, 100], [0, 0, 6, 8], [5, 5, 5, 5]])
-    points = boxes[:, None, :2] + torch.from_numpy(rng.uniform(0, 6, (3, 17, 2)).astype(np.float32))
+    logits = torch.from_numpy(rng.normal(0, 5, (count, 17, 56, 56)).astype(np.float32))
+    boxes = torch.tensor([[10.0, 20, 40, 100], [0, 0, 6, 8], [5, 5, 5, 5]])[:count]
+    points = boxes[:, None, :2] + torch.from_numpy(rng.uniform(0, 6, (count, 17, 2)).astype(np.float32))
     expected = with_certainty(logits, boxes, points)
     np.testing.assert_array_equal(expected[:, :, :2], points)
     monkeypatch.setattr(devices, "_GPUS", ("cpu",))
     found = with_certainty(logits, boxes, points)
     assert found.dtype == expected.dtype == np.float32
     np.testing.assert_allclose(found, expected, atol=2e-6)
-    assert with_certainty(logits[:0], boxes[:0], points[:0]).shape == (0, 17, 3)
+    assert found.shape == expected.shape == (count, 17, 3)

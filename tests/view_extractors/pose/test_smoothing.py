@@ -30,6 +30,11 @@ def pixels(poses):
     return np.array([frame[0, 0, 0] * SIZE[1] for frame in poses])
 
 
+def filtered(values, fps=FPS, **settings) -> np.ndarray:
+    """x of a person who stands at these x, after the filter, px."""
+    return pixels(smooth([pose((x, 30)) for x in values], (), SIZE, fps, OneEuroParameters(**settings))[0])
+
+
 def one_euro(values, rate, min_cutoff, beta, speed_cutoff):
     """One coordinate, written from the paper's pseudo-code."""
 
@@ -48,31 +53,21 @@ def one_euro(values, rate, min_cutoff, beta, speed_cutoff):
 
 @pytest.mark.parametrize("settings", [{}, {"min_cutoff": 0.5, "beta": 0, "speed_cutoff": 3}])
 def test_it_is_the_filter_of_the_paper_with_speeds_in_persons(settings):
-    rng = np.random.default_rng(0)
-    x = 60 + np.cumsum(rng.normal(0, 2, 40))
-    found, _ = smooth([pose((value, 30)) for value in x], (), SIZE, FPS, OneEuroParameters(**settings))
+    x = 60 + np.cumsum(np.random.default_rng(0).normal(0, 2, 40))
     parameters = OneEuroParameters(**settings).model_dump()
     parameters["beta"] /= 50  # the person is 50 px high
-    np.testing.assert_allclose(pixels(found), one_euro(x, FPS, **parameters), rtol=1e-4)
+    np.testing.assert_allclose(filtered(x, **settings), one_euro(x, FPS, **parameters), rtol=1e-4)
 
 
 def test_rest_stays_and_noise_shrinks_as_much_as_a_low_pass_says():
-    still = [pose((60, 30))] * 5
-    for frame in smooth(still, (), SIZE, FPS, ON)[0]:
-        np.testing.assert_allclose(frame, still[0], rtol=1e-6)
-    noise = np.random.default_rng(0).normal(0, 1, 3000)
-    cutoff = OneEuroParameters(min_cutoff=2, beta=0)
-    found = pixels(smooth([pose((60 + value, 30)) for value in noise], (), SIZE, FPS, cutoff)[0])
+    np.testing.assert_allclose(filtered([60] * 5), 60, rtol=1e-6)
+    found = filtered(np.random.default_rng(0).normal(60, 1, 3000), min_cutoff=2, beta=0)
     weight = 1 / (1 + FPS / (2 * math.pi * 2))
     assert np.var(found[100:]) == pytest.approx(weight / (2 - weight), rel=0.1)
 
 
 def test_a_fast_movement_lags_less_with_beta():
-    x = np.linspace(20, 120, 15)
-    lags = [
-        x[-1] - pixels(smooth([pose((v, 30)) for v in x], (), SIZE, FPS, OneEuroParameters(beta=beta))[0])[-1]
-        for beta in (0, 20)
-    ]
+    lags = [120 - filtered(np.linspace(20, 120, 15), beta=beta)[-1] for beta in (0, 20)]
     assert 0 < lags[1] < 0.3 * lags[0]
 
 
@@ -80,8 +75,7 @@ def test_scores_and_order_stay_and_nothing_that_was_given_changes():
     frames = [pose((60, 30), (120, 40)), pose((121, 41), (61, 31))]
     before = [frame.copy() for frame in frames]
     found, _ = smooth(frames, (), SIZE, FPS, ON)
-    for frame, copy in zip(frames, before, strict=True):
-        np.testing.assert_array_equal(frame, copy)
+    np.testing.assert_array_equal(frames, before)
     assert found[1].dtype == np.float32
     np.testing.assert_array_equal(found[1][..., 2], frames[1][..., 2])
     # The second frame has the persons in the other order: each is drawn to where it was itself.
@@ -115,16 +109,13 @@ def test_who_is_lost_for_long_starts_afresh(gone, fresh):
 @pytest.mark.parametrize("fps", [0.0, 1.0, 600.0, 90000.0])
 def test_without_a_likely_frame_rate_the_usual_one_is_taken(fps):
     """Some files say 1 or 90,000 frames per second."""
-    frames = [pose((60, 30)), pose((64, 30))]
-    found, usual = (smooth(frames, (), SIZE, rate, ON)[0][1] for rate in (fps, USUAL_FPS))
-    np.testing.assert_array_equal(found, usual)
+    np.testing.assert_array_equal(filtered([60, 64], fps), filtered([60, 64], USUAL_FPS))
 
 
 def persons(*places):
     keypoints = pose(*places)
     keypoints[..., :2] *= SIZE[::-1]
-    count = len(places)
-    return Persons(np.zeros((count, 4), np.float32), np.ones(count, np.float32), keypoints)
+    return Persons(np.zeros((len(places), 4), np.float32), np.ones(len(places), np.float32), keypoints)
 
 
 def started(kind=KeypointRcnnPose, **settings):
@@ -144,8 +135,7 @@ def test_batches_do_not_matter_and_a_failed_one_leaves_no_trace():
     with pytest.raises(AttributeError):
         extractor.process([WALK[4], None])
     parts += extractor.process(WALK[4:5]) + extractor.process(WALK[5:])
-    for frame, again in zip(whole, parts, strict=True):
-        np.testing.assert_array_equal(frame, again)
+    np.testing.assert_array_equal(parts, whole)
     assert np.abs(whole[-1] - started().process(WALK)[-1]).max() > 1e-3
     extractor.start(*SIZE)
     np.testing.assert_array_equal(extractor.process(WALK[:1])[0], whole[0])
@@ -158,9 +148,7 @@ def test_off_by_default_and_for_blazepose_as_well():
     one = [Person(keypoints + np.array([3 * t, 0, 0]), np.zeros((256, 256)), np.eye(2, 3)) for t in range(3)]
     x = {way: pixels(started(BlazePosePose, smoothing=way).process(one)) for way in ("none", "one_euro")}
     np.testing.assert_allclose(x["none"], [60, 63, 66], rtol=1e-6)
-    assert x["one_euro"][0] == pytest.approx(60)
-    assert 60 < x["one_euro"][1] < 63
-    assert 63 < x["one_euro"][2] < 66
+    np.testing.assert_allclose(x["one_euro"], filtered([60, 63, 66]), rtol=1e-5)
 
 
 def test_parameters_name_the_filter_only_where_it_is_used():

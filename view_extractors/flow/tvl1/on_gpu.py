@@ -11,7 +11,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from view_extractors.flow.storing import stored_bytes
+from view_extractors.flow.base import stored_bytes
 from view_extractors.flow.tvl1 import batched
 from view_extractors.flow.tvl1.scheme import Scheme
 from view_extractors.networks.devices import at_once, host_bytes, stacked_on

@@ -1,23 +1,30 @@
-"""Published TensorFlow Lite networks for tests, and LiteRT to compare with."""
+"""For the tests of networks: devices, what a view stores, real frames, and LiteRT to compare with."""
 
 import itertools
 from pathlib import Path
 
-import av
 import cv2
 import numpy as np
 import pytest
+import torch
 
-from cocon.errors import AssetError
-from cocon.files import assets
+from cocon import video
+from cocon.shards.codecs import decode
+from view_extractors.base import Resources
+
+CPU = Resources(threads=1, device="cpu")
 
 
-def fetched(name: str) -> Path:
-    """The file of an asset; without a network the test is skipped."""
-    try:
-        return assets.fetch(name)
-    except AssetError as error:
-        pytest.skip(f"no weights: {error}")
+def needs_gpu(test):
+    return pytest.mark.gpu(pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a GPU")(test))
+
+
+def stored(kind, results, frame_size, **settings) -> list[np.ndarray]:
+    """What an extractor stores of its network's results: keypoints, or masks as int (h, w)."""
+    extractor = kind(kind.section(**settings))
+    extractor.start(*frame_size)
+    frames = [extractor.store(result) for result in extractor.process(results)]
+    return frames if kind.view == "pose" else [decode(frame, 1)[..., 0].astype(int) for frame in frames]
 
 
 def with_litert(path: Path, x_BHWC: np.ndarray) -> list[np.ndarray]:
@@ -39,7 +46,5 @@ def with_litert(path: Path, x_BHWC: np.ndarray) -> list[np.ndarray]:
 def real_frames(shared_data: Path, count: int, height: int, width: int) -> np.ndarray:
     """``uint8`` (count, height, width, 3) from the beginning of a clip with two persons."""
     clip = min((shared_data / "sets" / "ut_interaction").rglob("*.avi"))
-    with av.open(str(clip), metadata_errors="replace") as container:
-        first = itertools.islice(container.decode(video=0), count)
-        frames = [frame.to_ndarray(format="rgb24") for frame in first]
+    frames = itertools.islice(video.decode(clip), count)
     return np.stack([cv2.resize(f, (width, height), interpolation=cv2.INTER_AREA) for f in frames])
