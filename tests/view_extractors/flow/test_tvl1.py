@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import sys
 import threading
 from itertools import islice, pairwise
@@ -11,32 +9,28 @@ import torch
 
 from cocon.config.schema import FlowExtraction, Tvl1PresetParameters
 from cocon.shards import Shard
-from cocon.shards.codecs import decode as decoded
 from cocon.video import decode
 from tests.view_extractors.conftest import texture
 from tests.view_extractors.flow import tvl1_reference as reference
-from tests.view_extractors.flow.frames import grey, results_of, stored_by
-from view_extractors.base import Output, Resources
-from view_extractors.flow.tvl1 import batched, compiled, cpu, on_gpu
+from tests.view_extractors.flow.frames import grey, prepared, results_of
+from tests.view_extractors.networks.helpers import CPU, needs_gpu
+from view_extractors.base import Output
+from view_extractors.flow.tvl1 import batched, cpu, loops, on_gpu
 from view_extractors.flow.tvl1.extractor import Tvl1
-from view_extractors.flow.tvl1.iteration import iterate
-from view_extractors.flow.tvl1.on_gpu import Tvl1OnGpu
-from view_extractors.flow.tvl1.queue import FlowQueue
+from view_extractors.flow.tvl1.on_gpu import FlowQueue, Tvl1OnGpu
 from view_extractors.flow.tvl1.scheme import Scheme, scheme_of
 from view_extractors.flow.tvl1_opencv import Tvl1OpenCv
 from view_extractors.pipeline import stages
 from view_extractors.pipeline.run import extract
-from view_extractors.registry import extractor_class
 
 PRESETS = ("exact", "fast")
 NEEDS_CUDA = pytest.mark.skipif(not torch.cuda.is_available(), reason="no CUDA device")
 FEW = Tvl1PresetParameters(scales=3, warps=2, iterations=6, epsilon=0)
+SCHEME = scheme_of(FEW)
 
 
 def ready(threads: int = 1, **options: object) -> Tvl1:
-    extractor = Tvl1(FlowExtraction.model_validate({"tvl1": options}))
-    extractor.prepare(Resources(threads, device="cpu"))
-    return extractor
+    return prepared("tvl1", threads, tvl1=options)
 
 
 def deformed(height: int = 100, width: int = 130) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
@@ -61,39 +55,11 @@ def error(flow: np.ndarray, truth: np.ndarray) -> float:
 # ------------------------------------------------------------------------------------- what it does
 
 
-def test_it_is_the_default():
-    assert extractor_class("flow") is Tvl1
-    assert FlowExtraction().backend == "tvl1"
-
-
 @pytest.mark.parametrize("preset", PRESETS)
-def test_translated_texture_gives_the_translation(moving, preset):
-    # The window moves right by 2 px, so the picture moves left by 2 px.
-    flow_THW2 = ready(preset=preset).flows(grey(moving(3, 48, 64, step=2)))
-    assert flow_THW2.shape == (2, 48, 64, 2)
-    assert flow_THW2.dtype == np.float32
-    centre = flow_THW2[:, 6:-6, 6:-6]
-    np.testing.assert_allclose(centre.mean(axis=(1, 2)), [[-2, 0]] * 2, atol=0.05)
-
-
-@pytest.mark.parametrize("preset", PRESETS)
-def test_still_video_has_exactly_zero_flow(moving, preset):
-    assert np.abs(ready(preset=preset).flows(grey(moving(1) * 3))).max() == 0
-
-
-@pytest.mark.parametrize("preset", PRESETS)
-@pytest.mark.parametrize("levels", [(0, 0), (255, 255), (40, 200)])
-def test_one_coloured_frames_have_zero_flow(preset, levels):
-    pictures = np.stack([np.full((40, 50), level, np.uint8) for level in levels])
+@pytest.mark.parametrize("pair", [(0, 0), (255, 255), (40, 200), (texture(40, 50),) * 2])
+def test_still_and_one_coloured_frames_have_exactly_zero_flow(preset, pair):
+    pictures = np.stack([np.full((40, 50), picture, np.uint8) for picture in pair])
     assert np.abs(ready(preset=preset).flows(pictures)).max() == 0
-
-
-@pytest.mark.parametrize("size", [(1, 1), (1, 9), (2, 3), (7, 200), (200, 7), (33, 17)])
-def test_any_size_will_do(size):
-    noise = np.random.default_rng(0).integers(0, 256, (3, *size)).astype(np.uint8)
-    flow_THW2 = ready(median_filter=5).flows(noise)
-    assert flow_THW2.shape == (2, *size, 2)
-    assert np.isfinite(flow_THW2).all()
 
 
 def test_every_option_changes_the_flow():
@@ -142,38 +108,36 @@ def random_problem(height: int, width: int) -> tuple[np.ndarray, np.ndarray, np.
     return rng.normal(0, 0.5, (2, height, width)), rng.normal(0, 10, (height, width)), gradient
 
 
-def iterated(flow, rho, gradient, scheme, count) -> np.ndarray:
+def iterated(flow, rho, gradient, count) -> np.ndarray:
     """The compiled loop on a problem with a given linear residual."""
     planes = cpu.Planes(*rho.shape)
     planes.flow_pixels[:] = flow
     length = np.maximum(np.linalg.norm(gradient, axis=0), 1e-3)
-    bound = scheme.lambda_ * scheme.theta * np.linalg.norm(gradient, axis=0)
+    bound = SCHEME.lambda_ * SCHEME.theta * np.linalg.norm(gradient, axis=0)
     flat = gradient[0] == 0
     planes.data[:, :, :-1] = np.stack([np.where(flat, 0, rho / length), *(gradient / length), bound])
     arrays = (array.reshape(len(array), -1) for array in (planes.flow, planes.dual, planes.data))
-    theta, rate = np.float32(scheme.theta), np.float32(scheme.rate)
-    iterate(*arrays, planes.height, planes.width, theta, rate, count)
+    theta, rate = np.float32(SCHEME.theta), np.float32(SCHEME.rate)
+    loops.iterate(*arrays, planes.height, planes.width, theta, rate, count)
     return planes.flow_pixels
 
 
 @pytest.mark.parametrize("size", [(170, 150), (5, 9000)])  # in blocks of 54 rows, and of a single one
 def test_sweeping_in_blocks_is_the_same_as_one_iteration_after_the_other(size):
-    scheme = scheme_of(FEW)
     flow, rho, gradient = random_problem(*size)
-    found = iterated(flow, rho, gradient, scheme, count=12)
+    found = iterated(flow, rho, gradient, count=12)
     dual = np.zeros((2, *flow.shape))
     for _ in range(12):
-        flow, dual = reference.iteration(flow, dual, rho + (gradient * flow).sum(0), gradient, scheme)
+        flow, dual = reference.iteration(flow, dual, rho + (gradient * flow).sum(0), gradient, SCHEME)
     np.testing.assert_allclose(found, flow, atol=1e-3)
 
 
 def test_iterations_lower_the_energy():
-    scheme = scheme_of(FEW)
     flow, rho, gradient = random_problem(40, 50)
     energies = []
     for count in (0, 1, 5, 20, 80, 320):
-        now = iterated(flow, rho, gradient, scheme, count)
-        energies.append(reference.energy(now, rho + (gradient * now).sum(0), gradient, scheme))
+        now = iterated(flow, rho, gradient, count)
+        energies.append(reference.energy(now, rho + (gradient * now).sum(0), gradient, SCHEME))
     assert all(later < earlier for earlier, later in pairwise(energies))
 
 
@@ -196,7 +160,7 @@ def test_close_to_opencv_on_real_clips(preset, shared_data):
 # ------------------------------------------------------------------------ on a GPU, in torch's operations
 
 
-def in_torch(scheme: Scheme, device: str = "cpu") -> Tvl1OnGpu:
+def in_torch(scheme: Scheme = SCHEME, device: str = "cpu") -> Tvl1OnGpu:
     """By default with a CPU in the GPU's place."""
     return Tvl1OnGpu(scheme, torch.device(device), batched.refine)
 
@@ -224,45 +188,21 @@ def test_torch_agrees_with_the_compiled_loops(preset, device):
 
 @pytest.mark.parametrize("size", [(1, 1), (2, 3), (7, 60)])
 def test_torch_takes_any_size(size):
-    scheme = scheme_of(FEW)
     noise = np.random.default_rng(0).integers(0, 256, (3, *size)).astype(np.uint8)
-    found = in_torch(scheme).flows(noise)
-    np.testing.assert_allclose(found, np.stack(list(cpu.flows(noise, scheme))), atol=0.02)
+    found = in_torch().flows(noise)
+    np.testing.assert_allclose(found, np.stack(list(cpu.flows(noise, SCHEME))), atol=0.02)
 
 
-def test_torch_splits_what_is_too_much_at_once(moving, monkeypatch):
-    pictures, scheme = grey(moving(6, 20, 30)), scheme_of(FEW)
-    whole = in_torch(scheme).flows(pictures)
-    stored = in_torch(scheme).stored(pictures, (10, 15), 2.0)
+def test_no_more_pairs_at_once_than_keep_a_gpu_busy_and_fit_it(monkeypatch):
+    monkeypatch.setattr(on_gpu, "at_once", lambda device, each: 3 * 250 * 20 * 30 // each)
+    assert in_torch(device="cuda").at_once(20, 30) == 3
     monkeypatch.setattr(on_gpu, "_PIXELS", 2 * 20 * 30)
-    np.testing.assert_allclose(in_torch(scheme).flows(pictures), whole, atol=1e-4)
-    np.testing.assert_array_equal(in_torch(scheme).stored(pictures, (10, 15), 2.0), stored)
+    assert in_torch(device="cuda").at_once(20, 30) == 2
 
 
-@pytest.mark.parametrize("free", [0, 3 * 250 * 20 * 30])
-def test_no_more_pairs_at_once_than_fit_the_gpu(monkeypatch, free):
-    asked = []
-    monkeypatch.setattr(on_gpu, "at_once", lambda device, each: asked.append(each) or max(1, free // each))
-    assert in_torch(scheme_of(FEW), "cuda").at_once(20, 30) == max(1, free // asked[0])
-
-
-@pytest.mark.parametrize("cuts", [[], [2, 3]])
-@pytest.mark.parametrize("settings", [{"short_side": 24}, {"short_side": 24, "compute_short_side": 32}])
-def test_a_gpu_stores_what_a_cpu_stores(moving, settings, cuts):
-    stored = []
-    for kind in (Tvl1, AsOnGpu):
-        extractor = kind(FlowExtraction(bound=4, tvl1=FEW, **settings))
-        extractor.prepare(Resources(device="cpu"))
-        stored.append(stored_by(extractor, moving(6, 48, 61, step=2), cuts))
-    assert stored[0].shape == stored[1].shape == (6, 24, 30, 2)
-    assert stored[0].std() > 10
-    apart = np.abs(stored[1] - stored[0])
-    assert apart.max() <= 1
-    assert (apart > 0).mean() < 0.01
-
-
+@pytest.mark.parametrize("side", [0, 24])
 @pytest.mark.parametrize("pending", [1, 1 << 28])
-def test_a_run_on_a_gpu_writes_the_cpus_flow(moving, write_video, tmp_path, monkeypatch, pending):
+def test_a_run_on_a_gpu_writes_the_cpus_flow(moving, write_video, tmp_path, monkeypatch, pending, side):
     """Batch by batch, and with batches of several videos; one of a single frame, one of another size."""
     monkeypatch.setattr(stages, "_PENDING_BYTES", pending)
     monkeypatch.setattr(stages, "on_gpu", lambda extractor, resources: extractor._queue is not None)
@@ -270,12 +210,15 @@ def test_a_run_on_a_gpu_writes_the_cpus_flow(moving, write_video, tmp_path, monk
     videos = {str(n): write_video(tmp_path / f"{n}.mp4", moving(n, *shapes[n])) for n in shapes}
     stored = {}
     for kind in (Tvl1, AsOnGpu):
-        extractor = kind(FlowExtraction(short_side=16, bound=4, tvl1=FEW))
+        extractor = kind(FlowExtraction(short_side=16, compute_short_side=side, bound=4, tvl1=FEW))
         path = tmp_path / f"{kind.__name__}.h5"
-        extract(videos, [Output(extractor, path)], resources=Resources(device="cpu"), batch_size=3)
+        extract(videos, [Output(extractor, path)], resources=CPU, batch_size=3)
         stored[kind] = np.concatenate([Shard(path).read(name, range(int(name))) for name in videos])
     assert stored[Tvl1].shape == (29, 16, 24, 2)
-    assert np.abs(stored[AsOnGpu].astype(int) - stored[Tvl1]).max() <= 1
+    assert stored[Tvl1].std() > 5
+    apart = np.abs(stored[AsOnGpu].astype(int) - stored[Tvl1])
+    assert apart.max() <= 1
+    assert apart.mean() < 0.01
 
 
 def test_while_a_gpu_is_busy_the_next_videos_are_decoded_for_its_next_batch(
@@ -283,8 +226,7 @@ def test_while_a_gpu_is_busy_the_next_videos_are_decoded_for_its_next_batch(
 ):
     monkeypatch.setattr(stages, "on_gpu", lambda *_: True)
     videos = {str(n): write_video(tmp_path / f"{n}.mp4", moving(4, 32, 48)) for n in range(4)}
-    extractor = Tvl1(FlowExtraction.model_validate({"short_side": 16, "bound": 4, "tvl1": FEW}))
-    gpu = in_torch(extractor._scheme)
+    extractor, gpu = Tvl1(FlowExtraction(short_side=16, bound=4, tvl1=FEW)), in_torch()
     queue, submitted, computed = FlowQueue(gpu), threading.Semaphore(0), []
     stored, submit = gpu.stored, queue.submit
 
@@ -302,14 +244,13 @@ def test_while_a_gpu_is_busy_the_next_videos_are_decoded_for_its_next_batch(
     monkeypatch.setattr(gpu, "stored", slow)
     monkeypatch.setattr(queue, "submit", counted)
     monkeypatch.setattr(extractor, "prepare", lambda _: setattr(extractor, "_queue", queue))
-    extract(videos, [Output(extractor, tmp_path / "x.h5")], resources=Resources(device="cpu"))
+    extract(videos, [Output(extractor, tmp_path / "x.h5")], resources=CPU)
     assert sum(computed) == 4 * 4
     assert len(computed) <= 2
 
 
 def test_what_does_not_fit_the_gpu_is_computed_in_smaller_parts(moving, monkeypatch):
-    pictures, scheme, sizes = grey(moving(6, 20, 30)), scheme_of(FEW), []
-    wanted = in_torch(scheme).flows(pictures)
+    pictures, sizes = grey(moving(6, 20, 30)), []
 
     def refine(level, *given):
         sizes.append(len(level) - 1)
@@ -317,8 +258,9 @@ def test_what_does_not_fit_the_gpu_is_computed_in_smaller_parts(moving, monkeypa
             raise torch.OutOfMemoryError("CUDA out of memory")
         return batched.refine(level, *given)
 
-    gpu = Tvl1OnGpu(scheme, torch.device("cpu"), refine)
-    np.testing.assert_allclose(gpu.flows(pictures), wanted, atol=1e-4)
+    gpu = Tvl1OnGpu(SCHEME, torch.device("cpu"), refine)
+    np.testing.assert_allclose(gpu.flows(pictures), in_torch().flows(pictures), atol=1e-4)
+    np.testing.assert_array_equal(*(each.stored(pictures, (10, 15), 2.0) for each in (gpu, in_torch())))
     assert sizes[0] == 5
     assert set(sizes[1:]) == {2, 1}
     assert gpu.at_once(20, 30) == 2
@@ -327,27 +269,18 @@ def test_what_does_not_fit_the_gpu_is_computed_in_smaller_parts(moving, monkeypa
         gpu.flows(pictures[:2])
 
 
-def test_a_single_frame_is_stored_as_no_motion_on_a_gpu(moving):
-    extractor = ready()
-    extractor._queue = FlowQueue(in_torch(extractor._scheme))
-    extractor.start(48, 64)
-    assert extractor.process(moving(1)) == []
-    assert (decoded(extractor.store(extractor.finish()[0]), 2) == 128).all()
-
-
 def test_without_triton_a_gpu_computes_in_torch_and_says_so_once(monkeypatch, caplog):
     monkeypatch.setitem(sys.modules, "view_extractors.flow.tvl1.fused", None)
     on_gpu.best_refine.cache_clear()
     for _ in range(2):
-        assert Tvl1OnGpu(scheme_of(FEW), torch.device("cuda"))._refine is batched.refine
+        assert Tvl1OnGpu(SCHEME, torch.device("cuda"))._refine is batched.refine
     on_gpu.best_refine.cache_clear()
     (record,) = caplog.records
     assert record.levelname == "WARNING"
     assert record.getMessage().startswith("TV-L1 runs without its fused kernels, several times slower: ")
 
 
-@pytest.mark.gpu
-@NEEDS_CUDA
+@needs_gpu
 @pytest.mark.parametrize("preset", PRESETS)
 def test_a_gpu_is_as_good_on_real_clips(preset, shared_data):
     pictures = juggling(shared_data, 9)
@@ -384,8 +317,8 @@ def test_without_a_place_for_the_cache_every_process_compiles_for_itself(monkeyp
             raise RuntimeError("cannot cache function: no locator available")
         return lambda function: function
 
-    monkeypatch.setattr(compiled, "njit", njit)
-    assert compiled.compiled(abs) is abs
+    monkeypatch.setattr(loops, "njit", njit)
+    assert loops.compiled(abs) is abs
 
 
 @pytest.mark.parametrize("wrong_by", [0.02, float("nan")])

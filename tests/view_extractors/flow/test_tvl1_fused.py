@@ -3,8 +3,6 @@
 `make test-backends` has Triton; an environment with torch for CPUs alone has not.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -24,6 +22,7 @@ pytest.importorskip("triton", reason="Triton is not installed; make test-backend
 
 from cocon.config.schema import Tvl1PresetParameters
 from tests.view_extractors.conftest import texture
+from tests.view_extractors.networks.helpers import needs_gpu
 from view_extractors.flow.tvl1 import batched, cpu, fused
 from view_extractors.flow.tvl1.kernels import iteration, warping
 from view_extractors.flow.tvl1.on_gpu import Tvl1OnGpu
@@ -56,6 +55,10 @@ def random_state(pairs: int, height: int, width: int) -> tuple[torch.Tensor, tor
 
 def pairs_of(*numbers: int) -> torch.Tensor:
     return torch.tensor(numbers, dtype=torch.int32, device=DEVICE)
+
+
+def by_kernels(pictures, scheme) -> np.ndarray:
+    return Tvl1OnGpu(scheme, DEVICE, fused.refine).flows(pictures)
 
 
 def close(found: torch.Tensor, wanted: torch.Tensor, atol: float = 1e-4) -> None:
@@ -157,12 +160,11 @@ def test_agrees_with_the_compiled_loops_and_batches_do_not_matter(apart):
     pictures = [picture[:17, :19], picture[1:18, 2:21], picture[1:18, 2:21]]
     scheme = scheme_of(TINY.model_copy(update={"epsilon": 0.05, "warps": 2, "iterations": 2}))
     assert len(scheme.sizes(17, 19)) == 1
-    found = Tvl1OnGpu(scheme, DEVICE, fused.refine).flows(pictures)
+    found = by_kernels(pictures, scheme)
     np.testing.assert_allclose(found, np.stack(list(cpu.flows(np.stack(pictures), scheme))), atol=apart)
     assert np.abs(found[1]).max() == 0
     assert np.abs(found[0]).max() > 0.1
-    single = Tvl1OnGpu(scheme, DEVICE, fused.refine).flows(pictures[:2])
-    np.testing.assert_array_equal(single[0], found[0])
+    np.testing.assert_array_equal(by_kernels(pictures[:2], scheme)[0], found[0])
 
 
 @pytest.mark.parametrize("median_filter", [1, 5])
@@ -170,7 +172,7 @@ def test_levels_and_other_filters(median_filter, apart):
     pictures = np.stack([texture(22, 24)[i : i + 21, 2 * i : 2 * i + 22] for i in range(2)])
     scheme = scheme_of(TINY.model_copy(update={"median_filter": median_filter}))
     assert len(scheme.sizes(21, 22)) == 2
-    found = Tvl1OnGpu(scheme, DEVICE, fused.refine).flows(list(pictures))
+    found = by_kernels(list(pictures), scheme)
     np.testing.assert_allclose(found, np.stack(list(cpu.flows(pictures, scheme))), atol=apart)
 
 
@@ -178,10 +180,9 @@ def test_where_there_is_no_gradient_nothing_overflows():
     """There the residual in px is larger than half precision holds, and the flow must not follow it."""
     first, second = np.full((9, 20), 255, np.uint8), np.zeros((9, 20), np.uint8)
     scheme = scheme_of(TINY)
-    found = Tvl1OnGpu(scheme, DEVICE, fused.refine).flows([first, second])
-    np.testing.assert_array_equal(found, 0)
+    np.testing.assert_array_equal(by_kernels([first, second], scheme), 0)
     second[:, 10:] = 1
-    found = Tvl1OnGpu(scheme, DEVICE, fused.refine).flows([first, second])
+    found = by_kernels([first, second], scheme)
     assert np.isfinite(found).all()
     np.testing.assert_allclose(found, np.stack(list(cpu.flows(np.stack([first, second]), scheme))), atol=5e-3)
 
@@ -297,8 +298,7 @@ def test_neighbours_come_by_shuffles_without_barriers(variants):
     assert found == {3 * each, 4 * each, 4 * each + 5}
 
 
-@pytest.mark.gpu
-@pytest.mark.skipif(not ON_GPU, reason="no CUDA device")
+@needs_gpu
 @pytest.mark.parametrize("preset", ["exact", "fast"])
 def test_agrees_with_torch_on_a_gpu(preset):
     height, width = 181, 243
@@ -306,10 +306,10 @@ def test_agrees_with_torch_on_a_gpu(preset):
     pictures = [wide[:, 2 * i : 2 * i + width] for i in range(6)]
     pictures += [pictures[-1]]
     scheme = scheme_of(Tvl1PresetParameters(preset=preset))
-    found = Tvl1OnGpu(scheme, DEVICE, fused.refine).flows(pictures)
+    found = by_kernels(pictures, scheme)
     wanted = Tvl1OnGpu(scheme, DEVICE, batched.refine).flows(pictures)
     apart = np.linalg.norm(found - wanted, axis=-1)
     assert apart.mean() < 1e-3
     assert apart.max() < 0.2
     for index, pair in enumerate(pairwise(pictures)):
-        np.testing.assert_array_equal(Tvl1OnGpu(scheme, DEVICE, fused.refine).flows(pair)[0], found[index])
+        np.testing.assert_array_equal(by_kernels(pair, scheme)[0], found[index])

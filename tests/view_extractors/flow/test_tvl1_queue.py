@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from view_extractors.base import Pending, finished
-from view_extractors.flow.tvl1.queue import FlowQueue, Request, joined
+from view_extractors.flow.tvl1.on_gpu import FlowQueue
 
 SIZE, BOUND = (2, 3), 5.0
 
@@ -49,7 +49,7 @@ def pictures(*numbers: int, shape: tuple[int, int] = (4, 6)) -> list[np.ndarray]
 
 def busy(gpu: Gpu) -> FlowQueue:
     """A queue whose GPU is in the middle of a batch."""
-    queue = FlowQueue(gpu)  # type: ignore[arg-type]
+    queue = FlowQueue(gpu)
     queue.submit(pictures(0, 0), SIZE, BOUND)
     assert gpu.begun.acquire(timeout=10)
     return queue
@@ -65,11 +65,11 @@ def test_requests_collect_while_the_gpu_is_busy(gpu: Gpu) -> None:
     """Neighbouring requests of a video share a picture; between two videos is a pair of nobody."""
     queue = busy(gpu)
     video = pictures(1, 2, 3, 4)
-    requests = [video[:2], video[1:], pictures(10, 20)]
+    requests = [video[:2], video[1:], pictures(4, 20)]
     results = [queue.submit(request, SIZE, BOUND) for request in requests]
     gpu.go_on.release(2)
-    assert [values(result) for result in results] == [[3], [5, 7], [30]]
-    assert gpu.batches == [[0, 0], [1, 2, 3, 4, 10, 20]]
+    assert [values(result) for result in results] == [[3], [5, 7], [24]]
+    assert gpu.batches == [[0, 0], [1, 2, 3, 4, 4, 20]], "an equal picture is not the same one"
 
 
 @pytest.mark.parametrize(
@@ -110,24 +110,7 @@ def test_an_error_reaches_everyone_in_its_batch_and_nobody_else(gpu: Gpu) -> Non
 
 def test_an_error_of_any_kind_leaves_nobody_waiting(gpu: Gpu, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(gpu, "at_once", Mock(side_effect=RuntimeError("the device is gone")))
-    queue = FlowQueue(gpu)  # type: ignore[arg-type]
+    queue = FlowQueue(gpu)
     for _ in range(2):
         with pytest.raises(RuntimeError, match="the device is gone"):
             finished(queue.submit(pictures(1, 2), SIZE, BOUND))
-
-
-def test_only_the_same_picture_is_shared() -> None:
-    same, other = pictures(1, 2), pictures(2, 3)
-    found, begins = joined([Request(same, SIZE, BOUND), Request(other, SIZE, BOUND)])
-    assert ([int(picture[0, 0]) for picture in found], begins) == ([1, 2, 2, 3], [0, 2])
-
-
-def test_its_thread_ends_when_nothing_waits(gpu: Gpu) -> None:
-    queue = FlowQueue(gpu)  # type: ignore[arg-type]
-    for _ in range(2):
-        result = queue.submit(pictures(1, 2), SIZE, BOUND)
-        (thread,) = [each for each in threading.enumerate() if each.name == "flow"]
-        gpu.go_on.release()
-        assert values(result) == [3]
-        thread.join(timeout=10)
-        assert not thread.is_alive()

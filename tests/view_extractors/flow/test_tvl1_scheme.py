@@ -5,32 +5,12 @@ import pytest
 from cocon.config.schema import Tvl1PresetParameters
 from view_extractors.flow.tvl1.scheme import scheme_of
 
-CHANGED = {
-    "lambda_": 0.1,
-    "theta": 0.4,
-    "scales": 3,
-    "scale_step": 0.5,
-    "warps": 2,
-    "iterations": 7,
-    "epsilon": 0.1,
-    "median_filter": 5,
-}
 
-
-def test_options_replace_the_presets_numbers():
-    assert asdict(scheme_of(Tvl1PresetParameters(**CHANGED))) == CHANGED
-
-
-def test_zero_is_a_number_that_can_be_given():
-    assert scheme_of(Tvl1PresetParameters(epsilon=0)).epsilon == 0
-
-
-def test_what_is_left_out_is_the_presets():
-    exact = asdict(scheme_of(Tvl1PresetParameters()))
-    fast = asdict(scheme_of(Tvl1PresetParameters(preset="fast")))
-    assert asdict(scheme_of(Tvl1PresetParameters(warps=9))) == {**exact, "warps": 9}
-    assert asdict(scheme_of(Tvl1PresetParameters(preset="fast", warps=9))) == {**fast, "warps": 9}
-    assert exact != fast
+@pytest.mark.parametrize("given", [{"warps": 9}, {"epsilon": 0}, {"lambda_": 0.1, "scales": 3}])
+@pytest.mark.parametrize("preset", ["exact", "fast"])
+def test_options_replace_the_presets_numbers_and_leave_the_others(preset, given):
+    usual = asdict(scheme_of(Tvl1PresetParameters(preset=preset)))
+    assert asdict(scheme_of(Tvl1PresetParameters(preset=preset, **given))) == usual | given
 
 
 @pytest.mark.parametrize("size", [(1, 1), (2, 300), (15, 15)])

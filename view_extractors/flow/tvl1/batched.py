@@ -142,7 +142,7 @@ def _cubic(t: Tensor) -> tuple[Tensor, Tensor, Tensor, Tensor]:
 def linearise(
     first_B1HW: Tensor, second_B3HW: Tensor, flow_B2HW: Tensor, weight: float
 ) -> tuple[Tensor, Tensor, Tensor]:
-    """The residual around the flow, as in :func:`view_extractors.flow.tvl1.warping.linearise`.
+    """The residual around the flow, as in :func:`view_extractors.flow.tvl1.loops.linearise`.
 
     Returns:
         rho (B, 1, H, W), the gradient's direction (B, 2, H, W) and the bound (B, 1, H, W).

@@ -2,31 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
+from itertools import pairwise
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 
-from view_extractors.flow.tvl1.iteration import iterate, mean_square_change
+from view_extractors.flow.tvl1.loops import iterate, linearise, mean_square_change, with_gradient
 from view_extractors.flow.tvl1.scheme import Scheme
-from view_extractors.flow.tvl1.warping import linearise, with_gradient
 
 
-class Level:
-    """A picture at one level of its pyramid.
+class Level(NamedTuple):
+    """A picture at one level of its pyramid, ``float32``; and the same :func:`with_gradient`."""
 
-    Attributes:
-        picture_HW: ``float32``.
-        pixels: the same with its gradient, see :func:`with_gradient`.
-    """
-
-    def __init__(self, picture_HW: np.ndarray) -> None:
-        self.picture_HW = picture_HW
-        self.pixels = with_gradient(picture_HW)
+    picture_HW: np.ndarray
+    pixels: np.ndarray
 
 
 class Planes:
-    """Flow, dual and data term at one level, in the layout of :mod:`~view_extractors.flow.tvl1.iteration`.
+    """Flow, dual and data term at one level, in the layout of :mod:`~view_extractors.flow.tvl1.loops`.
 
     Attributes:
         flow: u and v.
@@ -58,18 +53,14 @@ class Planes:
         self.dual[0::2, :, -2:] = 0
         self.dual[1::2, -1] = 0
 
-    def median(self, width: int) -> None:
-        """Filter the flow."""
-        self.flow, self.before = self.before, self.flow
-        for old, new in zip(self.before, self.flow, strict=True):
-            new[:-1, :-1] = cv2.medianBlur(old[:-1, :-1], width)
-
     def refine(self, first: Level, second: Level, scheme: Scheme, number: int) -> None:
-        """Warp and iterate until the flow converges, at this level of the pyramid (0: the finest)."""
+        """Filter, warp and iterate until the flow converges, at this level of the pyramid (0: the finest)."""
         size = (self.height, self.width)
         theta, rate = np.float32(scheme.theta), np.float32(scheme.rate)
         for _ in range(scheme.warps_at(number)):
-            self.median(scheme.median_filter)
+            self.flow, self.before = self.before, self.flow
+            for old, new in zip(self.before, self.flow, strict=True):
+                new[:-1, :-1] = cv2.medianBlur(old[:-1, :-1], scheme.median_filter)
             weight = np.float32(scheme.lambda_ * scheme.theta)
             linearise(first.picture_HW, second.pixels, *self.flow, self.width, weight, *self.data)
             flat = (array.reshape(len(array), -1) for array in (self.flow, self.dual, self.data))
@@ -83,31 +74,20 @@ class Planes:
 
 def pyramid(picture_HW: np.ndarray, scheme: Scheme) -> list[Level]:
     """All levels of a ``uint8`` picture, the finest first."""
-    picture: np.ndarray = picture_HW.astype(np.float32)
-    levels = [Level(picture)]
-    for height, width in scheme.sizes(*picture.shape)[1:]:
-        picture = cv2.resize(picture, (width, height), interpolation=cv2.INTER_LINEAR)
-        levels.append(Level(picture))
-    return levels
-
-
-def flow_of_pair(first: Sequence[Level], second: Sequence[Level], scheme: Scheme) -> np.ndarray:
-    """``float32`` (H, W, 2), px of the finest level, from two pyramids."""
-    coarser: Planes | None = None
-    for number, (one, two) in reversed(list(enumerate(zip(first, second, strict=True)))):
-        planes = Planes(*one.picture_HW.shape)
-        if coarser:
-            planes.start_from(coarser)
-        planes.refine(one, two, scheme, number)
-        coarser = planes
-    assert coarser
-    return np.stack(list(coarser.flow_pixels), axis=-1)
+    pictures: list[np.ndarray] = [picture_HW.astype(np.float32)]
+    for height, width in scheme.sizes(*picture_HW.shape)[1:]:
+        pictures.append(cv2.resize(pictures[-1], (width, height), interpolation=cv2.INTER_LINEAR))
+    return [Level(picture, with_gradient(picture)) for picture in pictures]
 
 
 def flows(pictures_THW: np.ndarray, scheme: Scheme) -> Iterator[np.ndarray]:
-    """The flow (H, W, 2) between neighbours, one after the other."""
-    first = pyramid(pictures_THW[0], scheme)
-    for picture_HW in pictures_THW[1:]:
-        second = pyramid(picture_HW, scheme)
-        yield flow_of_pair(first, second, scheme)
-        first = second
+    """The flow between neighbours, one after the other: ``float32`` (H, W, 2), px."""
+    for first, second in pairwise(pyramid(picture_HW, scheme) for picture_HW in pictures_THW):
+        coarser: Planes | None = None
+        for number in reversed(range(len(first))):
+            planes = Planes(*first[number].picture_HW.shape)
+            if coarser:
+                planes.start_from(coarser)
+            planes.refine(first[number], second[number], scheme, number)
+            coarser = planes
+        yield np.stack(list(planes.flow_pixels), axis=-1)

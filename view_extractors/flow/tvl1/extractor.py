@@ -16,7 +16,7 @@ from view_extractors.flow.tvl1.scheme import scheme_of
 from view_extractors.networks.devices import torch_device, uses_gpu
 
 if TYPE_CHECKING:
-    from view_extractors.flow.tvl1.queue import FlowQueue
+    from view_extractors.flow.tvl1.on_gpu import FlowQueue
 
 
 class Tvl1(FlowExtractor):
@@ -41,8 +41,7 @@ class Tvl1(FlowExtractor):
         super().prepare(resources)
         self._queue: FlowQueue | None = None
         if uses_gpu(resources):
-            from view_extractors.flow.tvl1.on_gpu import Tvl1OnGpu
-            from view_extractors.flow.tvl1.queue import FlowQueue
+            from view_extractors.flow.tvl1.on_gpu import FlowQueue, Tvl1OnGpu
 
             self._queue = FlowQueue(Tvl1OnGpu(self._scheme, torch_device(resources)))
 

@@ -5,12 +5,16 @@ Pictures are uploaded as bytes, and two bytes per stored pixel are downloaded. I
 
 import functools
 import logging
+from collections import deque
 from collections.abc import Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass, field
 
 import numpy as np
 import torch
 from torch import Tensor
 
+from view_extractors.base import Pending
 from view_extractors.flow.base import stored_bytes
 from view_extractors.flow.tvl1 import batched
 from view_extractors.flow.tvl1.scheme import Scheme
@@ -91,6 +95,87 @@ class Tvl1OnGpu:
         torch.cuda.empty_cache()
         self._pixels = (len(part_THW) - 1) // 2 * part_THW[0].numel()
         return None
+
+
+@dataclass(frozen=True)
+class Request:
+    """Neighbours of one video.
+
+    Attributes:
+        pictures: ``uint8`` (H, W), at least two.
+        size: height and width of the stored flow.
+        bound: px of the stored size that the largest byte stands for.
+        stored: the result, ``uint8`` (T - 1, h, w, 2).
+    """
+
+    pictures: Sequence[np.ndarray]
+    size: tuple[int, int]
+    bound: float
+    stored: Future[np.ndarray] = field(default_factory=Future)
+
+    def fits(self, other: "Request") -> bool:
+        """Whether both can be in one batch."""
+        same = (self.size, self.bound) == (other.size, other.bound)
+        return same and self.pictures[0].shape == other.pictures[0].shape
+
+
+class FlowQueue:
+    """Computes flow in a thread of its own, for one or several videos.
+
+    A small batch leaves a GPU mostly idle. While a batch is computed, requests collect; the next batch
+    consists of all that wait then, up to the number of pairs that the GPU takes at once. So batches are
+    as large as the other stages of the extraction allow, and nothing waits for a batch to become full.
+    A result does not depend on the batch that it was in.
+    """
+
+    def __init__(self, gpu: Tvl1OnGpu) -> None:
+        self._gpu = gpu
+        self._waiting: deque[Request] = deque()
+        self._thread = ThreadPoolExecutor(1, "flow")
+
+    def submit(self, pictures: Sequence[np.ndarray], size: tuple[int, int], bound: float) -> list[Pending]:
+        """The stored flow ``uint8`` (h, w, 2) of each pair of neighbours, pending; see :class:`Request`."""
+        request = Request(pictures, size, bound)
+        self._waiting.append(request)
+        self._thread.submit(self._work)
+        return [Pending(request.stored, index) for index in range(len(pictures) - 1)]
+
+    def _work(self) -> None:
+        """Compute the request at the head of the queue, with those that follow and fit into its batch."""
+        waiting = self._waiting
+        if not waiting:  # the request was part of an earlier batch
+            return
+        first = waiting.popleft()
+        batch = [first]
+        try:
+            room = self._gpu.at_once(*first.pictures[0].shape) - len(first.pictures)
+            while waiting and waiting[0].fits(first) and len(waiting[0].pictures) <= room:
+                room -= len(waiting[0].pictures)
+                batch.append(waiting.popleft())
+            pictures, begins = joined(batch)
+            stored = self._gpu.stored(pictures, first.size, first.bound)
+        except BaseException as error:
+            for request in batch:
+                request.stored.set_exception(error)
+        else:
+            for request, begin in zip(batch, begins, strict=True):
+                request.stored.set_result(stored[begin : begin + len(request.pictures) - 1])
+
+
+def joined(batch: Sequence[Request]) -> tuple[list[np.ndarray], list[int]]:
+    """The pictures of all requests in one sequence, and the index of each request's first picture.
+
+    A request that goes on where the one before ends shares a picture with it. Between others is a pair of
+    pictures that belongs to nobody.
+    """
+    pictures: list[np.ndarray] = []
+    begins = []
+    for request in batch:
+        if pictures and pictures[-1] is request.pictures[0]:
+            pictures.pop()
+        begins.append(len(pictures))
+        pictures += request.pictures
+    return pictures, begins
 
 
 @functools.cache
