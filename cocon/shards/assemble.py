@@ -151,13 +151,13 @@ def assemble(
         ShardError: a spooled video is damaged; it is removed, so that the next run extracts it again.
     """
     spooled = {row: file for row, file in videos.items() if row.usable}
-    if codec == "dct" and not any(map(_holds_dct, spooled.values())):
-        codec = "jpeg"
     indices = []
     for row, file in spooled.items():
         if (index := read_index(file, row.frames)) is None:
             raise _lost(row, file)
         indices.append(index)
+    if codec == "dct" and not any(map(_holds_dct, spooled.values())):
+        codec = "jpeg"
     attributes = {"view": view, "codec": codec, "parameters": json.dumps(parameters, sort_keys=True)}
     tables, header = _tables(attributes, list(videos), np.concatenate([np.empty(0, _INDEX), *indices]))
     with path.open("wb") as target:

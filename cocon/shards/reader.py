@@ -288,10 +288,9 @@ def _rows(file: h5py.File, header: ShardHeader) -> list[VideoInfo]:
     table = {}
     for name, type_ in COLUMNS.items():
         if name == "id" or f"videos/{name}" in file:  # ids first: the group may be a link to another file
-            values = _column(file, f"videos/{name}", type_, header)[:].tolist()
-            table[name] = (
-                [text.decode("utf-8", "surrogateescape") for text in values] if type_ == "S" else values
-            )
+            table[name] = _column(file, f"videos/{name}", type_, header)[:].tolist()
+            if type_ == "S":
+                table[name] = [text.decode("utf-8", "surrogateescape") for text in table[name]]
     rows = [VideoInfo(**dict(zip(table, row, strict=True))) for row in zip(*table.values(), strict=True)]
     repeated = [video_id for video_id, number in Counter(row.id for row in rows).items() if number > 1]
     if repeated:

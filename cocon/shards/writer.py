@@ -178,7 +178,7 @@ class ShardWriter:
         place = self.path if self.path.exists() else _last(self.path)
         if not pending or not place.exists():
             return
-        with contextlib.suppress(ShardError):
+        with contextlib.suppress(ShardError, ValueError):  # what is damaged is extracted again
             old = Shard(place)
             different = differing(self.view, self.parameters, old.parameters) - {*VERSIONS}
             if old.view != self.view or old.codec not in self._codecs or different:
@@ -190,10 +190,8 @@ class ShardWriter:
                     continue
                 # Format 2 does not know its videos' files: they are right if they are older.
                 if row.source.same_state(source) if row.source.known else source.modified < made:
-                    pictures = self.codec != "keypoints"
-                    self._store(
-                        row, old.stored(row.id, range(row.frames)) if pictures else old.keypoints(row.id)
-                    )
+                    frames = old.stored(row.id, range(row.frames))
+                    self._store(row, old.keypoints(row.id) if self.codec == "keypoints" else frames)
 
     @property
     def pending(self) -> list[str]:
@@ -300,8 +298,8 @@ def essential(view: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
 
 def differing(view: str, ours: Mapping[str, Any], theirs: Mapping[str, Any]) -> set[str]:
     """The :func:`essential` keys in which two sets of parameters of a view differ."""
-    ours, theirs = essential(view, ours), essential(view, theirs)
-    return {key for key in {*ours, *theirs} if ours.get(key) != theirs.get(key)}
+    one, other, absent = essential(view, ours), essential(view, theirs), object()
+    return {key for key in one | other if one.get(key, absent) != other.get(key, absent)}
 
 
 def _states(sources: Any, video_ids: Sequence[str]) -> Mapping[str, FileState]:

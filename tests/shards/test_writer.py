@@ -50,12 +50,6 @@ def record(name: str) -> VideoRecord:
     return VideoRecord(name, **SIZE, frames=MASKS["abcd".index(name) :], status="repaired", reason=name)
 
 
-def spooled(path: Path) -> Path:
-    """The only video in the work folder."""
-    (video,) = path.parent.glob(".0.work/data/*")
-    return video
-
-
 def test_frames_one_by_one(path: Path) -> None:
     with writer(path, ["a", "b"]) as shard:
         with shard.video("b") as b, shard.video("a") as a:  # two at a time
@@ -88,12 +82,19 @@ def test_what_is_not_committed_stays_pending(path: Path) -> None:
     assert list((path.parent / ".0.work" / "data").iterdir()) == []
 
 
-@pytest.mark.parametrize(
-    "damage", [lambda f: f.write_bytes(f.read_bytes()[:-1]), Path.unlink], ids=["cut", "gone"]
-)
-def test_a_spooled_video_that_is_not_whole_is_extracted_again(path: Path, damage: Any) -> None:
-    run(path, ["a"])
-    damage(spooled(path))
+@pytest.mark.parametrize("damage", ["cut", "gone", "flipped"])
+def test_damage_in_the_work_folder_does_not_reach_the_shard(path: Path, damage: str) -> None:
+    with writer(path, ["a"]) as shard:
+        shard.add(record("a"))
+        (spooled,) = path.parent.glob(".0.work/data/*")
+        content = spooled.read_bytes()
+        spooled.write_bytes(content[:-1] if damage == "cut" else b"E" + content[1:])
+        if damage == "gone":
+            spooled.unlink()
+        if damage != "cut":  # which the next run finds by itself
+            with pytest.raises(ShardError, match=r"work on video 'a' .* is damaged"):
+                shard.finish()
+    assert not path.exists()
     assert run(path, ["a"]) == ["a"]
 
 
@@ -146,6 +147,7 @@ def test_what_a_finished_shard_has_is_taken_over(path: Path, tmp_path: Path, rem
     [
         ({"parameters": {"short_side": 24}}, True),
         ({"parameters": {"short_side": 12, "p": 2}}, True),
+        ({"parameters": {"short_side": 12, "p": None}}, True),
         ({"parameters": {}}, True),
         ({"view": "flow"}, True),
         ({"sources": dict.fromkeys("ab", FileState(7, 9))}, False),
@@ -167,6 +169,14 @@ def test_two_writers_of_one_shard_do_not_meet(path: Path) -> None:
     with writer(path, ["a"]), pytest.raises(ShardError, match="another process"):
         run(path, ["a"])
     assert run(path, ["a"]) == ["a"]
+
+
+def test_keypoints_are_taken_over_to_the_bit(path: Path) -> None:
+    options = {"parameters": {}, "sources": {"a": FileState(7, 9)}}
+    persons = [np.random.default_rng(0).random((count, 17, 3)) for count in (2, 0, 1)]
+    before = write_shard(path, "pose", "keypoints", {"a": persons}, **options).read_bytes()
+    assert run(path, ["a"], finish=True, view="pose", codec="keypoints", **options) == []
+    assert path.read_bytes() == before
 
 
 def test_a_changed_list_keeps_the_finished_videos_of_an_interrupted_shard(path: Path) -> None:
@@ -206,17 +216,6 @@ def test_sources_in_the_forms_of_the_first_release(path: Path, sources: Any, oth
     assert "b" in run(path, ["a", "b"], sources=others), "from another file"
     with pytest.warns(FutureWarning, match="FileState"):
         run(path, ["a", "b"], sources=sources)
-
-
-def test_a_flipped_bit_in_the_work_folder_does_not_reach_the_shard(path: Path) -> None:
-    run(path, ["a"])
-    content = bytearray(spooled(path).read_bytes())
-    content[20] ^= 1
-    spooled(path).write_bytes(content)
-    with pytest.raises(ShardError, match=r"work on video 'a' .* is damaged"):
-        run(path, ["a"], finish=True)
-    assert not path.exists()
-    assert run(path, ["a"]) == ["a"]
 
 
 def test_memory_does_not_grow_with_a_video(path: Path) -> None:
