@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict
 from pathlib import Path
+from typing import Any
 
 from cocon.errors import ShardError
 from cocon.files import output_file
@@ -20,7 +21,6 @@ _EXAMPLES = """examples:
   cocon shards info results/demo/shards/rgb/00000.h5 --json
   cocon shards show results/demo/shards --status
   cocon shards show results/demo/shards --video wave/s01_t1 --output sheet.png"""
-_WHERE = "shard, or a folder of *.h5 files"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -34,7 +34,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="verify every checksum",
         description="Read every byte and verify all checksums; exit status 2 if a shard is bad.",
     )
-    verify.add_argument("shards", type=Path, nargs="+", metavar="SHARD", help=_WHERE)
 
     info = actions.add_parser(
         "info",
@@ -42,7 +41,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         description="Print view, codec, numbers of videos and frames, size, settings, and the videos "
         "that are not ok.",
     )
-    info.add_argument("shards", type=Path, nargs="+", metavar="SHARD", help=_WHERE)
     info.add_argument(
         "--json", action="store_true", help="print one JSON document, with every row of the tables"
     )
@@ -52,7 +50,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="draw a video's views as a contact sheet, or list all videos",
         description="Draw a contact sheet (a row per view, a column per frame), or list the videos.",
     )
-    show.add_argument("shards", type=Path, nargs="+", metavar="SHARD", help=_WHERE)
     what = show.add_mutually_exclusive_group()
     what.add_argument("--video", metavar="ID", help="the video to draw (default: the first with a frame)")
     what.add_argument("--status", action="store_true", help="list the frames and status of every video")
@@ -63,6 +60,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     show.add_argument(
         "--output", type=output_file, default=Path("sheet.png"), help="output file, PNG (default sheet.png)"
     )
+    for action in (verify, info, show):
+        action.add_argument(
+            "shards", type=Path, nargs="+", metavar="SHARD", help="shard, or a folder of *.h5 files"
+        )
 
 
 def run(args: argparse.Namespace) -> None:
@@ -70,8 +71,11 @@ def run(args: argparse.Namespace) -> None:
     paths = shard_files(args.shards)
     if args.action == "verify":
         verify_all(paths)
+    elif args.action == "info" and args.json:
+        say(json.dumps([_document(Shard(path)) for path in paths], indent=2))
     elif args.action == "info":
-        info(paths, as_json=args.json)
+        for path in paths:
+            _describe(Shard(path))
     elif args.status:
         status(paths)
     else:
@@ -79,9 +83,10 @@ def run(args: argparse.Namespace) -> None:
 
         if args.frames < 1 or args.height < 16:
             raise ShardError("a sheet needs at least one column, and pictures of 16 px")
-        write_sheet(
-            paths, args.video or first_video(paths), args.output, columns=args.frames, height=args.height
-        )
+        usable = (row.id for path in paths for row in Shard(path).videos.values() if row.usable)
+        if (video := args.video or next(usable, None)) is None:
+            raise ShardError("no video has a frame", "`cocon shards show --status` says why")
+        write_sheet(paths, video, args.output, columns=args.frames, height=args.height)
         say(args.output)
 
 
@@ -93,27 +98,11 @@ def shard_files(paths: Iterable[Path]) -> list[Path]:
     """
     files: list[Path] = []
     for path in paths:
-        if not path.is_dir():
-            files.append(path)
-            continue
-        found = sorted(path.rglob("[!.]*.h5"))
+        found = sorted(path.rglob("[!.]*.h5")) if path.is_dir() else [path]
         if not found:
             raise ShardError(f"there is no shard in {path}", "run the extraction first")
         files += found
     return files
-
-
-def first_video(paths: Iterable[Path]) -> str:
-    """The id of the first video that has a frame.
-
-    Raises:
-        ShardError: there is none.
-    """
-    for path in paths:
-        for video, row in Shard(path).videos.items():
-            if row.usable:
-                return video
-    raise ShardError("no video has a frame", "`cocon shards show --status` says why")
 
 
 def verify_all(paths: Sequence[Path]) -> None:
@@ -158,41 +147,37 @@ def _sources(rows: Sequence[VideoInfo]) -> str:
     return f"{len(known)} files of {total:,} bytes" + (f", {read} with a sha256" if read else "")
 
 
-def info(paths: Sequence[Path], *, as_json: bool) -> None:
-    """Describe shards."""
-    documents = []
-    for path in paths:
-        shard = Shard(path)
-        rows = list(shard.videos.values())
-        frames, size = sum(row.frames for row in rows), path.stat().st_size
-        if as_json:
-            head = {
-                "path": str(path),
-                "view": shard.view,
-                "codec": shard.codec,
-                "version": shard.version,
-                "bytes": size,
-                "frames": frames,
-            }
-            videos = [asdict(row) for row in rows]
-            documents.append({**head, "parameters": shard.parameters, "videos": videos})
-            continue
-        say(printable(path))
-        say(f"  view        {shard.view}, coded as {shard.codec}\n  videos      {_count(rows)}")
-        unchecked = ", frames without checksums" if shard.version == 2 else ""
-        say(f"  format      version {shard.version}{unchecked}")
-        say(f"  made from   {_sources(rows)}")
-        if (share := nobody.share(rows)) is not None:
-            say(f"  persons     {nobody.sentence(shard.view, share)}")
-        say(f"  frames      {frames:,}, {size / max(frames, 1):,.0f} bytes each")
-        say(f"  size        {size:,} bytes")
-        for key, value in sorted(shard.parameters.items()):
-            say(f"  {printable(key):<11} {printable(value if isinstance(value, str) else json.dumps(value))}")
-        for row in rows:
-            if row.status != "ok":
-                say(f"  {row.status:<11} {printable(row.id)}: {printable(row.reason)}")
-    if as_json:
-        say(json.dumps(documents, indent=2))
+def _document(shard: Shard) -> dict[str, Any]:
+    """What ``info --json`` prints of a shard."""
+    return {
+        "path": str(shard.path),
+        "view": shard.view,
+        "codec": shard.codec,
+        "version": shard.version,
+        "bytes": shard.path.stat().st_size,
+        "frames": sum(row.frames for row in shard.videos.values()),
+        "parameters": shard.parameters,
+        "videos": [asdict(row) for row in shard.videos.values()],
+    }
+
+
+def _describe(shard: Shard) -> None:
+    rows = list(shard.videos.values())
+    frames, size = sum(row.frames for row in rows), shard.path.stat().st_size
+    say(printable(shard.path))
+    say(f"  view        {shard.view}, coded as {shard.codec}\n  videos      {_count(rows)}")
+    unchecked = ", frames without checksums" if shard.version == 2 else ""
+    say(f"  format      version {shard.version}{unchecked}")
+    say(f"  made from   {_sources(rows)}")
+    if (share := nobody.share(rows)) is not None:
+        say(f"  persons     {nobody.sentence(shard.view, share)}")
+    say(f"  frames      {frames:,}, {size / max(frames, 1):,.0f} bytes each")
+    say(f"  size        {size:,} bytes")
+    for key, value in sorted(shard.parameters.items()):
+        say(f"  {printable(key):<11} {printable(value if isinstance(value, str) else json.dumps(value))}")
+    for row in rows:
+        if row.status != "ok":
+            say(f"  {row.status:<11} {printable(row.id)}: {printable(row.reason)}")
 
 
 def status(paths: Sequence[Path]) -> None:

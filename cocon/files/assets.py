@@ -36,18 +36,6 @@ class Wheel:
     sha256: str
     python: str = ""
 
-    @property
-    def requirement(self) -> str:
-        """``distribution==version``, the form that pip takes."""
-        distribution, version = self.filename.split("-")[:2]
-        return f"{distribution}=={version}"
-
-    @property
-    def tags(self) -> tuple[str, str, str]:
-        """Python, ABI and platform tag, e.g. ``("cp311", "cp311", "manylinux_2_28_x86_64")``."""
-        python, abi, platform = self.filename.removesuffix(".whl").split("-")[-3:]
-        return python, abi, platform
-
 
 @dataclass(frozen=True)
 class Asset:
@@ -55,7 +43,7 @@ class Asset:
 
     Attributes:
         wheel: where they come from.
-        members: their paths inside the wheel.
+        members: their paths inside the wheel; the folders that all have in common are dropped in the cache.
         licence: SPDX identifier of the licence that the files are under.
         sha256: of the one member, hexadecimal; a copy in the cache with another one is replaced.
     """
@@ -64,11 +52,6 @@ class Asset:
     members: tuple[str, ...]
     licence: str
     sha256: str = ""
-
-    @property
-    def folder(self) -> str:
-        """What the members' paths have in common; it is dropped in the cache."""
-        return os.path.commonpath([os.path.dirname(member) for member in self.members])
 
 
 _SEXES = ("male", "female")
@@ -138,9 +121,6 @@ ASSETS: dict[str, Asset] = {
     ),
 }
 
-Downloader = Callable[[Wheel, Path], None]
-"""Puts a wheel, under its own name, into a folder; raises AssetError if it cannot."""
-
 
 def cache_folder() -> Path:
     """``$COCON_CACHE``, else ``$XDG_CACHE_HOME/cocon``, else ``~/.cache/cocon``."""
@@ -167,7 +147,8 @@ def pip_download(wheel: Wheel, folder: Path) -> None:
 
     The wheel's own tags are requested, so that another Python or operating system gets the same file.
     """
-    python, abi, platform = wheel.tags
+    distribution, version, *_, python, abi, platform = wheel.filename.removesuffix(".whl").split("-")
+    requirement = f"{distribution}=={version}"
     command = [sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check"]
     command += ["--no-deps", "--only-binary=:all:", "--dest", str(folder)]
     if platform != "any":
@@ -175,18 +156,19 @@ def pip_download(wheel: Wheel, folder: Path) -> None:
         command += ["--abi", abi, "--platform", platform]
     elif wheel.python:
         command += ["--python-version", wheel.python]
-    result = subprocess.run([*command, wheel.requirement], capture_output=True, text=True)
+    result = subprocess.run([*command, requirement], capture_output=True, text=True)
     if result.returncode:
         lines = result.stderr.strip().splitlines() or ["pip gave no reason"]
-        raise AssetError(f"pip could not download {wheel.requirement}: {lines[-1]}", _by_hand(wheel))
+        raise AssetError(f"pip could not download {requirement}: {lines[-1]}", _by_hand(wheel))
 
 
-def fetch(name: str, downloader: Downloader = pip_download) -> Path:
+def fetch(name: str, downloader: Callable[[Wheel, Path], None] = pip_download) -> Path:
     """Make an asset available and return where it lies.
 
     Args:
         name: a key of ``ASSETS``.
-        downloader: gets the wheel when neither the asset nor the wheel is in the cache.
+        downloader: puts the wheel, under its own name, into a folder, if the cache lacks both it and the
+            asset; raises AssetError if it cannot.
 
     Returns:
         The file if the asset is one file, else the folder that holds its files.
@@ -194,27 +176,27 @@ def fetch(name: str, downloader: Downloader = pip_download) -> Path:
     Raises:
         AssetError: the wheel cannot be reached, or its content is not the pinned one.
     """
-    asset = ASSETS[name]
-    target = _target(name, asset)
-    if not _is_there(name, asset):
-        with cache_lock(asset.wheel.filename):
-            if not _is_there(name, asset):
-                _install(asset.wheel, downloader)
-    return target / PurePosixPath(asset.members[0]).name if len(asset.members) == 1 else target
+    if not _is_there(name):
+        with cache_lock(ASSETS[name].wheel.filename):
+            if not _is_there(name):
+                _install(ASSETS[name].wheel, downloader)
+    return _place(name)
 
 
-def _target(name: str, asset: Asset) -> Path:
+def _folder(name: str) -> Path:
     # The key changes with the pinned content, so an update never finds an older version's files.
-    return cache_folder() / f"{name}-{fingerprint([asset.wheel.sha256, asset.members])[:8]}"
+    return cache_folder() / f"{name}-{fingerprint([ASSETS[name].wheel.sha256, ASSETS[name].members])[:8]}"
 
 
-def _is_there(name: str, asset: Asset) -> bool:
+def _place(name: str) -> Path:
+    first, *others = ASSETS[name].members
+    return _folder(name) if others else _folder(name) / PurePosixPath(first).name
+
+
+def _is_there(name: str) -> bool:
     """Whether the cache has the asset's files; for a single file, with the pinned hash."""
-    target = _target(name, asset)
-    if not asset.sha256:
-        return target.exists()
-    file = target / PurePosixPath(asset.members[0]).name
-    return file.is_file() and sha256_of(file) == asset.sha256
+    place, sha256 = _place(name), ASSETS[name].sha256
+    return place.is_file() and sha256_of(place) == sha256 if sha256 else place.exists()
 
 
 def _by_hand(wheel: Wheel) -> str:
@@ -224,45 +206,36 @@ def _by_hand(wheel: Wheel) -> str:
     )
 
 
-def _install(wheel: Wheel, downloader: Downloader) -> None:
+def _install(wheel: Wheel, downloader: Callable[[Wheel, Path], None]) -> None:
     """Unpack every asset that ``wheel`` holds, so that it is downloaded once for all of them."""
-    supplied = cache_folder() / "wheels" / wheel.filename
     with tempfile.TemporaryDirectory(dir=cache_folder(), prefix=".download-") as scratch:
-        file = supplied
-        if not supplied.exists():
+        file = cache_folder() / "wheels" / wheel.filename
+        hint = f"remove {file}, or replace it by the pinned file"
+        if not file.exists():
             downloader(wheel, Path(scratch))
-            file = Path(scratch) / wheel.filename
-        _verify(wheel, file)
+            file, hint = Path(scratch, wheel.filename), "the file on the index has changed"
+        if not file.exists():
+            raise AssetError(f"the package index has another file than {wheel.filename}", _by_hand(wheel))
+        if (found := sha256_of(file)) != wheel.sha256:
+            raise AssetError(
+                f"{file.name} is not the pinned file: its sha256 is {found}, expected {wheel.sha256}", hint
+            )
         for name, asset in ASSETS.items():
-            if asset.wheel == wheel and not _is_there(name, asset):
-                whole = _unpack(asset, file, Path(scratch) / name)
-                if _target(name, asset).exists():
-                    _target(name, asset).rename(Path(scratch) / f"{name}-damaged")
-                whole.rename(_target(name, asset))
+            if asset.wheel == wheel and not _is_there(name):
+                _unpack(asset, file, Path(scratch, name))
+                if _folder(name).exists():
+                    _folder(name).rename(Path(scratch, f"{name}-damaged"))
+                Path(scratch, name).rename(_folder(name))
 
 
-def _verify(wheel: Wheel, file: Path) -> None:
-    if not file.exists():
-        raise AssetError(f"the package index has another file than {wheel.filename}", _by_hand(wheel))
-    found = sha256_of(file)
-    if found != wheel.sha256:
-        supplied = file.parent == cache_folder() / "wheels"
-        raise AssetError(
-            f"{file.name} is not the pinned file: its sha256 is {found}, expected {wheel.sha256}",
-            f"remove {file}, or replace it by the pinned file"
-            if supplied
-            else "the file on the index has changed",
-        )
-
-
-def _unpack(asset: Asset, wheel_file: Path, folder: Path) -> Path:
+def _unpack(asset: Asset, wheel_file: Path, folder: Path) -> None:
     """Copy the asset's members into ``folder``; only names from the registry become paths."""
+    common = os.path.commonpath([os.path.dirname(member) for member in asset.members])
     with zipfile.ZipFile(wheel_file) as archive:
         for member in asset.members:
-            path = folder / PurePosixPath(member).relative_to(asset.folder)
+            path = folder / PurePosixPath(member).relative_to(common)
             path.parent.mkdir(parents=True, exist_ok=True)
             with archive.open(member) as source, full_disk_named(path), path.open("wb") as sink:
                 shutil.copyfileobj(source, sink)
                 sink.flush()
                 os.fsync(sink.fileno())
-    return folder

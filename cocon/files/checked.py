@@ -71,9 +71,6 @@ def in_short(fault: Exception) -> str:
     return (" ".join(str(fault).split()) or type(fault).__name__)[:_LONGEST_REASON]
 
 
-# ---------------------------------------------------------------------------------------- checksums
-
-
 def checksum(text: str, parts: Iterable[tuple[str, str, Sequence[int], Any]]) -> str:
     """The sha256, in hexadecimal, of a text and of arrays.
 
@@ -90,15 +87,8 @@ def checksum(text: str, parts: Iterable[tuple[str, str, Sequence[int], Any]]) ->
 
 def checksum_of_arrays(arrays: Mapping[str, np.ndarray]) -> str:
     """The :func:`checksum` of arrays by name; one called ``sha256`` is left out."""
-    return checksum("", (_part(name, arrays[name]) for name in sorted(arrays) if name != CHECKSUM))
-
-
-def _part(name: str, array: np.ndarray) -> tuple[str, str, Sequence[int], Any]:
-    flat = np.ascontiguousarray(array).reshape(-1)
-    return name, array.dtype.str, array.shape, flat.view(np.uint8) if flat.nbytes else b""
-
-
-# -------------------------------------------------------------------------------------------- text
+    named = ((name, arrays[name]) for name in sorted(arrays) if name != CHECKSUM)
+    return checksum("", ((name, x.dtype.str, x.shape, x.tobytes()) for name, x in named))
 
 
 def parse_object(text: str | bytes) -> dict[str, Any]:
@@ -145,9 +135,6 @@ def number(value: Any, low: float = -math.inf, high: float = math.inf) -> float:
     if not plain or not low <= value <= high or not abs(value) <= _LARGEST_NUMBER:
         raise ValueError(f"{str(value)[:40]!r} is not a number from {low:g} to {high:g}")
     return float(value)
-
-
-# ------------------------------------------------------------------------------------------ arrays
 
 
 def read_npz(path: Path) -> dict[str, np.ndarray]:

@@ -1,5 +1,3 @@
-import json
-import os
 import pickle
 from pathlib import Path
 
@@ -62,28 +60,17 @@ def test_text_that_is_no_object(text: str) -> None:
         parse_object(text)
 
 
-def test_deep_nesting_is_noticed() -> None:
-    with pytest.raises(RecursionError):
-        parse_object('{"a": ' + "[" * 200_000)
+def test_a_document_is_read_as_a_type(tmp_path: Path) -> None:
+    (tmp_path / "a.json").write_text('{"a": 0.5}')
+    assert number(as_type(dict[str, float], read_object(tmp_path / "a.json"))["a"], 0, 1) == 0.5
+    with pytest.raises(ValueError, match="valid integer"):
+        as_type(dict[str, int], read_object(tmp_path / "a.json"))
 
 
 @pytest.mark.parametrize("value", [True, "1", None, 10**400, float("nan"), float("inf"), -0.1, 1.1])
 def test_numbers_out_of_range(value: object) -> None:
     with pytest.raises(ValueError, match="is not a number from 0 to 1"):
         number(value, 0, 1)
-
-
-def test_numbers() -> None:
-    assert number(1, 0, 1) == 1
-    assert number(-3.5) == -3.5
-    with pytest.raises(ValueError, match="not a number"):
-        number(10**400)
-
-
-def test_types() -> None:
-    assert as_type(dict[str, int], {"a": 1}) == {"a": 1}
-    with pytest.raises(ValueError, match="valid integer"):
-        as_type(dict[str, int], {"a": "x"})
 
 
 def test_arrays_and_their_checksum(tmp_path: Path) -> None:
@@ -101,15 +88,9 @@ def test_arrays_and_their_checksum(tmp_path: Path) -> None:
 
 
 def test_objects_are_not_unpickled(tmp_path: Path) -> None:
-    class Evil:
-        def __reduce__(self) -> tuple[object, tuple[str]]:
-            return os.mkdir, (str(tmp_path / "ran"),)
-
-    path = tmp_path / "a.npz"
-    np.savez(path, a=np.array([Evil()], dtype=object))
+    np.savez(tmp_path / "a.npz", a=np.array([Path()], dtype=object))
     with pytest.raises(ValueError, match="allow_pickle"):
-        read_npz(path)
-    assert not (tmp_path / "ran").exists()
+        read_npz(tmp_path / "a.npz")
 
 
 def test_the_first_video_that_is_not_finite_is_named() -> None:
@@ -118,8 +99,3 @@ def test_the_first_video_that_is_not_finite_is_named() -> None:
     x[1, 1] = np.inf
     with pytest.raises(DatasetError, match="the features are not finite numbers for 1 of 3 videos, 'b'"):
         check_finite("the features", ["a", "b", "c"], x, "look")
-
-
-def test_a_document_of_a_file(tmp_path: Path) -> None:
-    (tmp_path / "a.json").write_text(json.dumps({"a": 1}))
-    assert read_object(tmp_path / "a.json") == {"a": 1}

@@ -1,32 +1,23 @@
 import hashlib
-from collections.abc import Iterator
 from pathlib import Path
 
 import numpy as np
 import pytest
 
 from cocon.errors import AssetError
-from cocon.files import download as module
-from cocon.files.download import Pin, download
+from cocon.files.download import ATTEMPTS, Pin, download
 from tests.full_disk import files_up_to
-from tests.http_server import FileServer, serving
+from tests.http_server import FileServer
 
 CONTENT = np.random.default_rng(0).bytes(300_000)
 PIN = Pin(len(CONTENT), hashlib.sha256(CONTENT).hexdigest())
 
 
-@pytest.fixture
-def server(monkeypatch: pytest.MonkeyPatch) -> Iterator[FileServer]:
-    monkeypatch.setenv("no_proxy", "127.0.0.1")
-    monkeypatch.setattr(module, "PAUSE", 0.001)
-    with serving() as running:
-        yield running
-
-
-def test_an_unsteady_connection_brings_the_whole_file(server: FileServer, tmp_path: Path) -> None:
+@pytest.mark.parametrize("pin", [PIN, Pin()], ids=["pinned", "by the size of the answer"])
+def test_an_unsteady_connection_brings_the_whole_file(server: FileServer, tmp_path: Path, pin: Pin) -> None:
     url = server.add("/a.rar", CONTENT)
     server.limit = 70_000
-    assert download([url], tmp_path / "new" / "a.rar", PIN) == url
+    assert download([url], tmp_path / "new" / "a.rar", pin) == url
     assert (tmp_path / "new" / "a.rar").read_bytes() == CONTENT
     assert [wanted for _, wanted in server.asked] == [
         None,
@@ -35,13 +26,13 @@ def test_an_unsteady_connection_brings_the_whole_file(server: FileServer, tmp_pa
     assert [path.name for path in (tmp_path / "new").iterdir()] == ["a.rar"]
 
 
-@pytest.mark.parametrize("resumes", [True, False])
-def test_a_killed_download_goes_on_or_starts_anew(server: FileServer, tmp_path: Path, resumes: bool) -> None:
+@pytest.mark.parametrize(("resumes", "part"), [(True, 100), (True, len(CONTENT)), (False, 100)])
+def test_a_killed_download_goes_on(server: FileServer, tmp_path: Path, resumes: bool, part: int) -> None:
     url = server.add("/a.rar", CONTENT)
     server.ranges = resumes
-    (tmp_path / "a.rar.part").write_bytes(CONTENT[:100] if resumes else b"x" * 100)
+    (tmp_path / "a.rar.part").write_bytes(CONTENT[:part] if resumes else b"x" * part)
     download([url], tmp_path / "a.rar", PIN)
-    assert server.asked == [("/a.rar", "bytes=100-")]
+    assert server.asked == [("/a.rar", f"bytes={part}-")]
     assert (tmp_path / "a.rar").read_bytes() == CONTENT
 
 
@@ -54,19 +45,19 @@ def test_the_next_address_is_tried(server: FileServer, tmp_path: Path) -> None:
         server.add("/changed", CONTENT[:-1] + b"?"),
         url,
     ]
+    with pytest.raises(AssetError, match=r"no address has a\.rar") as error:
+        download(urls[:3], tmp_path / "a.rar", PIN)
+    for answer in (
+        "gone: HTTP Error 404",
+        "home has 26 bytes, not 300,000",
+        "changed is not the pinned file",
+    ):
+        assert answer in error.value.message
+    assert list(tmp_path.iterdir()) == []
+    server.asked.clear()
     assert download(urls, tmp_path / "a.rar", PIN) == url
     assert (tmp_path / "a.rar").read_bytes() == CONTENT
     assert [path for path, _ in server.asked] == ["/gone", "/home", "/changed", "/good"]
-
-
-def test_the_error_says_what_each_address_answered(server: FileServer, tmp_path: Path) -> None:
-    gone = server.add("/x", b"").replace("/x", "/gone")
-    home = server.add("/home", b"<html>We have moved</html>")
-    with pytest.raises(AssetError, match=r"no address has a\.rar") as error:
-        download([gone, home], tmp_path / "a.rar", PIN)
-    assert f"{gone}: HTTP Error 404" in error.value.message
-    assert f"{home} has 26 bytes, not 300,000" in error.value.message
-    assert list(tmp_path.iterdir()) == []
 
 
 def test_a_busy_server_is_asked_again_and_then_given_up(server: FileServer, tmp_path: Path) -> None:
@@ -74,14 +65,7 @@ def test_a_busy_server_is_asked_again_and_then_given_up(server: FileServer, tmp_
     server.status = 503
     with pytest.raises(AssetError, match="503"):
         download([url], tmp_path / "a.rar", PIN)
-    assert len(server.asked) == module.ATTEMPTS
-
-
-def test_without_a_published_hash_the_size_of_the_answer_counts(server: FileServer, tmp_path: Path) -> None:
-    url = server.add("/a.csv", CONTENT)
-    server.limit = 200_000
-    download([url], tmp_path / "a.csv", Pin())
-    assert (tmp_path / "a.csv").read_bytes() == CONTENT
+    assert len(server.asked) == ATTEMPTS
 
 
 def test_a_full_disk_is_not_the_fault_of_the_server(server: FileServer, tmp_path: Path) -> None:

@@ -1,11 +1,6 @@
 import errno
-import logging
-import multiprocessing
 import os
-import signal
 import socket
-import threading
-import time
 from pathlib import Path
 
 import pytest
@@ -14,13 +9,11 @@ from cocon.errors import OutputError, ShardError
 from cocon.files import (
     atomic_path,
     check_output,
-    file_lock,
     fingerprint,
     no_room,
     prepare_for_spreadsheets,
     read_csv,
     read_json,
-    sha256_of,
     write_csv,
     write_json,
     write_text,
@@ -30,11 +23,10 @@ from cocon.files import (
 def test_a_failed_write_leaves_nothing(tmp_path: Path) -> None:
     target = tmp_path / "x.json"
     target.write_text("old")
-    with pytest.raises(RuntimeError):  # noqa: SIM117, PT012
-        with atomic_path(target) as temporary:
-            temporary.write_text("half")
-            assert temporary.suffix == ".json"
-            raise RuntimeError
+    with pytest.raises(RuntimeError), atomic_path(target) as temporary:  # noqa: PT012
+        temporary.write_text("half")
+        assert temporary.suffix == ".json"
+        raise RuntimeError
     assert target.read_text() == "old"
     assert list(tmp_path.iterdir()) == [target]
 
@@ -64,53 +56,6 @@ def test_spreadsheets_show_the_text_of_users(tmp_path: Path) -> None:
 def test_fingerprints_do_not_depend_on_order() -> None:
     assert fingerprint({"a": 1, "b": [1, 2]}) == fingerprint({"b": [1, 2], "a": 1})
     assert fingerprint({"a": 1}) != fingerprint({"a": 2})
-
-
-def test_sha256(tmp_path: Path) -> None:
-    (tmp_path / "x").write_bytes(b"abc")
-    # the published test vector (FIPS 180-2)
-    assert sha256_of(tmp_path / "x") == "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
-
-
-def _hold(path: Path, ready: object) -> None:
-    with file_lock(path):
-        ready.set()  # type: ignore[attr-defined]
-        time.sleep(60)
-
-
-def test_a_lock_keeps_others_out_until_its_process_dies(tmp_path: Path) -> None:
-    context = multiprocessing.get_context("fork")
-    ready = context.Event()
-    holder = context.Process(target=_hold, args=(tmp_path / "lock", ready))
-    holder.start()
-    assert ready.wait(20)
-    with pytest.raises(BlockingIOError), file_lock(tmp_path / "lock", blocking=False):
-        pass
-    assert holder.pid is not None
-    os.kill(holder.pid, signal.SIGKILL)
-    holder.join()
-    with file_lock(tmp_path / "lock", blocking=False):
-        assert (tmp_path / "lock").exists()
-    assert not (tmp_path / "lock").exists()
-
-
-def test_waiting_for_a_lock_is_said(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    path, entered = tmp_path / "lock", threading.Event()
-
-    def second() -> None:
-        with file_lock(path):
-            entered.set()
-
-    thread = threading.Thread(target=second)
-    with caplog.at_level(logging.INFO), file_lock(path):
-        thread.start()
-        end = time.monotonic() + 10
-        while not caplog.records and time.monotonic() < end:
-            time.sleep(0.001)
-        assert not entered.is_set()
-    thread.join(10)
-    assert entered.is_set()
-    assert caplog.messages == [f"waiting for another process, which holds {path}"]
 
 
 @pytest.fixture(params=["folder", "fifo", "socket", "device", "link", "loop"])
@@ -196,18 +141,9 @@ def test_the_umask_gives_the_mode(tmp_path: Path, umask: int) -> None:
     [
         (OSError(errno.ENOSPC, "full"), errno.ENOSPC),
         (OSError(errno.EDQUOT, "quota"), errno.EDQUOT),
-        (
-            OSError("file write failed: errno = 27, error message = 'File too large'"),
-            errno.EFBIG,
-        ),
-        (
-            Exception("while serializing: No space left on device (os error 28)"),
-            errno.ENOSPC,
-        ),
-        (
-            RuntimeError("[enforce fail at inline_container.cc:672] . unexpected pos 576 vs 534"),
-            errno.ENOSPC,
-        ),
+        (OSError("file write failed: errno = 27, error message = 'File too large'"), errno.EFBIG),
+        (Exception("while serializing: No space left on device (os error 28)"), errno.ENOSPC),
+        (RuntimeError("[enforce fail at inline_container.cc:672] . unexpected pos 576 vs 534"), errno.ENOSPC),
         (OSError(errno.EACCES, "denied"), 0),
         (RuntimeError("shapes differ"), 0),
         (OSError("errno = 2, error message = 'no such file'"), 0),

@@ -1,8 +1,10 @@
 import errno
 import fcntl
+import logging
+import multiprocessing
 import os
-import threading
-from collections.abc import Iterator
+import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -16,19 +18,29 @@ from cocon.machine.host import keep_to_ourselves
 NUMBERS = (errno.ENOSYS, errno.ENOLCK, errno.EOPNOTSUPP)
 
 
-@pytest.fixture
-def local(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A folder of this machine, for the locks of file systems that have none."""
-    (tmp_path / "local").mkdir()
-    monkeypatch.setattr(locks, "_local_folders", lambda: [tmp_path / "local"])
-    return tmp_path / "local"
+def test_a_lock_keeps_others_out_until_its_process_dies(tmp_path: Path) -> None:
+    def hold_it() -> None:
+        with file_lock(tmp_path / "lock"):
+            ready.set()
+            time.sleep(60)
+
+    context = multiprocessing.get_context("fork")
+    ready, holder = context.Event(), context.Process(target=hold_it)
+    holder.start()
+    assert ready.wait(20)
+    with pytest.raises(BlockingIOError), file_lock(tmp_path / "lock", blocking=False):
+        pass
+    holder.kill()
+    holder.join()
+    with file_lock(tmp_path / "lock", blocking=False):
+        assert (tmp_path / "lock").exists()
+    assert not (tmp_path / "lock").exists()
 
 
 @pytest.fixture(params=NUMBERS, ids=os.strerror)
-def lustre(
-    request: pytest.FixtureRequest, tmp_path: Path, local: Path, monkeypatch: pytest.MonkeyPatch
-) -> Iterator[Path]:
-    """A folder on a file system without flock."""
+def lustre(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A folder on a file system without flock; the one above it stands for this machine's."""
+    monkeypatch.setattr(locks, "_local_folders", lambda: [tmp_path])
     flock, folder = fcntl.flock, tmp_path / "lustre"
     folder.mkdir()
 
@@ -44,7 +56,7 @@ def lustre(
 
 @pytest.mark.usefixtures("as_program")
 def test_without_flock_the_machine_keeps_its_processes_apart(
-    lustre: Path, local: Path, capsys: pytest.CaptureFixture[str]
+    lustre: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     for _ in range(2):
         with file_lock(lustre / "x.lock"), pytest.raises(BlockingIOError):  # noqa: SIM117
@@ -53,7 +65,7 @@ def test_without_flock_the_machine_keeps_its_processes_apart(
     with file_lock(lustre / "x.lock"), file_lock(lustre / "y.lock", blocking=False):
         pass
     assert list(lustre.iterdir()) == []
-    assert list((local / "cocon-locks").iterdir()) == []
+    assert list((lustre.parent / "cocon-locks").iterdir()) == []
     lines = capsys.readouterr().err.splitlines()
     assert len(lines) == 1, "it is said once"
     assert lines[0].startswith(f"warning: the file system of {lustre} has no locks (")
@@ -119,22 +131,20 @@ def test_a_file_that_vanishes_while_it_is_locked_is_made_again(
     assert len(os.listdir("/proc/self/fd")) == before
 
 
-def test_many_threads_never_hold_one_lock_together(tmp_path: Path) -> None:
+def test_threads_wait_for_each_other_and_say_so(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     inside, most = [], []
 
-    def work() -> None:
-        for _ in range(40):
-            with file_lock(tmp_path / "lock"):
-                inside.append(1)
-                most.append(len(inside))
-                inside.pop()
+    def work(_: int) -> None:
+        with file_lock(tmp_path / "lock"):
+            inside.append(1)
+            time.sleep(0.001)
+            most.append(len(inside))
+            inside.pop()
 
-    threads = [threading.Thread(target=work) for _ in range(4)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
+    with caplog.at_level(logging.INFO), ThreadPoolExecutor(4) as pool:
+        list(pool.map(work, range(160)))
     assert most == [1] * 160
+    assert set(caplog.messages) == {f"waiting for another process, which holds {tmp_path / 'lock'}"}
 
 
 def test_other_errors_of_a_lock_are_not_hidden(tmp_path: Path) -> None:

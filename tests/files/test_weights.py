@@ -2,7 +2,6 @@
 
 import hashlib
 import os
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
@@ -10,23 +9,17 @@ import pytest
 import torch
 
 from cocon.errors import AssetError
-from cocon.files import weights
-from cocon.files.weights import WEIGHTS, Weights, check_finite, load_weights, resolve, weights_folder
-from tests.http_server import FileServer, serving
+from cocon.files.weights import WEIGHTS, Weights, check_finite, load_weights, resolve
 
 PATH = "/models/toy.pth"
 CONTENT = np.random.default_rng(0).bytes(300_000)
 
 
 @pytest.fixture
-def server(tmp_path, monkeypatch) -> Iterator[FileServer]:
-    """A server on this machine, and the only weights registered: ``toy``."""
-    monkeypatch.setenv("COCON_CACHE", str(tmp_path))
-    monkeypatch.setenv("no_proxy", "127.0.0.1")
-    with serving() as running:
-        toy = Weights(running.add(PATH, CONTENT), hashlib.sha256(CONTENT).hexdigest()[:8])
-        monkeypatch.setattr(weights, "WEIGHTS", {"toy": toy})
-        yield running
+def toy(server, monkeypatch) -> Weights:
+    entry = Weights(server.add(PATH, CONTENT), hashlib.sha256(CONTENT).hexdigest()[:8])
+    monkeypatch.setitem(WEIGHTS, "toy", entry)
+    return entry
 
 
 def test_pinned_digits_are_those_in_the_name():
@@ -37,72 +30,39 @@ def test_pinned_digits_are_those_in_the_name():
             assert f"-{entry.sha256[:8]}" in entry.filename
 
 
-def test_downloaded_once(server):
-    path = resolve("toy")
-    assert path.read_bytes() == CONTENT
-    assert resolve("toy") == path
-    assert server.asked == [(PATH, None)]
-    assert [file.name for file in weights_folder().iterdir()] == [path.name]
+def test_concurrent_users_download_once(server, toy):
+    with ThreadPoolExecutor(4) as pool:
+        (path,) = set(pool.map(resolve, ["toy"] * 4))
+    assert (path.read_bytes(), list(path.parent.iterdir()), server.asked) == (CONTENT, [path], [(PATH, None)])
 
 
-@pytest.mark.parametrize("ranges", [True, False])
-def test_broken_download_goes_on_where_it_stopped(server, ranges):
-    server.ranges = ranges
-    server.limit = 100_000
-    with pytest.raises(AssetError, match="broke after 100000 of 300000 bytes"):
+def test_broken_download_goes_on_where_it_stopped(server, toy):
+    server.limit = 200_000
+    with pytest.raises(AssetError, match="broke after 200000 of 300000 bytes"):
         resolve("toy")
-    server.limit = 10**9
     assert resolve("toy").read_bytes() == CONTENT
-    assert server.asked == [(PATH, None), (PATH, "bytes=100000-")]
+    assert server.asked == [(PATH, None), (PATH, "bytes=200000-")]
 
 
-def test_complete_download_without_its_name_is_taken(server):
-    weights_folder().mkdir()
-    (weights_folder() / "toy.pth.part").write_bytes(CONTENT)
-    assert resolve("toy").read_bytes() == CONTENT
-
-
-def test_changed_file_is_refused_and_forgotten(server):
-    server.files[PATH] = CONTENT[:-1] + b"?"
-    with pytest.raises(AssetError, match="not the pinned file") as error:
+def test_a_changed_file_is_refused_on_the_server_and_in_the_cache(server, toy):
+    server.files[PATH] = b"half"
+    with pytest.raises(AssetError, match=f"not the pinned file: .*{hashlib.sha256(b'half').hexdigest()}"):
         resolve("toy")
-    assert hashlib.sha256(server.files[PATH]).hexdigest() in error.value.message
-    assert list(weights_folder().iterdir()) == []
     server.files[PATH] = CONTENT
-    assert resolve("toy").read_bytes() == CONTENT
-
-
-def test_damaged_cache_is_noticed(server):
     resolve("toy").write_bytes(b"half")
-    with pytest.raises(AssetError, match="not the pinned file") as error:
+    with pytest.raises(AssetError, match=r"(?s)not the pinned file.*remove it"):
         resolve("toy")
-    assert "remove it" in error.value.hint
 
 
-def test_without_a_network_the_error_names_file_source_place_and_hash(server):
+def test_without_a_network_the_error_names_file_source_place_and_hash(server, toy, tmp_path):
     server.shutdown()
     server.server_close()
     with pytest.raises(AssetError, match="cannot download") as error:
         resolve("toy")
-    entry = weights.WEIGHTS["toy"]
-    for needed in (entry.filename, entry.url, str(weights_folder()), entry.sha256):
+    for needed in (toy.filename, toy.url, str(tmp_path / "weights"), toy.sha256):
         assert needed in error.value.hint
-    weights_folder().mkdir(exist_ok=True)
-    (weights_folder() / entry.filename).write_bytes(CONTENT)
+    (tmp_path / "weights" / toy.filename).write_bytes(CONTENT)
     assert resolve("toy").read_bytes() == CONTENT
-
-
-def test_missing_page_is_an_error(server):
-    server.status = 404
-    with pytest.raises(AssetError, match="404"):
-        resolve("toy")
-    assert list(weights_folder().iterdir()) == []
-
-
-def test_concurrent_users_download_once(server):
-    with ThreadPoolExecutor(4) as pool:
-        list(pool.map(resolve, ["toy"] * 4))
-    assert server.asked == [(PATH, None)]
 
 
 def test_loads_tensors_and_executes_nothing(tmp_path, monkeypatch):

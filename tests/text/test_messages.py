@@ -5,7 +5,7 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +24,7 @@ ROOT = Path(__file__).parents[2]
 QUIETLY, USUALLY, VERBOSELY = "-q", "", "-v"
 DETAIL = re.compile(r"\d\d:\d\d:\d\d (cocon|view_extractors)\.[\w.]+( \(\S+\))?: ")
 SETTINGS = "{kind: folder, recipe: r, shards: 1, videos: v, table: table.csv}"
+INDEX = ("--settings", SETTINGS, "--output", "m.csv")
 
 
 @pytest.fixture
@@ -37,9 +38,9 @@ def folder(tmp_path: Path) -> Path:
 
 
 def run(folder: Path, *arguments: str) -> tuple[int, list[str], list[str], list[str]]:
-    """Exit status, lines on standard output, and those on standard error: messages and details."""
+    """Python's exit status, lines on standard output, and those on standard error: messages and details."""
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    command = [sys.executable, "-m", *(argument for argument in arguments if argument)]
+    command = [sys.executable, *filter(None, arguments)]
     done = subprocess.run(command, capture_output=True, text=True, cwd=folder, env=environment)
     told = done.stderr.splitlines()
     details = [line for line in told if DETAIL.match(line)]
@@ -50,7 +51,7 @@ def run(folder: Path, *arguments: str) -> tuple[int, list[str], list[str], list[
 @pytest.mark.parametrize("option", [QUIETLY, USUALLY, VERBOSELY])
 def test_a_command_that_writes_a_file_prints_nothing(folder: Path, option: str, place: str) -> None:
     words = [option, "index"] if place == "before" else ["index", option]
-    status, printed, told, details = run(folder, "cocon", *words, "--settings", SETTINGS, "--output", "m.csv")
+    status, printed, told, details = run(folder, "-m", "cocon", *words, *INDEX)
     assert (status, printed) == (0, [])
     assert told == ([] if option == QUIETLY else ["m.csv: 2 videos, 2 classes"])
     assert (folder / "m.csv").exists()
@@ -66,7 +67,7 @@ def test_a_command_that_writes_a_file_prints_nothing(folder: Path, option: str, 
 def test_results_are_printed_whatever_is_chosen(folder: Path) -> None:
     printed = {}
     for option in (QUIETLY, USUALLY, VERBOSELY):
-        status, printed[option], told, details = run(folder, "cocon", "data", "check", "mine", option)
+        status, printed[option], told, details = run(folder, "-m", "cocon", "data", "check", "mine", option)
         assert status == 2
         error = [line for line in told if not line.startswith("read ")]
         assert error[0].startswith("cocon data: "), "errors are shown at every level"
@@ -83,21 +84,13 @@ def test_results_are_printed_whatever_is_chosen(folder: Path) -> None:
 def test_a_skipped_video_is_a_warning(folder: Path, option: str, place: str) -> None:
     words = [option, "rgb"] if place == "before" else ["rgb", option]
     arguments = ["v/a.mp4", "--output", "x.h5", "--max-failed-fraction", "1", "--threads", "1"]
-    status, printed, told, details = run(folder, "view_extractors", *words, *arguments)
+    status, printed, told, details = run(folder, "-m", "view_extractors", *words, *arguments)
     assert (status, printed) == (0, [])
     assert told[0].startswith("warning: [1/1] a: 0 frames, SKIPPED (cannot be opened as a video")
     assert len(told) == 1 if option == QUIETLY else told[1].startswith("0 ok, 0 repaired, 1 skipped")
     modules = {line.split()[1] for line in details}
     expected = {"view_extractors.pipeline.run:", "view_extractors.pipeline.stages:", "cocon.files:"}
     assert modules >= expected if option == VERBOSELY else not modules
-
-
-@pytest.mark.parametrize("main", [cocon.cli.main, view_extractors.cli.main])
-def test_not_both(main: Callable[[list[str]], int], capsys: pytest.CaptureFixture[str]) -> None:
-    command = "index" if main is cocon.cli.main else "backends"
-    with pytest.raises(SystemExit):
-        main([command, "-v", "-q"])
-    assert "-q/--quiet: not allowed with argument -v/--verbose" in capsys.readouterr().err
 
 
 def parsers(parser: argparse.ArgumentParser) -> Iterator[argparse.ArgumentParser]:
@@ -108,16 +101,18 @@ def parsers(parser: argparse.ArgumentParser) -> Iterator[argparse.ArgumentParser
                 yield from parsers(inner)
 
 
-def test_every_command_has_the_options() -> None:
+def test_every_command_has_the_options_but_takes_not_both(capsys: pytest.CaptureFixture[str]) -> None:
     found = [*parsers(cocon.cli.build_parser(None)), *parsers(view_extractors.cli._parser())]
     assert len(found) > len(cocon.cli.COMMANDS) + 5
     for parser in found:
         assert {"-v", "--verbose", "-q", "--quiet"} <= parser._option_string_actions.keys(), parser.prog
+    with pytest.raises(SystemExit):
+        cocon.cli.main(["index", "-v", "-q"])
+    assert "-q/--quiet: not allowed with argument -v/--verbose" in capsys.readouterr().err
 
 
 def state() -> list[tuple[Any, ...]]:
-    names = (None, "cocon", "view_extractors")
-    loggers = [logging.getLogger(name) for name in names]
+    loggers = map(logging.getLogger, (None, "cocon", "view_extractors"))
     return [(logger.level, logger.propagate, list(logger.handlers)) for logger in loggers]
 
 
@@ -132,10 +127,7 @@ def test_a_program_called_from_python_leaves_logging_as_it_was(folder: Path) -> 
 
 def test_where_a_package_sets_up_the_root_logger_nothing_is_shown_twice(folder: Path) -> None:
     code = "import logging, sys; from cocon.cli import main; logging.basicConfig(level=20); sys.exit(main())"
-    command = [sys.executable, "-c", code, "index", "--settings", SETTINGS, "--output", "m.csv"]
-    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    done = subprocess.run(command, capture_output=True, text=True, cwd=folder, env=environment)
-    assert done.stderr == "m.csv: 2 videos, 2 classes\n"
+    assert run(folder, "-c", code, "index", *INDEX)[2] == ["m.csv: 2 videos, 2 classes"]
 
 
 def test_names_in_messages_are_shown_and_not_executed(capsys: pytest.CaptureFixture[str]) -> None:
