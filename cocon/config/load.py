@@ -153,7 +153,7 @@ def parse_settings(text: str, section: type[SectionT]) -> SectionT:
             f"{name} is neither JSON nor a file: {text!r}", "give '{...}' or the path of a file"
         )
     if issubclass(section, AnyDataset) and isinstance(document, dict) and "datasets" in document:
-        names = list(document["datasets"] or ())
+        names = list(document["datasets"]) if isinstance(document["datasets"], dict) else []
         if len(names) != 1:
             raise ConfigError(f"{name} has {len(names)} data sets", "give the section of one of them")
         document, prefix = document["datasets"][names[0]], f"datasets.{names[0]}."

@@ -66,6 +66,7 @@ def test_a_mistake_in_an_included_file_is_named_with_its_line(text: str, expecte
         ("seed: 1", "\n\nseed: x", "0.yaml + 1.yaml has 1 problem:\n    1.yaml, line 3: 'seed'"),
         ("views:\n  - rgb\n  - flow", "views: [mask, nose]", "1.yaml, line 1: 'views.1'"),
         ("seed: 1", '{\n\t"seed": "x"}', "has 1 problem:\n    'seed'"),  # what is replaced has no line
+        ("", 'paper: "\\udcff"', "has a name that is not in UTF-8: \"paper: no data set '\\udcff'\""),
         ("", "recipes: 3", "1.yaml, line 1: 'recipes'"),
         ("results: 1.yaml", "", "'results' is 1.yaml, but 1.yaml is a file"),
         ("results: 1.yaml/in", "", "'results' is 1.yaml/in, but 1.yaml is a file"),
@@ -119,6 +120,7 @@ def test_a_configuration_stands_for_its_only_data_set() -> None:
         ('{"kind": "demo", "shard": 8}', "unknown key 'shard'; did you mean 'shards'"),
         ("{datasets: {a: {kind: demo,\n shards: 0}}}", "line 2: 'shards' must be 1 or more"),
         ("{datasets: {a: {}, b: {}}}", "--settings has 2 data sets"),
+        *((f"{{datasets: {value}}}", "--settings has 0 data sets") for value in ("a", "[a]", "")),
     ],
 )
 def test_settings_that_cannot_be_used(text: str, expected: str) -> None:
