@@ -45,8 +45,8 @@ def validated(section: type[SectionT], document: Any, name: str, places: Mapping
         return section.model_validate(document)
     except ValidationError as invalid:
         errors = invalid.errors(include_url=False)
-    except UnicodeEncodeError as error:  # pydantic cannot pass on a sentence that quotes such a name
-        raise ConfigError(f"{name} has a name that is not in UTF-8: {error.object!a}") from None
+    except UnicodeEncodeError as refused:  # pydantic cannot pass on a sentence that quotes such a name
+        raise ConfigError(f"{name} has a name that is not in UTF-8: {refused.object!a}") from None
     found: dict[str, str] = {}
     for error in errors:
         if _says_nothing_new(error, errors):
