@@ -26,14 +26,13 @@ from cocon.config.schema import FlowExtraction, MaskExtraction, PoseExtraction, 
 from cocon.errors import CoConError
 from cocon.files import assets
 from cocon.video import open_video
-from view_extractors.arguments import from_names
 from view_extractors.base import Extractor, Output, Resources
 from view_extractors.flow.dis import Dis
 from view_extractors.mask.selfie import SelfieMask
 from view_extractors.pipeline import stages
 from view_extractors.pipeline.estimate import write_sample
 from view_extractors.pipeline.progress import STAGES
-from view_extractors.pipeline.run import extract
+from view_extractors.pipeline.run import extract, from_names
 from view_extractors.pose.movenet import MoveNetPose
 from view_extractors.rgb.decode import Rgb
 

@@ -12,12 +12,12 @@ import sys
 from pathlib import Path
 
 from benchmarks.recipes import PLAIN, SETS, print_rows
-from cocon.config.config_files import PROGRAM
+from cocon.config import PROGRAM
 from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.evaluation.features import read_features
 from cocon.files import write_json
-from cocon.workflow.paths import Paths
+from cocon.workflow.project import Paths
 
 RECIPES = {
     "ten": {"extraction": {"fps": 10}, "clip": {"stride": 1}},

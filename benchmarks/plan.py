@@ -26,7 +26,7 @@ from typing import Any
 
 import yaml
 
-from cocon.config.config_files import stacked
+from cocon.config.load import stacked
 
 REPOSITORY = Path(__file__).parent.parent
 NAME = "kinetics400"

@@ -19,7 +19,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from cocon.config.config_files import PROGRAM, merged
+from cocon.config import PROGRAM, merged
 from cocon.config.load import load_config
 from cocon.config.schema import Config, Loss
 from cocon.datasets.manifest import read_manifest
@@ -29,17 +29,15 @@ from cocon.evaluation.ensemble import best_views, fuse_features
 from cocon.evaluation.features import Features, read_features, write_features
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.paired import Hits, compare, hits_of
-from cocon.evaluation.run import groups_in
-from cocon.evaluation.splits import labelled_split
+from cocon.evaluation.splits import groups_in, labelled_split
 from cocon.files import write_json
 from cocon.registry.pretrainings import PAIRS, PRESETS, TERMS, PretrainingMethod, Term
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
-from cocon.training.checkpoint import load_encoder
 from cocon.training.devices import World, world
 from cocon.training.initialise import write_initial_encoders
-from cocon.training.pretrain import pretrain
-from cocon.training.pretrain_job import PretrainJob, PretrainSettings
+from cocon.training.network_file import load_encoder
+from cocon.training.pretrain import PretrainJob, PretrainSettings, pretrain
 from cocon.workflow.project import Paths
 
 SETS = PROGRAM / "config" / "validation.yaml"

@@ -16,19 +16,18 @@ import numpy as np
 
 from benchmarks.recipes import PLAIN, preset_of
 from benchmarks.varied_clips import SIZE, make_varied
-from cocon.config.config_files import PROGRAM, merged
+from cocon.config import PROGRAM, merged
 from cocon.config.load import load_config
 from cocon.config.schema import Extraction
 from cocon.datasets.manifest import TRAIN, Video, write_manifest
+from cocon.datasets.progress import in_processes
 from cocon.machine.host import available_cores
-from cocon.renderer.progress import in_processes
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import Codec
 from cocon.training.devices import world
 from cocon.training.initialise import write_initial_encoders
-from cocon.training.pretrain import pretrain
-from cocon.training.pretrain_job import PretrainJob, PretrainSettings
+from cocon.training.pretrain import PretrainJob, PretrainSettings, pretrain
 from view_extractors.base import resize
 from view_extractors.flow.base import flow_to_bytes, rescale_flow
 

@@ -29,9 +29,9 @@ from torch.utils.data import Dataset
 
 from benchmarks import plain_step
 from cocon.config.schema import Augmentation, Clip, Network, Pretraining, Stage
-from cocon.data.augmentation import Augmenter
+from cocon.data.augmentation import Augmenter, to_network_input
 from cocon.data.clips import Clips
-from cocon.data.network_input import to_network_input
+from cocon.losses.cocon import CoConLoss
 from cocon.registry.views import VIEWS
 from cocon.training.devices import World, keep_freed_memory
 from cocon.training.initialise import initial_network
@@ -100,7 +100,7 @@ def make_trainer(
     network: Network = NETWORK,
 ) -> Trainer:
     """The trainer, by default on the CPU and of random bytes."""
-    here = World(device or torch.device("cpu"))
+    here, settings = World(device or torch.device("cpu")), Pretraining(**switches)
     context = RunContext(here, SEED, RunState(folder, {}), Reporter("benchmark", silent=True), Loggers(None))
     return Trainer(
         context,
@@ -109,8 +109,8 @@ def make_trainer(
         None,
         stage=Stage(epochs=1000, batch_size=batch),
         epochs=1000,
-        settings=Pretraining(**switches),
-        preset="cocon",
+        settings=settings,
+        loss=CoConLoss(settings.loss, "cocon"),
     )
 
 

@@ -53,7 +53,7 @@ def _filmed(key: ClipKey) -> tuple[np.ndarray, Truth]:
         actors.append(actor_in(own, role, filming.azimuth, seconds))
     hips_PT3 = np.array([a.motion.joints[:, a.body.template.bone("Hips")] for a in actors])
     radius = float(np.linalg.norm(hips_PT3[..., [0, 2]], axis=-1).max())
-    scene = Scene.random(rng, radius, ARM_REACH, filming.azimuth, seconds[-1])
+    scene = Scene(rng, radius, ARM_REACH, filming.azimuth, seconds[-1])
     looked_at_T3 = np.zeros((key.frames, 3)) if filming.static else hips_PT3.mean(0)
     cameras = filming.cameras(looked_at_T3, actors[0].body.height, key.size, seconds, rng)
     return shoot(actors, scene, cameras, seconds, flow_every=1)

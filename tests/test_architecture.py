@@ -13,7 +13,7 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.config.schema",
     "cocon.datasets.manifest",
     "cocon.datasets.registry",
-    "cocon.datasets.source",
+    "cocon.datasets.published",
     "cocon.errors",
     "cocon.files",
     "cocon.former_names",

@@ -36,7 +36,7 @@ NEEDED = {
     ),
     "cocon": (
         "cocon.evaluation.finetune",
-        "cocon.evaluation.run",
+        "cocon.evaluation.ensemble",
         "cocon.export.write",
         "cocon.renderer.pairs",
         "cocon.report.build",

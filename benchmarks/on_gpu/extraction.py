@@ -18,12 +18,12 @@ from benchmarks.on_gpu.rows import Measurement, Row, Skipped, Task, forget_peak,
 from benchmarks.on_gpu.tvl1 import TRAFFIC, pixel_iterations
 from cocon.config.schema import Tvl1PresetParameters
 from cocon.machine.host import available_cores
-from view_extractors.arguments import extractor_of
 from view_extractors.base import Output, Resources
 from view_extractors.flow.tvl1.scheme import scheme_of
 from view_extractors.pipeline.estimate import write_sample
 from view_extractors.pipeline.progress import STAGES
 from view_extractors.pipeline.run import extract
+from view_extractors.registry import extractor_of
 
 
 @dataclass(frozen=True)

@@ -18,12 +18,11 @@ from benchmarks.on_gpu.rows import Measurement, Row, Skipped, Task, calls_per_se
 from benchmarks.on_gpu.tvl1 import rendered
 from cocon.files import assets
 from cocon.registry.backends import BACKENDS
-from view_extractors.arguments import extractor_of
 from view_extractors.base import Resources, resize
 from view_extractors.networks import detectron2, rcnn
 from view_extractors.networks.devices import half_precision
-from view_extractors.networks.rtmdet import Boxes
-from view_extractors.registry import to_install
+from view_extractors.networks.persons import Persons
+from view_extractors.registry import extractor_of, to_install
 
 SIZE, QUICK_SIZE = (240, 320), (64, 64)
 PAIRS, FRAMES = 16, 16
@@ -117,10 +116,10 @@ def crowded(label: int, network: Any, height: int, width: int) -> None:
 
 def four_persons(network: Any, height: int, width: int) -> None:
     """Four boxes in every frame, after RTMDet has looked for its own."""
-    boxes = Boxes(np.float32(PERSONS) * np.float32([width, height] * 2), np.ones(len(PERSONS), np.float32))
+    boxes = Persons(np.float32(PERSONS) * np.float32([width, height] * 2), np.ones(len(PERSONS), np.float32))
     detect = network._detector
 
-    def found(frames: Any) -> list[Boxes]:
+    def found(frames: Any) -> list[Persons]:
         return [boxes for _ in detect(frames)]
 
     network._detector = found

@@ -29,7 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Draw the figure, and print where each line ends."""
-    from cocon.report.class_similarity import write_figure
+    from cocon.report.same_class_figure import write_figure
 
     curves = write_figure(args.output, [Path(path) for path in expanded(args.logs)])
     if not curves:

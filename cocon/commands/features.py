@@ -32,16 +32,15 @@ def run(args: argparse.Namespace) -> None:
     from cocon.evaluation.features import write_features
     from cocon.evaluation.settings import FeaturesSettings
     from cocon.shards import ShardSet
-    from cocon.shards.membership import check
-    from cocon.training.checkpoint import load_encoder
     from cocon.training.devices import world
+    from cocon.training.network_file import load_encoder
 
     settings = parse_settings(args.settings, FeaturesSettings)
     network, info = load_encoder(args.checkpoint, view=args.view)
     clip = settings.clip or info.clip
     videos = read_manifest(args.manifest)
     shards = ShardSet.of_folder(args.shards / args.view, args.shard_count)
-    check(shards, videos)
+    shards.check_videos(videos)
     with world(args.device, args.threads) as process:
         features = encode_videos(
             network,

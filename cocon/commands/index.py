@@ -5,10 +5,9 @@ import logging
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import AnyDataset
-from cocon.datasets.manifest import write_manifest
+from cocon.datasets.manifest import glance, write_manifest
 from cocon.datasets.registry import list_videos
 from cocon.datasets.splits import limited_to, with_labels_to_choose_by
-from cocon.datasets.video_facts import glance
 from cocon.errors import DatasetError
 from cocon.files import output_file
 from cocon.shards import shard_of

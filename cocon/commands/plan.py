@@ -33,9 +33,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Measure, sum up and print."""
     from cocon.planning.amount import roles_of
+    from cocon.planning.document import document_of, tables
     from cocon.planning.extraction import measure_extraction
     from cocon.planning.rates import measure_rates
-    from cocon.planning.report import document_of, tables
     from cocon.planning.stages import Plan
     from cocon.training.devices import world
 

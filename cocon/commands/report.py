@@ -43,11 +43,11 @@ def run(args: argparse.Namespace) -> None:
         ConfigError: when the results folder does not exist.
     """
     from cocon.report.build import write_report
-    from cocon.report.inputs import load_inputs
+    from cocon.report.inputs import Inputs
 
     if not args.results.is_dir():
         raise ConfigError(f"there is no folder {args.results}", "run the workflow first: snakemake eval_demo")
-    inputs = load_inputs(
+    inputs = Inputs(
         args.results,
         manifest=args.manifest,
         shards=args.shards,

@@ -25,11 +25,10 @@ def run(args: argparse.Namespace) -> None:
     from cocon.evaluation.linear import classes_by_size
     from cocon.evaluation.splits import labelled_split
     from cocon.shards import ShardSet
-    from cocon.shards.membership import check
 
     videos = read_manifest(args.manifest)
     shards = ShardSet.of_folder(args.shards / args.view, args.shard_count)
-    check(shards, videos)
+    shards.check_videos(videos)
     rows = [row for row in shards.videos.values() if row.usable and row.source_width and row.source_height]
     sizes = {row.id: (row.source_width, row.source_height) for row in rows}
     found = classes_by_size(labelled_split(videos, args.split), sizes)

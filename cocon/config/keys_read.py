@@ -1,6 +1,6 @@
 """Of each section of the configuration, the keys that a stage depends on, with their values.
 
-The records of results (:mod:`cocon.workflow.records`) and those of unfinished trainings are made of these,
+The records of results (:mod:`cocon.workflow.jobs`) and those of unfinished trainings are made of these,
 and compared by :func:`differences`.
 """
 

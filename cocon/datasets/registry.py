@@ -11,7 +11,6 @@ from typing import Any
 
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
 from cocon.datasets.published import Download, Official
-from cocon.datasets.splits import check_labels as check_labels  # SHIM
 from cocon.datasets.splits import with_validation_tested
 from cocon.errors import DatasetError
 

@@ -4,8 +4,8 @@ import numpy as np
 import torch
 
 from cocon.config.schema import Clip
-from cocon.data.network_input import to_network_input
-from cocon.data.sampling import centre_crop, crop_size
+from cocon.data.augmentation import to_network_input
+from cocon.data.clips import centre_crop, crop_size
 from cocon.losses.instances import instance_features
 from cocon.models.network import ViewNetwork
 from cocon.shards import ShardSet

@@ -1,6 +1,6 @@
 """Trained classifiers: their files, and the labels that they give to videos.
 
-The files are like those of the encoders of :mod:`cocon.training.checkpoint`.
+The files are like those of the encoders of :mod:`cocon.training.network_file`.
 """
 
 import logging

@@ -13,11 +13,9 @@ from torch.utils.data import Dataset
 
 from cocon.config.schema import Clip
 from cocon.config.schema.training import Workers
-from cocon.data.augmentation import mirror
-from cocon.data.clips import read_windows
+from cocon.data.augmentation import mirror, normalise, to_network_input, unit_range
+from cocon.data.clips import eval_windows, read_windows
 from cocon.data.loader import Loader, clip_bytes, number_of_workers
-from cocon.data.network_input import normalise, to_network_input, unit_range
-from cocon.data.sampling import eval_windows
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.errors import DatasetError
 from cocon.evaluation.features import ARRAYS, Features

@@ -12,11 +12,12 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from cocon.config.differences import defaults_of, flat
+from cocon.config import flat
+from cocon.config.defaults import defaults_of
 from cocon.config.keys_read import clip_settings, training_settings
 from cocon.config.schema import Clip, Finetune
+from cocon.data.clips import centre_crop, crop_size
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
-from cocon.data.sampling import centre_crop, crop_size
 from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, save_classifier
 from cocon.evaluation.encode import usable_videos
@@ -27,14 +28,13 @@ from cocon.evaluation.settings import FinetuneSettings
 from cocon.evaluation.splits import dataset_name, labelled_split
 from cocon.files import check_output, fingerprint, sha256_of
 from cocon.models.classifier import Classifier
-from cocon.shards import ShardSet, membership
-from cocon.shards.parameters import read_with
-from cocon.training.checkpoint import load_encoder
+from cocon.shards import ShardSet
+from cocon.shards.compare import read_with
 from cocon.training.devices import World
 from cocon.training.log import Reporter, write_log
 from cocon.training.loggers import Loggers, Run
 from cocon.training.loop import Loop, RunContext
-from cocon.training.network_file import changed_normalisation
+from cocon.training.network_file import changed_normalisation, load_encoder
 from cocon.training.schedule import Schedule
 from cocon.training.seeds import derived_seed
 from cocon.training.state import RunState
@@ -189,7 +189,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
     clip = job.settings.clip or info.clip
     shards = ShardSet.of_folder(job.shards / job.view, job.shard_count)
     videos = read_manifest(job.manifest)
-    membership.check(shards, videos)
+    shards.check_videos(videos)
     split = labelled_split(videos, job.split)
     train, test = split.available(set(usable_videos(shards, [*split.train, *split.test])))
     infos = shards.videos

@@ -9,11 +9,17 @@ from torch import Tensor
 from torch.utils.data import Dataset
 
 from cocon.config.schema import Augmentation, Clip
-from cocon.data import colour
-from cocon.data.augmentation import by_operations, mirror_some, way_on
-from cocon.data.clips import FrameCache, Key
-from cocon.data.network_input import normalise
-from cocon.data.sampling import clip_frames, crop_size, resized_crop_at, scaled
+from cocon.data.augmentation import (
+    adjust_brightness,
+    adjust_contrast,
+    adjust_hue,
+    adjust_saturation,
+    by_operations,
+    mirror_some,
+    normalise,
+    way_on,
+)
+from cocon.data.clips import FrameCache, Key, clip_frames, crop_size, resized_crop_at, scaled
 from cocon.machine.host_to_device import sent_together
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
@@ -151,8 +157,8 @@ def _recoloured(x_BTCHW: Tensor, draws: Mapping[str, Tensor]) -> Tensor:
     brightness_F, contrast_F, saturation_F, hue_F = (
         draws[name][:, None].expand(-1, frames).flatten() for name in _COLOURS
     )
-    x_FCHW = colour.adjust_brightness(x_FCHW, 1 + brightness_F)
-    x_FCHW = colour.adjust_contrast(x_FCHW, 1 + contrast_F)
-    x_FCHW = colour.adjust_saturation(x_FCHW, 1 + saturation_F)
-    x_FCHW = colour.adjust_hue(x_FCHW, hue_F)
+    x_FCHW = adjust_brightness(x_FCHW, 1 + brightness_F)
+    x_FCHW = adjust_contrast(x_FCHW, 1 + contrast_F)
+    x_FCHW = adjust_saturation(x_FCHW, 1 + saturation_F)
+    x_FCHW = adjust_hue(x_FCHW, hue_F)
     return x_FCHW.view_as(x_BTCHW)

@@ -8,7 +8,7 @@ from cocon.evaluation.summary import format_tables
 from cocon.export.config import EncoderConfig, ExportedView
 from cocon.registry.encoders import ENCODERS
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS, STAGE1, TERMS
-from cocon.training.checkpoint import CHOSEN_BY
+from cocon.training.network_file import CHOSEN_BY
 
 _POOLED = {
     "encoder": "the mean of its features over blocks and places",

@@ -11,7 +11,7 @@ import torch
 from torch import Tensor, nn
 
 from cocon.config.schema import Clip, Network
-from cocon.data.sampling import eval_windows
+from cocon.data.clips import eval_windows
 from cocon.errors import CheckpointError, ConfigError
 from cocon.evaluation.encode import apply_to_windows, usable_videos
 from cocon.export.config import NAME, EncoderConfig, Pooling, read_config

@@ -23,7 +23,8 @@ from cocon.files import write_csv
 from cocon.files.checked import in_short
 from cocon.machine.host import environment_for_others
 from cocon.shards import ShardSet
-from cocon.shards.parameters import VERSIONS, differences
+from cocon.shards.compare import differences
+from cocon.shards.writer import VERSIONS
 from cocon.text import messages
 from cocon.versions import extraction_version
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.data.sampling import crop_size
+from cocon.data.clips import crop_size
 from cocon.errors import CheckpointError, ConfigError, ShardError
 from cocon.evaluation.ensemble import VIEW as ENSEMBLE
 from cocon.evaluation.metrics import Result
@@ -20,9 +20,9 @@ from cocon.files import full_disk_named, sha256_of, sync_folder, write_json, wri
 from cocon.models.network import ViewNetwork
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
-from cocon.shards.parameters import VERSIONS, common_parameters, differences
-from cocon.training.checkpoint import EncoderInfo, load_encoder
-from cocon.training.network_file import to_bytes
+from cocon.shards.compare import common_parameters, differences
+from cocon.shards.writer import VERSIONS
+from cocon.training.network_file import EncoderInfo, load_encoder, to_bytes
 from cocon.training.provenance import provenance
 
 #: metadata of a checkpoint on its training, without the extraction

@@ -11,7 +11,7 @@ from typing import Any
 
 from cocon.config.load import dump_settings
 from cocon.config.schema import Config, Dataset, DemoDataset
-from cocon.datasets.list_checks import without_file
+from cocon.datasets.findings import without_file
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import source
 from cocon.errors import CoConError

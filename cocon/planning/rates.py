@@ -17,10 +17,11 @@ from torch.utils.data import Dataset
 from torch.utils.flop_counter import FlopCounterMode
 
 from cocon.config.schema import Clip, Recipe
+from cocon.data.augmentation import to_network_input
 from cocon.data.clips import Clips
-from cocon.data.network_input import to_network_input
 from cocon.evaluation.features import ARRAYS
 from cocon.evaluation.retrieval import KEPT_NEIGHBOURS, nearest
+from cocon.losses.cocon import CoConLoss
 from cocon.models.network import ViewNetwork
 from cocon.registry.views import VIEWS
 from cocon.training.devices import World
@@ -168,7 +169,7 @@ def _trainer(recipe: Recipe, views: Sequence[str], device: torch.device, name: s
             stage=stage.model_copy(update={"batch_size": batch, "accumulate": 1}),
             epochs=1,
             settings=recipe.pretraining.model_copy(update=timed),
-            preset="cpc" if name == "stage1" else "cocon",
+            loss=CoConLoss(recipe.pretraining.loss, "cpc" if name == "stage1" else "cocon"),
         )
     trainer.model.train()
     return trainer, next(iter(trainer.loader))

@@ -11,7 +11,7 @@ from functools import cached_property
 
 from cocon.config.keys_read import running_settings
 from cocon.config.schema import Config, Finetune, Linear, Recipe, Stage
-from cocon.data.sampling import eval_windows
+from cocon.data.clips import eval_windows
 from cocon.errors import ConfigError
 from cocon.planning.amount import Roles
 from cocon.planning.extraction import ExtractionCosts

@@ -114,8 +114,6 @@ class Scene:
         self.light = Light(rng, self.outdoors)
         self.boxes = Furniture(rng, radius + reach, half, camera_azimuth, seconds)
 
-    random = classmethod(lambda cls, *arguments: cls(*arguments))  # SHIM
-
 
 Piece = list[tuple[np.ndarray, np.ndarray, np.ndarray]]
 """Boxes as (centre, half edges, colour); the piece stands on the floor around its origin."""

@@ -22,7 +22,7 @@ from cocon.files.checked import as_type, read_object, reading
 from cocon.registry.pretrainings import main_of
 from cocon.registry.views import VIEWS
 from cocon.report.settings import ReportSettings
-from cocon.shards import ShardSet, membership
+from cocon.shards import ShardSet
 
 ENSEMBLE = "ensemble"
 
@@ -139,7 +139,7 @@ class Inputs:
             with self.missing["shards"].on_failure(f"The view {view} has no shards to show"):
                 shards = ShardSet.of_folder(folder / view, count)
                 if self.videos:
-                    membership.check(shards, self.videos.values())
+                    shards.check_videos(self.videos.values())
                 self.shards[view] = shards
 
     def label(self, video_id: str) -> str:
@@ -210,9 +210,6 @@ class Inputs:
         weights: dict[str, float] = dict(self.settings.recipe.evaluation.ensemble.items())
         total = sum(weights[view] for view in views)
         return {view: weights[view] / total for view in views}
-
-
-load_inputs = Inputs  # SHIM
 
 
 def read_lines(path: Path) -> Iterator[dict[str, Any]]:

@@ -9,7 +9,7 @@ import numpy as np
 
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
-from cocon.shards.tracks import Tracks
+from cocon.video.tracks import Tracks
 
 Colour = tuple[int, int, int]
 Item = TypeVar("Item")
@@ -68,7 +68,7 @@ def shown_by(shards: Mapping[str, ShardSet]) -> ShardSet | None:
 
 
 def numbers_of_persons(persons: Sequence[np.ndarray]) -> list[np.ndarray] | None:
-    """A number for each person of a video, kept from frame to frame; see :class:`cocon.shards.tracks.Tracks`.
+    """A number for each person of a video, kept from frame to frame; see :class:`cocon.video.tracks.Tracks`.
 
     Args:
         persons: those of each frame, (persons, 17, 3).

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property, lru_cache
 from itertools import accumulate
 from pathlib import Path
-from typing import Any, Self, get_args
+from typing import Any, Protocol, Self, get_args
 
 import h5py
 import numpy as np
@@ -29,6 +29,7 @@ from cocon.shards.format import (
     PERSON_BYTES,
     Codec,
     DamagedShardError,
+    FileState,
     ShardFile,
     ShardHeader,
     Status,
@@ -181,6 +182,18 @@ class Shard:
         return np.split(points_NJ3, np.cumsum(counts_T)[:-1])
 
 
+class Listed(Protocol):
+    """A row of a list of videos."""
+
+    @property
+    def id(self) -> str:
+        """Of the video."""
+
+    @property
+    def source(self) -> FileState:
+        """The video's file, as far as the list specifies it."""
+
+
 class ShardSet:
     """All shards of one view of a data set, addressed by video id.
 
@@ -232,6 +245,42 @@ class ShardSet:
     def videos(self) -> dict[str, VideoInfo]:
         """All rows by id, skipped videos included."""
         return {video_id: shard.videos[video_id] for video_id, shard in self._home.items()}
+
+    def check_videos(self, videos: Iterable[Listed]) -> None:
+        """Refuse shards that were extracted for another list of videos, or from other files.
+
+        The disk is not read: the videos need not exist.
+
+        Args:
+            videos: all videos of the data set.
+
+        Raises:
+            ShardError: a video is on one side only, or the two sides specify different files. Shards of
+                version 2 do not specify files.
+        """
+        listed, rows = {video.id: video.source for video in videos}, self.videos
+        absent = [video_id for video_id in listed if video_id not in rows]
+        foreign = [video_id for video_id in rows if video_id not in listed]
+        changed = [
+            video_id
+            for video_id, source in listed.items()
+            if video_id in rows and source.contradicts(rows[video_id].source)
+        ]
+        wrong = [
+            (absent, "in no shard"),
+            (foreign, "in the shards and not in the list"),
+            (changed, "extracted from another state of the file"),
+        ]
+        counts = [f"{len(ids)} {what} (first: '{ids[0]}')" for ids, what in wrong if ids]
+        if counts:
+            folder = self.shards[0].path.parent
+            *_, name, shards, _ = ("", "", *folder.absolute().parts)  # <data set>/shards/<view>
+            dataset = name if shards == "shards" and name else "<data set>"
+            raise ShardError(
+                f"the shards in {folder} do not match the list of {len(listed)} videos: {', '.join(counts)}",
+                f"run the extraction again: snakemake extract_{dataset}; "
+                "with --forceall where it finds nothing to do",
+            )
 
     def of_video(self, video_id: str) -> Shard:
         """The shard that has the video; raises ShardError when there is none."""

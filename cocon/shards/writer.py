@@ -16,7 +16,7 @@ from typing import Any, Self
 
 import numpy as np
 
-from cocon.config.differences import flat
+from cocon.config import flat
 from cocon.config.schema import Extraction
 from cocon.errors import CoConError, ShardError
 from cocon.files import atomic_path, file_lock, fingerprint, no_room, read_json, write_json, write_text

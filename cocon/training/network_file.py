@@ -1,7 +1,7 @@
 """Reads and writes networks: safetensors files with metadata on content and training.
 
 A file records its kind: an encoder, one file per view, or a classifier
-(:mod:`cocon.evaluation.classifier_file`); the normalisation of its view; and a checksum of its content.
+(:mod:`cocon.evaluation.classifier`); the normalisation of its view; and a checksum of its content.
 """
 
 import json

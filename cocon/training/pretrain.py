@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 import torch
 
-from cocon.config.differences import defaults_of
+from cocon.config.defaults import defaults_of
 from cocon.config.keys_read import pooling, pretraining_settings
 from cocon.config.schema import Pretraining, Stage
 from cocon.data.clips import ClipDataset, centre_crop, crop_size
@@ -21,8 +21,8 @@ from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss, canonical_order
 from cocon.models.network import ViewNetwork
 from cocon.registry.pretrainings import PRESETS, STAGE1, WITHOUT_STAGE1
-from cocon.shards import ShardSet, membership
-from cocon.shards.parameters import common_parameters, read_with
+from cocon.shards import ShardSet
+from cocon.shards.compare import common_parameters, read_with
 from cocon.training.collapse import findings
 from cocon.training.devices import World
 from cocon.training.initialise import InitSettings, initial_network
@@ -160,7 +160,7 @@ def pretrain(job: PretrainJob, world: World) -> None:
         view: ShardSet.of_folder(job.shards / view, job.shard_count, warn=reporter.warn) for view in job.views
     }
     for shard_set in shards.values():
-        membership.check(shard_set, videos)
+        shard_set.check_videos(videos)
     extraction = {view: common_parameters(shard_set.shards) for view, shard_set in shards.items()}
     selection = select_videos(videos, job.split, shards, settings.validation_fraction, job.seed)
     held_out = f", {len(selection.validation)} held out for validation" if selection.validation else ""

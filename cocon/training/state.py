@@ -12,7 +12,7 @@ from typing import Any
 
 import torch
 
-from cocon.config.differences import differences
+from cocon.config.keys_read import differences
 from cocon.errors import CheckpointError, CoConError
 from cocon.files import atomic_path, file_lock, fingerprint
 from cocon.files.checked import as_type, reading

@@ -79,12 +79,10 @@ class Trainer(Loop[Clips]):
         stage: Stage,
         epochs: int,
         settings: Pretraining,
-        loss: CoConLoss | None = None,
-        preset: str = "",  # SHIM: without it, loss is required
+        loss: CoConLoss,
         probed: ProbeVideos | None = None,
         choosing: BestEpochVideos | None = None,
     ) -> None:
-        loss = loss or CoConLoss(settings.loss, preset)  # SHIM
         world = context.world
         self.networks, self.pretraining, self.clip, self.train = networks, settings, train.clip, train
         batch_bytes = stage.batch_size * clip_bytes(self.clip, networks)

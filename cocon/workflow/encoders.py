@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from cocon.config.config_files import merged
+from cocon.config import merged
 from cocon.config.keys_read import (
     clip_settings,
     network_settings,

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from cocon.config.config_files import merged
+from cocon.config import merged
 from cocon.config.keys_read import Document, clip_settings, protocol_settings, running_settings
 from cocon.config.schema import Config, Finetune
 from cocon.datasets.splits import ANY

@@ -4,7 +4,7 @@ import os
 from collections.abc import Sequence
 from typing import Any
 
-from cocon.config.config_files import merged
+from cocon.config import merged
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.splits import ANY
 from cocon.registry.backends import backend_named

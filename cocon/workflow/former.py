@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from cocon.config.config_files import merged
+from cocon.config import merged
 from cocon.config.defaults import FILE, keep_release, release_of
 from cocon.config.schema import Evaluation
 from cocon.registry.views import VIEWS

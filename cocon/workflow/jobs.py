@@ -19,10 +19,9 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from cocon.config.config_files import merged
-from cocon.config.defaults import recipe_of_release, release_of
-from cocon.config.differences import defaults_of, differences
-from cocon.config.keys_read import Document
+from cocon.config import merged
+from cocon.config.defaults import defaults_of, recipe_of_release, release_of
+from cocon.config.keys_read import Document, differences
 
 FOLDER = "made"
 #: seconds: a record may be younger than its job's end by so much, on slow file systems and other clocks

@@ -15,10 +15,11 @@ from typing import Any
 
 from cocon.config.schema import Config, Dataset
 from cocon.data.training_videos import check_batches
-from cocon.datasets.availability import check_videos
+from cocon.datasets.findings import check_videos
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
-from cocon.datasets.registry import check_labels, list_videos
+from cocon.datasets.registry import list_videos
 from cocon.datasets.splits import (
+    check_labels,
     evaluated_splits,
     limited_to,
     pretraining_splits,

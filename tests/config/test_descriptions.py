@@ -12,7 +12,7 @@ from cocon.config.schema import Section
 
 #: sections that commands take, and that they write into files
 ELSEWHERE = (
-    "cocon.training.pretrain_job",
+    "cocon.training.pretrain",
     "cocon.evaluation.settings",
     "cocon.evaluation.paper",
     "cocon.report.settings",

@@ -13,8 +13,8 @@ from cocon.evaluation.metrics import Result, Task
 from cocon.files import write_json
 from cocon.shards import ShardSet, ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
-from cocon.training.checkpoint import save_encoder
 from cocon.training.initialise import initial_network
+from cocon.training.network_file import save_encoder
 
 CLASSES = ("jump", "run", "walk")
 CPU = torch.device("cpu")

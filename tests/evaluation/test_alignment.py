@@ -3,7 +3,7 @@ import pytest
 import torch
 
 from cocon.config.schema import Clip, Network
-from cocon.data.network_input import to_network_input
+from cocon.data.augmentation import to_network_input
 from cocon.evaluation.alignment import BLOCKS, align, block_features, block_frames
 from cocon.losses.instances import instance_features
 from cocon.models.network import build_network

@@ -13,8 +13,8 @@ from cocon.evaluation.metrics import Task
 from cocon.files import read_csv
 from cocon.models.classifier import Classifier
 from cocon.shards import ShardSet
-from cocon.training.checkpoint import load_encoder
 from cocon.training.initialise import initial_network
+from cocon.training.network_file import load_encoder
 from tests.damage import flips, mutants, refused
 from tests.evaluation.conftest import CLASSES, CPU, TINY_CLIP, TINY_NETWORK, run
 

@@ -7,16 +7,15 @@ import pytest
 import torch
 from torch import Tensor
 
-from cocon.data.augmentation import mirror
+from cocon.data.augmentation import mirror, to_network_input
 from cocon.data.clips import read_windows
-from cocon.data.network_input import to_network_input
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 from cocon.evaluation import encode
 from cocon.evaluation.encode import apply_to_windows, encode_videos, labelled_ids, usable_videos
 from cocon.evaluation.features import Features, read_features
 from cocon.shards import ShardSet, ShardWriter, VideoRecord, codecs
-from cocon.training.checkpoint import load_encoder
+from cocon.training.network_file import load_encoder
 from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks
 
 

@@ -9,8 +9,8 @@ import pytest
 import torch
 
 from cocon.config.schema import Finetune, LinearSgd
+from cocon.data.augmentation import to_network_input
 from cocon.data.clips import read_windows
-from cocon.data.network_input import to_network_input
 from cocon.errors import CoConError, ConfigError, ShardError
 from cocon.evaluation import finetune as module
 from cocon.evaluation.classifier import load_classifier
@@ -21,9 +21,9 @@ from cocon.evaluation.settings import FinetuneSettings
 from cocon.files import read_json
 from cocon.shards import ShardSet
 from cocon.training import state as state_module
-from cocon.training.checkpoint import load_encoder
 from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.log import read_log
+from cocon.training.network_file import load_encoder
 from cocon.training.state import RunState
 from cocon.training.step import StepValues, TrainingDivergedError
 from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks

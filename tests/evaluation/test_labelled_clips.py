@@ -5,8 +5,7 @@ import pytest
 import torch
 
 from cocon.config.schema import Clip
-from cocon.data.augmentation import by_operations
-from cocon.data.network_input import to_network_input
+from cocon.data.augmentation import by_operations, to_network_input
 from cocon.evaluation import labelled_clips
 from cocon.evaluation.labelled_clips import LabelledClips, _resized_crop, augment_clips
 from cocon.registry.views import COCO_KEYPOINTS, VIEWS

@@ -15,9 +15,9 @@ from cocon.datasets.manifest import Video, write_manifest
 from cocon.export.encoder import Encoder, load_encoder
 from cocon.export.write import export
 from cocon.shards import ShardSet
-from cocon.shards.parameters import common_parameters
-from cocon.training.checkpoint import save_encoder
+from cocon.shards.compare import common_parameters
 from cocon.training.initialise import initial_network
+from cocon.training.network_file import save_encoder
 
 LENGTHS = {"short": 3, "walk/a": 9, "walk/b": 13}
 FPS = 8

@@ -17,8 +17,8 @@ from cocon.export.encoder import load_encoder
 from cocon.export.write import export
 from cocon.files import read_json
 from cocon.shards import ShardSet, ShardWriter
-from cocon.shards.parameters import common_parameters
-from cocon.training.checkpoint import read_info
+from cocon.shards.compare import common_parameters
+from cocon.training import network_file
 from tests.export.conftest import CLIP
 
 KNN, LOSS = "k-NN on labelled training videos", "the loss on training videos held out"
@@ -54,7 +54,7 @@ def test_only_what_the_embedding_needs_is_exported(
     assert found == set(["encoder", "aggregator"][:parts])
     assert load_encoder(tmp_path / "x", "cpu").views == ["rgb"]
     with pytest.raises(CheckpointError, match=r"is an exported encoder \(rgb\), not an encoder"):
-        read_info(tmp_path / "x" / "rgb.safetensors")
+        network_file.load_encoder(tmp_path / "x" / "rgb.safetensors")
 
 
 @pytest.mark.parametrize(

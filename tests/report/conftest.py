@@ -18,7 +18,7 @@ from cocon.report.inputs import Inputs
 from cocon.report.settings import ReportSettings
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
-from cocon.training.checkpoint import save_encoder
+from cocon.training.network_file import save_encoder
 
 SIZE, FRAMES, BOUND = 64, 10, 20.0
 HOSTILE = "wave/<script>alert(1)</script>"

@@ -6,7 +6,6 @@ import pytest
 from cocon.datasets.manifest import Video
 from cocon.errors import ShardError
 from cocon.shards import ShardSet
-from cocon.shards.compare import check_videos
 from cocon.shards.format import UNKNOWN, FileState
 from tests.shards.written import MASKS, write_shard
 
@@ -18,7 +17,7 @@ SECOND = 10**9
 def check(folder: Path, stored: Mapping[str, FileState], listed: Mapping[str, FileState]) -> None:
     write_shard(folder / "00000.h5", "mask", "delta", dict.fromkeys(stored, MASKS[:1]), sources=stored)
     videos = [Video(name, f"nowhere/{name}.mp4", "", "", {}, source) for name, source in listed.items()]
-    check_videos(ShardSet.of_folder(folder), videos)
+    ShardSet.of_folder(folder).check_videos(videos)
 
 
 @pytest.mark.parametrize(

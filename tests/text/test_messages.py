@@ -15,9 +15,8 @@ from torch.utils.data import Dataset
 import cocon.cli
 import view_extractors.cli
 from cocon.data.loader import Loader
-from cocon.machine.launch import Layout, step
+from cocon.datasets.progress import RENDERING, progress_of
 from cocon.machine.workers import worker_pool
-from cocon.renderer.progress import progress_of
 from cocon.text import messages
 
 ROOT = Path(__file__).parents[2]
@@ -144,7 +143,7 @@ def test_bars_and_messages_between_them(
 ) -> None:
     monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
     with messages.of_command(argparse.Namespace(message_level=level), "a test", []):
-        for _ in progress_of(iter("ab"), 2, 2):
+        for _ in progress_of(iter("ab"), 2, 2, RENDERING):
             logging.getLogger("cocon.x").warning("between")
     written = capsys.readouterr().err
     assert ("rendering clips" in written) == shown
@@ -153,7 +152,7 @@ def test_bars_and_messages_between_them(
 
 
 def test_no_bar_without_a_terminal_but_lines(as_program: None, capsys: pytest.CaptureFixture[str]) -> None:
-    assert list(progress_of(iter("ab"), 2, 2)) == ["a", "b"]
+    assert list(progress_of(iter("ab"), 2, 2, RENDERING)) == ["a", "b"]
     assert capsys.readouterr().err == "rendered 1 of 2 clips\nrendered 2 of 2 clips\n"
 
 
@@ -196,13 +195,9 @@ def test_worker_processes_show_as_much(level: int, kind: str, capfd: pytest.Capt
         (logging.WARNING, ["--quiet"]),
     ],
 )
-def test_other_programs_are_given_the_same_option(
-    level: int, options: list[str], as_program: None, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_other_programs_are_given_the_same_option(level: int, options: list[str], as_program: None) -> None:
     logging.getLogger("cocon").setLevel(level)
     assert messages.as_options() == options
-    line = step(Layout(), "7", ["my", "command"])
-    assert line[line.index("cocon") + 1 :] == ["rank", *options, "--gpus", "0", "--", "my", "command"]
 
 
 def test_what_a_caller_asks_for_goes_where_logging_is_set_up(

@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 import yaml
 
-from cocon.config.config_files import merged, stacked
-from cocon.config.load import load_config
+from cocon.config import merged
+from cocon.config.load import load_config, stacked
 from cocon.config.schema import Config
 from cocon.datasets.registry import list_videos
 from tests import warm

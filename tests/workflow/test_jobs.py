@@ -7,14 +7,14 @@ from typing import Any
 import pytest
 
 from cocon.config import keys_read
-from cocon.config.differences import defaults_of
+from cocon.config.defaults import defaults_of
+from cocon.config.ignored import moved_keys
 from cocon.config.keys_read import running_settings, shown_in_report
 from cocon.config.schema import Config, Recipe, RgbExtraction
 from cocon.errors import CoConError
 from cocon.evaluation.settings import FinetuneSettings
-from cocon.training.pretrain_job import PretrainSettings
+from cocon.training.pretrain import PretrainSettings
 from cocon.workflow import encoders, evaluation, extraction
-from cocon.workflow.ignored import moved_keys
 from cocon.workflow.lists import VideoLists
 from cocon.workflow.project import Paths, Project
 from tests.workflow.conftest import DEMO, MINE, VIEWS, config_with, write_table, write_video

@@ -13,7 +13,7 @@ import numpy as np
 from cocon.config.schema import MovenetParameters
 from cocon.files import assets
 from cocon.registry.views import COCO_KEYPOINTS
-from cocon.shards.tracks import Tracks
+from cocon.video.tracks import Tracks
 from view_extractors.base import Resources, SharedNetwork, resize
 from view_extractors.networks.litert import on_cpu
 from view_extractors.networks.persons import Persons

@@ -31,7 +31,6 @@ OVERLAP = 0.65
 _FLOAT32 = ("rtm_cls", "rtm_reg")
 #: memory for a picture: tensors take 43 MB in half precision (counted on a CPU), and convolutions need room
 _BYTES = 120 << 20
-Boxes = Persons  # SHIM
 
 
 class Rtmdet:

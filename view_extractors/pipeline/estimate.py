@@ -22,7 +22,7 @@ import cv2
 import numpy as np
 
 from cocon.datasets import registry
-from cocon.datasets.source import Extent
+from cocon.datasets.published import Extent
 from cocon.errors import CoConError
 from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS

@@ -14,8 +14,8 @@ from cocon.errors import CoConError, ShardError
 from cocon.files import VIDEO_SUFFIXES, check_output, no_room, sha256_of, videos_below
 from cocon.shards import Shard, ShardWriter, nobody
 from cocon.shards.format import FileState
-from cocon.shards.parameters import essential
 from cocon.shards.reader import verify
+from cocon.shards.writer import essential
 from view_extractors.base import Extractor, Output, Resources
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.stages import Stages

@@ -12,8 +12,8 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from cocon.config.schema import OneEuroParameters
-from cocon.shards.tracks import pairs
 from cocon.video.decoder import USUAL_FPS
+from cocon.video.tracks import pairs
 
 _LIKELY_FPS = (4.0, 130.0)
 LOST_SECONDS = 0.25

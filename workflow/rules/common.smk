@@ -15,6 +15,7 @@ from snakemake.settings.types import RerunTrigger
 
 from cocon.commands.summary import say_results
 from cocon.config.defaults import keep_release, kept_keys, release_for
+from cocon.config.ignored import notices
 from cocon.config.load import load_config
 from cocon.config.under_snakemake import config_files
 from cocon.errors import CoConError
@@ -26,7 +27,7 @@ from cocon.machine.storage import keep_bucket, why_no_room
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS
 from cocon.registry.protocols import FEATURES, FRAMES
 from cocon.text.terminal import printable
-from cocon.workflow import ablations, encoders, evaluation, extraction, ignored, tables
+from cocon.workflow import ablations, encoders, evaluation, extraction, tables
 from cocon.workflow import wildcards as values
 from cocon.workflow.former import take_over
 from cocon.workflow.jobs import Records
@@ -91,7 +92,7 @@ CHANGED = Path(".snakemake/settings_changed")
 PLANNED = set()
 
 if workflow.is_main_process:
-    for line in ignored.notices(CONFIG):
+    for line in notices(CONFIG):
         logger.warning(f"config: {line}")
     for name in CONFIG.datasets:
         take_over(RECORDS, name, Path(".snakemake/metadata"))

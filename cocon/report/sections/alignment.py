@@ -19,7 +19,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         missing.append("No class has two test videos with frames, so there is nothing to align.")
         return {}
     from cocon.evaluation.alignment import BLOCKS, align, block_features
-    from cocon.training.checkpoint import load_encoder
+    from cocon.training.network_file import load_encoder
 
     ids = list(dict.fromkeys(video for pair in chosen for video in pair))
     heatmaps: dict[tuple[str, str], list[Values]] = {}

@@ -5,7 +5,7 @@ from cocon.models.network import build_network
 from cocon.report.inputs import Inputs
 from cocon.report.sections import setup
 from cocon.report.settings import ReportSettings
-from cocon.training.checkpoint import save_encoder
+from cocon.training.network_file import save_encoder
 from tests.report.page import shown
 
 

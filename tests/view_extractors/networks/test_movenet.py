@@ -8,10 +8,9 @@ from cocon.config.schema import MaskExtraction, MovenetParameters, PoseExtractio
 from cocon.shards import Shard
 from cocon.shards.codecs import decode
 from cocon.video import decode as frames_of
-from view_extractors.base import Output, Resources
+from view_extractors.base import Output, Resources, network_key
 from view_extractors.mask.selfie import SelfieMask
 from view_extractors.networks.movenet import MoveNet
-from view_extractors.pipeline.inference import network_key
 from view_extractors.pipeline.run import extract
 from view_extractors.pose.movenet import MoveNetPose
 

@@ -5,13 +5,13 @@ from typing import Any
 
 import pytest
 
+from cocon.config.ignored import ignored_keys
 from cocon.config.keys_read import RUNNING
 from cocon.config.load import load_config
 from cocon.config.schema import Config, Jobs, Recipe, Section
 from cocon.registry.pretrainings import PRESETS
 from cocon.registry.views import VIEWS
 from cocon.workflow import ablations, evaluation
-from cocon.workflow.ignored import ignored_keys
 from cocon.workflow.project import Project
 from tests.workflow.conftest import DEMO, document_with, with_keys
 from tests.workflow.test_changes import RECIPE_KEYS, depends

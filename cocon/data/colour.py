@@ -1,1 +1,0 @@
-from cocon.data.augmentation import adjust_brightness as adjust_brightness, adjust_contrast as adjust_contrast, adjust_hue as adjust_hue, adjust_saturation as adjust_saturation  # SHIM  # noqa: D100, E501, I001  # fmt: skip

@@ -1,1 +1,0 @@
-from cocon.data.clips import centre_crop as centre_crop, clip_frames as clip_frames, crop_size as crop_size, eval_windows as eval_windows, resized_crop_at as resized_crop_at, scaled as scaled  # SHIM  # noqa: D100, E501, I001  # fmt: skip

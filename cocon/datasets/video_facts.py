@@ -1,5 +1,0 @@
-"""Moved."""  # SHIM
-
-from cocon.datasets.manifest import glance
-
-__all__ = ["glance"]

@@ -1,3 +1,0 @@
-"""Moved to :mod:`cocon.evaluation.relations`."""
-
-from cocon.evaluation.relations import likeness as likeness  # SHIM

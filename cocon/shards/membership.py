@@ -1,5 +1,0 @@
-"""SHIM."""
-
-from cocon.shards.compare import check_videos as check  # SHIM
-
-__all__ = ["check"]

@@ -1,1 +1,0 @@
-from cocon.training.pretrain import PretrainJob as PretrainJob, PretrainSettings as PretrainSettings  # SHIM  # noqa: D100, I001  # fmt: skip

@@ -1,1 +1,0 @@
-from view_extractors.base import network_key as network_key  # noqa: D100  # SHIM
