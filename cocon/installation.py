@@ -42,10 +42,6 @@ _INSTALL = {"pkg_resources": PKG_RESOURCES}
 _WITHOUT_WHEEL = {"ai_edge_litert": "pip install ai-edge-litert; there is no build for macOS on Intel chips"}
 
 
-class MissingPackageError(CoConError):
-    """A package that a command needs belongs to a part of the project that is not installed."""
-
-
 def how_to_install(package: str) -> str:
     """The command that installs a package of :data:`EXTRA_OF`, with the others of its extra."""
     if package in _WITHOUT_WHEEL:
@@ -65,14 +61,12 @@ def _requirements(extra: str) -> Iterator[str]:
             yield requirement.strip()
 
 
-def missing_package(error: ModuleNotFoundError) -> MissingPackageError | None:
+def missing_package(error: ModuleNotFoundError) -> CoConError | None:
     """The error for users, if a package of :data:`EXTRA_OF` is not installed at all; None if it is a bug."""
     package = (error.name or "").partition(".")[0]
     if package not in EXTRA_OF or importlib.util.find_spec(package):
         return None
-    return MissingPackageError(
-        f"this needs the package {package}, which is not installed", how_to_install(package)
-    )
+    return CoConError(f"this needs the package {package}, which is not installed", how_to_install(package))
 
 
 def failed_import(user: str, package: str, error: ImportError, install: str) -> tuple[str, str]:

@@ -16,7 +16,7 @@ import numpy as np
 import pytest
 import torch
 
-from cocon.installation import EXTRA_OF, PKG_RESOURCES, MissingPackageError, failed_import, how_to_install
+from cocon.installation import EXTRA_OF, PKG_RESOURCES, failed_import, how_to_install
 from cocon.machine.exit_status import explain
 from cocon.training.provenance import provenance, revision
 from cocon.versions import __version__
@@ -210,7 +210,6 @@ def test_only_a_package_that_is_missing_is_no_bug(monkeypatch: pytest.MonkeyPatc
     assert explain(ModuleNotFoundError("nobody knows")) is None
     monkeypatch.setitem(sys.modules, "torch", None)
     found = explain(ModuleNotFoundError("No module named 'torch'", name="torch"))
-    assert isinstance(found, MissingPackageError)
     assert found.exit_code == 2
 
 

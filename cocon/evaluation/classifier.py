@@ -20,7 +20,7 @@ from cocon.errors import CheckpointError, DatasetError
 from cocon.evaluation.encode import apply_to_windows, usable_videos
 from cocon.evaluation.ensemble import view_weights
 from cocon.evaluation.metrics import Task
-from cocon.files.checked import as_type, check_finite, distinct, reading
+from cocon.files.checked import as_type, check_finite, reading
 from cocon.models.classifier import Classifier
 from cocon.models.network import build_network
 from cocon.shards import ShardSet
@@ -69,7 +69,7 @@ def load_classifier(path: Path, view: str) -> tuple[Classifier, ClassifierInfo]:
     clip = settings_in(document, path, "clip", Clip)
     with reading(path, "readable classifier", CheckpointError, missing="", damaged="train it again"):
         info = as_type(ClassifierInfo, document | {"network": network, "clip": clip})
-        if info.task.view != view or not distinct(info.classes, "its classes"):
+        if info.task.view != view or not 0 < len(info.classes) == len(set(info.classes)):
             raise ValueError("its metadata are inconsistent")
 
     def build() -> Classifier:

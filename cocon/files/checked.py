@@ -168,15 +168,3 @@ def check_finite(what: str, ids: Sequence[str], values_ND: np.ndarray, hint: str
     if bad_N.any():
         count = f"{int(bad_N.sum())} of {len(ids)} videos, '{ids[int(bad_N.argmax())]}' for one"
         raise DatasetError(f"{what} are not finite numbers for {count}", hint)
-
-
-def distinct(names: Iterable[Any], what: str) -> list[str]:
-    """The names as a list, if none of them stands there twice.
-
-    Raises:
-        ValueError: one does.
-    """
-    listed = [str(name) for name in names]
-    if len(set(listed)) < len(listed):
-        raise ValueError(f"{what} are not distinct")
-    return listed

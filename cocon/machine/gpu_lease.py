@@ -12,7 +12,6 @@ import shlex
 import tempfile
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import NoReturn
 
@@ -24,19 +23,6 @@ log = logging.getLogger(__name__)
 #: seconds between two attempts while all devices are taken
 _PATIENCE = 0.5
 _DEVICE_FILES = Path("/dev")
-
-
-@dataclass(frozen=True)
-class Lease:
-    """Devices that no other job uses: their names and locks."""
-
-    devices: tuple[str, ...]
-    locks: tuple[Lock, ...]
-
-    def release(self) -> None:
-        """Give the devices back."""
-        for lock in self.locks:
-            lock.release()
 
 
 def visible_devices(environment: Mapping[str, str] = os.environ) -> list[str]:
@@ -57,13 +43,16 @@ def visible_devices(environment: Mapping[str, str] = os.environ) -> list[str]:
     return names[: names.index("-1")] if "-1" in names else [name for name in names if name]
 
 
-def acquire(count: int, devices: Sequence[str], folder: Path) -> Lease:
+def acquire(count: int, devices: Sequence[str], folder: Path) -> dict[str, Lock]:
     """Wait until ``count`` of the devices are free, and take them, all at once.
 
     Args:
         count: how many; 0 takes none.
         devices: names of the devices to choose from.
         folder: of the lock files; it is made, for all users, if need be.
+
+    Returns:
+        The lock of each device that was taken, by its name.
 
     Raises:
         CoConError: there are fewer devices than requested, or no folder of this machine has locks.
@@ -83,13 +72,13 @@ def acquire(count: int, devices: Sequence[str], folder: Path) -> Lease:
         choosing = _lock(folder / "choosing", wait=True)
         assert choosing is not None
         try:
-            free: list[tuple[str, Lock]] = []
+            free: dict[str, Lock] = {}
             for device in devices:
                 if len(free) < count and (lock := _lock(folder / re.sub(r"\W", "_", device), wait=False)):
-                    free.append((device, lock))
+                    free[device] = lock
             if len(free) == count:
-                return Lease(tuple(name for name, _ in free), tuple(lock for _, lock in free))
-            for _, lock in free:
+                return free
+            for lock in free.values():
                 lock.release()
         finally:
             choosing.release()
@@ -124,12 +113,12 @@ def take(count: int) -> None:
         job = os.environ.get("SLURM_JOB_ID")
         name = f"cocon-gpus-{job}" if job else "cocon-gpus"
         lease = acquire(count, devices, Path(tempfile.gettempdir(), name))
-        for lock in lease.locks:
+        for lock in lease.values():
             os.set_inheritable(lock.descriptor, True)
-        os.environ["CUDA_VISIBLE_DEVICES"] = ",".join(lease.devices)
+        os.environ["CUDA_VISIBLE_DEVICES"] = ",".join(lease)
         # Names mean the same to CUDA as to the driver only in this order.
         os.environ.setdefault("CUDA_DEVICE_ORDER", "PCI_BUS_ID")
-        log.info("GPU %s", ", ".join(lease.devices))
+        log.info("GPU %s", ", ".join(lease))
 
 
 def respect_scheduler(count: int) -> list[str]:

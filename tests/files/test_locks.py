@@ -85,12 +85,12 @@ def test_without_flock_a_workflow_runs(lustre: Path, monkeypatch: pytest.MonkeyP
 def test_without_flock_no_device_is_given_twice(lustre: Path) -> None:
     first = gpu_lease.acquire(1, ["0", "1"], lustre / "gpus")
     second = gpu_lease.acquire(1, ["0", "1"], lustre / "gpus")
-    assert (first.devices, second.devices) == (("0",), ("1",))
-    first.release()
+    assert (list(first), list(second)) == (["0"], ["1"])
+    first["0"].release()
     third = gpu_lease.acquire(1, ["0", "1"], lustre / "gpus")
-    assert third.devices == ("0",)
-    for lease in (second, third):
-        lease.release()
+    assert list(third) == ["0"]
+    for lock in (second | third).values():
+        lock.release()
 
 
 @pytest.mark.usefixtures("as_program")

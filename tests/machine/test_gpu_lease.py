@@ -111,7 +111,7 @@ def test_jobs_of_a_cluster_do_not_share_names(tmp_path):
 def test_devices_are_shared_by_all_users_whatever_the_umask(tmp_path):
     before = os.umask(0o077)
     try:
-        acquire(1, ["0"], tmp_path / "gpus").release()
+        acquire(1, ["0"], tmp_path / "gpus")["0"].release()
     finally:
         os.umask(before)
     modes = {path.name: path.stat().st_mode & 0o7777 for path in (tmp_path / "gpus").iterdir()}

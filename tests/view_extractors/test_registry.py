@@ -14,7 +14,6 @@ from cocon.errors import CoConError
 from cocon.installation import EXTRA_OF
 from cocon.registry.backends import BACKENDS, Backend
 from cocon.registry.views import VIEWS
-from cocon.versions import EXTRACTION
 from cocon.workflow.extraction import backend_of, passes
 from view_extractors import registry
 from view_extractors.base import Resources, network_key
@@ -35,7 +34,6 @@ def test_every_entry_leads_to_a_class_that_says_the_same(entry: Backend):
     assert (found.view, found.backend) == (entry.view, entry.name)
     assert found.section is section_of(entry.view)
     assert found.section().short_side > 0
-    assert f"{entry.view}/{entry.name}" in EXTRACTION
     assert not entry.package or bool(entry.advice) != (entry.package in EXTRA_OF), "one way to get it"
 
 
