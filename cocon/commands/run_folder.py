@@ -11,9 +11,9 @@ import yaml
 
 from cocon.config.load import load_config
 from cocon.config.schema import Config, FolderDataset
-from cocon.datasets.folder import list_videos
 from cocon.datasets.folder_table import FolderTable, table_from_folder
 from cocon.datasets.manifest import TEST, TRAIN
+from cocon.datasets.registry import list_videos
 from cocon.errors import ConfigError
 from cocon.files import videos_below, write_csv, write_text
 from cocon.text.terminal import say

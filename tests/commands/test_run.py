@@ -74,6 +74,15 @@ def test_videos_without_classes_are_learned_from(clips: Path) -> None:
     assert described(clips)[0] == "export_my_clips"
 
 
+def test_a_folder_that_is_evaluated_on_validation_videos(clips: Path) -> None:
+    put(clips, [*WALKING, *RUNNING])
+    described(clips)
+    table, settings = Path("my_clips.csv"), Path("my_clips.yaml")
+    table.write_text(table.read_text().replace(",test,", ",validation,"))
+    settings.write_text(settings.read_text().replace("    kind:", "    evaluate_on: validation\n    kind:"))
+    assert described(clips)[0] == "eval_my_clips"
+
+
 @pytest.mark.parametrize("count", [4, 100])
 def test_the_example_in_the_settings_is_one(clips: Path, count: int) -> None:
     put(clips, [f"{label}/v{i}.mp4" for label in ("walking", "running") for i in range(count)])
