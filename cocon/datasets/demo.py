@@ -5,7 +5,7 @@ from pathlib import Path
 
 from cocon.config.schema import FIRST_VALIDATION_SUBJECT, DemoDataset
 from cocon.datasets.manifest import TEST, TRAIN, VALIDATION, Video
-from cocon.datasets.registry import Source
+from cocon.datasets.published import Source
 
 ACTIONS = ("walk", "run", "jump", "jumping_jack", "wave", "squat", "bow", "clap", "box", "kick")
 

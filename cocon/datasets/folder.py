@@ -15,7 +15,7 @@ from pathlib import Path, PurePosixPath
 from cocon.config.schema import FolderDataset
 from cocon.datasets.folder_table import table_from_folder
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
-from cocon.datasets.registry import Source
+from cocon.datasets.published import Source
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES

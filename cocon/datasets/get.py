@@ -80,7 +80,7 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
 def _take_published(settings: Any, published: Download, store: Path, keep: bool) -> list[dict[str, Any]]:
     """Lists first: they decide what is wanted of the archives."""
     lists = _Taking(_list_place(settings, published))
-    receipts = [_receive((archive,), store, lists, keep) for archive in published.lists]
+    receipts = [_receive(part, store, lists, keep) for part in published.lists]
     parts = published.parts(lambda archive: _obtain((archive,), store)[0])
     videos = _Taking(_video_place(settings), published.is_replacement)
     receipts += [_receive(part, store, videos, keep) for part in parts]

@@ -5,8 +5,7 @@ from pathlib import Path
 
 from cocon.config.schema import Hmdb51Dataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
-from cocon.datasets.published import Archive, Download, Extent, Official
-from cocon.datasets.registry import Source
+from cocon.datasets.published import Archive, Download, Extent, Official, Part, Source
 from cocon.errors import DatasetError
 from cocon.files.download import Pin
 from cocon.text.tables import read_list
@@ -33,14 +32,14 @@ _MIRRORS = (
 )
 
 
-def _archive(name: str, sha256: str) -> Archive:
-    return Archive(name, tuple(f"{mirror}/{name}" for mirror in _MIRRORS), Pin(0, sha256))
+def _part(name: str, sha256: str) -> Part:
+    return (Archive(name, tuple(f"{mirror}/{name}" for mirror in _MIRRORS), Pin(0, sha256)),)
 
 
-_LISTS = _archive("test_train_splits.rar", "229c94f845720d01eb3946d39f39292ea962d50a18136484aa47c1eba251d2b7")
+_LISTS = _part("test_train_splits.rar", "229c94f845720d01eb3946d39f39292ea962d50a18136484aa47c1eba251d2b7")
 #: one rar that holds a rar per class
-_VIDEOS = _archive("hmdb51_org.rar", "9e714a0d8b76104d76e932764a7ca636f929fff66279cda3f2e326fa912a328e")
-_DOWNLOAD = Download(re.compile(r"\w+_test_split[123]\.txt"), (_LISTS,), lambda fetch: [(_VIDEOS,)])
+_VIDEOS = _part("hmdb51_org.rar", "9e714a0d8b76104d76e932764a7ca636f929fff66279cda3f2e326fa912a328e")
+_DOWNLOAD = Download(re.compile(r"\w+_test_split[123]\.txt"), (_LISTS,), lambda fetch: [_VIDEOS])
 
 
 def _list_files(settings: Hmdb51Dataset) -> list[Path]:

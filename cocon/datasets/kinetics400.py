@@ -9,8 +9,7 @@ from pathlib import Path, PurePath
 
 from cocon.config.schema import Kinetics400Dataset
 from cocon.datasets.manifest import TEST, TRAIN, Video
-from cocon.datasets.published import Archive, Download, Extent, Official, Part
-from cocon.datasets.registry import Source
+from cocon.datasets.published import Archive, Download, Extent, Official, Part, Source
 from cocon.errors import DatasetError
 from cocon.text.tables import cell_text, check_text, open_table, read_text
 
@@ -34,7 +33,7 @@ _LIST_NAME = re.compile(r"(train|val)\.csv")
 # The copy of the Common Visual Data Foundation. Neither sizes nor hashes are published: damage is detected by
 # the checksum inside every gzip file.
 _CVDF = "https://s3.amazonaws.com/kinetics/400"
-_LISTS = tuple(Archive(f"{name}.csv", (f"{_CVDF}/annotations/{name}.csv",)) for name in ("train", "val"))
+_LISTS = tuple((Archive(f"{name}.csv", (f"{_CVDF}/annotations/{name}.csv",)),) for name in ("train", "val"))
 _REPLACEMENTS = Archive(
     "replacement_for_corrupted_k400.tgz", (f"{_CVDF}/replacement_for_corrupted_k400.tgz",)
 )

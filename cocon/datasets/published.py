@@ -1,4 +1,4 @@
-"""What is known of a published data set before any file is there: its figures and its archives."""
+"""What the module of a data set offers: its :class:`Source`, with published figures and archives."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from pathlib import Path, PurePath
 from typing import Any
 
+from cocon.datasets.manifest import Video
 from cocon.files.download import Pin
 
 
@@ -89,9 +90,29 @@ class Download:
     """
 
     list_name: re.Pattern[str]
-    lists: tuple[Archive, ...]
+    lists: tuple[Part, ...]
     parts: Callable[[Callable[[Archive], Path]], Sequence[Part]]
     is_replacement: Callable[[PurePath], bool] = lambda path: False
+
+
+@dataclass(frozen=True)
+class Source:
+    """A kind of data set.
+
+    Attributes:
+        title: its name in text.
+        list_videos: all videos of the official lists (or of the table), from the section of the
+            configuration, whether their files exist or not.
+        advice: what to do when videos are missing, with the fields name, videos and archives.
+        official: the authors' figures.
+        download: how to download it; None: it cannot be downloaded.
+    """
+
+    title: str
+    list_videos: Callable[[Any], list[Video]]
+    advice: str = ""
+    official: Official = field(default_factory=Official)
+    download: Download | None = None
 
 
 def archive_folder(settings: Any) -> Path:

@@ -4,13 +4,11 @@ A new kind is a module with its ``SOURCE``, a line here, and a class in the sche
 """
 
 from collections import Counter
-from collections.abc import Callable
-from dataclasses import dataclass, field
 from pkgutil import resolve_name
 from typing import Any
 
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
-from cocon.datasets.published import Download, Official
+from cocon.datasets.published import Source
 from cocon.datasets.splits import with_validation_tested
 from cocon.errors import DatasetError
 
@@ -24,26 +22,6 @@ SOURCES = {
 
 #: so many may be more than the videos: a short list of a large data set, to try it
 FEW_SHARDS = 100
-
-
-@dataclass(frozen=True)
-class Source:
-    """A kind of data set.
-
-    Attributes:
-        title: its name in text.
-        list_videos: all videos of the official lists (or of the table), from the section of the
-            configuration, whether their files exist or not.
-        advice: what to do when videos are missing, with the fields name, videos and archives.
-        official: the authors' figures.
-        download: how to download it; None: it cannot be downloaded.
-    """
-
-    title: str
-    list_videos: Callable[[Any], list[Video]]
-    advice: str = ""
-    official: Official = field(default_factory=Official)
-    download: Download | None = None
 
 
 def source(kind: str) -> Source:

@@ -5,8 +5,7 @@ from itertools import product
 
 from cocon.config.schema import Ucf101Dataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
-from cocon.datasets.published import Archive, Download, Extent, Official, Part
-from cocon.datasets.registry import Source
+from cocon.datasets.published import Archive, Download, Extent, Official, Part, Source
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
 from cocon.files.download import Pin
@@ -55,7 +54,7 @@ _VIDEOS: Part = (
         Pin(6_960_400_115, "dabf56f573cd19c79e096563529fec8126a2a34e18e10c72eb621dd687532b0d"),
     ),
 )
-_DOWNLOAD = Download(_LIST_NAME, (_LISTS,), lambda fetch: [_VIDEOS])
+_DOWNLOAD = Download(_LIST_NAME, ((_LISTS,),), lambda fetch: [_VIDEOS])
 _NAME = re.compile(r"(?P<label>[^/]+)/v_\w+_(?P<group>g\d+)_c\d+")
 
 

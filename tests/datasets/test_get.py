@@ -66,7 +66,7 @@ def served(archive: Archive, server: FileServer, content: bytes | None) -> Archi
 
 def replace_lists(monkeypatch: pytest.MonkeyPatch, module: ModuleType, *lists: Archive) -> None:
     """The lists of a data set come from elsewhere."""
-    download = replace(module.SOURCE.download, lists=lists)
+    download = replace(module.SOURCE.download, lists=tuple((archive,) for archive in lists))
     monkeypatch.setattr(module, "SOURCE", replace(module.SOURCE, download=download))
 
 
@@ -82,8 +82,8 @@ def server(monkeypatch: pytest.MonkeyPatch) -> Iterator[FileServer]:
 def hmdb(server: FileServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Hmdb51Dataset:
     """HMDB51 in miniature on the server."""
     videos, lists = hmdb51_archives(HMDB_VIDEOS, HMDB_LISTS)
-    replace_lists(monkeypatch, hmdb51, served(hmdb51.SOURCE.download.lists[0], server, lists))
-    monkeypatch.setattr(hmdb51, "_VIDEOS", served(hmdb51._VIDEOS, server, videos))
+    replace_lists(monkeypatch, hmdb51, served(hmdb51.SOURCE.download.lists[0][0], server, lists))
+    monkeypatch.setattr(hmdb51, "_VIDEOS", (served(hmdb51._VIDEOS[0], server, videos),))
     return public("hmdb51", tmp_path)
 
 
@@ -188,7 +188,7 @@ def test_ucf101_is_a_rar_or_else_the_flat_zip_of_a_mirror(
         as_rar = rar({f"UCF-101/{name}": content_of(name) for name in UCF_NAMES})
     first = served(ucf101._VIDEOS[0], server, None if lacking == "first server" else as_rar)
     second = served(ucf101._VIDEOS[1], server, ucf_zip())
-    replace_lists(monkeypatch, ucf101, served(ucf101.SOURCE.download.lists[0], server, ucf_lists()))
+    replace_lists(monkeypatch, ucf101, served(ucf101.SOURCE.download.lists[0][0], server, ucf_lists()))
     monkeypatch.setattr(ucf101, "_VIDEOS", (first, second))
     settings = public("ucf101", tmp_path)
     receipt = get(settings)
@@ -319,3 +319,19 @@ def test_the_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys) ->
     assert not Path("r.json").exists()
     assert main(["data", "get", "mine", "--from", ".", "--output", "r.json"]) == 0
     assert read_json(Path("r.json"))["videos"] == 6
+
+
+def test_a_data_set_that_was_written_for_0_2_0_is_downloaded(
+    server: FileServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It imports all it needs from one module, and its lists have alternatives, as its videos do."""
+    monkeypatch.delitem(sys.modules, "cocon.datasets.source", raising=False)
+    with pytest.warns(FutureWarning):
+        from cocon.datasets.source import Archive, Download, Source
+    videos, lists = hmdb51_archives(HMDB_VIDEOS, HMDB_LISTS)
+    gone = served(Archive("gone.rar", ()), server, None)
+    of_lists = (gone, served(Archive("lists.rar", ()), server, lists))
+    of_videos = (served(Archive("videos.rar", ()), server, videos),)
+    published = Download(hmdb51.SOURCE.download.list_name, (of_lists,), lambda fetch: [of_videos])
+    monkeypatch.setattr(hmdb51, "SOURCE", Source("mine", hmdb51.list_videos, download=published))
+    assert get(public("hmdb51", tmp_path))["videos"] == 6
