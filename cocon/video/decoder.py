@@ -10,7 +10,7 @@ import stat
 import struct
 from collections import deque
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -92,14 +92,10 @@ class Times:
             self._irregular += 1
 
     @property
-    def is_regular(self) -> bool:
-        """Whether almost every frame follows the one before at the declared rate."""
-        return self._irregular <= _IRREGULAR * self._regular
-
-    @property
     def average(self) -> float:
         """Frames per second of times that are irregular but in order; else 0."""
-        if self.is_regular or not self._ordered or self._first is None:
+        is_regular = self._irregular <= _IRREGULAR * self._regular
+        if is_regular or not self._ordered or self._first is None:
             return 0.0
         return (self._regular + self._irregular) / (self._last - self._first)
 
@@ -138,7 +134,6 @@ class Instant(NamedTuple):
         return Instant(levels[self.frame], tuple(levels[frame] for frame in self.pair))
 
 
-@dataclass
 class VideoReader:
     """An open video: iterate over it once to get its frames.
 
@@ -155,19 +150,16 @@ class VideoReader:
         width: px, known from the first frame on.
     """
 
-    path: Path
-    rate: float
-    _whole: WholeFrames
-    frames: int = field(default=0, init=False)
-    height: int = field(default=0, init=False)
-    width: int = field(default=0, init=False)
-    _resized: str = field(default="", init=False)
-
-    def __post_init__(self) -> None:
+    def __init__(self, path: Path, whole: WholeFrames) -> None:
+        self.path = path
+        self.rate = whole.declared.rate
+        self.frames = self.height = self.width = 0
+        self._whole = whole
+        self._resized = ""
         self._times = Times(self.rate)
         self._reformatter = VideoReformatter()
-        if not self._whole.stream.codec_context.width:
-            self._whole.first_fault = f"no size in the header, or more than {MAX_PIXELS} px"
+        if not whole.stream.codec_context.width:
+            whole.first_fault = f"no size in the header, or more than {MAX_PIXELS} px"
 
     def __iter__(self) -> Iterator[np.ndarray]:
         return itertools.starmap(self._picture, self._counted_frames())
@@ -270,7 +262,7 @@ def open_video(path: Path) -> Iterator[VideoReader]:
             raise VideoError(f"is a still image or a text, not a video ({container.format.name})")
         stream, declared = _main_stream(container, head)
         _prepare(stream.codec_context)
-        yield VideoReader(Path(path), declared.rate, WholeFrames(container, stream, declared))
+        yield VideoReader(Path(path), WholeFrames(container, stream, declared))
 
 
 def decode(path: Path) -> Iterator[np.ndarray]:
@@ -317,7 +309,7 @@ def _main_stream(container: Any, head: bytes) -> tuple[Any, Declared]:
     streams = [stream for stream in videos if not stream.disposition & av.stream.Disposition.attached_pic]
     if not streams:
         raise VideoError("has no video stream" + (" but a cover picture" if videos else ""))
-    known = [(stream, Declared.of(container, stream, head)) for stream in streams if stream.codec_context]
+    known = [(stream, Declared(container, stream, head)) for stream in streams if stream.codec_context]
     if not known:
         raise VideoError("is coded in a format that this build of FFmpeg does not support")
 

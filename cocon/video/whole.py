@@ -10,7 +10,7 @@ import re
 import struct
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, Self
+from typing import Any, NamedTuple
 
 import av
 
@@ -25,7 +25,7 @@ _HEADERS, _TAIL = 64, 4096
 _RIFF = struct.Struct("<4sI")
 #: begins the part of a Matroska file that has everything but a short header
 _SEGMENT = bytes.fromhex("18538067")
-#: bytes at the beginning of a file that :meth:`Declared.of` needs
+#: bytes at the beginning of a file that :class:`Declared` needs
 HEAD_BYTES = 128
 #: frames that a decoder may hold back to put them in order of presentation, in all codecs
 _HELD_BACK = 16
@@ -79,9 +79,8 @@ class Read:
         return frames if frames > _DROPPED and unread > frames * self.size / self.packets / 4 else 0
 
 
-@dataclass(frozen=True)
 class Declared:
-    """What the file declares.
+    """What an open container, whose file begins with ``head``, declares of a stream.
 
     AVI has no times: its frames are in slots of equal length. A slot without bytes repeats the last frame;
     the header counts it, FFmpeg's index does not list it. The index stands at the end of the file, so a file
@@ -101,37 +100,20 @@ class Declared:
         listed_slots: of an AVI file, up to the last one that the index lists.
     """
 
-    rate: float
-    tick: float
-    coded: int
-    hidden: int
-    begin: float
-    seconds: float
-    size: int
-    is_cut: bool
-    is_contiguous: bool
-    slots: int
-    listed_slots: int
-
-    @classmethod
-    def of(cls, container: Any, stream: Any, head: bytes) -> Self:
-        """Read the declarations of an open container whose file begins with ``head``."""
+    def __init__(self, container: Any, stream: Any, head: bytes) -> None:
         name = container.format.name
         entries = [entry for entry in stream.index_entries if entry.size] if name.startswith(_INDEXED) else []
-        is_avi = name == "avi"
-        return cls(
-            rate=float(stream.average_rate or stream.guessed_rate or 0),
-            tick=float(stream.time_base),
-            coded=len(entries),
-            hidden=sum(entry.is_discard for entry in entries),
-            begin=float((stream.start_time or 0) * stream.time_base),
-            seconds=_seconds(container, stream),
-            size=container.size,
-            is_cut=container.size < _size(head),
-            is_contiguous=name.startswith(_CONTIGUOUS),
-            slots=stream.frames if is_avi else 0,
-            listed_slots=entries[-1].timestamp + 1 if is_avi and entries else 0,
-        )
+        self.rate = float(stream.average_rate or stream.guessed_rate or 0)
+        self.tick = float(stream.time_base)
+        self.coded = len(entries)
+        self.hidden: int = sum(entry.is_discard for entry in entries)
+        self.begin = float((stream.start_time or 0) * stream.time_base)
+        self.seconds = _seconds(container, stream, self.begin)
+        self.size: int = container.size
+        self.is_cut = self.size < _size(head)
+        self.is_contiguous: bool = name.startswith(_CONTIGUOUS)
+        self.slots: int = stream.frames if name == "avi" else 0
+        self.listed_slots: int = entries[-1].timestamp + 1 if name == "avi" and entries else 0
 
     @property
     def counts_frames(self) -> bool:
@@ -184,8 +166,8 @@ def _size(head: bytes) -> int:
     return 0 if length == unknown else begin + width + length
 
 
-def _seconds(container: Any, stream: Any) -> float:
-    """The length of the stream; Matroska and others declare when it ends."""
+def _seconds(container: Any, stream: Any, begin: float) -> float:
+    """The length of a stream that starts at ``begin`` s; Matroska and others declare when it ends."""
     if stream.duration:
         return float(stream.duration * stream.time_base)
     end = container.duration / av.time_base if container.duration and len(container.streams) == 1 else 0.0
@@ -193,7 +175,6 @@ def _seconds(container: Any, stream: Any) -> float:
     minutes, _, seconds = rest.partition(":")
     with contextlib.suppress(ValueError):
         end = int(hours) * 3600 + int(minutes) * 60 + float(seconds)
-    begin = float((stream.start_time or 0) * stream.time_base)
     return end - begin if end > begin else end
 
 
