@@ -66,10 +66,7 @@ def make_clip(key: ClipKey, flow_every: int) -> tuple[np.ndarray, Truth]:
     seconds = np.arange(key.frames) / FRAMES_PER_SECOND
     room = filming.room_to_move(body.height)
     actor = Actor(body, figure, act(key, body, seconds, room))
-    scene = Scene(key.of_clip("scene"), room, ARM_REACH, filming.azimuth, seconds[-1])
-    cameras = filming.cameras(actor.hips, body.height, key.size, seconds, key.of_clip("shake"))
-    frames, truth = shoot([actor], scene, cameras, seconds, flow_every)
-    return with_sensor_noise(frames, key.of_clip("sensor")), truth
+    return film(key, [actor], filming, room, actor.hips, flow_every)
 
 
 @dataclass(frozen=True)
@@ -91,6 +88,18 @@ def person_of(key: ClipKey) -> tuple[Body, Figure]:
     rng = key.chance("person", key.subject)
     body = Body(rng)
     return body, Figure(body, Looks(rng, body.sex), key.of_clip("clothes"))
+
+
+def film(
+    key: ClipKey, actors: Sequence[Actor], filming: Filming, radius: float, aim: np.ndarray, flow_every: int
+) -> tuple[np.ndarray, Truth]:
+    """:func:`shoot` in the clip's scene, with ``radius`` m of room and the camera on (T, 3) ``aim``."""
+    seconds = np.arange(key.frames) / FRAMES_PER_SECOND
+    scene = Scene(key.of_clip("scene"), radius, ARM_REACH, filming.azimuth, seconds[-1])
+    height = float(np.mean([actor.body.height for actor in actors]))
+    cameras = filming.cameras(aim, height, key.size, seconds, key.of_clip("shake"))
+    frames, truth = shoot(actors, scene, cameras, seconds, flow_every)
+    return _with_sensor_noise(frames, key.of_clip("sensor")), truth
 
 
 def shoot(
@@ -166,7 +175,7 @@ def act(key: ClipKey, body: Body, seconds: np.ndarray, radius: float) -> Motion:
     return motion.placed(np.eye(3), -middle)
 
 
-def with_sensor_noise(frames: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+def _with_sensor_noise(frames: np.ndarray, rng: np.random.Generator) -> np.ndarray:
     """Add normal noise of at most two grey levels; every frame gets another part of one large pattern."""
     size, margin = frames.shape[1], 64
     pattern = rng.standard_normal((size + margin, size + margin, 3), dtype=np.float32) * rng.uniform(0, 2)

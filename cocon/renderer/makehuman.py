@@ -81,34 +81,30 @@ def load_template() -> HumanTemplate:
     with file_lock(path.with_suffix(".lock")):
         if not path.exists():
             with atomic_path(path) as temporary:
-                np.savez(temporary, **vars(_parse(source)))
+                np.savez(temporary, **_parse(source))
     with np.load(path) as arrays:
         return HumanTemplate(**arrays)
 
 
-def _to_world(points: np.ndarray) -> np.ndarray:
+def _to_world(points: np.ndarray, dtype: type) -> np.ndarray:
     # MakeHuman: x to the left, y up, z forward, decimetres.
-    return np.stack([points[..., 2], points[..., 1], -points[..., 0]], -1) * 0.1
+    return (np.stack([points[..., 2], points[..., 1], -points[..., 0]], -1) * 0.1).astype(dtype)
 
 
-def _parse(folder: Path) -> HumanTemplate:
+def _parse(folder: Path) -> dict[str, Any]:
+    """The arrays of a :class:`HumanTemplate` by name."""
     vertices, uv, parts = _read_mesh(folder / "3dobjs" / "base.obj")
     files = sorted((folder / "targets").rglob("*.target.gz"))
-    bones, parents, heads, tails = _read_rig(folder)
-    weight_bones, weights = _read_weights(folder, bones, len(vertices))
-    return HumanTemplate(
-        vertices=_to_world(vertices).astype(np.float32),
-        morph_names=np.array([file.name.removesuffix(".target.gz") for file in files]),
-        morphs=np.stack([_to_world(_read_morph(file, len(vertices))) for file in files]).astype(np.float16),
+    rig = _read_rig(folder)
+    return {
+        "vertices": _to_world(vertices, np.float32),
+        "morph_names": np.array([file.name.removesuffix(".target.gz") for file in files]),
+        "morphs": _to_world(np.stack([_read_morph(file, len(vertices)) for file in files]), np.float16),
         **parts,
         **{name: _paint(folder / "textures" / f"mpfb_{name}.jpg", uv) for name in ("face", "lips", "ears")},
-        bones=np.array(bones),
-        parents=parents,
-        heads=heads,
-        tails=tails,
-        weight_bones=weight_bones,
-        weights=weights,
-    )
+        **rig,
+        **_read_weights(folder, rig["bones"], len(vertices)),
+    }
 
 
 def _read_mesh(path: Path) -> tuple[np.ndarray, np.ndarray, dict[str, np.ndarray]]:
@@ -145,7 +141,7 @@ def _read_morph(path: Path, count: int) -> np.ndarray:
     return displacement
 
 
-def _read_rig(folder: Path) -> tuple[list[str], np.ndarray, np.ndarray, np.ndarray]:
+def _read_rig(folder: Path) -> dict[str, np.ndarray]:
     rig = json.loads((folder / "rigs/standard/rig.cmu_mb.json").read_text())
     rig = rig.get("bones", rig)
     groups = json.loads((folder / "mesh_metadata/basemesh_vertex_groups.json").read_text())
@@ -167,10 +163,10 @@ def _read_rig(folder: Path) -> tuple[list[str], np.ndarray, np.ndarray, np.ndarr
         for end, table in ends.items():
             indices = vertices_of(rig[name][end])[:_RIG_POINTS]
             table[row, : len(indices)] = indices
-    return bones, parents, ends["head"], ends["tail"]
+    return {"bones": np.array(bones), "parents": parents, "heads": ends["head"], "tails": ends["tail"]}
 
 
-def _read_weights(folder: Path, bones: list[str], count: int) -> tuple[np.ndarray, np.ndarray]:
+def _read_weights(folder: Path, bones: np.ndarray, count: int) -> dict[str, np.ndarray]:
     listed = json.loads((folder / "rigs/standard/weights.cmu_mb.json").read_text())["weights"]
     dense = np.zeros((count, len(bones)))
     for column, name in enumerate(bones):
@@ -180,7 +176,8 @@ def _read_weights(folder: Path, bones: list[str], count: int) -> tuple[np.ndarra
     weights = np.take_along_axis(dense, strongest, 1)
     total = weights.sum(1, keepdims=True)
     # Vertices that only mark joints have no weights; they are never drawn.
-    return strongest.astype(np.int32), (weights / np.where(total, total, 1)).astype(np.float32)
+    weights /= np.where(total, total, 1)
+    return {"weight_bones": strongest.astype(np.int32), "weights": weights.astype(np.float32)}
 
 
 def _paint(path: Path, uv: np.ndarray) -> np.ndarray:

@@ -14,17 +14,7 @@ from cocon.datasets.progress import RENDERING, in_processes, progress_of
 from cocon.files import write_csv
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer.camera import Filming
-from cocon.renderer.clip import (
-    ARM_REACH,
-    Actor,
-    ClipKey,
-    act,
-    person_of,
-    shoot,
-    with_sensor_noise,
-    write_video,
-)
-from cocon.renderer.scene import Scene
+from cocon.renderer.clip import Actor, ClipKey, act, film, person_of, write_video
 from cocon.renderer.truth import Truth
 
 FRAMES, SIZE, FLOW_EVERY = 40, 240, 10
@@ -131,12 +121,8 @@ def make_pair(name: str, seed: int = 0, frames: int = FRAMES, size: int = SIZE) 
     ]
     hips_PT3 = np.array([actor.hips for actor in actors])
     radius = float(np.linalg.norm(hips_PT3[..., [0, 2]], axis=-1).max())
-    scene = Scene(key.of_clip("scene"), radius, ARM_REACH, filming.azimuth, seconds[-1])
     looked_at_T3 = hips_PT3.mean(0) if pair.follows else np.zeros((frames, 3))
-    height = float(np.mean([actor.body.height for actor in actors]))
-    cameras = filming.cameras(looked_at_T3, height, size, seconds, key.of_clip("shake"))
-    pictures, truth = shoot(actors, scene, cameras, seconds, FLOW_EVERY)
-    return with_sensor_noise(pictures, key.of_clip("sensor")), truth
+    return film(key, actors, filming, radius, looked_at_T3, FLOW_EVERY)
 
 
 def actor_in(key: ClipKey, role: Role, azimuth: float, seconds: np.ndarray) -> Actor:
