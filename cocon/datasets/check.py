@@ -27,6 +27,7 @@ from cocon.datasets.progress import READING, in_processes, progress_of
 from cocon.datasets.splits import evaluated_splits
 from cocon.errors import DatasetError
 from cocon.files import file_lock, prepare_for_spreadsheets, sha256_of
+from cocon.shards.format import FileState
 from cocon.text.terminal import printable, say
 from cocon.video import VideoError, open_video
 
@@ -155,11 +156,8 @@ def _read(video: Video) -> tuple[str, Facts]:
 
 def _key(path: Path) -> str:
     """Identifies a file and its state, and how it was checked; empty if there is none."""
-    try:
-        state = path.stat()
-    except OSError:
-        return ""
-    return f"{_VERSION}|{path}|{state.st_size}|{state.st_mtime_ns}"
+    state = FileState.of(path)
+    return f"{_VERSION}|{path}|{state.size}|{state.modified}" if state.known else ""
 
 
 def _recall(memory: Path) -> dict[str, Facts]:

@@ -232,7 +232,7 @@ def file_lock(path: Path, *, blocking: bool = True) -> Iterator[None]:
         yield
     finally:
         lock.release(remove=True)
-        if lock.local:
+        if lock.path != path:  # a local file stood in for it
             path.unlink(missing_ok=True)
 
 

@@ -24,16 +24,13 @@ class Lock:
     """A lock that this process holds, until :meth:`release` or its end.
 
     Attributes:
-        path: the file that is locked.
+        path: the file that is locked; a local one where the file system of the wanted one has no locks.
         descriptor: of that file; closing it gives the lock back.
-        local: the file system of the wanted file has no locks, so only processes of this machine are kept
-            out.
         works: False if no folder of this machine supports locks either: no process is excluded.
     """
 
     path: Path
     descriptor: int
-    local: bool = False
     works: bool = True
 
     def release(self, *, remove: bool = False) -> None:
@@ -65,11 +62,11 @@ def hold(path: Path, *, wait: bool) -> Lock | None:
     name = hashlib.sha256(os.fsencode(os.path.realpath(path))).hexdigest()[:32]
     for folder in _local_folders():
         with contextlib.suppress(OSError):
-            lock = _hold(_shared(folder) / name, wait)
+            lock = _hold(shared(folder / _LOCAL) / name, wait)
             _warn(path, reason, f"only processes of this machine are kept apart, by {folder / _LOCAL}")
-            return None if lock is None else Lock(lock.path, lock.descriptor, local=True)
+            return lock
     _warn(path, reason, "runs at the same time are not kept apart: start only one")
-    return Lock(path, _open(path), local=True, works=False)
+    return Lock(path, _open(path), works=False)
 
 
 def _hold(path: Path, wait: bool) -> Lock | None:
@@ -110,13 +107,12 @@ def _local_folders() -> list[Path]:
     return [Path(name) for name in dict.fromkeys((tempfile.gettempdir(), "/tmp", "/dev/shm"))]
 
 
-def _shared(folder: Path) -> Path:
-    """A folder for the locks of all users of this machine."""
-    shared = folder / _LOCAL
-    shared.mkdir(exist_ok=True)
+def shared(folder: Path) -> Path:
+    """Make a folder for the locks of all users of this machine, if need be; returns it."""
+    folder.mkdir(exist_ok=True)
     with contextlib.suppress(PermissionError):  # another user made it, and did this
-        shared.chmod(0o1777)
-    return shared
+        folder.chmod(0o1777)
+    return folder
 
 
 def _warn(path: Path, reason: str | None, consequence: str) -> None:

@@ -1,7 +1,7 @@
 """Published weights of networks, by name.
 
 A file is downloaded once into the cache, resumed where a broken connection left it, and used only if its
-sha256 is the pinned one.
+sha256 is the pinned one. Without a network connection, a user puts it there.
 
 >>> path = resolve("raft_small")
 """
@@ -111,18 +111,13 @@ def resolve(name: str) -> Path:
         AssetError: the file cannot be downloaded, or does not have the pinned hash.
     """
     weights = WEIGHTS[name]
-    path = weights_folder() / weights.filename
+    path = cache_folder() / "weights" / weights.filename
     if not path.exists():
         with cache_lock(weights.filename):
             if not path.exists():
                 _download(weights, path)
     _verify(weights, path)
     return path
-
-
-def weights_folder() -> Path:
-    """The folder of the files; without a network connection, a user puts them there."""
-    return cache_folder() / "weights"
 
 
 def load_weights(network: torch.nn.Module, name: str) -> None:

@@ -4,7 +4,6 @@ A device is a file that its holder locks. The lock belongs to the process that r
 in whatever way it ends, so that there is nothing to clean up after a crash.
 """
 
-import contextlib
 import logging
 import os
 import re
@@ -16,7 +15,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from cocon.errors import CoConError
-from cocon.files.locks import Lock, hold
+from cocon.files.locks import Lock, hold, shared
 
 log = logging.getLogger(__name__)
 
@@ -63,9 +62,7 @@ def acquire(count: int, devices: Sequence[str], folder: Path) -> dict[str, Lock]
             "lower gpus under jobs in config.yaml, set `device: cpu`, or check CUDA_VISIBLE_DEVICES",
         )
     log.debug("taking %d of the GPUs %s, by locks in %s", count, ", ".join(devices), folder)
-    folder.mkdir(exist_ok=True)
-    with contextlib.suppress(PermissionError):  # another user made it, and did this
-        folder.chmod(0o1777)
+    shared(folder)
     waited = False
     while True:
         # Only one process searches at a time: otherwise two jobs of two devices each could take one each.

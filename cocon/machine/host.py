@@ -6,10 +6,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from cocon.errors import ConfigError
-from cocon.files.locks import Lock, hold
+from cocon.files.locks import hold
 from cocon.machine.gpu_lease import visible_devices
-
-_held: list[Lock] = []
 
 
 def available_cores() -> int:
@@ -64,7 +62,5 @@ def keep_to_ourselves(folder: Path) -> None:
     """
     path = folder / ".snakemake" / "cocon.lock"
     path.parent.mkdir(exist_ok=True)
-    lock = hold(path, wait=False)
-    if lock is None:
+    if hold(path, wait=False) is None:  # its file is closed, and thereby released, by the end of the process
         raise ConfigError(f"another run works in {folder.resolve()}", "wait until it is done, or stop it")
-    _held.append(lock)  # closed, and thereby released, by the end of the process

@@ -12,7 +12,7 @@ import pytest
 from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock, locks
 from cocon.files.locks import hold
-from cocon.machine import gpu_lease, host
+from cocon.machine import gpu_lease
 from cocon.machine.host import keep_to_ourselves
 
 NUMBERS = (errno.ENOSYS, errno.ENOLCK, errno.EOPNOTSUPP)
@@ -72,14 +72,10 @@ def test_without_flock_the_machine_keeps_its_processes_apart(
     assert "only processes of this machine are kept apart" in lines[0]
 
 
-def test_without_flock_a_workflow_runs(lustre: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(host, "_held", [])
+def test_without_flock_a_workflow_runs(lustre: Path) -> None:
     keep_to_ourselves(lustre)
     with pytest.raises(ConfigError, match="another run works in"):
         keep_to_ourselves(lustre)
-    host._held[0].release()
-    keep_to_ourselves(lustre)
-    host._held[1].release()
 
 
 def test_without_flock_no_device_is_given_twice(lustre: Path) -> None:
