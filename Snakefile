@@ -61,6 +61,10 @@ onsuccess:
         say_results(CONFIG, workflow.dag_settings.targets)
 
 
+# Where this is a module, the workflow that uses it may have some already.
+RULES_OF_OTHERS = set(workflow.rules)
+
+
 # Without a target: the report of the first data set.
 rule all:
     default_target: True
@@ -76,4 +80,5 @@ include: "workflow/rules/tables.smk"
 include: "workflow/rules/ablations.smk"
 
 
+run_beside_snakemake(set(workflow.rules) - RULES_OF_OTHERS)
 overwrite_as_named(workflow, logger.warning)

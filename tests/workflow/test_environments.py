@@ -125,10 +125,8 @@ def test_only_commands_that_use_an_environment_name_one(repository: Path):
         for text in re.split(r"^ *rule(?: \w+)?:$", path.read_text(), flags=re.M)[1:]:
             if "shell:" not in text:
                 continue
-            environment = re.search(r"^ *conda:\n *(.+)$", text, re.M)
-            assert environment, text
-            expected = "of(extraction.environment)" if "python=of(" in text else "beside_snakemake"
-            assert environment[1] == expected, text
+            expected = ["of(extraction.environment)"] if "python=of(" in text else []
+            assert re.findall(r"^ *conda:\n *(.+)$", text, re.M) == expected, text
             rules += 1
     assert rules > 20
 

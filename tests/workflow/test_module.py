@@ -11,11 +11,17 @@ from tests.workflow.conftest import jobs_in
 DEPLOYED = """
 configfile: "config/config.yaml"
 
+rule own:
+    output: "own.txt"
+    shell: "touch {{output}}"
+
 module cocon:
     snakefile: "{snakefile}"
     config: config
 
 use rule * from cocon
+
+assert rules.own.rule.conda_env is None, "a rule of this workflow was changed"
 """
 
 

@@ -10,12 +10,10 @@ rule relations:
         f"{RUN}logs/evaluation/relations_{{pretraining}}_split{{split}}.log",
     benchmark:
         f"{RUN}benchmarks/evaluation/relations_{{pretraining}}_split{{split}}.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=4000, runtime=10),
     params:
-        **options_and_record(ablations.relations),
+        **parameters(ablations.relations),
         features=by_view,
     message:
         "Comparing the classes of {wildcards.dataset} in all views of {wildcards.pretraining}"
@@ -34,12 +32,10 @@ rule neighbours:
         f"{RUN}logs/evaluation/neighbours_{{pretraining}}_split{{split}}.log",
     benchmark:
         f"{RUN}benchmarks/evaluation/neighbours_{{pretraining}}_split{{split}}.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=4000, runtime=10),
     params:
-        **options_and_record(ablations.neighbours),
+        **parameters(ablations.neighbours),
         features=by_view,
     message:
         "Looking how alike the videos of a class of {wildcards.dataset} are to {wildcards.pretraining}"
@@ -58,14 +54,11 @@ rule frame_size:
         f"{RESULTS}/{{dataset}}/logs/evaluation/frame_size_split{{split}}.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/evaluation/frame_size_split{{split}}.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=2000, runtime=10),
         disk_mb=DISK_MB,
     params:
-        **options_and_record(ablations.frame_size),
-        shards=folder_of_shards,
+        **parameters(ablations.frame_size),
     message:
         "What follows from the size of the frames of {wildcards.dataset} alone"
     shell:
@@ -90,12 +83,10 @@ rule compare:
         f"{RESULTS}/{{dataset}}/benchmarks/ablation_{{ablation}}.tsv"
     wildcard_constraints:
         dataset=values.datasets_of(CONFIG, CONFIG.ablations),
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=4000, runtime=60),
     params:
-        **options_and_record(ablations.compare),
+        **parameters(ablations.compare),
     message:
         "Comparing the pretrainings of the ablation {wildcards.ablation}"
     shell:
@@ -119,12 +110,10 @@ rule curves:
         f"{RESULTS}/{{dataset}}/benchmarks/curves_{{ablation}}.tsv"
     wildcard_constraints:
         dataset=values.datasets_of(CONFIG, ablations.with_curves(CONFIG)),
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=1000, runtime=10),
     params:
-        **options_and_record(ablations.curves),
+        **parameters(ablations.curves),
     message:
         "Drawing how the pretrainings of the ablation {wildcards.ablation} went"
     shell:

@@ -30,7 +30,7 @@ from cocon.text.terminal import printable
 from cocon.workflow import ablations, encoders, evaluation, extraction, tables
 from cocon.workflow import wildcards as values
 from cocon.workflow.former import take_over
-from cocon.workflow.jobs import Records
+from cocon.workflow.jobs import Records, given
 from cocon.workflow.project import Project
 from cocon.workflow.resources import Gpus
 
@@ -41,9 +41,9 @@ def checked(function):
     """The same function, with a WorkflowError for a CoConError: planning ends with a plain message."""
 
     @functools.wraps(function)
-    def call(*given, **named):
+    def call(*arguments, **named):
         try:
-            return function(*given, **named)
+            return function(*arguments, **named)
         except CoConError as error:
             raise WorkflowError(printable(error, keep="\n"))
 
@@ -144,26 +144,26 @@ def keep_defaults():
 # ---- From wildcards to values.
 
 
-def of(function, **given):
+def of(function, **fixed):
     """A function from wildcards to what a function returns; of them and the project it gets what it names."""
     names, call = inspect.signature(function).parameters, checked(function)
 
     def of_wildcards(wildcards):
-        known = {"project": PROJECT, "config": CONFIG, **dict(wildcards.items()), **given}
+        known = {"project": PROJECT, "config": CONFIG, **dict(wildcards.items()), **fixed}
         return call(**{name: known[name] for name in names if name in known})
 
     return of_wildcards
 
 
 @functools.cache
-def jobs_of(function, **given):
+def jobs_of(function, **fixed):
     """The same for a function that returns a job: inputs, options and record share one, which is built once."""
-    return of(functools.cache(function), **given)
+    return of(functools.cache(function), **fixed)
 
 
-def inputs(function, **given):
+def inputs(function, **fixed):
     """The files that the job of a function of cocon.workflow reads, by name."""
-    job_of = jobs_of(function, **given)
+    job_of = jobs_of(function, **fixed)
 
     def of_wildcards(wildcards):
         job = job_of(wildcards)
@@ -172,11 +172,12 @@ def inputs(function, **given):
     return of_wildcards
 
 
-def options_and_record(function, **given):
-    """The options of that job's command, and the command that notes what its result was made with."""
-    job_of = jobs_of(function, **given)
+def parameters(function, **fixed):
+    """That job's `options`, the folder of its `shards`, and the command that writes its `record`."""
+    job_of = jobs_of(function, **fixed)
     return dict(
         options=lambda wildcards: job_of(wildcards).options,
+        shards=folder_of_shards,
         record=lambda wildcards, output: RECORDS.command(job_of(wildcards), output),
     )
 
@@ -197,9 +198,14 @@ def growing(**resources):
     return {name: by_attempt(value) for name, value in resources.items()}
 
 
-def beside_snakemake(wildcards):
-    """No conda environment: `cocon` and `view-extractors` are those next to Snakemake, --sdm or not."""
-    return None
+def run_beside_snakemake(own_rules):
+    """Rules without `conda:` run the `cocon` and `view-extractors` next to Snakemake, --sdm conda or not.
+
+    This only tells `snakemake --lint` that they are meant to.
+    """
+    for each in own_rules:
+        if each.shellcmd and not each.conda_env:
+            each.conda_env = lambda wildcards: None
 
 
 def resources_of_training(job):
@@ -218,8 +224,8 @@ def resources_of_training(job):
 
 
 def folder_of_shards(wildcards, input):
-    """The folder that has one folder of shards per view; of those in a storage, the local copies."""
-    return os.path.dirname(os.path.dirname(input.shards[0]))
+    """The folder with a folder of shards per view, if any is read; of a storage, the local copies."""
+    return os.path.dirname(os.path.dirname(input.shards[0])) if input.shards else ""
 
 
 def folder_of_output(wildcards, output):
@@ -232,9 +238,3 @@ def by_view(wildcards, input):
     return [
         f"{view}={file}" for view, file in zip(CONFIG.views_of(wildcards.dataset), input.views, strict=True)
     ]
-
-
-def options_of_export(wildcards, input):
-    """The folder of shards and the summary, where they are read."""
-    shards = ["--shards", folder_of_shards(wildcards, input)] if input.shards else []
-    return [*shards, *(["--summary", *input.summary] if input.summary else [])]

@@ -10,12 +10,10 @@ rule initialise:
         f"{RUN}logs/pretrain/random_{{view}}.log",
     benchmark:
         f"{RUN}benchmarks/pretrain/random_{{view}}.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
-        **options_and_record(encoders.initialise),
+        **parameters(encoders.initialise),
         folder=folder_of_output,
     message:
         "Initialising the encoder of {wildcards.view} at random for {wildcards.dataset}"
@@ -34,16 +32,13 @@ rule pretrain_stage1:
         f"{RUN}logs/pretrain/stage1_{{view}}.log",
     benchmark:
         f"{RUN}benchmarks/pretrain/stage1_{{view}}.tsv"
-    conda:
-        beside_snakemake
     threads: of(GPUS.threads, job=JOBS.pretrain_stage1, count=JOBS.pretrain_stage1.gpus)
     resources:
         **resources_of_training(JOBS.pretrain_stage1),
     params:
-        **options_and_record(encoders.pretrain_stage1),
+        **parameters(encoders.pretrain_stage1),
         nodes=JOBS.pretrain_stage1.nodes,
         processes=JOBS.pretrain_stage1.gpus,
-        shards=folder_of_shards,
         folder=folder_of_output,
     message:
         "Pretraining {wildcards.view} of {wildcards.dataset} alone (stage 1)"
@@ -67,16 +62,13 @@ rule pretrain_stage2:
         f"{RUN}benchmarks/pretrain/{{pretraining}}.tsv"
     wildcard_constraints:
         pretraining=values.any_of(PRESETS),
-    conda:
-        beside_snakemake
     threads: of(GPUS.threads, job=JOBS.pretrain_stage2, count=JOBS.pretrain_stage2.gpus)
     resources:
         **resources_of_training(JOBS.pretrain_stage2),
     params:
-        **options_and_record(encoders.pretrain_stage2),
+        **parameters(encoders.pretrain_stage2),
         nodes=JOBS.pretrain_stage2.nodes,
         processes=JOBS.pretrain_stage2.gpus,
-        shards=folder_of_shards,
         init=lambda wildcards, input: os.path.dirname(input.start[0]),
     message:
         "Pretraining all views of {wildcards.dataset} together with the loss {wildcards.pretraining} (stage 2)"
@@ -100,8 +92,6 @@ rule encoder:
     wildcard_constraints:
         pretraining=values.any_of(PRESETS),
     localrule: True
-    conda:
-        beside_snakemake
     resources:
         **growing(runtime=10),
         mem_mb=500,
@@ -122,13 +112,11 @@ rule export:
         f"{RESULTS}/{{dataset}}/logs/export_{{pretraining}}.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/export_{{pretraining}}.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=4000, runtime=10),
     params:
-        **options_and_record(encoders.export),
-        more=options_of_export,
+        **parameters(encoders.export),
+        more=lambda wildcards, input: given(shards=folder_of_shards(wildcards, input), summary=input.summary),
     message:
         "Exporting the encoders {wildcards.pretraining} of {wildcards.dataset}"
     shell:

@@ -12,16 +12,13 @@ rule features:
         f"{RUN}logs/features/{{pretraining}}_{{view}}.log",
     benchmark:
         f"{RUN}benchmarks/features/{{pretraining}}_{{view}}.tsv"
-    conda:
-        beside_snakemake
     threads: of(GPUS.threads, job=JOBS.features)
     resources:
         **growing(mem_mb=of(GPUS.memory_mb, job=JOBS.features), runtime=JOBS.features.runtime_minutes),
         gpu=of(GPUS.of_job),
         disk_mb=DISK_MB,
     params:
-        **options_and_record(evaluation.features),
-        shards=folder_of_shards,
+        **parameters(evaluation.features),
     message:
         "Features of {wildcards.dataset}: {wildcards.view} by the encoder {wildcards.pretraining}"
     shell:
@@ -42,12 +39,10 @@ rule evaluate_features:
         f"{RUN}benchmarks/evaluation/{{protocol}}_{{pretraining}}_{{view}}_split{{split}}.tsv"
     wildcard_constraints:
         protocol=values.any_of(values.protocols_that_read(CONFIG, FEATURES)),
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=4000, runtime=60),
     params:
-        **options_and_record(evaluation.evaluate_features),
+        **parameters(evaluation.evaluate_features),
     message:
         "{wildcards.protocol} of {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}, split {wildcards.split}"
     shell:
@@ -68,8 +63,6 @@ rule finetune:
         f"{RUN}benchmarks/evaluation/{{protocol}}_{{pretraining}}_{{view}}_split{{split}}.tsv"
     wildcard_constraints:
         protocol=values.any_of(values.protocols_that_read(CONFIG, FRAMES)),
-    conda:
-        beside_snakemake
     threads: of(GPUS.threads, job=JOBS.finetune)
     resources:
         **growing(mem_mb=of(GPUS.memory_mb, job=JOBS.finetune)),
@@ -79,8 +72,7 @@ rule finetune:
         disk_mb=DISK_MB,
         runtime=JOBS.finetune.runtime_minutes,
     params:
-        **options_and_record(evaluation.finetune),
-        shards=folder_of_shards,
+        **parameters(evaluation.finetune),
     message:
         "{wildcards.protocol} of {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}, split {wildcards.split}"
     shell:
@@ -101,14 +93,12 @@ rule ensemble:
         f"{RUN}logs/evaluation/{{protocol}}_{{pretraining}}_ensemble_split{{split}}.log",
     benchmark:
         f"{RUN}benchmarks/evaluation/{{protocol}}_{{pretraining}}_ensemble_split{{split}}.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=4000, runtime=60),
     params:
-        **options_and_record(evaluation.ensemble),
+        **parameters(evaluation.ensemble),
         inputs=by_view,
-        manifest=lambda wildcards, input: ["--manifest", *input.manifest] if input.manifest else [],
+        manifest=lambda wildcards, input: given(manifest=input.manifest),
     message:
         "Fusing the views of {wildcards.pretraining}: {wildcards.protocol} on {wildcards.dataset}"
     shell:

@@ -15,13 +15,11 @@ for name, suffix in values.rendering(CONFIG).items():
             f"{RESULTS}/{name}/logs/render.log",
         benchmark:
             f"{RESULTS}/{name}/benchmarks/render.tsv"
-        conda:
-            beside_snakemake
         threads: JOBS.render.threads
         resources:
             **growing(mem_mb=JOBS.render.memory_mb, runtime=JOBS.render.runtime_minutes),
         params:
-            **options_and_record(extraction.render, dataset=name),
+            **parameters(extraction.render, dataset=name),
         message:
             "Rendering the videos of the embedded demo"
         shell:
@@ -39,13 +37,11 @@ for name, suffix in values.rendering(CONFIG).items():
             f"{RESULTS}/{name}/logs/render_pairs.log",
         benchmark:
             f"{RESULTS}/{name}/benchmarks/render_pairs.tsv"
-        conda:
-            beside_snakemake
         threads: JOBS.render.threads
         resources:
             **growing(mem_mb=JOBS.render.memory_mb, runtime=JOBS.render.runtime_minutes),
         params:
-            **options_and_record(extraction.render_pairs, dataset=name),
+            **parameters(extraction.render_pairs, dataset=name),
         message:
             "Rendering videos with two persons in a frame"
         shell:
@@ -65,12 +61,10 @@ rule get:
     wildcard_constraints:
         dataset=values.any_of(values.published(CONFIG)),
     localrule: True
-    conda:
-        beside_snakemake
     resources:
         mem_mb=2000,
     params:
-        **options_and_record(extraction.get),
+        **parameters(extraction.get),
     message:
         "Getting the archives and videos of a public data set"
     shell:
@@ -88,12 +82,10 @@ rule index:
         f"{RESULTS}/{{dataset}}/logs/index{{suffix}}.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/index{{suffix}}.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
-        **options_and_record(extraction.index),
+        **parameters(extraction.index),
     message:
         "Listing the videos of {wildcards.dataset}"
     shell:
@@ -112,12 +104,10 @@ rule index_for_pretraining:
         f"{RESULTS}/{{dataset}}/logs/index_for_pretraining{{suffix}}.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/index_for_pretraining{{suffix}}.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
-        **options_and_record(extraction.index_for_pretraining),
+        **parameters(extraction.index_for_pretraining),
     message:
         "Listing the videos of {wildcards.dataset} for pretraining"
     shell:
@@ -129,9 +119,8 @@ rule index_for_pretraining:
 # Each job lists the videos of its shard by itself, and refuses if they are not those of the plan.
 
 # PYTHONPATH for a Python without the project installed; a user's own entries stay behind it.
-CODE = code_for_others()
 EXTRACT = (
-    f"PYTHONPATH={quote(CODE)}${{{{PYTHONPATH:+:$PYTHONPATH}}}}"
+    f"PYTHONPATH={quote(code_for_others())}${{{{PYTHONPATH:+:$PYTHONPATH}}}}"
     " cocon lease --gpus {resources.gpu} -- {params.python:q} -m view_extractors"
 )
 
@@ -152,7 +141,7 @@ rule extract:
         **growing(mem_mb=of(GPUS.memory_mb_of_extraction), runtime=JOBS.extract.runtime_minutes),
         gpu=of(GPUS.of_extraction),
     params:
-        **options_and_record(extraction.extract),
+        **parameters(extraction.extract),
         listing=of(extraction.listing),
         table=f"{RESULTS}/{{dataset}}/logs/extract/{{view}}_{{shard}}.videos.csv",
         python=of(extraction.python),
@@ -186,7 +175,7 @@ rule extract_persons:
         **growing(mem_mb=of(GPUS.memory_mb_of_extraction), runtime=JOBS.extract.runtime_minutes),
         gpu=of(GPUS.of_extraction),
     params:
-        **options_and_record(extraction.extract),
+        **parameters(extraction.extract),
         listing=of(extraction.listing),
         table=f"{RESULTS}/{{dataset}}/logs/extract/mask_pose_{{shard}}.videos.csv",
         python=of(extraction.python),
@@ -211,14 +200,11 @@ rule score_shards:
         f"{RESULTS}/{{dataset}}/benchmarks/scores.tsv"
     wildcard_constraints:
         dataset=values.any_of(values.rendered(CONFIG)),
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=4000, runtime=60),
         disk_mb=DISK_MB,
     params:
-        **options_and_record(extraction.score_shards),
-        shards=folder_of_shards,
+        **parameters(extraction.score_shards),
     message:
         "Comparing the views with the truth"
     shell:
@@ -237,13 +223,11 @@ rule score_backends:
         f"{RESULTS}/{{dataset}}/benchmarks/backends.tsv"
     wildcard_constraints:
         dataset=values.any_of(values.rendered(CONFIG)),
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=8000, runtime=240),
         gpu=of(GPUS.of_job),
     params:
-        **options_and_record(extraction.score_backends),
+        **parameters(extraction.score_backends),
     message:
         "Comparing every installed backend with the truth"
     shell:

@@ -16,12 +16,10 @@ rule summary:
         f"{RESULTS}/{{dataset}}/logs/summary.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/summary.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
-        **options_and_record(tables.summary),
+        **parameters(tables.summary),
     message:
         "Summing up the results of {wildcards.dataset}"
     shell:
@@ -39,12 +37,10 @@ rule paper_cells:
         f"{RESULTS}/{{dataset}}/logs/paper.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/paper.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
-        **options_and_record(tables.paper_cells),
+        **parameters(tables.paper_cells),
     message:
         "The cells of the paper's table that belong to {wildcards.dataset}"
     shell:
@@ -62,12 +58,10 @@ rule reproduce_paper:
         f"{RESULTS}/paper.log",
     benchmark:
         f"{RESULTS}/paper.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
-        **options_and_record(tables.reproduce_paper),
+        **parameters(tables.reproduce_paper),
     message:
         "The paper's table of results, with ours beside the published figures"
     shell:
@@ -89,15 +83,12 @@ rule page:
         f"{RESULTS}/{{dataset}}/logs/report.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/report.tsv"
-    conda:
-        beside_snakemake
     resources:
         **growing(mem_mb=4000, runtime=60),
         disk_mb=DISK_MB,
     params:
-        **options_and_record(tables.page),
+        **parameters(tables.page),
         results=folder_of_output,
-        shards=folder_of_shards,
     message:
         "Writing the report of {wildcards.dataset}"
     shell:

@@ -1,54 +1,23 @@
-# Targets for the command line: snakemake eval_<data set>, and so on.
+# Targets for the command line: snakemake eval_<data set>, and so on. Each is a rule that only has inputs.
 
+TARGETS = {}
 for name in CONFIG.datasets:
-
-    rule:
-        name:
-            f"eval_{name}"
-        input:
-            of(tables.target, dataset=name),
-
-    rule:
-        name:
-            f"pretrain_{name}"
-        input:
-            of(encoders.target, dataset=name),
-
-    rule:
-        name:
-            f"extract_{name}"
-        input:
-            stored(PATHS.all_shards(name)),
-
-    rule:
-        name:
-            f"export_{name}"
-        input:
-            f"{RESULTS}/{name}/export/{CONFIG.recipe_of(name).evaluation.chosen}",
-
-
+    TARGETS[f"eval_{name}"] = of(tables.target, dataset=name)
+    TARGETS[f"pretrain_{name}"] = of(encoders.target, dataset=name)
+    TARGETS[f"extract_{name}"] = stored(PATHS.all_shards(name))
+    TARGETS[f"export_{name}"] = f"{RESULTS}/{name}/export/{CONFIG.recipe_of(name).evaluation.chosen}"
 for name in CONFIG.ablations:
-
-    rule:
-        name:
-            f"ablation_{name}"
-        input:
-            ablations.target(PROJECT, name),
-
-
+    TARGETS[f"ablation_{name}"] = ablations.target(PROJECT, name)
 for name in values.published(CONFIG):
-
-    rule:
-        name:
-            f"get_{name}"
-        input:
-            f"{RESULTS}/{name}/received.json",
-
-
+    TARGETS[f"get_{name}"] = f"{RESULTS}/{name}/received.json"
 for name in values.rendered(CONFIG):
+    TARGETS[f"score_{name}"] = PATHS.scores_of_backends(name)
+
+
+for target, files in TARGETS.items():
 
     rule:
         name:
-            f"score_{name}"
+            target
         input:
-            PATHS.scores_of_backends(name),
+            files,
