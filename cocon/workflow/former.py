@@ -13,6 +13,7 @@ from typing import Any
 from cocon.config import merged
 from cocon.config.defaults import FILE, keep_release, release_of
 from cocon.config.schema import Evaluation
+from cocon.errors import OutputError
 from cocon.registry.views import VIEWS
 from cocon.shards.writer import remember
 from cocon.workflow.jobs import FOLDER, Records, write_record
@@ -32,7 +33,7 @@ def take_over(records: Records, dataset: str, metadata: Path) -> None:
     folder = records.root / dataset
     if not folder.is_dir() or (folder / FOLDER).exists() or (folder / FILE).exists():
         return
-    with contextlib.suppress(OSError):  # somebody else's results
+    with contextlib.suppress(OSError, OutputError):  # somebody else's results
         # First, since a folder with records and without it counts as one of today.
         keep_release(folder, release_of(folder))
         for output, (settings, end, written) in _noted(metadata, folder).items():

@@ -134,11 +134,14 @@ class Records:
         made = {path: record["at"] for path, record in records.items() if "at" in record}
         if all(path.stat().st_mtime - at <= _LATE for path, at in made.items()):
             return False
-        for path, at in made.items():
-            for file in map(Path, (*records[path]["files"], path)):
-                stamp = file / ".snakemake_timestamp" if file.is_dir() else file
-                if stamp.exists():
-                    os.utime(stamp, (at, at))
+        try:
+            for path, at in made.items():
+                for file in map(Path, (*records[path]["files"], path)):
+                    stamp = file / ".snakemake_timestamp" if file.is_dir() else file
+                    if stamp.exists():
+                        os.utime(stamp, (at, at))
+        except OSError:  # somebody else's results
+            return False
         return True
 
     def path(self, result: str) -> Path:

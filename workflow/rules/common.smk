@@ -138,7 +138,7 @@ def changed(job):
 def keep_defaults():
     """Note by which release's defaults the data sets of a run are made."""
     for name in PLANNED & set(CONFIG.datasets):
-        keep_release(CONFIG.results / name, release_for(CONFIG, name))
+        checked(keep_release)(CONFIG.results / name, release_for(CONFIG, name))
 
 
 # ---- From wildcards to values.
