@@ -86,7 +86,9 @@ def release_of(folder: Path) -> str:
                 "write `release: 0.2.0`, or delete it to take the defaults of today",
             ) from None
         return str(release)
-    for table in [] if (folder / "made").is_dir() else _tables(folder):
+    if (folder / "made").is_dir():  # records came after 0.2.0
+        return __version__
+    for table in _tables(folder):
         with table.open(encoding="utf-8", errors="replace") as lines:
             if header := lines.readline().strip():  # 0.1.0 did not note when a file was changed
                 return "0.2.0" if "modified" in header.split(",") else "0.1.0"

@@ -13,6 +13,7 @@ from cocon.config.keys_read import running_settings
 from cocon.config.schema import Config, Finetune, Linear, Recipe, Stage
 from cocon.data.clips import eval_windows
 from cocon.errors import ConfigError
+from cocon.evaluation.features import ARRAYS
 from cocon.planning.amount import Roles
 from cocon.planning.extraction import ExtractionCosts
 from cocon.planning.rates import Rate, Rates
@@ -23,8 +24,6 @@ from cocon.workflow.extraction import passes
 from cocon.workflow.project import ENSEMBLE, Paths
 
 _FLOAT = 4
-#: arrays of features per video, see cocon.evaluation.features
-_ARRAYS = 3
 #: of Adam's state to the weights, the weights included
 _STATE = 3
 
@@ -196,7 +195,7 @@ class Plan:
                 videos * self.windows * self._seconds(self.rates.evaluated[view]),
                 self.config.jobs.features.threads_with(self._gpu),
                 self._gpu,
-                runs * videos * _ARRAYS * self.recipe.network.features * _FLOAT,
+                runs * videos * len(ARRAYS) * self.recipe.network.features * _FLOAT,
             )
 
     def _protocols(self) -> Iterator[PlannedJobs]:

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from cocon.config.defaults import defaults_of, keep_release, recipe_of_release
+from cocon.config.defaults import FORMER, defaults_of, keep_release, recipe_of_release
 from tests.config.written import load, write
 
 MINE = {"kind": "folder", "recipe": "small", "shards": 1, "videos": "videos", "table": "table.csv"}
@@ -55,6 +55,12 @@ def test_a_default_of_all_recipes_is_kept_where_it_is_not_set(release: str, scor
     keep_release(Path("results/mine"), release)
     found = kept("mine", "recipes: {small: {extraction: {pose: {movenet: {score: 0.5}}}}}")
     assert [found[key] for key in SCORES] == [score, 0.5]
+
+
+def test_former_defaults_stand_in_the_order_of_their_releases() -> None:
+    """Of a default that changed twice, a project would else get the later one."""
+    releases = [tuple(map(int, former.until.split("."))) for former in FORMER]
+    assert releases == sorted(releases)
 
 
 def test_what_a_user_set_counts_though_it_is_the_default_of_today(shipped: str) -> None:
