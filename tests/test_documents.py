@@ -103,6 +103,15 @@ def test_contributing_names_files_and_names_that_exist(repository: Path) -> None
     assert [name for name, path in inside if not defines(repository / path, name)] == []
 
 
+def test_the_way_of_a_video_has_the_files_that_contributing_names(repository: Path) -> None:
+    section = (repository / "CONTRIBUTING.md").read_text().partition("### Follow one video")[2]
+    files = [repository / "Snakefile"]
+    for folder, names in re.findall(r"in `([\w/]+)`: ([^;|]+)", section):
+        files += [repository / folder / name for name in re.findall(r"`(.+?)`", names)]
+    assert [file for file in files if not file.is_file()] == []
+    assert f"These {len(set(files))} files" in section
+
+
 def test_the_page_on_shards_shows_the_script(repository: Path) -> None:
     script = (repository / "examples" / "read_a_shard.py").read_text()
     blocks = re.findall(r"```python\n(.*?)```", (repository / "docs" / "read_shards.md").read_text(), re.S)
