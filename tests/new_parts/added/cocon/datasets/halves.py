@@ -3,7 +3,7 @@
 from typing import Any
 
 from cocon.datasets.manifest import TEST, TRAIN, Video
-from cocon.datasets.registry import Source
+from cocon.datasets.published import Source
 
 
 def list_videos(settings: Any) -> list[Video]:
