@@ -7,15 +7,18 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from statistics import NormalDist, stdev
-from typing import Any
+from typing import Annotated, Any
 
 import numpy as np
+from pydantic import Field
 
 from cocon.files.checked import as_type
 
 LEVEL = 0.95  # probability mass between the two ends of an interval
 _RANK = re.compile(r"r[0-9]{1,9}")
 _FEW = 5  # hits or misses, the usual minimum for the normal approximation of a proportion
+
+Fraction = Annotated[float, Field(ge=0, le=1)]
 
 
 @dataclass(frozen=True)
@@ -40,12 +43,12 @@ class Result:
     """
 
     task: Task
-    top1: float
-    ci95: tuple[float, float]
-    coverage: float
+    top1: Fraction
+    ci95: tuple[Fraction, Fraction]
+    coverage: Fraction
     n: int
-    chance: float
-    recall: Mapping[int, float] = field(default_factory=dict)
+    chance: Fraction
+    recall: Mapping[int, Fraction] = field(default_factory=dict)
     weights: Mapping[str, float] = field(default_factory=dict)
 
     def row(self) -> dict[str, Any]:

@@ -85,10 +85,11 @@ _TEMPLATES.filters.update(
 
 def render_section(module: ModuleType, inputs: Inputs) -> Markup:
     """What a section shows, then its sentences on what is missing; empty if a data set does not have it."""
-    missing = Missing()
-    values = module.section(inputs, missing)
+    missing, shown = Missing(), Markup()
     template = _TEMPLATES.get_template(f"{module.__name__.rpartition('.')[2]}.html.jinja")
-    shown = Markup(template.render(values, inputs=inputs) if values else "")
+    with missing.on_failure("This section cannot be shown"):
+        if values := module.section(inputs, missing):
+            shown = Markup(template.render(values, inputs=inputs))
     return shown + Markup().join(Markup('<p class="missing">{}</p>\n').format(text) for text in missing)
 
 

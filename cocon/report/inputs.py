@@ -1,8 +1,7 @@
 """Reads the inputs of the report: files of a results folder, any of which may be absent."""
 
-import csv
 import json
-import zipfile
+import logging
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import cache
@@ -18,19 +17,15 @@ from cocon.evaluation.metrics import Result
 from cocon.evaluation.scores import read_scores
 from cocon.evaluation.splits import Split, labelled_split
 from cocon.evaluation.summary import rank
-from cocon.files.checked import as_type, read_object, reading
+from cocon.files.checked import as_type, in_short, read_object, reading
 from cocon.registry.pretrainings import main_of
 from cocon.registry.views import VIEWS
 from cocon.report.settings import ReportSettings
 from cocon.shards import ShardSet
 
-ENSEMBLE = "ensemble"
+log = logging.getLogger(__name__)
 
-UNREADABLE = (
-    *(CoConError, OSError, ValueError, LookupError, TypeError, AttributeError, ArithmeticError, EOFError),
-    *(RuntimeError, MemoryError, zipfile.BadZipFile, csv.Error),
-)
-"""Errors of reading a missing or damaged result file; a section reports them as a sentence."""
+ENSEMBLE = "ensemble"
 
 Values = dict[str, Any]
 """What a template shows, by the names that it uses."""
@@ -44,19 +39,12 @@ class Missing(list[str]):
         """End the block at what cannot be read, and add the sentence with the reason."""
         try:
             yield
-        except UNREADABLE as error:
-            self.append(f"{sentence} ({_reason(error)}).")
-
-
-def _reason(error: Exception) -> str:
-    """A short text of an error."""
-    if isinstance(error, CoConError):
-        return error.message
-    if isinstance(error, FileNotFoundError):
-        return "it does not exist" if error.strerror else str(error)
-    if isinstance(error, KeyError):
-        return f"it has no entry {error}"
-    return str(error) or type(error).__name__
+        except ImportError:  # no fault of an input: the command says what to install
+            raise
+        except Exception as error:  # libraries raise errors of every kind at damaged files
+            log.debug("%s", sentence, exc_info=True)
+            reason = error.message if isinstance(error, CoConError) else in_short(error)
+            self.append(f"{sentence} ({reason}).")
 
 
 class Inputs:
@@ -163,13 +151,12 @@ class Inputs:
             The split's name and the arrays by name, strings decoded.
 
         Raises:
-            FileNotFoundError: when there is no such file.
-            DatasetError: when it is damaged.
+            DatasetError: when there is no such file, or it is damaged.
         """
         folder = self.results / "evaluation" / pretraining / view
         paths = sorted(folder.glob(f"{protocol}_split*.npz"))
         if not paths:
-            raise FileNotFoundError(f"there is no {protocol}_split*.npz in {folder}")
+            raise DatasetError(f"there is no {protocol}_split*.npz in {folder}")
         return paths[0].stem.split("_split", 1)[1], read_scores(paths[0])
 
     def split_names(self) -> Sequence[str]:

@@ -2,14 +2,17 @@ import json
 import re
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
+import h5py
 import numpy as np
 import pytest
 
 from cocon.cli import main
 from cocon.config.load import dump_settings
 from cocon.evaluation.features import read_features, write_features
+from cocon.files import read_json, write_json
 from cocon.report.build import render
 from cocon.report.inputs import Inputs
 from cocon.report.sections import feature_space, nearest_classes, setup, sheets
@@ -92,6 +95,44 @@ def test_damaged_files_cost_their_part_only(paths: tuple[str, ...], copy: Path) 
     assert [section.get("id") for section in page.all("section")] == SECTIONS
     assert page.all(".missing")
     assert page.all(".queries")
+
+
+def with_sentences(results: Path) -> dict[str, Node]:
+    page = parsed(render(Inputs(results, settings=SETTINGS)))
+    assert [section.get("id") for section in page.all("section")] == SECTIONS
+    return {section.get("id"): section for section in page.all("section") if section.all(".missing")}
+
+
+def test_damaged_frames_in_a_shard_that_opens_cost_their_pictures(copy: Path) -> None:
+    with h5py.File(copy / "shards/rgb/00000.h5") as shard:
+        start, size = shard["frames/data"].id.get_offset(), len(shard["frames/data"])
+    with (copy / "shards/rgb/00000.h5").open("r+b") as file:
+        file.seek(start)
+        file.write(bytes(size))
+    sections = with_sentences(copy)
+    assert list(sections) == ["sheets", "neighbours", "alignment"]
+    assert sections["alignment"].texts("strong") == ["flow", "mask", "pose"] * 3
+
+
+def test_a_damaged_checkpoint_an_absurd_figure_and_a_dead_link_are_named(copy: Path) -> None:
+    (copy / "pretrain/cocon/flow.safetensors").write_bytes(b"\xff" * 64)
+    (copy / "features/cocon/gone.h5").symlink_to(copy / "nowhere")
+    summary = read_json(copy / "summary.json")
+    summary["rows"][0]["ci95"] = [0, 1e200]
+    write_json(copy / "summary.json", summary)
+    said = {name: section.texts(".missing")[0] for name, section in with_sentences(copy).items()}
+    assert list(said) == ["headline", "setup", "alignment", "resources"]
+    assert "summary.json" in said["headline"]
+    assert "flow.safetensors" in said["setup"]
+    assert "gone.h5" in said["resources"]
+
+
+def test_a_package_that_is_not_installed_is_no_damage(
+    inputs: Inputs, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(sys.modules, "sklearn.manifold", None)
+    with pytest.raises(ImportError):
+        shown(feature_space, inputs)
 
 
 def test_a_view_without_features_costs_itself_only(copy: Path) -> None:

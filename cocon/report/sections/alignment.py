@@ -7,7 +7,7 @@ from cocon.report.charts import element, shades, svg
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.pictures import shown_by, spaced, thumbnail
 
-_STRIP = 9
+_STRIP = 9  # frames above the heatmaps: one of every second block
 _HEIGHT = 96
 _CELL = 12.0
 
@@ -33,7 +33,13 @@ def section(inputs: Inputs, missing: Missing) -> Values:
                 heatmaps.setdefault((first, second), []).append(heatmap)
     if not heatmaps:
         return {}
-    return {"blocks": BLOCKS, "pairs": heatmaps, "films": {video: _film(inputs, video) for video in ids}}
+    films = {}
+    if (shown := shown_by(inputs.shards)) is not None:
+        for video in ids:
+            with missing.on_failure(f"The video {video} cannot be shown"):
+                frames = spaced(range(shown.videos[video].frames), _STRIP)
+                films[video] = [thumbnail(frame, _HEIGHT) for frame in shown.read(video, frames)]
+    return {"blocks": BLOCKS, "pairs": heatmaps, "films": films}
 
 
 def _choose_pairs(inputs: Inputs) -> list[tuple[str, str]]:
@@ -58,12 +64,3 @@ def _heatmap(cosines_NN: np.ndarray, view: str, first: str, second: str) -> Valu
     name = f"Cosines of blocks, {view}: rows {first}, columns {second}"
     drawing = svg("heatmap", f"-1 -1 {side + 2:.0f} {side + 2:.0f}", name, parts)
     return {"view": view, "low": low, "high": high, "drawing": drawing}
-
-
-def _film(inputs: Inputs, video_id: str) -> list[str]:
-    """Frames of every second block in their order, as data URIs."""
-    shards = shown_by(inputs.shards)
-    if shards is None:
-        return []
-    frames = spaced(range(shards.videos[video_id].frames), _STRIP)
-    return [thumbnail(frame, _HEIGHT) for frame in shards.read(video_id, frames)]

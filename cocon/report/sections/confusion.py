@@ -5,9 +5,10 @@ from contextlib import suppress
 import numpy as np
 from markupsafe import Markup
 
+from cocon.errors import CoConError
 from cocon.registry.pretrainings import RANDOM
 from cocon.report.charts import element, shades
-from cocon.report.inputs import ENSEMBLE, UNREADABLE, Inputs, Missing, Values
+from cocon.report.inputs import ENSEMBLE, Inputs, Missing, Values
 
 _LABELLED = 32
 """Up to this many classes, the matrix names its rows and columns and writes counts into its cells."""
@@ -44,7 +45,7 @@ def _accuracies(counts_CC: np.ndarray) -> dict[int, float]:
 
 def _untrained(inputs: Inputs, view: str, names: list[str]) -> dict[int, float]:
     """The accuracies of the untrained encoder on the same classes, if they are known."""
-    with suppress(*UNREADABLE):
+    with suppress(CoConError, KeyError):
         _, counts_CC, other_names = _counts(inputs, RANDOM, view)
         if inputs.pretraining != RANDOM and other_names == names:
             return _accuracies(counts_CC)

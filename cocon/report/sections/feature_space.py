@@ -7,10 +7,11 @@ from dataclasses import dataclass
 import numpy as np
 from markupsafe import Markup
 
+from cocon.errors import CoConError
 from cocon.evaluation.features import Features
 from cocon.registry.pretrainings import RANDOM
 from cocon.report.charts import element, svg
-from cocon.report.inputs import ENSEMBLE, UNREADABLE, Inputs, Missing, Values
+from cocon.report.inputs import ENSEMBLE, Inputs, Missing, Values
 from cocon.report.pictures import spaced
 from cocon.training.class_similarity import unit_rows
 
@@ -28,7 +29,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     if not features:
         return {}
     if inputs.pretraining != RANDOM:
-        with suppress(*UNREADABLE):  # without the baseline, or one that lacks some of these videos
+        with suppress(CoConError, KeyError):  # without the baseline, or one that lacks some of these videos
             untrained = unit_features(inputs, inputs.features(RANDOM, tables), ids)
     styles = dict(zip(names, colours(len(names)), strict=True))
     views: dict[str, Values] = {}

@@ -7,11 +7,12 @@ import numpy as np
 from markupsafe import Markup
 
 from cocon.config.schema import Network
+from cocon.errors import CoConError
 from cocon.evaluation.paper import AGREEING_CLASSES
 from cocon.evaluation.relations import ClassRelations, relate
 from cocon.registry.views import VIEWS
 from cocon.report.charts import element, svg, ticks
-from cocon.report.inputs import UNREADABLE, Inputs, Missing, Values, order_pretrainings
+from cocon.report.inputs import Inputs, Missing, Values, order_pretrainings
 
 _WIDTH, _LEAF, _TOP = 560.0, 17.0, 8.0
 _SHORTEST = 1e-6  # of the axis: below that, distances are rounding errors
@@ -27,7 +28,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     if not related:
         return {}
     for name in {path.name for path in (inputs.results / "features").glob("[!.]*")} - related.keys():
-        with suppress(*UNREADABLE):
+        with suppress(CoConError):
             related[name] = relate(inputs.split(), inputs.features(name, features), settings)
     shown, shares = related[inputs.pretraining], inputs.fusion_shares(features)
     if shown.collapsed:

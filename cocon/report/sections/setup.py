@@ -10,12 +10,12 @@ from importlib import metadata
 from pathlib import Path
 from typing import Any
 
-from safetensors import SafetensorError, safe_open
+from safetensors import safe_open
 
 from cocon.config.schema import Clip, Network, Recipe
 from cocon.files.checked import parse_object
 from cocon.machine.host import available_cores
-from cocon.report.inputs import UNREADABLE, Inputs, Missing, Values
+from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.sections.resources import read_stages
 from cocon.shards import ShardSet
 from cocon.text.terminal import duration
@@ -34,7 +34,7 @@ Headers = dict[Path, dict[str, Any]]
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Collect the facts from the manifest, the shards, the checkpoints and this machine."""
     missing += inputs.missing["manifest"] + inputs.missing["shards"]
-    headers = _read_headers(inputs.encoders)
+    headers = _read_headers(inputs.encoders, missing)
     if not headers:
         missing.append(f"There are no checkpoints in {inputs.encoders}: settings are not known.")
     shown = {path: header for path, header in headers.items() if path.parent.name == inputs.pretraining}
@@ -57,11 +57,11 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     }
 
 
-def _read_headers(folder: Path) -> Headers:
+def _read_headers(folder: Path, missing: Missing) -> Headers:
     """Of the checkpoints that are not damaged, read without torch and without loading tensors."""
     found = {}
-    for path in sorted(folder.glob("*/*.safetensors")):
-        with suppress(*UNREADABLE, SafetensorError), safe_open(path, framework="numpy") as file:
+    for path in sorted(folder.glob("*/[!.]*.safetensors")):
+        with missing.on_failure(f"{path} cannot be read"), safe_open(path, framework="numpy") as file:
             header = parse_object(file.metadata()["cocon"])
             Clip.model_validate(header["clip"])
             Network.model_validate(header["network"])
