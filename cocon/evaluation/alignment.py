@@ -51,8 +51,3 @@ def block_features(network: ViewNetwork, shards: ShardSet, video_id: str, clip: 
         x_BNCKHW = to_network_input(x_u8_TCHW[None].to(device), shards.view, as_clip)
         h_ND: np.ndarray = instance_features(network.eval().encode(x_BNCKHW)).float().cpu().numpy()
     return h_ND
-
-
-def align(h_ND: np.ndarray, h_MD: np.ndarray) -> np.ndarray:
-    """Cosine of every block of one video to every block of another, (N, M)."""
-    return np.asarray(h_ND @ h_MD.T)

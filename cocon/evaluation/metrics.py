@@ -74,7 +74,7 @@ class Result:
         Raises:
             ValueError: The mapping is not a row of metrics.
         """
-        recall = {key[1:]: row[key] for key in row if is_rank(key)}
+        recall = {key[1:]: row[key] for key in row if _RANK.fullmatch(key)}
         return as_type(cls, {**row, "task": row, "recall": recall})
 
 
@@ -83,9 +83,9 @@ def deviation(figures: Sequence[float]) -> float | None:
     return stdev(figures) if len(figures) > 1 else None
 
 
-def is_rank(key: object) -> bool:
-    """Whether a key of a row is an R@k."""
-    return isinstance(key, str) and _RANK.fullmatch(key) is not None
+def ranks_of(results: Sequence[Result]) -> list[int]:
+    """Every k that some of the results have an R@k of, in order."""
+    return sorted({k for result in results for k in result.recall})
 
 
 def interval(hits_N: np.ndarray, resamples: int, seed: int) -> tuple[float, float]:

@@ -12,7 +12,7 @@ from cocon.datasets.manifest import in_order
 from cocon.datasets.registry import source
 from cocon.errors import DatasetError
 from cocon.evaluation.ensemble import VIEW
-from cocon.evaluation.metrics import Result, deviation
+from cocon.evaluation.metrics import Result, deviation, ranks_of
 from cocon.evaluation.paper import OURS, SOURCES, PaperCell, Setting, cells_beside
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
@@ -80,7 +80,7 @@ def write_summary(summary: Summary, output: Path, csv: Path) -> None:
     """Write the rows as a table to ``csv``; to ``output`` (.json) also their means and what else there is."""
     results = summary.results
     rows = [result.row() for result in results]
-    ranks = [f"r{k}" for k in sorted({k for result in results for k in result.recall})]
+    ranks = [f"r{k}" for k in ranks_of(results)]
     flat = [{**row, "ci95_low": row["ci95"][0], "ci95_high": row["ci95"][1]} for row in rows]
     write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks])
     document: dict[str, object] = {"rows": rows, "means": means_over_splits(results)}

@@ -139,15 +139,7 @@ def line_chart(series: Sequence[Series], scale: Scale = "number") -> Markup:
     if not series:
         return Markup()
     axes = Axes(series, scale, "epoch")
-    hover = {
-        "x": [*axes.x, _LEFT, axes.right],
-        "label": axes.x_label,
-        "series": [
-            {"name": _hover_name(line), "style": line.styles[0], "x": list(line.x),
-             "y": [round(axes.y_at(y), 1) for y in line.y], "text": [show(y, scale) for y in line.y]}
-            for line in series
-        ],
-    }  # fmt: skip
+    hover = {"x": [*axes.x, _LEFT, axes.right], "series": [_tip(line, scale) for line in series]}
     names = ", ".join(line.name for line in series if not line.dashed)
     cursor = element("line", "cursor", y1=_TOP, y2=_BOTTOM, visibility="hidden")
     parts = [plot(series, axes), cursor]
@@ -180,8 +172,10 @@ def _finite(line: Series, scale: Scale) -> Series:
     return replace(line, x=[x for x, _ in kept], y=[y for _, y in kept])
 
 
-def _hover_name(line: Series) -> str:
-    return f"{line.name}, validation" if line.dashed else line.name
+def _tip(line: Series, scale: Scale) -> dict[str, object]:
+    """What ``report.js`` shows of a line under the pointer."""
+    name = f"{line.name}, validation" if line.dashed else line.name
+    return {"name": name, "style": line.styles[0], "x": line.x, "text": [show(y, scale) for y in line.y]}
 
 
 def _grid(axes: Axes) -> list[Markup]:

@@ -29,14 +29,12 @@ def colour_of_flow(flow_HW2: np.ndarray, full_scale: float) -> np.ndarray:
 
     Args:
         flow_HW2: motion (u, v) in pixels; u to the right, v downwards.
-        full_scale: speed in pixels that gets the purest colour; faster motion is darkened.
+        full_scale: speed in pixels, above 0, that gets the purest colour; faster motion is darkened.
 
     Returns:
         ``uint8`` (H, W, 3), rgb. Motion to the right is red, downwards yellow, to the left cyan-blue,
         upwards violet.
     """
-    if full_scale <= 0:
-        raise ValueError(f"full_scale must be positive, not {full_scale}")
     u_HW, v_HW = np.moveaxis(np.asarray(flow_HW2, np.float32) / full_scale, -1, 0)
     speed_HW1 = np.hypot(u_HW, v_HW)[..., None]
     wheel = colour_wheel()

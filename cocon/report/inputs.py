@@ -13,11 +13,10 @@ import numpy as np
 from cocon.datasets.manifest import TEST, Video, in_order, read_manifest
 from cocon.errors import CoConError, DatasetError
 from cocon.evaluation.features import Features, read_features
-from cocon.evaluation.metrics import Result
 from cocon.evaluation.scores import read_scores
 from cocon.evaluation.splits import Split, labelled_split
-from cocon.evaluation.summary import rank
-from cocon.files.checked import as_type, in_short, read_object, reading
+from cocon.evaluation.summary import Summary, rank, read_summary
+from cocon.files.checked import in_short
 from cocon.registry.pretrainings import main_of
 from cocon.registry.views import VIEWS
 from cocon.report.settings import ReportSettings
@@ -66,9 +65,7 @@ class Inputs:
     Attributes:
         videos: the manifest by id; empty when it is absent.
         shards: the shards of each of the views that has any, in their order.
-        rows: of the summary; empty when it is absent.
-        seen: test videos that encoders were pretrained on, and of how many, by split.
-        notes: sentences to read with the figures.
+        summary: accuracies and what to read with them; empty when it is absent.
         pretrainings: those that have rows, from the least to the most trained.
         missing: sentences on what could not be read of the ``manifest``, the ``summary`` and the ``shards``.
     """
@@ -95,9 +92,9 @@ class Inputs:
         self._read_manifest(manifest or results / "manifest.csv")
         self._read_summary(summary or results / "summary.json")
         self._open_shards(shards or results / "shards", views or VIEWS, shard_count)
-        found = {row.task.view for row in self.rows} | set(self.shards)
+        found = {row.task.view for row in self.summary.results} | set(self.shards)
         self.views = tuple(views) or tuple(view for view in VIEWS if view in found)
-        self.pretrainings = order_pretrainings(row.task.pretraining for row in self.rows)
+        self.pretrainings = order_pretrainings(row.task.pretraining for row in self.summary.results)
         self.pretraining = pretraining or main_of(self.pretrainings)
         self._read_features = cache(read_features)
 
@@ -107,18 +104,10 @@ class Inputs:
             self.videos = {video.id: video for video in read_manifest(path)}
 
     def _read_summary(self, path: Path) -> None:
-        self.rows: list[Result] = []
-        self.seen: dict[str, tuple[int, int]] = {}
-        self.notes: list[str] = []
-        with (
-            self.missing["summary"].on_failure(f"The summary {path} cannot be read"),
-            reading(path, "summary", DatasetError, missing="", damaged=""),
-        ):
-            document = read_object(path)
-            self.seen = as_type(dict[str, tuple[int, int]], document.get("seen") or {})
-            self.notes = as_type(list[str], document.get("notes") or [])
-            self.rows = [Result.from_row(row) for row in document["rows"]]
-            if not self.rows:
+        self.summary = Summary([])
+        with self.missing["summary"].on_failure(f"The summary {path} cannot be read"):
+            self.summary = read_summary(path)
+            if not self.summary.results:
                 self.missing["summary"].append(f"The summary {path} has no accuracies yet.")
 
     def _open_shards(self, folder: Path, views: Iterable[str], count: int | None) -> None:

@@ -4,7 +4,7 @@ import torch
 
 from cocon.config.schema import Clip, Network
 from cocon.data.augmentation import to_network_input
-from cocon.evaluation.alignment import BLOCKS, align, block_features, block_frames
+from cocon.evaluation.alignment import BLOCKS, block_features, block_frames
 from cocon.losses.instances import instance_features
 from cocon.models.network import build_network
 from cocon.shards import ShardSet
@@ -41,6 +41,6 @@ def test_a_block_is_encoded_by_itself(shards: ShardSet) -> None:
     with torch.inference_mode():
         z = network.encode(to_network_input(alone[None], "mask", CLIP.model_copy(update={"blocks": 1})))
     np.testing.assert_allclose(h[3], instance_features(z)[0].numpy(), atol=1e-5)
-    cosines = align(h, h)
+    cosines = h @ h.T
     np.testing.assert_allclose(np.diag(cosines), 1, atol=1e-5)
     assert cosines[0, -1] < 0.9999

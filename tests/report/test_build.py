@@ -127,9 +127,7 @@ def test_a_damaged_checkpoint_an_absurd_figure_and_a_dead_link_are_named(copy: P
     assert "gone.h5" in said["resources"]
 
 
-def test_a_package_that_is_not_installed_is_no_damage(
-    inputs: Inputs, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_missing_package_is_no_damage(inputs: Inputs, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "sklearn.manifold", None)
     with pytest.raises(ImportError):
         shown(feature_space, inputs)

@@ -37,11 +37,6 @@ def test_speed_is_saturation_and_the_circle_closes() -> None:
     assert paint(1, 1e-4) == pytest.approx(paint(1, -1e-4), abs=1)
 
 
-def test_full_scale_must_be_positive() -> None:
-    with pytest.raises(ValueError, match="positive"):
-        colour_of_flow(np.zeros((1, 1, 2)), 0.0)
-
-
 def test_stored_bytes_become_pixels() -> None:
     painted, scale = colour_of_stored(np.array([[[[128, 128], [255, 128], [1, 128]]]], np.uint8), 20.0)
     assert scale == pytest.approx(20)

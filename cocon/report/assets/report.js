@@ -160,7 +160,7 @@ function hover(svg, chart, event) {
   cursor.setAttribute("x2", place);
   cursor.setAttribute("visibility", "visible");
   const heading = document.createElement("b");
-  heading.textContent = `${chart.label} ${x}`;
+  heading.textContent = `epoch ${x}`;
   const present = chart.series.filter((series) => series.x.includes(x));
   tip.replaceChildren(heading, ...present.map((series) => tipLine(series, series.x.indexOf(x))));
   tip.hidden = false;

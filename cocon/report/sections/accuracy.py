@@ -7,7 +7,7 @@ from markupsafe import Markup
 
 from cocon.config.schema import Retrieval
 from cocon.datasets.manifest import in_order
-from cocon.evaluation.metrics import Result, deviation
+from cocon.evaluation.metrics import Result, deviation, ranks_of
 from cocon.evaluation.paper import SOURCES, published
 from cocon.evaluation.summary import grouped, listed_splits, rank, seen_sentence
 from cocon.registry.pretrainings import PRETRAININGS, RANDOM
@@ -31,16 +31,16 @@ class Accuracy:
     """
 
     def __init__(self, rows: Sequence[Result]) -> None:
-        self.value = _mean([row.top1 for row in rows])
+        self.value = mean(row.top1 for row in rows)
         self.half_width = sum(((row.ci95[1] - row.ci95[0]) / 2) ** 2 for row in rows) ** 0.5 / len(rows)
         self.low = max(0.0, self.value - self.half_width)
         self.high = min(1.0, self.value + self.half_width)
         self.n = sum(row.n for row in rows)
-        self.coverage = _mean([row.coverage for row in rows])
-        self.chance = _mean([row.chance for row in rows])
+        self.coverage = mean(row.coverage for row in rows)
+        self.chance = mean(row.chance for row in rows)
         splits = grouped(rows, lambda row: row.task.split).values()
         self.sd = deviation([mean(row.top1 for row in split) for split in splits])
-        self.recall = {k: _mean([row.recall[k] for row in rows if k in row.recall]) for k in _ranks(rows)}
+        self.recall = {k: mean(row.recall[k] for row in rows if k in row.recall) for k in ranks_of(rows)}
 
 
 class Table:
@@ -53,7 +53,7 @@ class Table:
     """
 
     def __init__(self, inputs: Inputs, protocol: str) -> None:
-        ours = (row for row in inputs.rows if row.task.protocol == protocol)
+        ours = (row for row in inputs.summary.results if row.task.protocol == protocol)
         rows = grouped(ours, lambda row: (row.task.pretraining, row.task.view))
         names, present = order_pretrainings(name for name, _ in rows), {view for _, view in rows}
         views = [v for v in dict.fromkeys((*inputs.views, ENSEMBLE, *sorted(present))) if v in present]
@@ -61,7 +61,7 @@ class Table:
             name: {v: Accuracy(rows[name, v]) for v in views if (name, v) in rows} for name in names
         }
         self.columns = {v: {name: row[v] for name, row in self.cells.items() if v in row} for v in views}
-        self.chance = _mean([cell.chance for row in self.cells.values() for cell in row.values()])
+        self.chance = mean(cell.chance for row in self.cells.values() for cell in row.values())
         evaluation = inputs.settings.recipe.evaluation
         settings = evaluation.section(protocol) if protocol in (*PROTOCOLS, *evaluation.own) else None
         self.standardised = isinstance(settings, Retrieval) and settings.standardise
@@ -102,21 +102,22 @@ class Table:
 def section(inputs: Inputs, missing: Missing) -> Values:
     """A table per protocol from the rows of ``summary.json``, and the published figures of these."""
     missing += inputs.missing["summary"]
-    if not inputs.rows:
+    rows = inputs.summary.results
+    if not rows:
         return {}
-    protocols = sorted({row.task.protocol for row in inputs.rows}, key=lambda name: rank("protocol", name))
+    protocols = sorted({row.task.protocol for row in rows}, key=lambda name: rank("protocol", name))
     tables = {protocol: Table(inputs, protocol) for protocol in protocols}
-    splits = in_order({row.task.split for row in inputs.rows})
+    splits = in_order({row.task.split for row in rows})
     theirs = [figure for protocol in protocols for figure in published(inputs.settings.kind, protocol)]
     return {
         "figures": list(_key_figures(tables, inputs.pretraining)) or [_best_figure(tables[protocols[0]])],
         "splits": listed_splits(splits) if len(splits) > 1 else "",
-        "seen": seen_sentence(inputs.seen),
-        "legend": [(name, *mark_of(name), _title(name)) for name in inputs.pretrainings],
+        "seen": seen_sentence(inputs.summary.seen),
+        "legend": [(name, *mark_of(name), PRETRAININGS.get(name)) for name in inputs.pretrainings],
         "tables": tables,
         "published": [(PROTOCOLS[figure.protocol].title, figure) for figure in theirs],
         "sources": [SOURCES[figure.source] for figure in theirs],
-        "ranks": _ranks(inputs.rows),
+        "ranks": ranks_of(rows),
     }
 
 
@@ -131,20 +132,6 @@ def _best_figure(table: Table) -> Values:
     values = {(name, view): cell.value for name, row in table.cells.items() for view, cell in row.items()}
     name, view = max(values, key=lambda key: values[key])
     return table.key_figure(name, view, f"{view}, {name}")
-
-
-def _title(name: str) -> str:
-    """Description of a pretraining; empty if it is unknown in this version."""
-    known = PRETRAININGS.get(name)
-    return f"{known.title}: {known.description}" if known else ""
-
-
-def _mean(values: Sequence[float]) -> float:
-    return sum(values) / len(values)
-
-
-def _ranks(rows: Sequence[Result]) -> list[int]:
-    return sorted({k for row in rows for k in row.recall})
 
 
 def _x(fraction: float) -> float:

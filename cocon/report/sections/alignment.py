@@ -18,7 +18,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     if not chosen:
         missing.append("No class has two test videos with frames, so there is nothing to align.")
         return {}
-    from cocon.evaluation.alignment import BLOCKS, align, block_features
+    from cocon.evaluation.alignment import BLOCKS, block_features
     from cocon.training.network_file import load_encoder
 
     ids = list(dict.fromkeys(video for pair in chosen for video in pair))
@@ -29,7 +29,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
             network, info = load_encoder(path, view=view)
             h = {video: block_features(network, shards, video, info.clip) for video in ids}
             for first, second in chosen:
-                heatmap = _heatmap(align(h[first], h[second]), view, first, second)
+                heatmap = _heatmap(h[first] @ h[second].T, view, first, second)
                 heatmaps.setdefault((first, second), []).append(heatmap)
     if not heatmaps:
         return {}

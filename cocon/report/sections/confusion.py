@@ -7,7 +7,7 @@ from markupsafe import Markup
 
 from cocon.errors import CoConError
 from cocon.registry.pretrainings import RANDOM
-from cocon.report.charts import element, shades
+from cocon.report.charts import element, shades, svg
 from cocon.report.inputs import ENSEMBLE, Inputs, Missing, Values
 
 _LABELLED = 32
@@ -88,8 +88,7 @@ def draw(counts_CC: np.ndarray, names: list[str]) -> Markup:
             kind = "count strong" if share_CC[row, column] > 0.5 else "count weak"
             text = str(counts_CC[row, column])
             parts.append(element("text", kind, text, x=at_C[column], y=at_C[row] + 4, text_anchor="middle"))
-    return Markup(
-        '<svg class="matrix" viewBox="0 0 {s:.0f} {s:.0f}" style="max-width:{s:.0f}px" role="img"'
-        ' aria-label="Confusion matrix, rows are true classes, columns predicted classes">{}'
-        '<rect class="frame" x="{m}" y="{m}" width="{side}" height="{side}"/></svg>'
-    ).format(Markup("").join(parts), m=margin, side=cell * classes, s=margin + cell * classes + 2)
+    parts.append(element("rect", "frame", x=margin, y=margin, width=cell * classes, height=cell * classes))
+    side = f"{margin + cell * classes + 2:.0f}"
+    about = "Confusion matrix, rows are true classes, columns predicted classes"
+    return svg("matrix", f"0 0 {side} {side}", about, parts, style=f"max-width:{side}px")

@@ -1,6 +1,5 @@
 """Loss curves from the ``log.jsonl`` files of pretraining."""
 
-import math
 from pathlib import Path
 
 from cocon.registry.pretrainings import PAIRS, RANDOM, STAGE1, TERMS, WITHOUT_STAGE1
@@ -36,20 +35,16 @@ Lines = dict[tuple[str, bool], list[tuple[float, float]]]
 def _read_log(path: Path, terms: dict[str, Lines], view: str = "") -> None:
     """Add what ``cocon.training.log`` wrote to ``terms``; ``view`` names lines that name none themselves."""
     for number, line in enumerate(read_lines(path), start=1):
-        epoch = _number(line.get("epoch", number))
+        epoch = line.get("epoch", number)
         for key, value in line.items():
             validation = key.startswith("validation/")
             term, _, name = key.removeprefix("validation/").partition("/")
-            if math.isfinite(epoch) and term in _TITLES and isinstance(value, int | float):
-                lines = terms.setdefault(term, {})
-                lines.setdefault((name or view, validation), []).append((epoch, _number(value)))
+            if term in _TITLES and _is_number(epoch) and _is_number(value):
+                terms.setdefault(term, {}).setdefault((name or view, validation), []).append((epoch, value))
 
 
-def _number(value: object) -> float:
-    """A number of a log; NaN if it is none, or too large for a chart."""
-    if not isinstance(value, int | float) or not abs(value) < HUGE:
-        return math.nan
-    return float(value)
+def _is_number(value: object) -> bool:
+    return isinstance(value, int | float) and abs(value) < HUGE
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:

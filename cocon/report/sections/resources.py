@@ -28,7 +28,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 
 def read_stages(results: Path) -> list[Values]:
-    """The stages, longest first: their jobs, seconds in all and of the longest job, most memory (MiB)."""
+    """The stages, longest first: ``seconds`` in all, ``times`` of their jobs, the most ``memory`` (MiB)."""
     costs: dict[str, list[tuple[float, float]]] = {}
     for folder in (folder / "benchmarks" for folder in _folders(results)):
         for path in sorted(folder.rglob("[!.]*.tsv")):
@@ -36,16 +36,8 @@ def read_stages(results: Path) -> list[Values]:
                 costs.setdefault(stage_of(path.relative_to(folder).with_suffix("").parts), []).append(cost)
     stages: list[Values] = []
     for name, jobs in costs.items():
-        times, memory = zip(*jobs, strict=True)
-        stages.append(
-            {
-                "name": name,
-                "jobs": len(jobs),
-                "seconds": sum(times),
-                "longest": max(times),
-                "memory": max(memory),
-            }
-        )
+        times, peaks = zip(*jobs, strict=True)
+        stages.append({"name": name, "seconds": sum(times), "times": times, "memory": max(peaks)})
     return sorted(stages, key=lambda stage: -stage["seconds"])
 
 

@@ -12,6 +12,7 @@ from typing import Any
 
 from safetensors import safe_open
 
+from cocon.config import flat
 from cocon.config.schema import Clip, Network, Recipe
 from cocon.files.checked import parse_object
 from cocon.machine.host import available_cores
@@ -71,19 +72,9 @@ def _read_headers(folder: Path, missing: Missing) -> Headers:
 
 def _changes(recipe: Recipe) -> list[tuple[str, str, str]]:
     """Keys whose values are not the defaults, as (dotted key, value, default), in the schema's order."""
-    ours, default = (_flat(one.model_dump(mode="json", by_alias=True)) for one in (recipe, Recipe()))
+    ours, default = (flat(one.model_dump(mode="json", by_alias=True)) for one in (recipe, Recipe()))
     changed = [key for key in ours | default if ours.get(key) != default.get(key)]
     return [(key, _shown(ours.get(key)), _shown(default.get(key))) for key in changed]
-
-
-def _flat(document: dict[str, Any], prefix: str = "") -> dict[str, Any]:
-    found: dict[str, Any] = {}
-    for key, value in document.items():
-        if isinstance(value, dict) and value:
-            found |= _flat(value, f"{prefix}{key}.")
-        else:
-            found[f"{prefix}{key}"] = value
-    return found
 
 
 def _shown(value: object) -> str:
@@ -108,13 +99,12 @@ def _data(inputs: Inputs) -> Facts:
 
 
 def _learning(inputs: Inputs, headers: Headers) -> Facts:
-    seeds = [row.task.seed for row in inputs.rows] + [header.get("seed") for header in headers.values()]
+    seeds = {row.task.seed for row in inputs.summary.results} | {inputs.settings.seed}
+    seeds |= {header.get("seed") for header in headers.values()}
     return {
-        "Shown in detail": inputs.pretraining if inputs.rows else "",
+        "Shown in detail": inputs.pretraining if inputs.pretrainings else "",
         "Pretrainings": ", ".join(inputs.pretrainings),
-        "Seeds": ", ".join(
-            sorted({str(seed) for seed in (*seeds, inputs.settings.seed) if seed is not None})
-        ),
+        "Seeds": ", ".join(sorted(map(str, seeds - {None}))),
         "Device": inputs.settings.device,
     }
 
@@ -139,9 +129,8 @@ def _networks(shown: Headers) -> str:
     found: dict[str, list[str]] = {}
     for path, header in shown.items():
         network = Network.model_validate(header["network"])
-        found.setdefault(f"{network.title}, width {network.width}, D {network.features}", []).append(
-            path.stem
-        )
+        text = f"{network.title}, width {network.width}, D {network.features}"
+        found.setdefault(text, []).append(path.stem)
     if len(found) < 2:
         return "".join(found)
     return "; ".join(f"{', '.join(views)}: {text}" for text, views in found.items())

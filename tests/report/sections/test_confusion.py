@@ -24,7 +24,8 @@ def test_counts_and_gains_by_hand(tmp_path: Path) -> None:
 
 
 def test_every_view_has_the_accuracy_of_the_summary(inputs: Inputs) -> None:
-    top1 = {r.task.view: r.top1 for r in inputs.rows if r.task.pretraining == "cocon" and not r.recall}
+    results = inputs.summary.results
+    top1 = {r.task.view: r.top1 for r in results if r.task.pretraining == "cocon" and not r.recall}
     assert shown(confusion, inputs).texts(".note") == [
         f"{view}, split 1: {100 * top1[view]:.1f} % of the videos are right."
         for view in ("ensemble", *inputs.views)

@@ -48,7 +48,6 @@ def test_only_what_differs_is_told_with_its_default(tmp_path: Path) -> None:
         ["clip.stride", "1", "3"],
         ["clip.crop.mask", "32", "64"],
         ["network.views.rgb.width", "32", "–"],
-        ["network.views", "–", "{}"],
     ]
     page = shown(setup, Inputs(tmp_path, settings=ReportSettings(recipe_name="r")))
     assert page.texts("details") == ["Recipe r all settings are the defaults, which are the paper's"]
