@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from statistics import mean, stdev
@@ -151,8 +151,8 @@ def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[st
     for name in dict.fromkeys(result.task.pretraining for result in results):
         for folder in [encoders, *encoders.parent.glob("split*/pretrain")] if encoders else []:
             if (log := folder / name / "log.jsonl").is_file():
-                *_, last = log.read_text(encoding="utf-8").splitlines() or ["{}"]
-                notes += [f"{name}: {finding}" for finding in json.loads(last).get("findings", [])]
+                *_, last = list(read_lines(log)) or [{}]
+                notes += [f"{name}: {finding}" for finding in last.get("findings", [])]
     ensembles = [result for result in results if result.weights]
     fused = grouped(ensembles, lambda result: (result.task.protocol, result.task.pretraining))
     views = {result.task.view for result in results} - {VIEW}
@@ -164,6 +164,17 @@ def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[st
             ]
             notes.append(f"{pretraining}, {protocol}: the ensemble is of {', '.join(parts)}")
     return list(dict.fromkeys(notes))
+
+
+def read_lines(path: Path) -> Iterator[dict[str, Any]]:
+    """The objects of a JSON lines file; a line that a killed run left unfinished is passed over."""
+    for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
+        try:
+            value = json.loads(line)
+        except (ValueError, RecursionError):
+            continue
+        if isinstance(value, dict):
+            yield value
 
 
 def format_summary(summary: Summary) -> str:

@@ -1,6 +1,5 @@
 """Reads the inputs of the report: files of a results folder, any of which may be absent."""
 
-import json
 import logging
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -186,17 +185,6 @@ class Inputs:
         weights: dict[str, float] = dict(self.settings.recipe.evaluation.ensemble.items())
         total = sum(weights[view] for view in views)
         return {view: weights[view] / total for view in views}
-
-
-def read_lines(path: Path) -> Iterator[dict[str, Any]]:
-    """The objects of a JSON lines file; a line that a killed run left unfinished is passed over."""
-    for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
-        try:
-            value = json.loads(line)
-        except (ValueError, RecursionError):
-            continue
-        if isinstance(value, dict):
-            yield value
 
 
 def order_pretrainings(names: Iterable[str]) -> list[str]:

@@ -140,6 +140,7 @@ def test_a_training_that_taught_little_is_named(capsys: pytest.CaptureFixture[st
     finding = "L_cmc ends at 4.00, where chance is 4.16"
     for folder in ("pretrain/cocon", "split2/pretrain/cocon"):
         write_text(Path(folder, "log.jsonl"), f'{{"epoch": 1}}\n{{"epoch": 2, "findings": ["{finding}"]}}\n')
+    write_text(Path("split3/pretrain/cocon/log.jsonl"), '{"epoch": 1, "fin')  # cut off, and passed over
     assert printed(capsys, "--encoders", "pretrain").count(f"cocon: {finding}") == 1
 
 

@@ -2,9 +2,10 @@
 
 from pathlib import Path
 
+from cocon.evaluation.summary import read_lines
 from cocon.registry.pretrainings import PAIRS, RANDOM, STAGE1, TERMS, WITHOUT_STAGE1
 from cocon.report.charts import HUGE, Scale, Series, line_chart
-from cocon.report.inputs import Inputs, Missing, Values, order_pretrainings, read_lines
+from cocon.report.inputs import Inputs, Missing, Values, order_pretrainings
 
 _TITLES: dict[str, tuple[str, Scale, str]] = {
     **{name: (term.title, "number", term.note) for name, term in TERMS.items() if term.of != PAIRS},
