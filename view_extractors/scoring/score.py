@@ -1,6 +1,6 @@
 """Scores extracted views against the truth of the demo's renderer.
 
-A truth has the arrays of :class:`cocon.renderer.truth.Truth`; it is the renderer's own result, and trusted.
+A truth has the arrays of :class:`cocon.renderer.truth.Truth`, as docs/extraction.md lists them.
 
 Of several persons, one counts in a frame if at least half of the 17 joints are in sight: inside the picture
 and not behind another person. The smaller person of a video is the one whose torso is smallest in the mean
@@ -111,6 +111,7 @@ def _load(path: Path, shards: ShardSet, info: VideoInfo, names: tuple[str, ...])
         arrays = read_npz(path)
         truth = {name: arrays[name] for name in names}
         frames = len(arrays["joints" if "joints" in names else "mask_packed"])
+        _check(truth, frames, arrays["joints"].shape[1:2] if "persons_packed" in arrays else ())
     if fps := shards.shards[0].parameters.get("fps"):
         rate = info.fps * frames / info.frames
         stored_S = np.unique([period_of(frame / rate, fps) for frame in range(frames)], return_index=True)[1]
@@ -125,6 +126,28 @@ def _load(path: Path, shards: ShardSet, info: VideoInfo, names: tuple[str, ...])
             "the videos were rendered again: extract their views again",
         )
     return truth
+
+
+def _check(truth: Truth, frames: int, persons: tuple[int, ...]) -> None:
+    """Raise a ValueError for an array of another kind of number or shape; ``persons`` is (P,), or empty."""
+    height, width = map(int, truth.get("size", (0, 0)))
+    flow_index, bits = truth.get("flow_index", np.zeros(0)), (height, math.ceil(width / 8))
+    expected = {
+        "joints": ("f", (frames, *persons, JOINTS, 2)),
+        "joints_visible": ("b", (frames, *persons, JOINTS)),
+        "joints_inside": ("b", (frames, *persons, JOINTS)),
+        "size": ("iu", (2,)),
+        "mask_packed": ("u", (frames, *bits)),
+        "persons_packed": ("u", (frames, *persons, *bits)),
+        "flow_index": ("iu", (len(flow_index),)),
+        "flow": ("i", (len(flow_index), height, width, 2)),
+    }
+    for name, array in truth.items():
+        kinds, shape = expected[name]
+        if array.dtype.kind not in kinds or array.shape != shape:
+            raise ValueError(f"'{name}' is {array.dtype} {array.shape}, not {shape} of kind {kinds}")
+    if not np.isin(flow_index, range(frames)).all():
+        raise ValueError(f"'flow_index' has frames outside of 0 to {frames - 1}")
 
 
 def _true_masks(packed_HB: np.ndarray, truth: Truth, info: VideoInfo) -> np.ndarray:

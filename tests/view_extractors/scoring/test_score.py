@@ -216,3 +216,23 @@ def test_a_file_that_is_no_truth_is_a_sentence(tmp_path, truth, content):
     with pytest.raises(CoConError, match=r"a\.npz is not a file of the truth") as error:
         scored(tmp_path, "pose", [found(LEFT)] * FRAMES)
     assert "render the videos again" in error.value.hint
+
+
+@pytest.mark.parametrize(
+    ("view", "video", "name", "array"),
+    [
+        ("pose", "walk/a", "joints", np.zeros((FRAMES, 16, 2))),
+        ("pose", "walk/a", "joints_visible", np.ones((FRAMES - 1, 17), bool)),
+        ("pose", "walk/a", "joints_visible", np.ones((FRAMES, 17), np.uint8)),
+        ("pose", "pair", "joints_inside", np.ones((FRAMES, 17), bool)),
+        ("mask", "walk/a", "mask_packed", np.zeros((FRAMES, SIZE, SIZE), np.uint8)),
+        ("mask", "pair", "persons_packed", np.zeros((FRAMES, 3, SIZE, SIZE // 8), np.uint8)),
+        ("flow", "walk/a", "flow", np.zeros((2, 2, SIZE, SIZE), np.int16)),
+        ("flow", "walk/a", "flow_index", np.int32([0, FRAMES])),
+    ],
+)
+def test_an_array_that_does_not_fit_is_named(tmp_path, view, video, name, array):
+    path = tmp_path / "truth" / f"{video}.npz"
+    np.savez(path, **dict(np.load(path)) | {name: array})
+    with pytest.raises(CoConError, match=rf"is not a file of the truth \('{name}' "):
+        scored(tmp_path, view, [found(LEFT) if view == "pose" else STILL] * FRAMES, [video], bound=4)
