@@ -4,10 +4,15 @@ Activations are (F, C, K, H, W) with the channels last in memory. Then a 2D conv
 convolution and a linear layer per position all read them without a copy: only the shape differs.
 """
 
+from collections.abc import Callable, Sequence
+
 import torch.nn.functional as F
 from torch import Tensor, nn
 
 from cocon.models.conv3d import TapwiseConv
+
+#: from a residual block's inputs, outputs and stride to its two convolutions; the first one has the stride
+Convolutions = Callable[[int, int, int], tuple[nn.Module, nn.Module]]
 
 
 class StridedPointwise(nn.Linear):
@@ -70,6 +75,55 @@ class TemporalConv(TapwiseConv):
 
     def __init__(self, inputs: int, outputs: int, size: int = 3, stride: int = 1) -> None:
         super().__init__(inputs, outputs, (size, 1, 1), (stride, 1, 1))
+
+
+class ResidualBlock(nn.Module):
+    """Two convolutions with batch norm and a residual connection, of frames or over space and time.
+
+    The shortcut is a pointwise convolution with batch norm wherever the shape changes. A 3D block with
+    stride 2 halves time as well as space.
+    """
+
+    def __init__(
+        self, convolutions: Convolutions, norm: type[nn.Module], inputs: int, outputs: int, stride: int
+    ) -> None:
+        super().__init__()
+        first, second = convolutions(inputs, outputs, stride)
+        self.conv1, self.norm1 = first, norm(outputs)
+        self.conv2, self.norm2 = second, norm(outputs)
+        self.shortcut: nn.Module = nn.Identity()
+        if stride != 1 or inputs != outputs:
+            self.shortcut = nn.Sequential(StridedPointwise(inputs, outputs, stride), norm(outputs))
+        self.final_relu = True
+
+    def forward(self, x: Tensor) -> Tensor:
+        """(F, inputs, [K,] H, W) to (F, outputs, ...), the other sizes divided by stride, rounded up."""
+        y = F.relu(self.norm1(self.conv1(x)), inplace=True)
+        y = self.norm2(self.conv2(y))
+        y += self.shortcut(x)  # in place: batch norm does not need its output again
+        return F.relu(y, inplace=True) if self.final_relu else y
+
+
+def residual_stages(
+    kinds: Sequence[tuple[Convolutions, type[nn.Module]]], layers: Sequence[int], width: int, features: int
+) -> list[nn.Sequential]:
+    """The four stages of a ResNet. All but the first begin with stride 2, and the last ends without ReLU.
+
+    Args:
+        kinds: convolutions and batch norm of each stage.
+        layers: residual blocks of each stage.
+        width: channels of the input and of stage 1; stages 2 and 3 have twice and four times as many.
+        features: channels of stage 4.
+    """
+    stages: list[nn.Sequential] = []
+    inputs = width
+    for kind, count, outputs in zip(kinds, layers, (width, 2 * width, 4 * width, features), strict=True):
+        blocks = [ResidualBlock(*kind, inputs, outputs, stride=2 if stages else 1)]
+        blocks += [ResidualBlock(*kind, outputs, outputs, stride=1) for _ in range(count - 1)]
+        stages.append(nn.Sequential(*blocks))
+        inputs = outputs
+    blocks[-1].final_relu = False
+    return stages
 
 
 def initialise(module: nn.Module) -> None:

@@ -4,15 +4,15 @@ Source: Tran et al. 2018, arXiv 1711.11248, with the widths of torchvision's ``r
 convolutions of a block have the hidden channels of the first one, and the stem has 45.
 """
 
-import torch.nn.functional as F
 from torch import Tensor, nn
 
 from cocon.config.schema import Network
 from cocon.models.encoder import EncoderNetwork
-from cocon.models.layers import Conv7x7, PerFrame, StridedPointwise, TemporalConv, initialise
+from cocon.models.layers import Conv7x7, PerFrame, TemporalConv, initialise, residual_stages
 
 _STEM_HIDDEN = 45
 _WIDTH = 64
+_LAYERS = (2, 2, 2, 2)
 
 
 def hidden_channels(inputs: int, outputs: int) -> int:
@@ -39,33 +39,6 @@ class Conv2plus1d(nn.Sequential):
         )
 
 
-class Block(nn.Module):
-    """Two (2+1)D convolutions with batch norm and a residual connection.
-
-    The shortcut is a 1x1x1 convolution with batch norm wherever the shape changes. Stride 2 halves time as
-    well as space.
-    """
-
-    def __init__(self, inputs: int, outputs: int, *, stride: int, final_relu: bool = True) -> None:
-        super().__init__()
-        hidden = hidden_channels(inputs, outputs)
-        self.conv1 = _conv3(inputs, hidden, outputs, stride)
-        self.norm1 = nn.BatchNorm3d(outputs)
-        self.conv2 = _conv3(outputs, hidden, outputs, 1)
-        self.norm2 = nn.BatchNorm3d(outputs)
-        self.shortcut: nn.Module = nn.Identity()
-        if stride != 1 or inputs != outputs:
-            self.shortcut = nn.Sequential(StridedPointwise(inputs, outputs, stride), nn.BatchNorm3d(outputs))
-        self.final_relu = final_relu
-
-    def forward(self, x_FCKHW: Tensor) -> Tensor:
-        """(F, inputs, K, H, W) to (F, outputs, ...), the other sizes divided by stride, rounded up."""
-        y = F.relu(self.norm1(self.conv1(x_FCKHW)), inplace=True)
-        y = self.norm2(self.conv2(y))
-        y += self.shortcut(x_FCKHW)  # in place: batch norm does not need its output again
-        return F.relu(y, inplace=True) if self.final_relu else y
-
-
 class R2plus1d18(EncoderNetwork):
     """R(2+1)D-18: a (2+1)D stem and four stages of two blocks.
 
@@ -87,10 +60,8 @@ class R2plus1d18(EncoderNetwork):
             nn.BatchNorm3d(width),
             nn.ReLU(inplace=True),
         )
-        self.stage1 = _stage(width, width, stride=1)
-        self.stage2 = _stage(width, 2 * width, stride=2)
-        self.stage3 = _stage(2 * width, 4 * width, stride=2)
-        self.stage4 = _stage(4 * width, features, stride=2, last=True)
+        kinds = 4 * [(convolutions, nn.BatchNorm3d)]
+        self.stage1, self.stage2, self.stage3, self.stage4 = residual_stages(kinds, _LAYERS, width, features)
         self.apply(initialise)
 
     def encode(self, x_FCKHW: Tensor) -> Tensor:
@@ -106,13 +77,8 @@ class R2plus1d18(EncoderNetwork):
         return sum(12 * channels * hidden_channels(channels, channels) for channels in widths)
 
 
-def _conv3(inputs: int, hidden: int, outputs: int, stride: int) -> Conv2plus1d:
-    spatial = nn.Conv2d(inputs, hidden, 3, stride=stride, padding=1, bias=False)
-    return Conv2plus1d(spatial, hidden, outputs, stride)
-
-
-def _stage(inputs: int, outputs: int, *, stride: int, last: bool = False) -> nn.Sequential:
-    return nn.Sequential(
-        Block(inputs, outputs, stride=stride),
-        Block(outputs, outputs, stride=1, final_relu=not last),
-    )
+def convolutions(inputs: int, outputs: int, stride: int) -> tuple[nn.Module, nn.Module]:
+    """The two (2+1)D convolutions of a residual block."""
+    hidden = hidden_channels(inputs, outputs)
+    first = Conv2plus1d(nn.Conv2d(inputs, hidden, 3, stride, padding=1, bias=False), hidden, outputs, stride)
+    return first, Conv2plus1d(nn.Conv2d(outputs, hidden, 3, padding=1, bias=False), hidden, outputs)

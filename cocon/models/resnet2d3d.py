@@ -12,7 +12,7 @@ from torch import Tensor, nn
 from cocon.config.schema import Network
 from cocon.models.conv3d import TapwiseConv
 from cocon.models.encoder import EncoderNetwork
-from cocon.models.layers import Conv7x7, StridedPointwise, initialise
+from cocon.models.layers import Conv7x7, initialise, residual_stages
 
 
 class Stem(nn.Module):
@@ -32,35 +32,6 @@ class Stem(nn.Module):
         return F.relu(self.pool(self.norm(self.conv(x_FCHW))), inplace=True)
 
 
-class BasicBlock(nn.Module):
-    """Two 3x3 (or 3x3x3) convolutions with batch norm and a residual connection.
-
-    The shortcut is a 1x1 convolution with batch norm wherever the shape changes. A 3D block with
-    stride 2 halves time as well as space.
-    """
-
-    def __init__(
-        self, inputs: int, outputs: int, *, stride: int = 1, temporal: bool = False, final_relu: bool = True
-    ) -> None:
-        super().__init__()
-        norm: type[nn.Module] = nn.BatchNorm3d if temporal else nn.BatchNorm2d
-        self.conv1 = _conv3(inputs, outputs, stride, temporal)
-        self.norm1 = norm(outputs)
-        self.conv2 = _conv3(outputs, outputs, 1, temporal)
-        self.norm2 = norm(outputs)
-        self.shortcut: nn.Module = nn.Identity()
-        if stride != 1 or inputs != outputs:
-            self.shortcut = nn.Sequential(StridedPointwise(inputs, outputs, stride), norm(outputs))
-        self.final_relu = final_relu
-
-    def forward(self, x: Tensor) -> Tensor:
-        """(F, inputs, H, W) or (F, inputs, K, H, W) to the same rank with ``outputs`` channels."""
-        y = F.relu(self.norm1(self.conv1(x)), inplace=True)
-        y = self.norm2(self.conv2(y))
-        y += self.shortcut(x)  # in place: batch norm does not need its output again
-        return F.relu(y, inplace=True) if self.final_relu else y
-
-
 class ResNet2d3d(EncoderNetwork):
     """2D3D-ResNet: stem and stages 1-2 per frame, stages 3-4 over space and time.
 
@@ -78,10 +49,8 @@ class ResNet2d3d(EncoderNetwork):
     def __init__(self, channels: int, layers: Sequence[int], width: int, features: int) -> None:
         super().__init__(channels, features)
         self.stem = Stem(channels, width)
-        self.stage1 = _stage(width, width, layers[0], stride=1, temporal=False)
-        self.stage2 = _stage(width, 2 * width, layers[1], stride=2, temporal=False)
-        self.stage3 = _stage(2 * width, 4 * width, layers[2], stride=2, temporal=True)
-        self.stage4 = _stage(4 * width, features, layers[3], stride=2, temporal=True, last=True)
+        kinds = 2 * [(_3x3, nn.BatchNorm2d)] + 2 * [(_3x3x3, nn.BatchNorm3d)]
+        self.stage1, self.stage2, self.stage3, self.stage4 = residual_stages(kinds, layers, width, features)
         self.apply(initialise)
 
     def encode(self, x_FCKHW: Tensor) -> Tensor:
@@ -99,23 +68,11 @@ class ResNet2d3d(EncoderNetwork):
         return sum(n * c * c * k for n, c, k in zip(network.layers, channels, taps, strict=True))
 
 
-def _conv3(inputs: int, outputs: int, stride: int, temporal: bool) -> nn.Module:
-    if temporal:
-        return TapwiseConv(inputs, outputs, (3, 3, 3), (stride, stride, stride))
-    return nn.Conv2d(inputs, outputs, 3, stride=stride, padding=1, bias=False)
+def _3x3(inputs: int, outputs: int, stride: int) -> tuple[nn.Module, nn.Module]:
+    first = nn.Conv2d(inputs, outputs, 3, stride=stride, padding=1, bias=False)
+    return first, nn.Conv2d(outputs, outputs, 3, padding=1, bias=False)
 
 
-def _stage(
-    inputs: int, outputs: int, blocks: int, *, stride: int, temporal: bool, last: bool = False
-) -> nn.Sequential:
-    layers = [
-        BasicBlock(
-            inputs if i == 0 else outputs,
-            outputs,
-            stride=stride if i == 0 else 1,
-            temporal=temporal,
-            final_relu=not (last and i == blocks - 1),
-        )
-        for i in range(blocks)
-    ]
-    return nn.Sequential(*layers)
+def _3x3x3(inputs: int, outputs: int, stride: int) -> tuple[nn.Module, nn.Module]:
+    first = TapwiseConv(inputs, outputs, (3, 3, 3), (stride, stride, stride))
+    return first, TapwiseConv(outputs, outputs, (3, 3, 3), (1, 1, 1))

@@ -3,7 +3,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from cocon.models.r2plus1d import Block, R2plus1d18, hidden_channels
+from cocon.models.layers import ResidualBlock
+from cocon.models.r2plus1d import R2plus1d18, convolutions, hidden_channels
 from tests.models.agreement import assert_agree, batch_norm, parameters
 
 PUBLISHED, CLASSIFIER = 31_505_325, 400 * (512 + 1)
@@ -26,7 +27,7 @@ def test_hidden_channels_keep_the_weights_of_a_3d_convolution() -> None:
         assert 0 <= 27 * inputs * outputs - weights < 9 * inputs + 3 * outputs
 
 
-def reference(block: Block, x: Tensor, stride: int) -> Tensor:
+def reference(block: ResidualBlock, x: Tensor, stride: int) -> Tensor:
     """The block once more, with plain 3D convolutions and the statistics of the batch written out."""
 
     def two_plus_one(x: Tensor, layers: nn.Sequential, stride: int) -> Tensor:
@@ -47,7 +48,8 @@ def test_a_block_equals_the_plain_one_in_values_and_gradients(
     outputs: int, stride: int, final_relu: bool
 ) -> None:
     torch.manual_seed(0)
-    block = Block(4, outputs, stride=stride, final_relu=final_relu).double()
+    block = ResidualBlock(convolutions, torch.nn.BatchNorm3d, 4, outputs, stride).double()
+    block.final_relu = final_relu
     x = torch.randn(2, 4, 5, 7, 6, dtype=torch.float64, requires_grad=True)
     actual = assert_agree(block, lambda x: reference(block, x, stride), x)
     assert (actual < 0).any() != final_relu
