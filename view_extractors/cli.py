@@ -27,7 +27,7 @@ from cocon.versions import __version__
 from view_extractors.base import Output, Resources
 from view_extractors.pipeline import estimate
 from view_extractors.pipeline.progress import ConsoleProgress
-from view_extractors.pipeline.run import extract, from_manifest, from_names
+from view_extractors.pipeline.run import extract, files_there, from_manifest, from_names
 from view_extractors.registry import default_backend, extractor_of, section_of, to_install
 from view_extractors.scoring import comparison
 from view_extractors.scoring.score import score
@@ -182,9 +182,6 @@ def _extract(options: argparse.Namespace) -> None:
         raise CoConError(f"--shard {options.shard} is not one of {options.shards} (they count from 0)")
     rows = from_manifest(options.manifest) if options.manifest else {}
     videos = from_names(options.videos) | {key: row.path for key, row in rows.items()}
-    was_there = {key: row.there for key, row in rows.items() if row.there is not None}
-    if 2 * sum(not there for there in was_there.values()) > len(rows):
-        was_there = {}  # most were missing: the manifest was made before the videos arrived
     outputs = _outputs(options)
     with contextlib.closing(ConsoleProgress()) as progress:
         extract(
@@ -194,7 +191,7 @@ def _extract(options: argparse.Namespace) -> None:
             resources=Resources(options.threads, options.device),
             batch_size=options.batch_size,
             progress=progress,
-            was_there=was_there,
+            was_there=files_there(rows),
             checksums={key: row.source.sha256 for key, row in rows.items() if row.source.sha256},
             remember=options.remember,
             fps=options.fps,

@@ -69,6 +69,15 @@ def from_manifest(table: Path) -> dict[str, Video]:
     return rows
 
 
+def files_there(rows: Mapping[str, Video]) -> dict[str, bool]:
+    """Whether a video's file was there when its manifest was made, by id, where that is recorded.
+
+    Empty if most were missing: then the manifest was made before the videos arrived.
+    """
+    there = {key: row.there for key, row in rows.items() if row.there is not None}
+    return {} if 2 * sum(not found for found in there.values()) > len(rows) else there
+
+
 def extract(
     videos: Mapping[str, Path],
     outputs: Sequence[Output],
