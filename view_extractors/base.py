@@ -71,9 +71,8 @@ class SharedNetwork(ABC):
     @abstractmethod
     def __init__(self, options: Any, resources: Resources) -> None: ...
 
-    @abstractmethod
-    def start(self) -> None:
-        """Start a new video."""
+    def start(self) -> None:  # noqa: B027 (most need nothing)
+        """Start a new video; for a network whose results depend on earlier frames."""
 
     @abstractmethod
     def infer(self, frames: Sequence[np.ndarray]) -> list[Any]:
@@ -144,14 +143,15 @@ class Extractor(ABC):
         self.frame_size = (height, width)
         self.stored_size = scaled_size(height, width, self.settings.short_side)
 
-    @abstractmethod
     def process(self, batch: Sequence[Any]) -> list[Any]:
         """Take the next frames (or the network's results for them); return the results that are complete.
 
         The results must not depend on the batch boundaries. They may be :class:`Pending`: then inference
         goes on, and :meth:`store` gets them when they are finished. A call that raises must leave the state
-        unchanged: a batch that does not fit the GPU's memory is passed again in halves.
+        unchanged: a batch that does not fit the GPU's memory is passed again in halves. By default the
+        results are the batch itself, and :meth:`store` does all the work.
         """
+        return list(batch)
 
     def process_pairs(self, pairs: Sequence[Sequence[np.ndarray]]) -> list[Any]:
         """For a view of :attr:`motion`, in place of :meth:`process` where only some frames are stored.

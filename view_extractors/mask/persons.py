@@ -4,7 +4,6 @@ A backend is a network whose results are :class:`~view_extractors.networks.perso
 subclass of :class:`PersonMask` that names it.
 """
 
-from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
@@ -19,10 +18,6 @@ class PersonMask(Extractor):
 
     view = "mask"
     section = MaskExtraction
-
-    def process(self, batch: Sequence[Any]) -> list[Any]:
-        """The persons, unchanged: they are drawn when they are stored."""
-        return list(batch)
 
     def store(self, result: Any) -> bytes:
         """Encode the :meth:`confidence`; 255 is a probability of 1."""

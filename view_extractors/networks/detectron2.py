@@ -74,9 +74,6 @@ class Detectron2Network(SharedNetwork):
         load_published(network, self.name)
         self._network = placed(network, self._device, _FLOAT32)
 
-    def start(self) -> None:
-        """Start a new video; frames are independent of each other."""
-
     def infer(self, frames: Sequence[np.ndarray]) -> list[Any]:
         """The result of :meth:`read` for each RGB frame; as many frames at once as fit."""
         height, width = frames[0].shape[:2]

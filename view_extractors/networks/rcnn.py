@@ -72,9 +72,6 @@ class Rcnn(SharedNetwork):
         self._device = torch_device(resources)
         self._network = placed(network, self._device, _FLOAT32)
 
-    def start(self) -> None:
-        """Start a new video; frames are independent of each other."""
-
     def infer(self, frames: Sequence[np.ndarray]) -> list[Persons]:
         """The persons in each RGB frame; as many frames at once as fit."""
         height, width = frames[0].shape[:2]

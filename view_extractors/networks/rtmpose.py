@@ -57,9 +57,6 @@ class RtmPose(SharedNetwork):
             size = options.detector.removeprefix("rtmdet-")
             self._detector = Rtmdet(size, options.detection_score, options.persons, self._device)
 
-    def start(self) -> None:
-        """Start a new video; frames are independent of each other."""
-
     def infer(self, frames: Sequence[np.ndarray]) -> list[Persons]:
         """The persons in RGB frames of one size, with keypoints."""
         source = stacked_on(frames, self._device) if is_gpu(self._device) else frames

@@ -1,7 +1,5 @@
 """The rgb view: decoded frames, scaled."""
 
-from collections.abc import Sequence
-
 import numpy as np
 
 from cocon.config.schema import RgbExtraction
@@ -18,10 +16,6 @@ class Rgb(Extractor):
     def __init__(self, settings: RgbExtraction) -> None:
         super().__init__(settings)
         self.codec = settings.codec
-
-    def process(self, batch: Sequence[np.ndarray]) -> list[np.ndarray]:
-        """RGB frames, unchanged."""
-        return list(batch)
 
     def store(self, result: np.ndarray) -> bytes:
         """Scale and encode a frame."""
