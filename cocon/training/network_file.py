@@ -191,7 +191,33 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
             view or another normalisation, or has non-finite weights.
     """
     text, tensors = read_tensors(path, hint)
-    document = _document(path, text, kind)
+    with reading(path, f"readable {kind}", CheckpointError, missing="", damaged=AGAIN):
+        document = parse_object(text)
+    found, version = document.pop("kind", "file of an unknown kind"), document.pop("format", 0)
+    if found != kind:
+        raise CheckpointError(
+            f"{path} is {_with_article(str(found)[:40])} ({document.get('view')}), not {_with_article(kind)}",
+            "encoders lie in pretrain/<pretraining>/, classifiers in evaluation/<pretraining>/<view>/",
+        )
+    if not isinstance(version, int) or version > _FORMAT:
+        raise CheckpointError(
+            f"{path} is not {_with_article(kind)} that this version can read", "use a later version"
+        )
+    view = document.get("view")
+    if view not in list(VIEWS):
+        known = ", ".join(VIEWS)
+        raise CheckpointError(
+            f"{path} is {_with_article(kind)} of the view '{str(view)[:40]}'; known are {known}",
+            "use the version of cocon that wrote it, or a later one",
+        )
+    ours = _normalisation(view)
+    theirs = document.pop("normalisation", _UNRECORDED.get(view, ours))
+    if theirs != ours:
+        raise CheckpointError(
+            f"{path} was trained with another normalisation of the view '{view}' than "
+            f"cocon/registry/views.py has: {str(theirs)[:200]}, not {str(ours)[:200]}",
+            "restore mean and std there, or train it again",
+        )
     check_weights(str(path), tensors)
     return document, tensors
 
@@ -224,37 +250,6 @@ def _checksum(text: str, tensors: Mapping[str, Tensor]) -> str:
         for name, x in sorted(tensors.items())
     )
     return checksum(text, parts)
-
-
-def _document(path: Path, text: str, kind: str) -> dict[str, Any]:
-    with reading(path, f"readable {kind}", CheckpointError, missing="", damaged=AGAIN):
-        document = parse_object(text)
-    found, version = document.pop("kind", "file of an unknown kind"), document.pop("format", 0)
-    if found != kind:
-        raise CheckpointError(
-            f"{path} is {_with_article(str(found)[:40])} ({document.get('view')}), not {_with_article(kind)}",
-            "encoders lie in pretrain/<pretraining>/, classifiers in evaluation/<pretraining>/<view>/",
-        )
-    if not isinstance(version, int) or version > _FORMAT:
-        raise CheckpointError(
-            f"{path} is not {_with_article(kind)} that this version can read", "use a later version"
-        )
-    view = document.get("view")
-    if view not in list(VIEWS):
-        known = ", ".join(VIEWS)
-        raise CheckpointError(
-            f"{path} is {_with_article(kind)} of the view '{str(view)[:40]}'; known are {known}",
-            "use the version of cocon that wrote it, or a later one",
-        )
-    ours = _normalisation(view)
-    theirs = document.pop("normalisation", _UNRECORDED.get(view, ours))
-    if theirs != ours:
-        raise CheckpointError(
-            f"{path} was trained with another normalisation of the view '{view}' than "
-            f"cocon/registry/views.py has: {str(theirs)[:200]}, not {str(ours)[:200]}",
-            "restore mean and std there, or train it again",
-        )
-    return document
 
 
 def settings_in(document: dict[str, Any], path: Path, key: str, section: type[SectionT]) -> SectionT:

@@ -3,6 +3,7 @@
 import contextlib
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Literal
 
@@ -183,14 +184,16 @@ def pretrain(job: PretrainJob, world: World) -> None:
     description = _description(job, shards, selection, choosing, world)
     state = RunState(job.state, description, settings.keep_checkpoints, defaults_of())
     run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
+    per_video, cache_bytes = PRESETS[job.preset].clips, settings.cache_megabytes * 2**20
+    clips = partial(ClipDataset, shards, clip=job.settings.clip, seed=job.seed, per_video=per_video)
 
     with contextlib.ExitStack() as stack:
         world.of_leader(lambda: stack.enter_context(state.locked()))
         trainer = Trainer(
             RunContext(world, job.seed, state, reporter, Loggers(run, settings.loggers)),
             networks,
-            _clips(job, shards, selection.train, augmented=True),
-            _clips(job, shards, selection.validation, augmented=False) if selection.validation else None,
+            clips(selection.train, augmentation=settings.augmentation, cache_bytes=cache_bytes),
+            clips(selection.validation, augmentation=None) if selection.validation else None,
             stage=stage,
             epochs=epochs,
             settings=settings,
@@ -253,21 +256,6 @@ def _networks(job: PretrainJob) -> tuple[dict[str, ViewNetwork], dict[str, Any]]
     told = {info.extra.get(key) for _, info in loaded.values() for key in ("chosen_by", "start_chosen_by")}
     start = {"start_chosen_by": CHOSEN_BY["probe"]} if CHOSEN_BY["probe"] in told else {}
     return {view: network for view, (network, _) in loaded.items()}, start
-
-
-def _clips(
-    job: PretrainJob, shards: dict[str, ShardSet], video_ids: list[str], *, augmented: bool
-) -> ClipDataset:
-    settings = job.settings.pretraining
-    return ClipDataset(
-        shards,
-        video_ids,
-        job.settings.clip,
-        settings.augmentation if augmented else None,
-        seed=job.seed,
-        cache_bytes=settings.cache_megabytes * 2**20 if augmented else 0,
-        per_video=PRESETS[job.preset].clips,
-    )
 
 
 def _check_sizes(job: PretrainJob, shards: dict[str, ShardSet], selection: Selection) -> None:
