@@ -14,7 +14,7 @@ from tests.view_extractors.conftest import texture
 from tests.view_extractors.flow import tvl1_reference as reference
 from tests.view_extractors.flow.frames import grey, prepared, results_of
 from tests.view_extractors.networks.helpers import CPU, needs_gpu
-from view_extractors.base import Output
+from view_extractors.base import Output, Resources
 from view_extractors.flow.tvl1 import batched, cpu, loops, on_gpu
 from view_extractors.flow.tvl1.extractor import Tvl1
 from view_extractors.flow.tvl1.on_gpu import FlowQueue, Tvl1OnGpu
@@ -169,8 +169,9 @@ class AsOnGpu(Tvl1):
     """The extractor with a CPU in the GPU's place."""
 
     def prepare(self, resources):
-        super().prepare(resources)
-        self._queue = FlowQueue(in_torch(self._scheme))
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr("view_extractors.flow.tvl1.extractor.uses_gpu", lambda _: True)
+            super().prepare(Resources(resources.threads, "cpu"))
 
 
 @pytest.mark.parametrize("device", ["cpu", pytest.param("cuda", marks=[pytest.mark.gpu, NEEDS_CUDA])])
