@@ -2,6 +2,7 @@
 
 import ast
 import importlib
+import os
 import re
 import subprocess
 import sys
@@ -271,6 +272,27 @@ def test_the_revision_is_known_after_an_installation_by_git(
     revision.cache_clear()
     assert revision() == "12ab"
     revision.cache_clear()
+
+
+def test_asking_for_the_revision_writes_nothing_into_the_clone(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    def git(*arguments: str) -> str:
+        command = ["git", "-c", "user.name=A", "-c", "user.email=a@example.org", *arguments]
+        return subprocess.check_output(command, cwd=tmp_path, text=True).strip()
+
+    file, index = tmp_path / "code.py", tmp_path / ".git" / "index"
+    file.write_text("a = 1\n")
+    git("init", "--quiet")
+    git("add", ".")
+    git("commit", "--quiet", "--message", "One")
+    os.utime(file, (0, 0))  # git would like to note the new time
+    before = index.read_bytes()
+    monkeypatch.setattr("cocon.training.provenance.__file__", str(file))
+    assert revision.__wrapped__() == git("rev-parse", "HEAD")
+    assert index.read_bytes() == before
+    file.write_text("a = 2\n")
+    assert revision.__wrapped__() == git("rev-parse", "HEAD") + "-dirty"
 
 
 @pytest.mark.parametrize(

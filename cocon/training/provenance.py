@@ -34,12 +34,13 @@ def revision() -> str:
     file = Path(__file__)
 
     def git(*arguments: str) -> str:
-        command = ["git", "-C", str(file.parent), *arguments]
+        command = ["git", "--no-optional-locks", "-C", str(file.parent), *arguments]
         return subprocess.run(command, capture_output=True, text=True, check=True, timeout=10).stdout.strip()
 
     try:
         git("ls-files", "--error-unmatch", file.name)  # not just any repository around an installed package
-        return git("describe", "--always", "--dirty", "--abbrev=40", "--exclude=*")
+        # Not `describe --dirty`: it writes git's index, and a job that dies there leaves the clone locked.
+        return git("rev-parse", "HEAD") + ("-dirty" if git("status", "--porcelain", "-uno") else "")
     except (OSError, subprocess.SubprocessError):
         return _installed_revision()
 
