@@ -4,7 +4,9 @@ site_description: Cooperative-contrastive video representations, from raw videos
 docs_dir: docs
 site_dir: site
 hooks: [docs/site_hooks.py]
-exclude_docs: site_hooks.py
+exclude_docs: |
+  site_hooks.py
+  __pycache__/
 use_directory_urls: false # the site also opens from a disk
 
 nav:
@@ -14,6 +16,7 @@ nav:
       - Backends: backends.md
       - Optical flow: flow.md
       - Damaged videos: decoding.md
+      - Add a backend: add_backend.md
   - Train on my videos:
       - Your own videos: own_videos.md
       - Data sets: datasets.md
@@ -21,8 +24,9 @@ nav:
       - Evaluation: evaluation.md
       - The report: report.md
       - What runs again: reruns.md
+      - Embed any video: export.md
   - Reproduce the paper:
-      - Commands: reproduce_paper.md
+      - Step by step: reproduce_paper.md
       - The method: method.md
       - Results: results.md
   - Run on a cluster:
@@ -31,8 +35,6 @@ nav:
   - Read a shard in ten lines:
       - In Python: read_shards.md
       - The format: shard_format.md
-  - Embed any video: export.md
-  - Add a backend: add_backend.md
   - Reference:
       - Commands: commands.md
       - Configuration: configuration.md
