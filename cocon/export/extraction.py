@@ -159,8 +159,7 @@ def _run(python: str, manifest: Path, parameters: Mapping[str, Mapping[str, Any]
 
 
 def _compare(view: str, expected: Mapping[str, Any], found: Mapping[str, Any]) -> None:
-    ignored = (*VERSIONS, "version", "codec")  # a codec that is no longer written gives the same pictures
-    different = differences({k: v for k, v in expected.items() if k not in ignored}, found)
+    different = differences({k: v for k, v in expected.items() if k not in (*VERSIONS, "version")}, found)
     if different:
         listed = "".join(f"\n    {key}: {change}" for key, change in different.items())
         raise CheckpointError(
