@@ -101,8 +101,3 @@ class Reporter:
 def write_log(path: Path, rows: list[Row]) -> None:
     """Write one JSON object per line, atomically."""
     write_text(path, "".join(json.dumps(row, allow_nan=False) + "\n" for row in rows))
-
-
-def read_log(path: Path) -> list[Row]:
-    """Read what :func:`write_log` wrote."""
-    return [json.loads(line) for line in Path(path).read_text(encoding="utf-8").splitlines()]

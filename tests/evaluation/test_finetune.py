@@ -22,11 +22,11 @@ from cocon.files import read_json
 from cocon.shards import ShardSet
 from cocon.training import state as state_module
 from cocon.training.interrupt import TrainingInterruptedError
-from cocon.training.log import read_log
 from cocon.training.network_file import load_encoder
 from cocon.training.state import RunState
 from cocon.training.step import StepValues, TrainingDivergedError
 from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks
+from tests.training.small import read_log
 
 
 def _job(

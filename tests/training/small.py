@@ -2,6 +2,7 @@
 
 import dataclasses
 import itertools
+import json
 import os
 import signal
 from collections.abc import Callable
@@ -19,7 +20,7 @@ from cocon.registry.pretrainings import PRESETS
 from cocon.training.devices import World
 from cocon.training.initialise import initial_network
 from cocon.training.interrupt import TrainingInterruptedError
-from cocon.training.log import Reporter, Row, read_log
+from cocon.training.log import Reporter, Row
 from cocon.training.loggers import Loggers
 from cocon.training.loop import RunContext
 from cocon.training.network_file import EncoderInfo, load_encoder
@@ -136,3 +137,8 @@ def assert_resumes(job: PretrainJob, steps: int, whole: PretrainJob | None = Non
     rows = run(job)
     assert_same_result(job, whole)
     return rows
+
+
+def read_log(path: Path) -> list[Row]:
+    """The rows of a training's log; unlike the program, which passes over a broken line, this fails on it."""
+    return [json.loads(line) for line in Path(path).read_text(encoding="utf-8").splitlines()]

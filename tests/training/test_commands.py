@@ -9,10 +9,9 @@ import torch
 from safetensors.torch import load_file
 
 from cocon.cli import main
-from cocon.training.log import read_log
 from cocon.training.network_file import load_encoder
 from tests import warm
-from tests.training.small import settings
+from tests.training.small import read_log, settings
 
 ROOT = Path(__file__).parents[2]
 

@@ -9,8 +9,8 @@ from tensorboard.backend.event_processing.event_accumulator import EventAccumula
 
 from cocon.config.schema import Training
 from cocon.errors import ConfigError
-from cocon.training.log import read_log
 from cocon.training.loggers import LOGGERS, Loggers, Run
+from tests.training.small import read_log
 
 PAST = {"epoch": 0, "step": 0, "loss": 3.0}
 STEP = {"step": 3, "loss": 2.0}

@@ -18,7 +18,6 @@ from cocon.registry.views import VIEWS
 from cocon.training import probe, state, switches, trainer
 from cocon.training.devices import World, resolve_device
 from cocon.training.initialise import initial_network
-from cocon.training.log import read_log
 from cocon.training.network_file import load_encoder
 from cocon.training.trainer import Trainer
 from tests.models.agreement import assert_same_weights
@@ -30,6 +29,7 @@ from tests.training.small import (
     assert_same_result,
     info_of,
     interrupt,
+    read_log,
     run,
     settings,
     spy,

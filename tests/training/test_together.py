@@ -13,8 +13,8 @@ import pytest
 
 from cocon.cli import main
 from cocon.datasets.manifest import read_manifest, write_manifest
-from cocon.training.log import Row, read_log
-from tests.training.small import AS_ONE, settings
+from cocon.training.log import Row
+from tests.training.small import AS_ONE, read_log, settings
 
 EPOCHS = 10
 

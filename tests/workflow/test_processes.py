@@ -7,8 +7,9 @@ from typing import Any
 import pytest
 
 from cocon.cli import main
-from cocon.training.log import Row, read_log
+from cocon.training.log import Row
 from tests import tiny
+from tests.training.small import read_log
 
 pytestmark = pytest.mark.e2e
 
