@@ -1,6 +1,6 @@
 """From stored bytes to network input, on the device of the network: flips, colours and normalisation.
 
-Crops are drawn before, by :mod:`cocon.data.clips`.
+The clips come cropped, from :mod:`cocon.data.clips`.
 """
 
 import functools

@@ -190,7 +190,7 @@ class ShardFile:
     A file that is truncated, or gone on the server, raises an error; with a memory map it would be a signal.
 
     Raises:
-        ShardError: it is missing or cannot be opened, is a folder, a pipe or a device, or has no longer the
+        ShardError: it is missing or cannot be opened, is a folder, a pipe or a device, or has not the
             ``identity`` (inode, size, time) that it had when it was first opened.
     """
 

@@ -100,7 +100,7 @@ class ShardWriter:
             self._take_over()
             self._entered = stack.pop_all()
         if self.codec == "dct" and self.pending:
-            log.warning("%s: the codec dct is no longer written; new videos are stored as JPEG", self.path)
+            log.warning("%s: the codec dct is only read; new videos are stored as JPEG", self.path)
         return self
 
     def __exit__(self, *error: Any) -> None:

@@ -159,7 +159,7 @@ class Loop(Optimisation[BatchT]):
         self._restore(resume)
         with self.loggers.opened(self._global_step()), workers_watched(), stop_requests() as stop:
             self._saved_at = perf_counter()
-            # A resumed run has the row of epoch 0 already, or can no longer measure it.
+            # Epoch 0 measures the weights at the start, which a resumed run does not have.
             if self._global_step() == 0 and (measured := self.probe()):
                 self._report_epoch({"epoch": 0, "step": 0, **measured})
             while self.epoch < self.epochs:

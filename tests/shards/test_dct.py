@@ -53,7 +53,7 @@ def test_an_old_project_keeps_its_videos_and_new_ones_are_jpeg(
 
     added = {"new": videos["bow/bow_s01_t1"]}
     assert extract(added | videos, [output]).frames == 18
-    assert caplog.messages == [f"{path}: the codec dct is no longer written; new videos are stored as JPEG"]
+    assert caplog.messages == [f"{path}: the codec dct is only read; new videos are stored as JPEG"]
     mixed = Shard(path)
     assert (mixed.codec, next(mixed.stored("new", [0]))[:2]) == ("dct", b"\xff\xd8")
     for name in videos:
