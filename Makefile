@@ -1,6 +1,9 @@
 # make demo: the whole way on the embedded demo; make test: the tests that need nothing else. Both create .venv first.
 # make test-slurm: those that need SLURM; its daemons are installed where apt-get can, and run for the tests alone.
 # make test-backends: the tests of the backends that need an environment of their own (6 GB).
+# make test-conda: the conda environments, created from conda-forge in .venv-conda (15 GB), with Detectron2 and MMPose.
+# make test-hub: the tests with published models, which are downloaded from huggingface.co.
+# make test-browser: the tests of the report in Chromium, which is installed where apt-get can.
 # make test-gpu: those that need a GPU; without one they are skipped.
 # make coverage: which lines the tests run; make docs: the pages of docs/ as a site, in site/.
 # make lock: the pinned versions of all environments (requirements*.txt) from the bounds in pyproject.toml.
@@ -10,6 +13,9 @@ BIN := .venv/bin
 BACKENDS := .venv-backends/bin
 DOCS := .venv-docs/bin
 LOCK := .venv-lock/bin
+# The first of these that is installed, unless you name one: make test-conda CONDA=mamba
+CONDA := $(firstword $(foreach name,micromamba mamba conda,$(shell command -v $(name))) $(MAMBA_EXE) $(CONDA_EXE))
+ENVS := $(CURDIR)/.venv-conda
 MMPOSE := workflow/envs/mmpose.post-deploy.sh
 PIP_INSTALL := -m pip --disable-pip-version-check install --quiet --no-compile
 PIP := $(BIN)/python $(PIP_INSTALL) --constraint requirements.txt
@@ -19,7 +25,7 @@ S3_SERVER := moto[server]
 # Some containers set it. Every process would compile its modules again: three seconds of a training are torch's.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo test test-slurm test-backends test-gpu test-s3 coverage lint format schema lock docs clean
+.PHONY: demo test test-slurm test-backends test-conda conda-environments test-hub test-browser test-gpu test-s3 coverage lint format schema lock docs clean
 
 demo: .venv/run
 	@$(BIN)/cocon run eval_demo
@@ -29,11 +35,29 @@ test: .venv/dev
 	OMP_NUM_THREADS=1 $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
 test-slurm: .venv/slurm
-	@sh tests/slurm/install.sh
+	@sh tests/apt_install.sh "slurmctld slurmd munged" slurm-wlm munge
 	$(BIN)/python -m pytest -m slurm
 
 test-backends: .venv-backends/ready
 	$(BACKENDS)/python -m pytest -m backends
+
+# The first two run in the environments themselves: with the real Detectron2; on Python 3.14 with conda's PyAV.
+IN_CONDA = PYTHONPATH="$(ENVS)/pytest" .venv-conda/$(1)/bin/python -m pytest -p no:cacheprovider
+test-conda: .venv/dev conda-environments .venv-conda/ready
+	@failed=0; set -x; \
+	$(call IN_CONDA,detectron2) -m conda --confcutdir tests/view_extractors \
+		tests/view_extractors/networks/test_detectron2.py || failed=1; \
+	$(call IN_CONDA,cocon) tests/data/test_loader.py tests/video/test_decoder.py \
+		tests/text/test_messages.py::test_worker_processes_show_as_much || failed=1; \
+	$(BIN)/python -m pytest -m conda tests/conda || failed=1; \
+	exit $$failed
+
+test-hub: .venv/dev
+	$(BIN)/python -m pytest -m hub
+
+test-browser: .venv/dev
+	@sh tests/apt_install.sh chromium chromium
+	$(BIN)/python -m pytest -m browser
 
 test-gpu: .venv/dev
 	$(BIN)/python -m pytest -m gpu
@@ -112,6 +136,41 @@ docs: .venv-docs/ready
 	@$(BACKENDS)/python $(PIP_INSTALL) --constraint requirements-backends.txt \
 		--editable '.[all,torchvision,dev]'
 	@PATH="$(CURDIR)/$(BACKENDS):$$PATH" sh $(MMPOSE)
+	@touch $@
+
+# Each conda environment is created again only if its file changes. They share the files of their packages.
+.venv-conda/%: export CONDA_PKGS_DIRS := $(CURDIR)/.venv-conda/packages
+# To pip, 0 means --no-compile: Python compiles the few modules that are imported.
+.venv-conda/%: export PIP_NO_COMPILE := 0
+
+conda-environments: .venv-conda/cocon.txt .venv-conda/detectron2.txt .venv-conda/mmpose.txt
+
+.venv-conda/ready: .venv-conda/cocon.txt .venv-conda/pytest.txt pyproject.toml
+	.venv-conda/cocon/bin/python $(PIP_INSTALL) --no-deps --editable .
+	@touch $@
+
+# Snakemake creates environments with conda itself, and micromamba has no `base` that could be active.
+.venv-conda/base/.condarc:
+	@test -n "$(CONDA)" || { echo "conda, mamba or micromamba is needed: install Miniforge or micromamba"; exit 1; }
+	@rm -rf $(@D)
+	$(CONDA) create --yes --quiet --prefix "$(ENVS)/base" --override-channels --channel conda-forge conda
+	@printf 'channels: [conda-forge]\ndefault_channels: []\nchannel_priority: strict\n' > $@
+
+.venv-conda/cocon.txt: environment.yml | .venv-conda/base/.condarc
+	@rm -rf .venv-conda/cocon
+	$(CONDA) env create --yes --quiet --prefix "$(ENVS)/cocon" --file environment.yml
+	@.venv-conda/cocon/bin/python -m pip list > $@
+
+.venv-conda/mmpose.txt: $(MMPOSE)
+.venv-conda/detectron2.txt .venv-conda/mmpose.txt: .venv-conda/%.txt: workflow/envs/%.yml \
+		| .venv/run .venv-conda/base/.condarc
+	PATH="$(ENVS)/base/condabin:$$PATH" $(BIN)/snakemake $*.txt --force --cores 1 --quiet rules \
+		--snakefile tests/conda/environments.smk --directory .venv-conda --workflow-profile none \
+		--sdm conda --conda-prefix "$(ENVS)/backends"
+
+# pytest for the environments above, which stay as their files say
+.venv-conda/pytest.txt: requirements.txt | .venv/run
+	@$(PIP) --upgrade --target .venv-conda/pytest pytest pytest-timeout
 	@touch $@
 
 # mkdocs reads the sources of the project; it need not be installed.

@@ -21,10 +21,10 @@ container: CONFIG.container
 
 
 wildcard_constraints:
-    dataset=values.any_of(CONFIG.datasets),
+    dataset=values.any_of(CONFIG.listed_datasets),
     run=values.RUN,
     suffix=r"(_\w+)?",
-    view=values.any_of(CONFIG.views),
+    view=values.any_of([*CONFIG.views, SKELETON, *values.published_views(CONFIG)]),
     shard=r"\d{5}",
     pretraining=values.any_of(PRETRAININGS),
     protocol=values.any_of(values.protocols_that_read(CONFIG, FEATURES, FRAMES)),
@@ -38,6 +38,8 @@ onstart:
     keep_to_ourselves(Path.cwd())
     if reason := why_no_room(CONFIG.results):
         raise WorkflowError(reason)
+    if not workflow.touch:
+        announce_models()
     if CONFIG.shard_storage:
         keep_bucket(storage, CONFIG.shard_storage)
     keep_defaults()
@@ -48,6 +50,8 @@ onstart:
         # scheduling starts another round a second later, and every finished job adds one. After a hundred jobs it
         # looks at all input files of all waiting jobs a hundred times a second.
         workflow.scheduler.job_rate_limiter = None
+        if not CONFIG.container:
+            preload_jobs()
 
 
 onerror:
@@ -57,7 +61,8 @@ onerror:
 
 onsuccess:
     # `cocon run` says it itself, also when there was nothing to do.
-    if "cocon" not in workflow.output_settings.log_handler_settings and not workflow.touch:
+    partly = workflow.touch or workflow.dag_settings.until or workflow.dag_settings.omit_from
+    if "cocon" not in workflow.output_settings.log_handler_settings and not partly:
         say_results(CONFIG, workflow.dag_settings.targets)
 
 
@@ -69,7 +74,7 @@ RULES_OF_OTHERS = set(workflow.rules)
 rule all:
     default_target: True
     input:
-        [of(tables.target, dataset=name) for name in list(CONFIG.datasets)[:1]],
+        [bind_wildcards(tables.target, dataset=name) for name in list(CONFIG.listed_datasets)[:1]],
 
 
 include: "workflow/rules/targets.smk"
@@ -77,6 +82,7 @@ include: "workflow/rules/extraction.smk"
 include: "workflow/rules/encoders.smk"
 include: "workflow/rules/evaluation.smk"
 include: "workflow/rules/tables.smk"
+include: "workflow/rules/model.smk"
 include: "workflow/rules/ablations.smk"
 
 

@@ -66,16 +66,19 @@ recipes:
     extraction:
       fps: 10                     # default since 0.3.0; stored frames per second
       brighten: true              # default since 0.4.0; dark frames are amplified
+      as_displayed: true          # default since 0.5.0; HDR, pixels that are not square, 16-bit grey
       rgb: &small_rgb
-        short_side: 52            # stored px
+        short_side: 96            # default since 0.5.0; stored px
         jpeg_quality: 92
         codec: jpeg               # default since 0.3.0
       flow: &small_flow
-        short_side: 52
+        short_side: 96            # default since 0.5.0
+        reference_fps: 30         # default since 0.5.0; flow per 1/30 s, whatever the frame rate
         compute_short_side: 120   # px at which the flow is computed; 0: the video's own size
-        bound: 4                  # flow is clipped to +-4 px at stored size
+        bound: 8                  # default since 0.5.0; flow is clipped to +-8 px at stored size
         tvl1: {preset: fast}      # or exact: see docs/flow.md
-      mask: {short_side: 36}
+      mask:
+        short_side: 72            # default since 0.5.0
       pose: {short_side: 36, sigma: 1.0}
     clip:
       blocks: 8
@@ -83,15 +86,19 @@ recipes:
       stride: 1                   # default since 0.3.0
       predicted_blocks: 3
       crop: {rgb: 44, flow: 44, mask: 32, pose: 32}           # px
+      framing: persons            # default since 0.5.0; crops follow the persons
+      pooling: temporal           # default since 0.5.0; features say how a clip changes, too
     network: {layers: [1, 1, 1, 1], width: 16, features: 128, dropout: 0.1, views: {rgb: {width: 24}}}
     pretraining:
-      # Steps, not epochs: 60 videos train for as long as 600.
+      # Few videos train for this many steps, many for min_epochs.
       stage1: {steps: 100, batch_size: 8, learning_rate: 5.0e-3}
       stage2:
         steps: 350                # default since 0.4.0
+        min_epochs: 8             # default since 0.5.0
         batch_size: 8
         learning_rate: 5.0e-3
       optimiser: muon             # default since 0.4.0
+      decoupled_weight_decay: true # default since 0.5.0
       schedule: cosine
       warmup_steps: 40
       loss:
@@ -109,7 +116,8 @@ recipes:
       # With finetune among them: finetune_pretrainings: [random, cmc_sync]; finetune: {epochs: 5, batch_size: 8, dropout: 0.3}
       protocols: [linear, retrieval]
       ensemble: {rgb: 1, flow: 1, mask: 1, pose: 1}
-      ensemble_views: best        # default since 0.3.0; without views that drag the others, chosen on training videos
+      skeleton: true              # default since 0.5.0; statistics of the keypoints are a view
+      ensemble_views: weighted    # default since 0.5.0; weights are learned on training videos
       retrieval:
         standardise: true         # default since 0.3.0; false: as in published figures
       relations: {neighbours: 3, shared: 2}
@@ -118,6 +126,10 @@ recipes:
   # Command:   snakemake --cores all eval_<name> of your own data set, with `recipe: large`
   # Hardware:  one GPU; no run of ours
   large:
+    extraction:
+      as_displayed: true          # default since 0.5.0
+      flow:
+        reference_fps: 30         # default since 0.5.0
     clip: {frames_per_block: 3}
     pretraining:
       stage1: {steps: 4000, batch_size: 32}
@@ -132,7 +144,8 @@ recipes:
     evaluation:
       pretrainings: [random, cmc] # default since 0.3.0
       finetune_pretrainings: [random, cmc] # default since 0.3.0
-      ensemble_views: best        # default since 0.3.0
+      skeleton: true              # default since 0.5.0
+      ensemble_views: weighted    # default since 0.5.0
 
   # ---- The embedded demo: the same, with a smaller input of the person networks. Videos of 160 px need no more.
   demo:
@@ -141,5 +154,7 @@ recipes:
       fps: 10                     # default since 0.3.0
       rgb: *small_rgb
       flow: *small_flow
-      mask: {short_side: 36, selfie: {movenet: &movenet {frame_long_side: 192}}}
+      mask:
+        short_side: 72            # default since 0.5.0
+        selfie: {movenet: &movenet {frame_long_side: 192}}
       pose: {short_side: 36, sigma: 1.0, movenet: *movenet}

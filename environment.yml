@@ -3,18 +3,16 @@
 name: cocon
 channels:
   - conda-forge
-  - bioconda
-  - nodefaults
 dependencies:
   - python >=3.11,<3.15
   - av >=17,<19
   - h5py >=3.11
+  - immutables # for Snakemake; pip would need a compiler on Python 3.14
   - jinja2 >=3.1
   - python-libarchive-c >=5.1
   - lz4 >=4.3
   - numba >=0.61
   - numpy >=1.26
-  - opencv >=4.13
   - openpyxl >=3.1
   - pip
   - pydantic >=2.8
@@ -23,11 +21,19 @@ dependencies:
   - safetensors >=0.4
   - scikit-learn >=1.5
   - scipy >=1.13
-  - snakemake-minimal >=9.10,<10
   - pytorch >=2.6
   - tensorboard >=2.18
   - tqdm >=4.66
   - python-xxhash >=3.4
   - pip:
-      # for mask and pose; from the package index
+      # not on conda-forge
       - ai-edge-litert>=2.0; sys_platform != 'darwin' or platform_machine == 'arm64'
+      - snakemake>=9.10,<10
+      # conda-forge's builds would hold Python back at 3.13
+      - onnx>=1.17
+      - onnxruntime>=1.20
+      # conda-forge's build of transformers lacks a dependency
+      - huggingface_hub>=1.0
+      - transformers>=5.0
+      # pip does not recognise conda-forge's OpenCV, and would add a second one with any extra
+      - opencv-contrib-python-headless>=4.13

@@ -1,6 +1,6 @@
 # The pages of docs/ as a site: make docs
 site_name: CoCon
-site_description: Cooperative-contrastive video representations, from raw videos to an accuracy table
+site_description: From a folder of videos to predictions, timelines and search
 docs_dir: docs
 site_dir: site
 hooks: [docs/site_hooks.py]
@@ -11,28 +11,32 @@ use_directory_urls: false # the site also opens from a disk
 
 nav:
   - Overview: index.md
+  - Tutorial: own_videos.md
+  - Results: results.md
+  - Train on your videos:
+      - Data sets: datasets.md
+      - Training: training.md
+      - Evaluation: evaluation.md
+      - The report: report.md
+      - What is recomputed: reruns.md
+      - Published models: published_models.md
+  - Use a model:
+      - Predictions and timelines: predict.md
+      - Search: search.md
+      - Embed any video: export.md
   - Extract views:
       - Extraction: extraction.md
       - Backends: backends.md
       - Optical flow: flow.md
       - Damaged videos: decoding.md
       - Add a backend: add_backend.md
-  - Train on my videos:
-      - Your own videos: own_videos.md
-      - Data sets: datasets.md
-      - Training: training.md
-      - Evaluation: evaluation.md
-      - The report: report.md
-      - What runs again: reruns.md
-      - Embed any video: export.md
   - Reproduce the paper:
       - Step by step: reproduce_paper.md
       - The method: method.md
-      - Results: results.md
   - Run on a cluster:
       - SLURM: cluster.md
       - Large data sets: large_data.md
-  - Read a shard in ten lines:
+  - Read stored views:
       - In Python: read_shards.md
       - The format: shard_format.md
   - Reference:
@@ -40,11 +44,11 @@ nav:
       - Configuration: configuration.md
       - Glossary: glossary.md
       - Python API: api.md
-      - Measurements: benchmarks.md
-      - What has not been run: limits.md
+      - Benchmarks: benchmarks.md
+      - Limits: limits.md
   - Project:
       - Contributing: contributing.md
-      - Decisions: design.md
+      - Design decisions: design.md
       - Upgrade: upgrade.md
       - Security: security.md
 

@@ -19,7 +19,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import cv2
@@ -126,10 +126,10 @@ def verdict(case: Case, path: Path, theirs: Frames | None) -> str:
     return "same frames, damage not reported" if same else "damaged frames, no error"
 
 
-def odd_files(folder: Path) -> dict[str, list[str]]:
+def odd_files(folder: Path, cases: Sequence[Case]) -> dict[str, list[str]]:
     """The cases by what cv2 makes of them."""
     result: dict[str, list[str]] = {}
-    for number, case in enumerate(CASES):
+    for number, case in enumerate(cases):
         place = folder / str(number)
         place.mkdir()
         path = case.make(place)
@@ -179,18 +179,23 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--quick", action="store_true", help="fewer frames and files, under 50 s")
+    parser.add_argument("--smoke", action="store_true", help="the smallest size, to see that it runs")
     options = parser.parse_args()
+    frames, repetitions, files = (
+        (8, 1, 1) if options.smoke else (300, 3, 15) if options.quick else (600, 7, 100)
+    )
+    table = CASES[:2] if options.smoke else CASES
     cv2.setNumThreads(1)
     with tempfile.TemporaryDirectory() as name:
-        figures = speed(Path(name), *((300, 3) if options.quick else (600, 7)))
+        figures = speed(Path(name), frames, repetitions)
         for form, values in figures.items():
             print(form, values)
-        damaged = damage(Path(name), 15 if options.quick else 100)
+        damaged = damage(Path(name), files)
         for decoder, values in damaged.items():
             print(decoder, values)
-        cases = odd_files(Path(name))
+        cases = odd_files(Path(name), table)
         for what, which in sorted(cases.items()):
-            print(f"cv2: {what}: {len(which)} of {len(CASES)}" + "".join(f"\n    {case}" for case in which))
+            print(f"cv2: {what}: {len(which)} of {len(table)}" + "".join(f"\n    {case}" for case in which))
     ratio = min(values["ours"] / values["cv2"] for values in figures.values())
     counts = {what: len(which) for what, which in cases.items()}
     print(

@@ -67,7 +67,7 @@ class Pair:
         return Pair(resize(self.first[part], size), resize(self.second[part], size), flow, mask)
 
 
-def rendered(size: int) -> list[Pair]:
+def rendered(size: int, frames: int = 14) -> list[Pair]:
     """Three pairs from each of 20 clips of the demo, at size × size px."""
     pairs = []
     with tempfile.TemporaryDirectory() as folder:
@@ -79,7 +79,7 @@ def rendered(size: int) -> list[Pair]:
             train_subjects=1,
             test_subjects=1,
             takes=1,
-            frames=14,
+            frames=frames,
             size=size,
         )
         render(clips, processes=2)
@@ -209,7 +209,8 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--quick", action="store_true", help="fewer pairs, under 50 s")
-    quick = parser.parse_args().quick
+    parser.add_argument("--smoke", action="store_true", help="the smallest size, to see that it runs")
+    options = parser.parse_args()
     demo = load_config(Path(__file__).parent.parent / "config.yaml").recipes["demo"].extraction.flow
     opencv = FlowExtraction(backend="tvl1_opencv", short_side=demo.short_side, bound=demo.bound)
     methods = {
@@ -219,8 +220,13 @@ def main() -> None:
         "dis": method(FlowExtraction(backend="dis")),
         "farneback": method(FlowExtraction(backend="farneback")),
     }
-    every_rendered, every_real = (8, 5) if quick else (1, 1)
-    of_kind = {"rendered": rendered(320)[::every_rendered], "real": real()[::every_real]}
+    every_rendered, every_real = (8, 5) if options.quick else (1, 1)
+    if options.smoke:
+        known = rendered(64, frames=2)[:1]
+        of_kind = {"rendered": known}
+    else:
+        known = rendered(160)[::every_rendered]
+        of_kind = {"rendered": rendered(320)[::every_rendered], "real": real()[::every_real]}
     result: dict[str, object] = {}
     for size in SIZES:
         together: Rows = {name: [] for name in methods}
@@ -236,7 +242,6 @@ def main() -> None:
         print(f"  times faster than OpenCV: exact {ratios['exact']}, fast {ratios['fast']}")
         end = "" if size == SIZES[0] else f"_{size[1]}x{size[0]}"
         result |= {f"ratio{end}": ratios["exact"], f"ratio_fast{end}": ratios["fast"]}
-    known = rendered(160)[::every_rendered]
     figures = {"opencv": stored_errors(known, methods["opencv"], opencv)}
     figures["demo"] = stored_errors(known, method(demo), demo)
     figures["dis"] = stored_errors(known, methods["dis"], opencv)

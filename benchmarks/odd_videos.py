@@ -204,7 +204,7 @@ CASES = [
         _file("v.mkv", None, "ffv1", "gray"),
         truth=_truth(lambda f: np.repeat((f @ [0.299, 0.587, 0.114])[..., None], 3, axis=2)),
     ),
-    Case("10 bit", "ok", "8 bit; no tone mapping", _file("v.mkv", None, "ffv1", "yuv444p10le")),
+    Case("10 bit", "ok", "8 bit; for HDR see below", _file("v.mkv", None, "ffv1", "yuv444p10le")),
     Case("BT.709, full range", "ok", "the declared colour matrix and range are used", _colours),
     Case("alpha", "ok", "the channel is ignored", _file("v.mkv", None, "ffv1", "bgra")),
     Case(
@@ -213,7 +213,7 @@ CASES = [
         "as coded: both fields in one frame",
         _file("v.ts", None, "mpeg2video", setup=_interlaced),
     ),
-    Case("non-square pixels", "ok", "as coded, not stretched", _file("v.mp4", setup=_narrow)),
+    Case("non-square pixels", "ok", "as coded; see below", _file("v.mp4", setup=_narrow)),
     Case(
         "negative times", "ok", "frames as coded", _file("v.ts", times=[40 * i - 400 for i in range(FRAMES)])
     ),

@@ -45,12 +45,12 @@ class Plan:
     peak_mb: float
 
 
-def write_data_set(folder: Path) -> None:
-    """The official tables, and an empty file for every clip."""
+def write_data_set(folder: Path, classes: int) -> int:
+    """The official tables, and an empty file for every clip; returns the number of clips."""
     of_class = CLIPS // CLASSES
     for name, first, last in (("train", VALIDATION, of_class), ("val", 0, VALIDATION)):
         rows = []
-        for label in (f"action number {n}" for n in range(CLASSES)):
+        for label in (f"action number {n}" for n in range(classes)):
             below = folder / "videos" / name / label.replace(" ", "_")
             below.mkdir(parents=True)
             for n in range(first, last):
@@ -61,6 +61,7 @@ def write_data_set(folder: Path) -> None:
             writer = csv.writer(handle)
             writer.writerow(("label", "youtube_id", "time_start", "time_end", "split"))
             writer.writerows(rows)
+    return classes * of_class
 
 
 def shipped() -> dict[str, Any]:
@@ -68,11 +69,6 @@ def shipped() -> dict[str, Any]:
     document, _ = stacked([REPOSITORY / "config.yaml"])
     del document["include"]
     return document
-
-
-def shipped_shards() -> int:
-    shards: int = shipped()["datasets"][NAME]["shards"]
-    return shards
 
 
 def write_config(folder: Path, shards: int) -> None:
@@ -117,22 +113,25 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--quick", action="store_true", help="without other numbers of shards, under 50 s")
+    parser.add_argument("--smoke", action="store_true", help="the smallest size, to see that it runs")
     options = parser.parse_args()
-    shipped = shipped_shards()
-    numbers = [shipped] if options.quick else sorted({shipped, *OTHER_SHARDS})
+    usual = 2 if options.smoke else shipped()["datasets"][NAME]["shards"]
+    quick = options.quick or options.smoke
+    numbers = [usual] if quick else sorted({usual, *OTHER_SHARDS})
     curve = {}
     with tempfile.TemporaryDirectory() as name:
-        write_data_set(Path(name))
-        plan(Path(name), 1, "export_demo")  # whatever happens once
+        clips = write_data_set(Path(name), 2 if options.smoke else CLASSES)
+        if not options.smoke:
+            plan(Path(name), 1, "export_demo")  # whatever happens once
         for shards in numbers:
-            curve[shards] = median(plan(Path(name), shards) for _ in range(1 if options.quick else 3))
+            curve[shards] = median(plan(Path(name), shards) for _ in range(1 if quick else 3))
             print(
-                f"{shards:5} shards of {CLIPS // shards:4} clips: "
+                f"{shards:5} shards of {clips // shards:4} clips: "
                 + " ".join(f"{figure} {value}" for figure, value in curve[shards].items()),
                 flush=True,
             )
-    others = {"clips": CLIPS, "shards": shipped, "load": round(os.getloadavg()[0], 2)}
-    print(json.dumps({**curve[shipped], **others, "curve": curve}))
+    others = {"clips": clips, "shards": usual, "load": round(os.getloadavg()[0], 2)}
+    print(json.dumps({**curve[usual], **others, "curve": curve}))
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ Extracts the four views of some videos with the default sizes and stores them
 - in HDF5 with one variable-length array of bytes per frame.
 
 The others hold flow and masks as JPEG of quality 95 and poses as 17 heatmaps in one JPEG, the fastest of
-their ways (see benchmarks.pose_storage). Then clips of 8 x 5 frames, stride 3, are read in all four views and
+the ways that were tried. Then clips of 8 x 5 frames, stride 3, are read in all four views and
 decoded, method by method in turn, in one process and in two at once. As in training, the processes keep
 freed memory. Times are CPU times, files are in the page cache. The last line is one JSON object; ``ratio`` is
 clips/s of shards over those of the best other, and ``checks`` the part by which the checksums of the frames
@@ -48,8 +48,11 @@ Jpegs = dict[str, dict[str, list[list[bytes]]]]
 """By view and video: per frame the JPEGs that make it up (two for flow)."""
 
 
-def sources(folder: Path | None, quick: bool, scratch: Path) -> dict[str, Path]:
+def sources(options: argparse.Namespace, scratch: Path) -> dict[str, Path]:
     """Real clips that are long enough; where there are none, one that is rendered into ``scratch``."""
+    if options.smoke:
+        return {"0": write_sample(scratch / "rendered.mkv", int(CLIP[-1]) + 2, (48, 64), "libx264")}
+    folder, quick = options.videos, options.quick
     default = Path(os.environ.get("COCON_SHARED_DATA", "../shared/data"), "clips", "ucf101")
     found = sorted(path for path in Path(folder or default).glob("**/*") if path.suffix in (".avi", ".mp4"))
     long_enough = [path for path in found if frames_of(path) > CLIP[-1]]
@@ -62,12 +65,13 @@ def frames_of(path: Path) -> int:
     return int(cv2.VideoCapture(str(path)).get(cv2.CAP_PROP_FRAME_COUNT))
 
 
-def write_shards(videos: dict[str, Path], folder: Path) -> dict[str, Shard]:
+def write_shards(videos: dict[str, Path], folder: Path, smoke: bool) -> dict[str, Shard]:
+    movenet = {"movenet": {"frame_long_side": 32}} if smoke else {}
     settings = {
         "rgb": RgbExtraction(),
         "flow": FlowExtraction(backend="dis"),
-        "mask": MaskExtraction(),
-        "pose": PoseExtraction(),
+        "mask": MaskExtraction(selfie=movenet),
+        "pose": PoseExtraction(**movenet),
     }
     outputs = []
     for name, section in settings.items():
@@ -235,12 +239,13 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--quick", action="store_true", help="three videos and fewer clips, under 50 s")
+    parser.add_argument("--smoke", action="store_true", help="the smallest size, to see that it runs")
     parser.add_argument("--videos", type=Path, help="folder of videos (default: the real clips, or rendered)")
     options = parser.parse_args()
     keep_freed_memory()
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        shards = write_shards(sources(options.videos, options.quick, folder), folder)
+        shards = write_shards(sources(options, folder), folder, options.smoke)
         lengths = {video.id: video.frames for video in shards["rgb"].videos.values()}
         lengths = {video_id: frames for video_id, frames in lengths.items() if frames > CLIP[-1]}
         jpegs = as_jpegs(shards)
@@ -254,7 +259,7 @@ def main() -> None:
         frames = sum(video.frames for video in shards["rgb"].videos.values())
         sizes = {"shards": size_of(*(shard.path for shard in shards.values()))}
         sizes |= {name: size_of(path) for name, (_, path) in others.items()}
-        clips = 25 if options.quick else 200
+        clips = 1 if options.smoke else 25 if options.quick else 200
         speeds = {n: clips_per_second(readers, lengths, clips, n) for n in (1, 2)}
         views = view_milliseconds(shards, jpegs, lengths, clips)
         checks = cost_of_checks(shards, lengths, 2 * clips)

@@ -50,6 +50,12 @@ SWITCHES: dict[str, dict[str, Any]] = {
 }
 PRODUCTS = ("convolution", "mm", "addmm", "bmm", "baddbmm", "linear")
 QUICK_BATCH, BATCH, SEED = 2, 4, 0
+SMOKE: dict[str, Any] = {
+    "blocks": 2,
+    "frames_per_block": 2,
+    "predicted_blocks": 1,
+    "crop": dict.fromkeys(VIEWS, 33),
+}
 
 
 class Noise(Dataset[Clips]):
@@ -98,6 +104,7 @@ def make_trainer(
     device: torch.device | None = None,
     clips: Dataset[Clips] | None = None,
     network: Network = NETWORK,
+    preset: str = "cocon",
 ) -> Trainer:
     """The trainer, by default on the CPU and of random bytes."""
     here, settings = World(device or torch.device("cpu")), Pretraining(**switches)
@@ -110,7 +117,7 @@ def make_trainer(
         stage=Stage(epochs=1000, batch_size=batch),
         epochs=1000,
         settings=settings,
-        loss=CoConLoss(settings.loss, "cocon"),
+        loss=CoConLoss(settings.loss, preset),
     )
 
 
@@ -139,11 +146,10 @@ def plain_steps(trainer: Trainer, clip: Clip) -> Any:
     return step
 
 
-def measure(variant: str, quick: bool, steps: int) -> dict[str, Any]:
+def measure(variant: str, clip: Clip, batch: int, steps: int) -> dict[str, Any]:
     """In a process of its own: first loss, CPU seconds of the fastest step, peak memory in MiB, shares."""
     torch.set_num_threads(1)
     torch.set_flush_denormal(True)
-    clip, batch = clip_of(quick), QUICK_BATCH if quick else BATCH
     if variant != "plain":
         keep_freed_memory()
     with tempfile.TemporaryDirectory() as folder:
@@ -202,14 +208,21 @@ def in_a_process(*arguments: str) -> dict[str, Any]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--quick", action="store_true", help="smaller pictures and batch, under 50 s")
+    parser.add_argument("--smoke", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--variant", help=argparse.SUPPRESS)
     options = parser.parse_args()
+    if options.smoke:
+        plain, ours = (
+            measure(name, Clip(**SMOKE), QUICK_BATCH, 1)["seconds"] for name in ("plain", "trainer")
+        )
+        print(json.dumps({"ratio": round(plain / ours, 3)}))
+        return
+    clips = QUICK_BATCH if options.quick else BATCH
     quick = ["--quick"] if options.quick else []
     if options.variant:
-        print(json.dumps(measure(options.variant, options.quick, 1 if options.quick else 2)))
+        print(json.dumps(measure(options.variant, clip_of(options.quick), clips, 1 if options.quick else 2)))
         return
     variants = ["plain", *SWITCHES][: -1 if options.quick else None]
-    clips = QUICK_BATCH if options.quick else BATCH
     figures, share = {}, 0.0
     for variant in variants:
         found = in_a_process("--variant", variant, *quick)

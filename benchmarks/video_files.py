@@ -84,7 +84,7 @@ def cover(output: av.container.OutputContainer) -> list[av.Packet]:
     """Add a black JPEG as an attached picture; returns its packets."""
     stream = output.add_stream("mjpeg", rate=1)
     stream.height, stream.width, stream.pix_fmt = 32, 32, "yuvj420p"
-    stream.disposition = av.stream.Disposition.attached_pic
+    stream.disposition = av.stream.Disposition.attached_pic.value
     frame = av.VideoFrame.from_ndarray(np.zeros((32, 32, 3), np.uint8), format="rgb24")
     frame.pts = 0
     return [*stream.encode(frame), *stream.encode(None)]

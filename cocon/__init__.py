@@ -1,7 +1,8 @@
-"""CoCon: cooperative-contrastive video representations, from raw videos to an accuracy table."""
+"""CoCon: cooperative-contrastive video representations, from raw videos to a model that labels new ones."""
 
 from __future__ import annotations
 
+import importlib
 import os
 import sys
 from typing import TYPE_CHECKING, Any
@@ -10,9 +11,11 @@ from cocon.former_names import FormerModules
 from cocon.versions import __version__
 
 if TYPE_CHECKING:
+    from cocon.api import VideoClassifier, load
     from cocon.export.encoder import load_encoder
 
-__all__ = ["__version__", "load_encoder"]
+__all__ = ["VideoClassifier", "__version__", "load", "load_encoder"]
+_MODULES = {"VideoClassifier": "cocon.api", "load": "cocon.api", "load_encoder": "cocon.export.encoder"}
 
 # Threads of OpenMP, and of the OpenBLAS of numpy and scipy, spin while they wait, which takes the cores from
 # other programs and from each other. The libraries read these variables when they are loaded, so this stands
@@ -25,9 +28,11 @@ sys.meta_path.append(FormerModules())
 
 
 def __getattr__(name: str) -> Any:
-    """``load_encoder``, imported when it is used: it needs torch, and most of the package does not."""
-    if name == "load_encoder":
-        from cocon.export.encoder import load_encoder
-
-        return load_encoder
+    """The public names, imported when they are used: they need torch, and most of the package does not."""
+    if name in _MODULES:
+        return getattr(importlib.import_module(_MODULES[name]), name)
     raise AttributeError(f"module '{__name__}' has no attribute '{name}'")
+
+
+def __dir__() -> list[str]:
+    return sorted({*globals(), *_MODULES})

@@ -13,12 +13,15 @@ from cocon.versions import __version__
 
 log = logging.getLogger(__name__)
 
-#: in the order in which a run needs them
+#: those for daily use, then in the order in which a run needs them
 COMMANDS = {
     "run": "run the workflow: from a folder of videos to the report",
+    "predict": "label new videos with a model or by class names; with --timeline, what happens when",
+    "search": "find moments in videos by an example or a text",
     "plan": "estimate hours, bytes and jobs of an evaluation, from a short measurement",
     "render": "render the videos of the embedded demo with their true pose, mask and flow",
     "data": "download and unpack a public data set, or check a data set",
+    "download": "download a published model and verify it",
     "index": "list the videos of a data set in one table",
     "shards": "verify, describe or show HDF5 shards",
     "init": "write randomly initialised encoders",
@@ -30,11 +33,12 @@ COMMANDS = {
     "relations": "find the nearest classes of every class, and count those on which the views agree",
     "neighbours": "measure how similar test videos of the same class are in each view",
     "sizes": "measure the accuracy of a logistic regression on the frame size alone",
-    "predict": "predict labels of videos with trained classifiers",
     "summary": "collect metrics in one summary, or print a summary",
     "ablation": "compare pretrainings over several seeds in one table, or print such a table",
     "curves": "draw how many of the nearest videos are of the same class over the steps of trainings",
+    "audit": "find near duplicates, likely label errors and the accuracy by number of labels",
     "report": "write a self-contained HTML report about a data set's results",
+    "model": "write the model of a data set: all that predict and search need, in one folder",
     "export": "write encoders, their settings and a model card into one folder",
     "embed": "embeddings of any videos from an exported encoder",
     "lease": "run a command with GPUs that no other job uses",

@@ -25,6 +25,7 @@ _EXTRAS = {
         "yaml",
     ),
     "train": ("safetensors", "sklearn", "torch"),
+    "published": ("huggingface_hub", "onnx", "onnxruntime", "transformers"),
     "workflow": ("libarchive", "scipy", "snakemake"),
     "report": ("jinja2", "markupsafe", "pygments"),
     "tensorboard": ("tensorboard",),

@@ -6,7 +6,7 @@ not continued. Finished results note their version and stay: nothing is computed
 
 from cocon.registry.backends import BACKENDS
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 STAGES: dict[str, int] = {
     "get": 1,
@@ -25,8 +25,11 @@ STAGES: dict[str, int] = {
     "frame_size": 1,
     "ablation": 1,
     "curves": 1,
-    "summary": 1,
-    "report": 1,
+    "audit": 1,
+    "summary": 2,
+    "report": 2,
+    "model": 1,
+    "download": 1,
     "export": 1,
     "scores": 1,
     "backends": 2,

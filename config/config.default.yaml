@@ -4,19 +4,18 @@
 # docs/configuration.md. Keys that must be given have an example; what occurs again is not explained again,
 # and "as in" names the keys that a section has as well, with the same defaults.
 
-# files whose keys count where this one does not have them; their paths start from the folder of this file, the working
-# folder, or the program's [list, each text]
+# files whose keys apply unless this one sets them; their paths start from the folder of this file, the working folder,
+# or the program's [list, each text]
 include: []
 results: results  # folder for everything that is computed [path]
-shard_storage: ''  # s3://bucket/folder for the shards; empty: among the results. See docs/large_data.md [text]
+shard_storage: ''  # s3://bucket/folder for the shards; empty: among the results [text]
 seed: 0  # seed of initialisation, sampling and augmentation [whole number]
 device: auto  # where networks run; auto: on a GPU if the machine has one [auto, cpu or cuda]
 views: [rgb, flow, mask, pose]  # what is extracted, pretrained and evaluated [list, each rgb, flow, mask or pose]
 # by backend, the Python of the environment that it is installed in; default: this one. See docs/backends.md [for tvl1,
 # raft, selfie, blazepose, torchvision, detectron2, movenet or mmpose: path]
 interpreters: {}
-# image that jobs run in with --sdm apptainer: a file, or a place such as docker://...; empty: none. See docs/cluster.md
-# [text]
+# image that jobs run in with --sdm apptainer: a file, or a place such as docker://...; empty: none [text]
 container: ''
 paper: []  # data sets that fill the paper's table of results [list, each text]
 
@@ -62,7 +61,7 @@ jobs:  # How the stages run: threads, memory, time, and all else that does not c
     gpus: 1  # number of GPUs of each machine, each with a process; without GPUs on the CPU [whole number ≥ 1]
   pretrain_stage2:  # What pretraining all views together asks for.
     # as in jobs.pretrain_stage1: every key that is not given below
-    threads: null  # threads, that is cores, of a job; null: 2, or 8 for each of its GPUs [whole number ≥ 1 or null]
+    threads: null  # threads, that is cores, of a job; null: 4, or 8 for each of its GPUs [whole number ≥ 1 or null]
     # memory of a job, MB, for a scheduler; repeated jobs get twice, then three times; null: 8000, or 16000 for each of
     # its GPUs [whole number ≥ 1 or null]
     memory_mb: null
@@ -84,6 +83,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     splits: ['1']  # official splits to evaluate on [list, each text]
     # those of the views of the top level that this data set has; empty: all [list, each rgb, flow, mask or pose]
     views: []
+    # frozen models that are further views: xclip, dinov2, or any image encoder of transformers by its name on the model
+    # hub or its folder; see docs/published_models.md [list, each text]
+    published_models: []
     shards_of: ''  # data set of the same videos whose shards are used; empty: its own [text]
     pretrain_on: ''  # data set whose encoders are evaluated; empty: this one [text]
     # videos that are tested; validation: those of every split, and not its test videos, to choose settings with [test
@@ -98,7 +100,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # export_<name> evaluates the encoders first, and the model card has the accuracies [true or false]
     card_accuracies: false
     kind: demo  # rendered people doing ten actions [demo]
-    root: data/demo  # where the videos and their truth are rendered to [path]
+    root: data/demo  # where the videos and their ground truth are rendered to [path]
     train_subjects: 8  # people in the training split [whole number ≥ 1]
     test_subjects: 4  # other people, in the test split [whole number ≥ 1]
     # again other people, to choose settings with; rendered with the others [whole number 0 to 500]
@@ -108,11 +110,11 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     size: 160  # width and height of a clip, px [whole number ≥ 1]
     seed: 0  # seed of people, clothes, rooms and motion [whole number]
     truth_flow_every: 6  # frames from one with a true flow to the next [whole number ≥ 1]
-    # the report compares every installed backend with the truth, as score_<name> does [true or false]
+    # the report compares every installed backend with the ground truth, as score_<name> does [true or false]
     compare_backends: false
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
-    # as in datasets.demo: splits, views, shards_of, pretrain_on, evaluate_on, pretrain_split, track_videos,
-    # card_accuracies
+    # as in datasets.demo: splits, views, published_models, shards_of, pretrain_on, evaluate_on, pretrain_split,
+    # track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     archives: null  # where get_<name> puts its archives, or finds yours; null: next to the videos [path or null]
@@ -136,7 +138,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     videos: data/kinetics400/videos  # folder with <id>_<start>_<end>.mp4 anywhere below [path]
     lists: data/kinetics400/lists  # folder with train.csv and val.csv (test.csv if it has labels) [path]
   folder:  # Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...).
-    # as in datasets.demo: views, shards_of, pretrain_on, evaluate_on, track_videos, card_accuracies
+    # as in datasets.demo: views, published_models, shards_of, pretrain_on, evaluate_on, track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     splits: []  # those to evaluate on; empty: all of the table [list, each text]
@@ -151,13 +153,25 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # cross-validation instead of the column split: a number of folds, or leave_one_group_out [whole number or
     # leave_one_group_out or null]
     folds: null
+    # read the table's columns start and end, so that a row is a range of its file; false for results made before 0.5.0
+    # [true or false]
+    ranges: true
+    # without a table: all that can be decoded is a video, also a folder of numbered pictures; false, as for results
+    # made before 0.5.0: only .mp4, .avi and other usual suffixes [true or false]
+    all_formats: true
+    # every text in the column label is a class, also 'talk;walk' and 'nan'; true for results made before 0.5.0 [true or
+    # false]
+    literal_labels: false
 
 recipes:  # by name; how the videos of a data set become views, encoders and accuracies
   r18_128:  # Everything with a number in it that turns videos into accuracies; the defaults are the paper's.
     extraction:  # How the views are made from videos; one sub-section per view.
       brighten: false  # amplify dark frames, up to 16 times, before any view is made of them [true or false]
-      # frames per second that are stored, the same ones in every view; flow is that to the next frame of the video. 0:
-      # all [number ≥ 0]
+      # pictures as a player shows them: HDR is tone-mapped, pixels that are not square are stretched, and grey of more
+      # than 8 bit is scaled to the range that it uses [true or false]
+      as_displayed: false
+      # frames per second that are stored, the same ones in every view; flow is computed from all frames of the video.
+      # 0: all [number ≥ 0]
       fps: 0.0
       rgb:  # Decoded frames.
         short_side: 150  # stored size of the shorter side, px [whole number ≥ 1]
@@ -165,13 +179,16 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # value [dct or jpeg]
         codec: jpeg
         jpeg_quality: 90  # quality of stored frames, on JPEG's scale [whole number 1 to 100]
-      flow:  # Optical flow from frame i to frame i + 1, 2 channels, 8 bit, zero = 128.
+      flow:  # Optical flow from a frame to a later one, 2 channels, 8 bit, zero = 128.
         # the method, see docs/backends.md; each has a section of its name [tvl1, tvl1_opencv, dis, farneback or raft]
         backend: tvl1
         short_side: 150
         # frames are scaled to this before the flow is computed, px; 0: full size [whole number ≥ 0]
         compute_short_side: 0
         bound: 20.0  # flow is clipped to +-bound px per frame, at stored size; 20: Rai et al. 2021 [number > 0]
+        # flow is the displacement in 1 / this s, whatever a video's frame rate and repeated frames; 0: the displacement
+        # to the next frame [number ≥ 0]
+        reference_fps: 0.0
         tvl1:  # Our TV-L1 (Zach, Pock and Bischof 2007); null is the value of the preset, see docs/flow.md.
           # exact: a little more accurate than OpenCV's; fast: as accurate, twice as fast [exact or fast]
           preset: exact
@@ -260,6 +277,11 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           min_cutoff: 2.0  # cutoff of a keypoint at rest, Hz; lower: steadier [number > 0]
           beta: 20.0  # Hz that the cutoff rises by at a speed of one person's size per second [number ≥ 0]
           speed_cutoff: 1.0  # cutoff of the speed itself, Hz [number > 0]
+      published:  # Embeddings of a published model: X-CLIP, DINOv2, or another image encoder of transformers.
+        frames: 2  # frames that an image encoder sees of every 2.4 s; X-CLIP always sees 8 [whole number ≥ 1]
+        # int8: ONNX Runtime on the CPU; float32: torch, on a GPU if there is one; auto: int8 for xclip and dinov2,
+        # float32 for other models [auto, int8 or float32]
+        precision: auto
     clip:  # What the network sees of a video: N blocks of K frames.
       blocks: 8  # N, blocks per clip (Rai et al. 2021) [whole number ≥ 1]
       frames_per_block: 5  # K, frames per block (Rai et al. 2021) [whole number ≥ 1]
@@ -270,6 +292,14 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # side of the square that the network sees, px, by view; those not named keep these values (Rai et al. 2021) [for
       # rgb, flow, mask or pose: whole number ≥ 1]
       crop: {rgb: 128, flow: 128, mask: 64, pose: 64}
+      # the part of the frames that is scaled to the crop; centre: none is scaled, the crop is cut out (Rai et al.
+      # 2021); whole: the whole picture; persons: a box around the persons of the clip, and the whole picture if there
+      # is nobody or no view pose [centre, whole or persons]
+      framing: centre
+      # how an encoder's blocks become the features of a clip; plain: mean, maximum and the aggregator's state;
+      # temporal: also deviation and trend, and all averaged with those of the mirrored clip unless
+      # pretraining.augmentation.pose_flip is 0 [plain or temporal]
+      pooling: plain
     network:  # An encoder, a one-layer ConvGRU and a predictor.
       # resnet2d3d: 2D3D-ResNet (Han et al. 2019); r2plus1d_18: R(2+1)D-18 (Tran et al. 2018); s3d: S3D (Xie et al.
       # 2018); see docs/method.md [resnet2d3d, r2plus1d_18 or s3d]
@@ -291,7 +321,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           layers: null
           width: null  # channels of the stem; null: as all views have it [whole number ≥ 1 or null]
     pretraining:  # Two stages: every view alone with L_cpc, then all views together.
-      weight_decay: 1.0e-05  # part of a weight that is added to its gradient; 1e-5: Rai et al. 2021 [number ≥ 0]
+      weight_decay: 1.0e-05  # strength of the L2 penalty on the weights; 1e-5: Rai et al. 2021 [number ≥ 0]
       warmup_epochs: 0.0  # epochs in which the learning rate rises linearly, step by step; 0: off [number ≥ 0]
       warmup_steps: 0  # steps of the optimiser, in place of warmup_epochs; 0: off [whole number ≥ 0]
       clip_gradient: 0.0  # largest L2 norm of the gradient; a larger one is scaled down to it; 0: off [number ≥ 0]
@@ -303,8 +333,10 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # weights of convolutions have their channels last in memory; null: on a GPU (results are not made again between
       # null and false) [true or false or null]
       channels_last_3d: null
-      # adam, as in the paper; muon (Jordan et al. 2024) learns more in few steps, see docs/results.md [adam or muon]
-      optimiser: adam
+      optimiser: adam  # adam, as in the paper; muon (Jordan et al. 2024) learns more in few steps [adam or muon]
+      # of optimiser muon: each step multiplies the weights by 1 - learning rate * weight_decay (Jordan et al. 2024);
+      # false: weight_decay is an L2 penalty, added to the gradient [true or false]
+      decoupled_weight_decay: false
       # how the learning rate falls; plateau: when the validation loss stalls (Rai et al. 2021); step: tenfold at every
       # milestone; cosine: down to the minimum, step by step [plateau, step, cosine or constant]
       schedule: plateau
@@ -328,6 +360,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # in place of epochs: steps of the optimiser, at least, in whole epochs, so that few videos are trained on as
         # long as many [whole number ≥ 1 or null]
         steps: null
+        # with steps: at least this many epochs, so that many videos are trained on longer [whole number ≥ 0]
+        min_epochs: 0
         batch_size: 16  # clips per process and batch (Rai et al. 2021: 16 on each of 4 GPUs) [whole number ≥ 1]
         # batches whose mean gradient makes one step; each is contrasted within itself only [whole number ≥ 1]
         accumulate: 1
@@ -341,8 +375,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         similarity: 1.0  # alpha, weight of L_sim relative to L_sync (Rai et al. 2021) [number ≥ 0]
         # distance of L_sync: absolute, as in the authors' code; squared, as in US 2022/0180101 [l1 or squared]
         sync: l1
-        # cmc_sync: a further weight of L_sync, of which each pair of views gets as much as its contrast has learned; 0:
-        # plain L_sync [number ≥ 0]
+        # cmc_sync: adaptive loss weight of L_sync; for each pair of views it grows from 0 at chance to this value as
+        # their contrastive loss falls; 0: plain L_sync [number ≥ 0]
         earned: 0.0
         # kind of L_sim: a balanced hinge (Rai et al. 2021), or a cross-entropy between views (HOMAGE, Rai et al. 2021,
         # arXiv 2105.05226) [hinge or infonce]
@@ -389,9 +423,11 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # weights of the views in the late fusion, relative to each other; those not named keep these values [for rgb,
       # flow, mask or pose: number > 0]
       ensemble: {rgb: 2.0, flow: 2.0, mask: 1.0, pose: 1.0}
-      # views in the late fusion; best: those that classify training videos best together, for protocols that read
-      # features [all or best]
+      # views in the ensemble of protocols that read features; all: with the weights of ensemble; best: the subset that
+      # is best on folds of the training videos; weighted: all, with weights learned on such folds [all, best or
+      # weighted]
       ensemble_views: all
+      skeleton: false  # statistics of the keypoints of the view pose are a further view, skeleton [true or false]
       bootstrap: 1000  # resamples of the bootstrap for the 95 % interval [whole number ≥ 1]
       linear:  # Logistic regression on cached features of the frozen encoder.
         # C of logistic regression: the inverse of the weight of the L2 penalty [number > 0]
@@ -407,6 +443,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # channels_last_3d
         epochs: 100
         steps: null
+        min_epochs: 0
         batch_size: 16  # clips per batch; batch norm needs two [whole number ≥ 2]
         accumulate: 1  # batches whose mean gradient makes one step [whole number ≥ 1]
         learning_rate: 0.001

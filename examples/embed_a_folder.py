@@ -15,7 +15,7 @@ from cocon import load_encoder
 
 folder, output = Path(sys.argv[1]), Path(sys.argv[3])
 encoder = load_encoder(sys.argv[2])
-found = encoder.embed(sorted(path for path in folder.rglob("*") if path.suffix in {".avi", ".mkv", ".mp4"}))
+found = encoder.embed(folder)
 
 vectors = found.multi_view  # float32 (videos, D): the views side by side, each of length 1
 if output.suffix == ".csv":

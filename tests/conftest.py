@@ -31,6 +31,9 @@ def pytest_configure(config: pytest.Config) -> None:
     # Some containers set it. Every process would compile its modules again, longer than most tests take.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     sys.dont_write_bytecode = False
+    os.environ["COCON_PRELOAD"] = "0"  # one server for all workflows, not one for each
+    # Default weights come from their wheels: tests ask no other server.
+    os.environ["COCON_PACKAGE_INDEX_ONLY"] = "1"
     if sys.platform == "linux" and not hasattr(config, "workerinput"):
         stack = contextlib.ExitStack()
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="cocon")))

@@ -21,6 +21,7 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.machine.exit_status",
     "cocon.machine.host",
     "cocon.registry.backends",
+    "cocon.registry.published_models",
     "cocon.registry.views",
     "cocon.shards",
     "cocon.text",
@@ -43,9 +44,10 @@ LAYERS = (
     "training",
     "evaluation",
     "export report workflow",
+    "model",
     "planning",
     "commands",
-    "cli",
+    "api cli",
     "__main__ cocon",
 )
 LAYER = {package: number for number, layer in enumerate(LAYERS) for package in layer.split()}

@@ -130,7 +130,7 @@ def test_commands_in_sentences_are_understood() -> None:
     """They may lack arguments: some only name a command or an option."""
     assert len(IN_SENTENCES) > 60
     faults = [(name, line, said) for name, line in IN_SENTENCES if (said := wrong_with(line))]
-    assert [each for each in faults if not re.search(r"required|expected one argument", str(each[2]))] == []
+    assert [each for each in faults if not re.search(r"required|expected .*one argument", str(each[2]))] == []
 
 
 @pytest.fixture(scope="module")

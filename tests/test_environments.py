@@ -77,9 +77,7 @@ def required(repository: Path, extra: str) -> dict[str, re.Match[str]]:
 
 def test_environment_yml_mirrors_pyproject(repository: Path) -> None:
     renamed = {
-        "opencv-contrib-python-headless": "opencv",
         "libarchive-c": "python-libarchive-c",
-        "snakemake": "snakemake-minimal",
         "torch": "pytorch",
         "xxhash": "python-xxhash",
     }
@@ -88,11 +86,20 @@ def test_environment_yml_mirrors_pyproject(repository: Path) -> None:
     listed = {name: bound for name, _, bound in (package.partition(" ") for package in packages)}
     project = tomllib.loads((repository / "pyproject.toml").read_text())["project"]
     expected = {"python": project["requires-python"], "pip": ""}
+    assert environment["channels"] == ["conda-forge"]
+    assert listed.pop("immutables") == ""
     requirements = required(repository, "all")
-    litert = requirements.pop("ai-edge-litert")
-    assert from_index == {"pip": [litert[0]]}
+    for line in from_index["pip"]:
+        assert requirements.pop(line.partition(">=")[0])[0] == line
     expected |= {renamed.get(name, name): requirement[2] for name, requirement in requirements.items()}
     assert listed == expected
+
+
+def test_mmpose_replaces_no_pinned_package(repository: Path) -> None:
+    script = (repository / "workflow" / "envs" / "mmpose.post-deploy.sh").read_text()
+    pinned = pins(repository / "requirements-backends.txt")
+    added = dict(re.findall(r"([\w-]+)==([\w.]+)", script))
+    assert added == {name: pinned.get(name, version) for name, version in added.items()}
 
 
 def test_the_environment_of_detectron2_has_the_bounds_of_the_project(repository: Path) -> None:

@@ -1,7 +1,10 @@
 """GitHub runs the checks of .ci/run; what is shipped is complete."""
 
 import itertools
+import os
 import re
+import shutil
+import subprocess
 import tomllib
 from pathlib import Path
 from typing import Any
@@ -28,9 +31,24 @@ def test_github_runs_what_ci_runs(repository: Path) -> None:
     commands = "\n".join(command for job in jobs.values() for command in github_commands(job))
     assert "${{" not in commands
     asked = set(re.findall(r"^make ([\w-]+)", commands, re.M))
-    ours = set(re.findall(r"^make ([\w-]+)", (repository / ".ci" / "run").read_text(), re.M))
-    assert "test" in ours
+    checked = re.findall(r"\bcheck \d+ ([\w -]+)", (repository / ".ci" / "run").read_text())
+    ours = set(" ".join(checked).split()) - {"conda-environments"}  # a part of test-conda
+    assert ours >= {name for name in targets(repository) if name.startswith("test")} - {"test-gpu"}
     assert ours <= asked <= targets(repository)
+
+
+def test_ci_runs_every_target_and_names_those_that_fail(repository: Path, tmp_path: Path) -> None:
+    (tmp_path / ".ci").mkdir()
+    script = shutil.copy(repository / ".ci" / "run", tmp_path / ".ci")
+    (tmp_path / "Makefile").write_text(
+        "%:\n\t@echo output of $@; case ' $(BROKEN) ' in *' $@ '*) exit 1; esac\n"
+    )
+    for broken in ([], ["test", "test-slurm"]):
+        environment = {"PATH": os.environ["PATH"], "BROKEN": " ".join(broken)}
+        done = subprocess.run([script], env=environment, capture_output=True, text=True)
+        assert done.returncode == bool(broken)
+        assert re.findall(r"^FAILED .* make (\S+)$", done.stdout, re.M) == broken
+        assert {"test", "test-conda", "test-hub", "lint"} <= set(re.findall(r"output of (\S+)", done.stdout))
 
 
 def test_github_tests_every_python(repository: Path) -> None:

@@ -37,9 +37,16 @@ DISTRIBUTIONS = {
     "yaml": "pyyaml",
 }
 #: installed with numba; with snakemake; with torch for GPUs; with a backend, as docs/backends.md says
-OTHERS = {"llvmlite", "snakemake_interface_logger_plugins", "triton", "detectron2", "mmengine"}
-#: the parts of backends that compute on a GPU
-ON_GPU = {
+OTHERS = {
+    "llvmlite",
+    "snakemake_interface_common",
+    "snakemake_interface_logger_plugins",
+    "triton",
+    "detectron2",
+    "mmengine",
+}
+#: the parts of backends that compute on a GPU, or run published models
+WITH_TORCH = {
     "view_extractors.flow.tvl1.batched",
     "view_extractors.flow.tvl1.fused",
     "view_extractors.flow.tvl1.kernels.iteration",
@@ -47,6 +54,8 @@ ON_GPU = {
     "view_extractors.flow.tvl1.on_gpu",
     "view_extractors.networks.movenet_torch",
     "view_extractors.networks.tflite",
+    "view_extractors.published.int8",
+    "view_extractors.published.networks",
 }
 
 
@@ -113,7 +122,7 @@ def test_the_extractors_and_the_commands_need_no_extra(repository: Path, tmp_pat
     names = [
         name
         for name in modules(repository, "view_extractors", "cocon/commands", "cocon/datasets", "cocon/shards")
-        if name not in ON_GPU and not name.endswith("__main__") and ".demo." not in name
+        if name not in WITH_TORCH and not name.endswith("__main__") and ".demo." not in name
     ]
     assert "view_extractors.flow.raft" in names
     code = f"""

@@ -1,7 +1,7 @@
 """The interface of a backend: a network that several views can share, and an extractor per view."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass
 from pathlib import Path
@@ -15,7 +15,8 @@ from cocon.former_names import in_module
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import Codec
 from cocon.versions import extraction_version
-from cocon.video import Instant, VideoError
+from cocon.video import Instant, VideoError, VideoReader
+from cocon.video.motion import Repeats
 
 #: px; OpenCV maps pictures up to 32,766, and two channels of flow are one JPEG of at most 65,500
 MAX_SIDE = 32750
@@ -117,6 +118,11 @@ class Extractor(ABC):
         return getattr(self.settings, self.backend, None)
 
     @property
+    def reference_fps(self) -> float:
+        """For a view of :attr:`motion`: pairs are about 1 / this s apart; 0: they are neighbours."""
+        return getattr(self.settings, "reference_fps", 0.0)
+
+    @property
     def parameters(self) -> dict[str, Any]:
         """Everything that the stored bytes depend on, for the shard's attributes."""
         weights = {"weights": self.network.weights} if self.network else {}
@@ -157,17 +163,21 @@ class Extractor(ABC):
         """For a view of :attr:`motion`, in place of :meth:`process` where only some frames are stored.
 
         Args:
-            pairs: for each stored frame two RGB frames that are neighbours in the video.
+            pairs: for each stored frame two RGB frames of the video, see :attr:`reference_fps`.
 
         Returns:
             A result per pair.
         """
         raise NotImplementedError
 
+    def process_instants(self, instants: Sequence[Instant]) -> list[Any]:
+        """:meth:`process_pairs`, for a view that also needs the time between the frames of a pair."""
+        return self.process_pairs([instant.pair for instant in instants])
+
     def encode(self, picture_HWC: np.ndarray) -> bytes:
         """A stored frame from a ``uint8`` picture (H, W, C)."""
-        if self.codec == "keypoints":
-            raise TypeError("keypoints are stored unchanged")
+        if self.codec == "keypoints" or self.codec == "embedding":
+            raise TypeError("arrays are stored unchanged")
         return encode_as(self.codec, picture_HWC, getattr(self.settings, "jpeg_quality", 0))
 
     def finish(self) -> list[Any]:
@@ -191,12 +201,23 @@ def network_key(extractor: Extractor) -> tuple[type[SharedNetwork], BaseModel | 
     return (extractor.network, extractor.options) if extractor.network else None
 
 
+def instants_for(
+    extractors: Iterable[Extractor], video: VideoReader, fps: float, repeats: Repeats | None = None
+) -> Iterator[Instant]:
+    """The frames of a video that are stored, with pairs only if one of the extractors reads them."""
+    rates = [extractor.reference_fps for extractor in extractors if extractor.motion]
+    reference_fps = max(rates, default=0.0)
+    return video.instants(
+        fps, pairs=bool(rates and (fps or reference_fps)), reference_fps=reference_fps, repeats=repeats
+    )
+
+
 def work_of(
     extractor: Extractor, batch: Sequence[Instant], found: Sequence[Any]
 ) -> tuple[Callable[[Sequence[Any]], list[Any]], Sequence[Any]]:
     """The method that processes a batch, and its argument: pairs, or what was ``found`` in the frames."""
     if extractor.motion and batch[0].pair:
-        return extractor.process_pairs, [instant.pair for instant in batch]
+        return extractor.process_instants, batch
     return extractor.process, found
 
 

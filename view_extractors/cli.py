@@ -20,6 +20,7 @@ from cocon.files import output_file, write_json
 from cocon.machine.exit_status import run
 from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS, Backend
+from cocon.registry.published_models import PUBLISHED
 from cocon.shards import shard_of
 from cocon.text.messages import Parser, of_command
 from cocon.text.terminal import aligned, say
@@ -36,6 +37,7 @@ _EXAMPLES = """examples:
   view-extractors flow my.mp4 --output flow.h5
   view-extractors flow videos/ --output flow.h5 --settings '{backend: dis, short_side: 120}'
   view-extractors pose videos/ --output pose.h5 --also mask mask.h5
+  view-extractors published videos/ --output xclip.h5 --also dinov2 dinov2.h5
   view-extractors rgb --manifest manifest.csv --shard 3 --shards 12 --output 00003.h5
   view-extractors estimate --dataset kinetics400 --cores 64
 """
@@ -71,7 +73,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--version", action="version", version=f"view-extractors {__version__}")
     commands = parser.add_subparsers(required=True, metavar="COMMAND")
     add = partial(commands.add_parser, formatter_class=keeping_lines)
-    for view in BACKENDS:
+    for view in (*BACKENDS, PUBLISHED):
         text, epilog = _description(view), "\n".join([_SETTINGS, *_keys(section_of(view)), "", _EXIT])
         _add_view(add(view, help=text, description=text, epilog=epilog), view)
     estimating = add("estimate", help=estimate.HELP, description=estimate.__doc__)
@@ -94,10 +96,14 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
         nargs="*",
         type=Path,
         metavar="VIDEO",
-        help="a video (its id is its file name without the suffix), or a folder of videos (the ids are the "
-        "paths below it)",
+        help="a video or a folder of numbered pictures (its id is its name without the suffix), or a folder "
+        "of videos (the ids are the paths below it)",
     )
-    videos("--manifest", type=Path, help="CSV table with the columns id and path, instead of VIDEO ...")
+    videos(
+        "--manifest",
+        type=Path,
+        help="CSV table with the columns id and path, and start and end (s) for ranges, instead of VIDEO ...",
+    )
     videos("--shard", type=int, default=0, metavar="K", help="extract part K of the videos (from 0)")
     videos("--shards", type=int, default=1, metavar="N", help="of N parts, assigned by id (default 1)")
     videos(
@@ -134,6 +140,12 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
     )
     _add_fps(parser)
     parser.add_argument("--brighten", action="store_true", help="amplify dark frames, for all views")
+    parser.add_argument(
+        "--as-displayed",
+        action="store_true",
+        help="tone-map HDR, stretch pixels that are not square, and scale grey of more than 8 bit to the "
+        "range that it uses, for all views",
+    )
     machine = parser.add_argument_group("machine").add_argument
     machine(
         "--threads",
@@ -196,6 +208,8 @@ def _extract(options: argparse.Namespace) -> None:
             remember=options.remember,
             fps=options.fps,
             brighten=options.brighten,
+            as_displayed=options.as_displayed,
+            spans={key: row.span for key, row in rows.items() if row.span},
         )
 
 

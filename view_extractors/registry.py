@@ -8,11 +8,14 @@ from typing import Any
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import Extraction, ViewExtraction
+from cocon.config.schema.published import PublishedSettings
 from cocon.errors import CoConError
 from cocon.installation import PKG_RESOURCES, how_to_install
 from cocon.registry.backends import BACKENDS, Backend
+from cocon.registry.published_models import PINNED, PUBLISHED, view_name
 from view_extractors.base import Extractor, Resources
 from view_extractors.networks.devices import uses_gpu
+from view_extractors.published.extractor import Published
 
 _ALSO_NEEDED = {"detectron2": ("model_zoo/model_zoo.py", "pkg_resources", PKG_RESOURCES)}
 """Package -> a file in it, a module that the file imports in some versions, and how to get the module."""
@@ -52,6 +55,8 @@ def backends_of(view: str) -> dict[str, Backend]:
 
 def section_of(view: str) -> type[ViewExtraction]:
     """The class of a view's settings, found without importing a backend."""
+    if view == PUBLISHED:
+        return PublishedSettings
     section = Extraction.model_fields[view].annotation
     assert isinstance(section, type)
     assert issubclass(section, ViewExtraction)
@@ -80,7 +85,16 @@ def extractor_class(view: str, backend: str | None = None) -> type[Extractor]:
 
 
 def extractor_of(view: str, settings: str) -> Extractor:
-    """The extractor of a view with the settings given on the command line."""
+    """The extractor of a view with the settings given on the command line.
+
+    A published model's view is ``published``, or the view's own name, so that one pass can write several.
+    """
+    if view not in BACKENDS:
+        published = parse_settings(settings, PublishedSettings)
+        if view in PINNED and "model" not in published.model_fields_set:
+            published = published.model_copy(update={"model": view})
+        if view in (PUBLISHED, view_name(published.model)):
+            return Published(published)
     backends_of(view)  # raises an error for an unknown view
     section = parse_settings(settings, section_of(view))
     return extractor_class(view, getattr(section, "backend", None))(section)
@@ -88,6 +102,8 @@ def extractor_of(view: str, settings: str) -> Extractor:
 
 def on_gpu(extractor: Extractor, resources: Resources) -> bool:
     """Whether an extractor's inference runs on a GPU."""
+    if isinstance(extractor, Published):
+        return extractor.precision == "float32" and uses_gpu(resources)
     entry = BACKENDS.get(extractor.view, {}).get(extractor.backend)
     return entry is not None and entry.may_use_gpu(resources.device) and uses_gpu(resources)
 

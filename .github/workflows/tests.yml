@@ -22,8 +22,8 @@ jobs:
       matrix:
         python: ["3.11", "3.12", "3.13", "3.14"]
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
         with:
           python-version: ${{ matrix.python }}
           cache: pip
@@ -37,21 +37,34 @@ jobs:
     name: ${{ matrix.target }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    container: python:3.11-bookworm # as root: test-slurm installs SLURM from Debian
+    container: python:3.11-bookworm # as root: SLURM and Chromium are installed from Debian
     strategy:
       fail-fast: false
       matrix:
-        target: [test-s3, test-slurm, test-backends, docs]
+        target: [test-s3, test-slurm, test-backends, test-browser, test-hub, docs]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: make ${{ matrix.target }} PYTHON=python
+
+  conda:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - name: Room for the environments
+        run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+      - uses: mamba-org/setup-micromamba@v2
+      - run: make test-conda PYTHON=python
 
   coverage:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
           cache: pip

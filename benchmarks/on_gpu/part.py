@@ -29,10 +29,8 @@ PARTS = {
     "shards": ("steps", "with_shards"),
     "features": ("features", "measurements"),
     "extraction": ("extraction", "measurements"),
-    "networks": ("networks", "measurements"),
     "compile": ("steps", "compiled"),
     "graph": ("steps", "graphs"),
-    "tuning": ("tuning", "measurements"),
 }
 
 

@@ -231,7 +231,7 @@ def as_a_graph(task: Task, clips: int) -> Row:
 
     def step() -> torch.Tensor:
         optimiser.zero_grad(set_to_none=True)  # a graph has its own memory for gradients
-        loss = trainer.compare(inputs, batch.video_id)["loss"]
+        loss = trainer.compute_loss(inputs, batch.video_id)["loss"]
         loss.backward()
         optimiser.step()
         return loss.detach()

@@ -64,7 +64,7 @@ def add_dataset(parser: argparse.ArgumentParser) -> None:
         nargs="+",
         default=[],
         metavar="FILE",
-        help="on top of it, as for snakemake: later ones count over earlier ones",
+        help="files that override it, as in Snakemake; later ones override earlier ones",
     )
 
 
@@ -81,7 +81,8 @@ def configuration(args: argparse.Namespace) -> Config:
     """
     from cocon.config.load import load_config
 
-    config = load_config(first_file(args.config), *args.configfile)
+    config = load_config(first_file(args.config), *args.configfile, lenient=True)
+    config.check(f"datasets.{args.dataset}")
     if args.dataset not in config.datasets:
         known = ", ".join(sorted(config.datasets))
         raise ConfigError(f"there is no data set '{args.dataset}'", f"there are: {known}")

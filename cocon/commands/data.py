@@ -48,8 +48,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "check",
         help="find faults",
         description="Count the videos of every class and split, and compare with published figures if there "
-        "are any; list missing, broken, too short, misplaced and duplicate videos (worst: in train and "
-        "test). Exit with status 2 if a fault would affect the accuracies. An interrupted check resumes.",
+        "are any; list missing, broken, too short, misplaced, duplicate and re-encoded videos (worst: in "
+        "train and test). Exit with status 2 if a fault would affect the accuracies. An interrupted check "
+        "resumes.",
     )
     add_dataset(check)
     check.add_argument(

@@ -18,7 +18,7 @@ log = logging.getLogger(__name__)
 
 
 class IncompleteError(CoConError):
-    """Some videos have no embedding; those of the others are written."""
+    """Some videos cannot be read; the results of the others are written."""
 
     exit_code = 3
 
@@ -26,8 +26,12 @@ class IncompleteError(CoConError):
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     add = parser.add_argument
-    add("videos", nargs="*", metavar="VIDEO", help="files; their names, as given, are the ids")
-    add("--manifest", type=Path, help="table with the columns id and path, instead of VIDEO ...")
+    add("videos", nargs="*", metavar="VIDEO", help="files, folders or tables; paths, as given, are the ids")
+    add(
+        "--manifest",
+        type=Path,
+        help="table with the columns id, path and perhaps start, end, instead of VIDEO ...",
+    )
     add("--encoder", type=Path, required=True, help="folder written by `cocon export`")
     add("--output", type=output_file, required=True, help=".h5, .npz or .csv")
     add("--views", nargs="+", choices=tuple(VIEWS), help="some of the encoder's views; default: all")
@@ -39,7 +43,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_batch_size(parser)
     add("--at-once", type=int, default=32, help="videos whose views are on the disk ($TMPDIR) at a time")
     add_device(parser, threads="threads of this process and of the extraction")
-    add(
+    add_interpreters(parser)
+
+
+def add_interpreters(parser: argparse.ArgumentParser) -> None:
+    """``--interpreter``, of commands that extract views."""
+    parser.add_argument(
         "--interpreter",
         nargs=2,
         action="append",
@@ -49,8 +58,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def interpreters_of(args: argparse.Namespace) -> dict[str, Path]:
+    """The values of ``--interpreter``, by backend."""
+    return {name: Path(python) for name, python in args.interpreter}
+
+
 def run(args: argparse.Namespace) -> None:
     """Embed the videos and write the rows."""
+    from cocon.datasets.inputs import videos_from
     from cocon.datasets.manifest import read_manifest
     from cocon.export.embeddings import check_output, write_embeddings
     from cocon.export.encoder import load_encoder
@@ -59,12 +74,9 @@ def run(args: argparse.Namespace) -> None:
     if bool(args.videos) == bool(args.manifest):
         raise ConfigError("give either videos or --manifest")
     check_output(args.output)
-    videos: list[str] | dict[str, Path] = args.videos
-    if args.manifest:
-        rows = read_manifest(args.manifest)
-        videos = {row.id: row.path for row in rows}
-        if len(videos) < len(rows):
-            raise DatasetError(f"{args.manifest} has an id twice")
+    videos = read_manifest(args.manifest) if args.manifest else videos_from(args.videos)
+    if len({video.id for video in videos}) < len(videos):
+        raise DatasetError(f"{args.manifest} has an id twice")
     with world(args.device, args.threads) as process:
         encoder = load_encoder(args.encoder, process.device.type)
         embeddings = encoder.embed(
@@ -74,7 +86,7 @@ def run(args: argparse.Namespace) -> None:
             batch_size=args.batch_size,
             videos_at_once=args.at_once,
             threads=args.threads,
-            interpreters={name: Path(python) for name, python in args.interpreter},
+            interpreters=interpreters_of(args),
             quiet=False,
         )
     listed = "".join(f"\n    {video}: {reason}" for video, reason in embeddings.skipped.items())

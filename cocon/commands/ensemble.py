@@ -1,18 +1,21 @@
 """``cocon ensemble``: late fusion of the views."""
 
 import argparse
+from dataclasses import replace
 from pathlib import Path
 
 from cocon.config.load import parse_settings
 from cocon.errors import ConfigError
-from cocon.evaluation.ensemble import VIEW, best_views, fuse_features, fuse_probabilities, view_weights
+from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
 from cocon.evaluation.features import check_view, read_views
+from cocon.evaluation.fusion import fuse_weighted, training_weights
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.evaluation.splits import dataset_name, groups_in
 from cocon.files import output_file
 from cocon.registry.protocols import PROTOCOLS
+from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -23,7 +26,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         required=True,
         nargs="+",
         metavar="VIEW=FILE",
-        help="per view the .npz of scores; the .h5 of features for retrieval, and for ensemble_views: best",
+        help="per view the .h5 of features; of classifiers with ensemble_views: all, the .npz of scores",
     )
     parser.add_argument(
         "--output", required=True, type=output_file, help=".json of metrics; scores are written next to it"
@@ -36,29 +39,47 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--name", default="", help="name of the row; default: the protocol (with features only)"
     )
+    parser.add_argument(
+        "--view", choices=list(ENSEMBLES), default=ENSEMBLE, help="name of the ensemble in its row"
+    )
     parser.add_argument("--seed", type=int, default=0, help="seed of the bootstrap (with features only)")
 
 
 def run(args: argparse.Namespace) -> None:
     """Write the row of metrics, and the fused scores next to it."""
     inputs, settings = parse_inputs(args.inputs), parse_settings(args.settings, EnsembleSettings)
-    protocol, weights = args.protocol, view_weights(inputs, settings.ensemble)
+    frozen = {view: 1.0 for view in inputs if view not in VIEWS}
+    protocol, weights = args.protocol, view_weights(inputs, frozen | settings.ensemble)
     if not PROTOCOLS[protocol].fuses_features(settings.ensemble_views):
         loaded = {view: ClassScores.load(path) for view, path in inputs.items()}
         for view, of_view in loaded.items():
             check_view(view, of_view.task.view)
-        write_result(fuse_probabilities(loaded, weights), args.output, settings.bootstrap, weights)
+        fused = fuse_probabilities(loaded, weights)
+        write_result(
+            replace(fused, task=replace(fused.task, view=args.view)), args.output, settings.bootstrap, weights
+        )
         return
     if args.manifest is None or args.split is None:
         raise ConfigError(f"the ensemble of {protocol} needs the labels", "give --manifest and --split")
     tables, split = read_views(inputs, args.manifest, args.split)
     pretraining, section = next(iter(tables.values())).pretraining, settings.of(protocol)
-    task = Task(dataset_name(args.manifest), pretraining, VIEW, args.name or protocol, args.split, args.seed)
-    if settings.ensemble_views == "best" and len(tables) > 1:
-        views = best_views(protocol, task, split, groups_in(args.manifest), tables, weights, section)
-        tables, weights = {view: tables[view] for view in views}, {view: weights[view] for view in views}
-    scores = fuse_features(protocol, task, split, tables, weights, section)
-    write_result(scores, args.output, settings.bootstrap, weights)
+    task = Task(
+        dataset_name(args.manifest), pretraining, args.view, args.name or protocol, args.split, args.seed
+    )
+    groups, method = groups_in(args.manifest), settings.ensemble_views
+    if method == "weighted" and protocol in ("linear", "retrieval"):
+        scores, weights = fuse_weighted(task, split, groups, tables, section)
+    else:
+        if method == "weighted":
+            weights = training_weights(tables, split.train, groups)
+        elif method == "best" and len(tables) > 1:
+            weights = {
+                v: weights[v] for v in best_views(protocol, task, split, groups, tables, weights, section)
+            }
+        scores = fuse_features(
+            protocol, task, split, {view: tables[view] for view in weights}, weights, section
+        )
+    write_result(replace(scores, task=task), args.output, settings.bootstrap, weights)
 
 
 def parse_inputs(pairs: list[str], option: str = "--inputs") -> dict[str, Path]:

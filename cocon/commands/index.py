@@ -23,7 +23,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--output", type=output_file, required=True, help="the manifest, a CSV file")
     add("--shard", type=int, metavar="K", help="list part K of the videos (from 0); default: all")
     add("--shards", type=int, default=1, metavar="N", help="of N parts, assigned by id (default 1)")
-    add("--split", help="list the roles of this split only, or of common, all, any (docs/datasets.md)")
+    add("--split", help="list the roles of this split only, or of common, all, any")
     add(
         "--for-pretraining",
         action="store_true",

@@ -27,7 +27,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--output", type=output_file, help="output file; default: <results>/report.html")
     parser.add_argument("--title", default="", help="name of the data set; default: that of the folder")
     parser.add_argument(
-        "--views", nargs="+", choices=list(VIEWS), default=(), help="views to show; default: all"
+        "--views", nargs="+", choices=list(VIEWS), default=(), help="trained views to show; default: all"
     )
     parser.add_argument(
         "--pretraining",
@@ -46,7 +46,7 @@ def run(args: argparse.Namespace) -> None:
     from cocon.report.inputs import Inputs
 
     if not args.results.is_dir():
-        raise ConfigError(f"there is no folder {args.results}", "run the workflow first: snakemake eval_demo")
+        raise ConfigError(f"there is no folder {args.results}", "run the workflow first, with `cocon run`")
     inputs = Inputs(
         args.results,
         manifest=args.manifest,

@@ -1,4 +1,4 @@
-"""Run the workflow in the working folder: from videos to the table of accuracies and the report.
+"""Run the workflow in the working folder: from videos to accuracies, a report and a model.
 
 A folder of videos needs no table: its folders are the classes (walking/a.mp4), or the splits and then the
 classes (train/walking/a.mp4). The table and the settings that are written for it are yours to change.
@@ -8,14 +8,16 @@ Everything else is a target or an option of Snakemake, see `snakemake --help`.
 import argparse
 import contextlib
 import io
+import json
 import logging
 import os
+import shlex
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
 from cocon.commands.arguments import CONFIG, first_file
-from cocon.commands.run_folder import describe_folder
+from cocon.commands.run_folder import Choices, describe_folder
 from cocon.commands.run_progress import Progress, register
 from cocon.commands.summary import say_results
 from cocon.config import PROGRAM, merged
@@ -27,25 +29,43 @@ from cocon.errors import CoConError, ConfigError
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.text.messages import level
 from cocon.text.terminal import say
+from cocon.workflow.new_project import PUBLISHED_MODELS
+
+log = logging.getLogger(__name__)
 
 _EXAMPLES = """examples:
   cocon run videos/                                 everything, for your own videos
   cocon run eval_mine --configfile mine.yaml -n     any target, any option of Snakemake
   cocon run eval_hmdb51 --cores 8"""
+_OPTIONS = "`snakemake --help` lists the options"
+#: options with which Snakemake runs no job and prints something else
+_RUNS_NOTHING = (
+    "dryrun lint list_rules list_target_rules print_compilation containerize generate_unit_tests dag "
+    "rulegraph filegraph d3dag unlock cleanup_metadata conda_cleanup_envs conda_create_envs_only "
+    "list_conda_envs cleanup_shadow container_cleanup_images list_changes list_input_changes "
+    "list_params_changes list_untracked summary detailed_summary archive delete_all_output delete_temp_output"
+)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Arguments of ``cocon run``; ``others``, which it does not know, are Snakemake's."""
     parser.allow_abbrev = False  # --config is not --configfile
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
-    parser.usage = "cocon run [--recipe NAME] FOLDER|TARGET [options of Snakemake]"
+    parser.usage = "cocon run FOLDER|TARGET [--recipe NAME] [--published-models NAMES] [options of Snakemake]"
     parser.epilog = _EXAMPLES
     parser.add_argument(
         "--recipe",
-        default="small",
         metavar="NAME",
         help="for a new folder of videos: small, for up to some hundred on a laptop (the default); large, "
         "for a thousand or more on a GPU; r18_128, the paper's",
+    )
+    parser.add_argument(
+        "--published-models",
+        type=_models,
+        metavar="NAMES",
+        help="frozen models that are further views, separated by commas: xclip, dinov2, a name on the "
+        "Hugging Face Hub or a folder; none: run without them. A new folder of videos gets "
+        + ",".join(PUBLISHED_MODELS),
     )
     parser.add_argument(
         "--new-defaults",
@@ -54,6 +74,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "depends on them is computed again",
     )
     parser.set_defaults(others=[])
+
+
+def _models(text: str) -> list[str]:
+    names = [name.strip() for name in text.split(",")]
+    if not all(names) or ("none" in names and len(names) > 1):
+        raise argparse.ArgumentTypeError("give none, or names that are separated by commas")
+    return [] if names == ["none"] else names
 
 
 def run(args: argparse.Namespace) -> None:
@@ -68,28 +95,72 @@ def run(args: argparse.Namespace) -> None:
     snakemake, parser, options = _parsed(args.others)
     if options.directory:  # all paths but those of the configuration are relative to it, as for Snakemake
         options.configfile = [path.absolute() for path in options.configfile]
+        options.directory = Path(options.directory).absolute()
+        options.directory.mkdir(parents=True, exist_ok=True)
         os.chdir(options.directory)
     keep_cache_in_reach()
-    config = _with_settings_of_targets(snakemake, options, args.recipe)
+    only_reports = (options.report or options.reporter) and not options.report_after_run
+    runs_jobs = not only_reports and not any(getattr(options, name, None) for name in _RUNS_NOTHING.split())
+    choices = Choices(args.recipe, args.published_models, dry_run=not runs_jobs)
+    config = _with_settings_of_targets(snakemake, options, choices)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
         options.cores = snakemake.parse_cores("all")
     with contextlib.ExitStack() as running:
         if args.new_defaults:
-            running.enter_context(new_defaults(config, options.targets, keep=not options.dryrun))
-        if options.dryrun or level() == logging.DEBUG:  # what Snakemake itself says is wanted
-            if not snakemake.args_to_api(options, parser):
+            running.enter_context(new_defaults(config, options.targets, keep=runs_jobs))
+        if not runs_jobs or level() == logging.DEBUG:  # what Snakemake itself says is wanted
+            if not _started(snakemake, options, parser):
                 raise CoConError("Snakemake ended with the error above")
             return
         progress = running.enter_context(Progress())
-        options.logger = [register(progress)]
-        done = snakemake.args_to_api(options, parser)
+        options.logger = [*options.logger, register(progress)]
+        done = _started(snakemake, options, parser)
     if progress.stopped:
         raise KeyboardInterrupt
     if not done:
         raise _error(progress, options.targets)
-    if not say_results(config, options.targets):
-        made = os.path.commonpath(progress.made or options.targets)
+    if options.until or options.omit_from or options.touch:  # the targets may be missing, or out of date
+        say("done")
+    else:
+        _say_outcome(config, options.targets, progress)
+
+
+def _started(snakemake: Any, options: argparse.Namespace, parser: Any) -> bool:
+    """Run Snakemake; whether it succeeded. It reports all errors itself, but those of its options."""
+    from snakemake_interface_common.exceptions import InvalidPluginException, WorkflowError
+
+    try:
+        return bool(snakemake.args_to_api(options, parser))
+    except (snakemake.CliException, InvalidPluginException, WorkflowError) as error:
+        raise ConfigError(str(error), _OPTIONS) from None
+
+
+def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> None:
+    """Print the accuracies, the views that are empty, and how to use the model."""
+    evaluated = say_results(config, targets)
+    modelled = [name for name in config.datasets if f"model_{name}" in targets]
+    if not evaluated and not modelled:
+        made = os.path.commonpath(progress.made or targets)
         say(f"done: {made}" if progress.total else "\n".join(progress.said))
+    for name in _data_sets_of(config, targets):
+        _warn_of_empty_views(config, name)
+    for name in modelled:
+        folder = config.results / name
+        model, project = shlex.quote(str(folder / "model")), shlex.quote(str(folder))
+        say(f"\nmodel: {(folder / 'model').absolute()}")
+        if f"eval_{name}" in targets:
+            say(f"  label new videos:     cocon predict NEW_VIDEOS --model {model}")
+        say(f"  find similar moments: cocon search VIDEO --in {project}")
+
+
+def _warn_of_empty_views(config: Config, dataset: str) -> None:
+    from cocon.shards.nobody import empty_views
+    from cocon.workflow.project import Paths
+
+    paths = Paths(config)
+    shards = {view: map(Path, paths.shards(dataset, view)) for view in config.views_of(dataset)}
+    for line in empty_views(shards):
+        log.warning("%s: %s", dataset, line)
 
 
 @contextlib.contextmanager
@@ -104,7 +175,7 @@ def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Itera
     Raises:
         ConfigError: no target names a data set.
     """
-    names = [name for target in targets if (name := target.partition("_")[2]) in config.datasets]
+    names = _data_sets_of(config, targets)
     if not names:
         raise ConfigError("--new-defaults needs a data set", "name its folder, or a target such as eval_demo")
     files = [config.results / name / FILE for name in names]
@@ -133,41 +204,81 @@ def _parsed(arguments: Sequence[str]) -> tuple[Any, Any, argparse.Namespace]:
         if isinstance(end.code, str):  # of the profile, about a configuration file
             raise ConfigError(end.code.removeprefix("error: ")) from None
         fault = said.getvalue().strip().rpartition("error: ")[2]
-        raise ConfigError(fault, "`snakemake --help` lists the options") from None
+        raise ConfigError(fault, _OPTIONS) from None
     return cli, parser, options
 
 
-def _with_settings_of_targets(snakemake: Any, options: argparse.Namespace, recipe: str) -> Config:
-    """Replace folders of videos by targets, and add the files with their settings to the options."""
-    own, changed = first_file(), snakemake.parse_config(options.config)
+def _with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choices: Choices) -> Config:
+    """Replace folders of videos by targets, and add their settings to the options."""
+    own = first_file()
 
     def configuration() -> Config:
         """What the workflow will make of its own file, ``--configfile`` and ``--config``."""
+        try:
+            changed = snakemake.parse_config(options.config)
+        except ValueError:
+            raise ConfigError("--config takes KEY=VALUE", "for instance --config seed=1") from None
         files = [own, *options.configfile]
-        return load_config(*files, overrides=merged(*map(as_snakemake_reads, files), changed))
+        return load_config(*files, overrides=merged(*map(as_snakemake_reads, files), changed), lenient=True)
 
-    config = configuration()
-    for number, target in enumerate(options.targets):
+    config, targets = configuration(), []
+    for target in options.targets:
         folder, name = Path(target), target.partition("_")[2]
+        meant = [target]
         written: list[Path] = []
         if folder.is_dir() and not folder.resolve().is_relative_to(config.results.resolve()):
-            files = [own, *options.configfile]
-            options.targets[number], written = describe_folder(folder, recipe, config, files)
-        elif name not in config.datasets and Path(f"{name}.yaml").is_file():
+            meant, written = describe_folder(folder, choices, config, [own, *options.configfile])
+        elif name not in config.listed_datasets and Path(f"{name}.yaml").is_file():
             written = [Path(f"{name}.yaml")]  # for a folder, by an earlier run
+        targets += meant
         if written:
             options.configfile = [*written, *options.configfile]
             config = configuration()
+    options.targets = targets
+    if overrides := _differing_choices(config, targets, choices):
+        options.config = [*(options.config or ()), f"datasets={json.dumps(overrides)}"]
+        config = configuration()
     if not CONFIG.exists():  # else the workflow takes files with recipes for the whole configuration
         options.configfile = [own, *options.configfile]
     return config
+
+
+def _differing_choices(config: Config, targets: Sequence[str], choices: Choices) -> dict[str, Any]:
+    """Say where options differ from existing settings; returns the keys that count for this run, by data set.
+
+    Another recipe would replace all results, so it takes a change of the settings; published models do not.
+    """
+    overrides, names = {}, _data_sets_of(config, targets) if targets else list(config.datasets)[:1]
+    if not names and (choices.recipe or choices.published_models is not None):
+        log.warning("--recipe and --published-models are ignored: no target names a data set")
+    for name in names:
+        section, models = config.datasets[name], choices.published_models
+        if choices.recipe not in (None, section.recipe):
+            log.warning(
+                "--recipe %s is ignored: the settings of %s have `recipe: %s`; change it there",
+                *(choices.recipe, name, section.recipe),
+            )
+        if models is not None and list(models) != list(section.published_models):
+            overrides[name] = {"published_models": list(models)}
+            log.warning(
+                "--published-models applies to this run only; to keep it, write `published_models: [%s]` "
+                "into the settings of %s",
+                *(", ".join(models), name),
+            )
+    return overrides
+
+
+def _data_sets_of(config: Config, targets: Sequence[str]) -> list[str]:
+    """The data sets that targets such as ``eval_demo`` name."""
+    names = dict.fromkeys(target.partition("_")[2] for target in targets)
+    return [name for name in names if name in config.datasets]
 
 
 def _error(progress: Progress, targets: Sequence[str]) -> CoConError:
     """Why Snakemake did not do it all."""
     if count := len(progress.failed):
         fault = f"{count} step{'s' * (count > 1)} failed, see above"
-        return CoConError(fault, "mend the cause; the same command goes on")
+        return CoConError(fault, "fix the cause; the same command resumes the run")
     fault = "\n".join(progress.errors or progress.said)
     for target in targets:
         if f"No rule to produce {target.rstrip('/')} " in fault:

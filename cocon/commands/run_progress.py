@@ -27,12 +27,16 @@ from cocon.text.terminal import printable, say
 #: is a target, which runs nothing.
 STAGES = {
     "videos": "render get index index_for_pretraining",
-    "views": "extract extract_persons score_shards score_backends",
+    "views": "download extract extract_persons score_shards score_backends",
     "encoders": "initialise pretrain_stage1 pretrain_stage2 encoder export",
     "accuracies": "features evaluate_features finetune ensemble relations neighbours frame_size compare",
-    "report": "summary page curves paper_cells reproduce_paper",
+    "report": "audit summary page curves paper_cells reproduce_paper",
+    "model": "model",
 }
 _STAGE_OF = {rule: stage for stage, rules in STAGES.items() for rule in rules.split()}
+#: of Snakemake's messages without an event: what takes long before the first job, and errors that add nothing
+_SLOW = ("Creating conda environment", "Running post-deploy script", "Pulling singularity image")
+_REPEATED = ("Exiting because a job execution failed", "At least one job did not complete")
 _REDRAWN = 1.0  # seconds
 _TAIL = 10  # lines of a failed job's log
 #: how errors begin in a log
@@ -147,10 +151,18 @@ class Progress:
                 self.errors.append(sentence(record.getMessage()))
             elif fields.get("why_again") and not self._quiet:
                 self._say(f"changed: {record.getMessage()}")
-            elif not event and record.levelno == logging.WARNING:
-                self._say(record.getMessage())
-            elif not event and record.levelno == logging.INFO and not record.getMessage().endswith("..."):
-                self.said.append(record.getMessage())
+            elif not event:
+                self._message(record.getMessage(), record.levelno)
+
+    def _message(self, text: str, severity: int) -> None:
+        if severity >= logging.WARNING:
+            if not text.startswith(_REPEATED):
+                self._say(text)
+        elif text.startswith(_SLOW):
+            if not self._quiet:
+                self._say(text)
+        elif severity == logging.INFO and not text.endswith("..."):
+            self.said.append(text)
 
     def _started(self, fields: dict[str, Any]) -> None:
         rule = fields["rule_name"]
@@ -212,7 +224,7 @@ class Progress:
                 lines.append(f"{stage:<11}{done:>4}/{total:<4}{' done' if done == total else ''}".rstrip())
                 lines += [f"    {job.line(width - 4)}" for job in self._jobs.values() if job.stage == stage]
         done, total = self._done.total(), self.total.total()
-        end = "" if self._end.is_set() else " Ctrl-C stops; the same command goes on."
+        end = "" if self._end.is_set() else " Ctrl-C stops; the same command resumes."
         last = f"{done} of {total} steps, {passed}.{end}"
         return [*lines[: height - 1], disp_trim(last, width)]
 

@@ -83,6 +83,9 @@ def run(args: argparse.Namespace) -> None:
 
         if args.frames < 1 or args.height < 16:
             raise ShardError("a sheet needs at least one column, and pictures of 16 px")
+        paths = [path for path in paths if Shard(path).codec != "embedding"]
+        if not paths:
+            raise ShardError("embeddings cannot be drawn", "`cocon shards info` describes them")
         usable = (row.id for path in paths for row in Shard(path).videos.values() if row.usable)
         if (video := args.video or next(usable, None)) is None:
             raise ShardError("no video has a frame", "`cocon shards show --status` says why")
@@ -165,7 +168,7 @@ def _describe(shard: Shard) -> None:
     rows = list(shard.videos.values())
     frames, size = sum(row.frames for row in rows), shard.path.stat().st_size
     say(printable(shard.path))
-    say(f"  view        {shard.view}, coded as {shard.codec}\n  videos      {_count(rows)}")
+    say(f"  view        {printable(shard.view)}, coded as {shard.codec}\n  videos      {_count(rows)}")
     unchecked = ", frames without checksums" if shard.version == 2 else ""
     say(f"  format      version {shard.version}{unchecked}")
     say(f"  made from   {_sources(rows)}")
@@ -183,17 +186,21 @@ def _describe(shard: Shard) -> None:
 def status(paths: Sequence[Path]) -> None:
     """Print a line per video: length, size and status in every view."""
     shards = [Shard(path) for path in paths]
-    views = [view for view in VIEWS if any(shard.view == view for shard in shards)]
+    stored = {shard.view for shard in shards}
+    views = [view for view in VIEWS if view in stored] + sorted(stored - {*VIEWS})
     table: dict[str, dict[str, VideoInfo]] = {}
     for shard in shards:
         for row in shard.videos.values():
             table.setdefault(row.id, {})[shard.view] = row
     width = max(len("video"), *(len(printable(video_id)) for video_id in table), 0)
-    say(f"{'video':<{width}}  {'frames':>6}  {'fps':>6}  {'size':>9}  " + "  ".join(f"{v:<8}" for v in views))
+    names = "  ".join(f"{printable(view):<8}" for view in views)
+    say(f"{'video':<{width}}  {'frames':>6}  {'fps':>6}  {'size':>9}  {names}")
     for video_id, rows in table.items():
         first = next((row for row in rows.values() if row.usable), next(iter(rows.values())))
         size = f"{first.source_width}x{first.source_height}"
-        states = "  ".join(f"{rows[view].status if view in rows else '-':<8}" for view in views)
+        states = "  ".join(
+            f"{rows[view].status if view in rows else '-':<{max(8, len(view))}}" for view in views
+        )
         reasons = "; ".join(dict.fromkeys(row.reason for row in rows.values() if row.reason))
         about = f"{first.frames:>6}  {first.fps:>6.2f}  {size:>9}  {states}  {reasons}"
         say(printable(f"{printable(video_id):<{width}}  {about}".rstrip()))

@@ -13,6 +13,7 @@ from pydantic import RootModel
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
 from cocon.errors import ConfigError
+from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.paper import Setting, whole_table
 from cocon.evaluation.summary import (
     Summary,
@@ -21,6 +22,7 @@ from cocon.evaluation.summary import (
     notes_on,
     read_results,
     read_summary,
+    reviewed,
     write_summary,
 )
 from cocon.files import output_file, write_csv, write_json
@@ -56,7 +58,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--encoders",
         type=Path,
-        help="folder with one folder per pretraining: trainings that taught little are named",
+        help="folder with one folder per pretraining: failed trainings get a warning",
+    )
+    parser.add_argument(
+        "--audit", type=Path, help="what `cocon audit` wrote: adds the accuracies without duplicates"
     )
     parser.add_argument("--output", type=output_file, help="the .json to write (not with --show)")
     parser.add_argument("--csv", type=output_file, help="the .csv to write (not with --show)")
@@ -76,11 +81,14 @@ def run(args: argparse.Namespace) -> None:
         write_json(args.output, {"cells": rows})
         say(format_cells(cells))
         return
-    results = list(read_results(args.metrics).values())
+    audit = read_audit(args.audit) if args.audit else Audit({})
+    results = [
+        reviewed(result, path.with_suffix(".npz"), audit.duplicates.get(result.task.split, Duplicates()))
+        for path, result in read_results(args.metrics).items()
+    ]
     setting = parse_settings(args.setting, Setting) if args.setting else None
-    summary = Summary(
-        results, parse_settings(args.seen, Seen).root, notes_on(results, args.encoders), setting
-    )
+    seen, notes = parse_settings(args.seen, Seen).root, notes_on(results, args.encoders)
+    summary = Summary(results, seen, notes, setting, len(audit.label_issues))
     write_summary(summary, args.output, args.csv)
     say(format_summary(summary))
 

@@ -14,7 +14,7 @@ import yaml
 
 from cocon.config import flat, merged
 from cocon.config.reading import read_file
-from cocon.config.schema import Config, Recipe
+from cocon.config.schema import Config, FolderDataset, Recipe
 from cocon.errors import CoConError, ConfigError
 from cocon.files import write_text
 from cocon.text.tables import read_text
@@ -27,7 +27,7 @@ MARK = "# default since "
 
 @dataclass(frozen=True)
 class Former:
-    """A default that was another one.
+    """The default that a key had in earlier releases.
 
     Attributes:
         until: the last release that had it.
@@ -51,6 +51,7 @@ FORMER: tuple[Former, ...] = (
     Former("0.2.0", "extraction.rgb.codec", "dct", now="jpeg"),
     Former("0.2.0", "clip.stride", 3, now=1),
     Former("0.2.0", "evaluation.ensemble_views", "all", now="best"),
+    Former("0.2.0", "evaluation.ensemble_views", "all", now="weighted"),
     Former("0.2.0", "evaluation.retrieval.standardise", False, now=True),
     Former("0.2.0", "evaluation.pretrainings", ["random", "cmc_sync"], now=["random", "cmc"]),
     Former("0.2.0", "evaluation.finetune_pretrainings", ["random", "cmc_sync"], now=["random", "cmc"]),
@@ -66,7 +67,21 @@ FORMER: tuple[Former, ...] = (
     Former("0.3.0", "pretraining.loss.earned", 0.0, now=20.0),
     Former("0.3.0", "pretraining.optimiser", "adam", now="muon"),
     Former("0.3.0", "pretraining.stage2.steps", 500, now=350),
+    Former("0.4.0", "extraction.as_displayed", False, now=True),
+    Former("0.4.0", "extraction.flow.reference_fps", 0.0, now=30.0),
+    Former("0.4.0", "extraction.rgb.short_side", 52, now=96),
+    Former("0.4.0", "extraction.flow.short_side", 52, now=96),
+    Former("0.4.0", "extraction.flow.bound", 4.0, now=8.0),
+    Former("0.4.0", "extraction.mask.short_side", 36, now=72),
+    Former("0.4.0", "clip.framing", "centre", now="persons"),
+    Former("0.4.0", "clip.pooling", "plain", now="temporal"),
+    Former("0.4.0", "pretraining.stage2.min_epochs", 0, now=8),
+    Former("0.4.0", "pretraining.decoupled_weight_decay", False, now=True),
+    Former("0.4.0", "evaluation.skeleton", False, now=True),
+    Former("0.4.0", "evaluation.ensemble_views", "best", now="weighted"),
 )
+#: keys of a data set of own videos, with the values that list videos as releases up to 0.4.0 do
+FORMER_LISTING = {"ranges": False, "all_formats": False, "literal_labels": True}
 
 
 def release_of(folder: Path) -> str:
@@ -132,6 +147,10 @@ def with_kept_defaults(config: Config, files: Sequence[Path] = ()) -> Config:
         recipe = config.datasets[name].recipe
         keys = {key.removeprefix(f"recipes.{recipe}.") for key in marked}
         config.keep_recipe(name, _as_of(release, config.recipes[recipe], keys))
+        section = config.datasets[name]
+        if isinstance(section, FolderDataset) and _number(release) <= _number("0.4.0"):
+            unset = {k: value for k, value in FORMER_LISTING.items() if k not in section.model_fields_set}
+            config.datasets[name] = section.model_copy(update=unset)
     return config
 
 

@@ -44,6 +44,10 @@ def _of_recipe(config: Config, name: str) -> Iterator[str]:
         return
     recipe, prefix = config.recipes[name], f"recipes.{name}"
     evaluation = recipe.evaluation
+    if "published" in recipe.extraction.model_fields_set and not any(
+        map(config.published_views_of, datasets)
+    ):
+        yield f"{prefix}.extraction.published is not read: none of its data sets has published_models"
     used = set(evaluation.protocols)
     for ablation in config.ablations.values():
         used |= set(ablation.protocols) if ablation.dataset in datasets else set()

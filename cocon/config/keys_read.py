@@ -25,7 +25,7 @@ from cocon.config.schema import (
 )
 from cocon.registry.encoders import SHAPE
 from cocon.registry.pretrainings import PREDICTIONS, PRESETS, TERMS, WITHOUT_STAGE1, keys_read
-from cocon.registry.views import VIEWS
+from cocon.registry.views import SKELETON, VIEWS
 
 Document = dict[str, Any]
 
@@ -60,9 +60,17 @@ def values_of(section: BaseModel, without: Collection[str] = ()) -> Document:
 
 
 def clip_settings(clip: Clip, views: Sequence[str], without: Collection[str] = ()) -> Document:
-    """The section ``clip``, with the crops of these views only."""
+    """The section ``clip``, with the crops of these views only; ``pooling`` counts for features alone."""
     crops = {view: size for view, size in clip.crop.items() if view in views}
-    return {"clip": values_of(clip, {"crop", *without}) | {"crop": crops}}
+    return {"clip": values_of(clip, {"crop", "pooling", *without}) | {"crop": crops}}
+
+
+def mirror_settings(recipe: Recipe, views: Collection[str]) -> Document:
+    """Whether features ignore mirroring, if that counts for any of these views: as the pretraining does."""
+    pooled = recipe.clip.pooling == "temporal" and any(view in VIEWS for view in views)
+    return (
+        {"mirror": recipe.pretraining.augmentation.flips["pose"] > 0} if pooled or SKELETON in views else {}
+    )
 
 
 def network_settings(network: Network, views: Sequence[str]) -> Document:
@@ -110,10 +118,10 @@ def pretraining_settings(
     if processes == 1:
         idle |= {"sync_batch_norm"}
     document = values_of(settings, idle)
-    document[stage] = values_of(getattr(settings, stage))
+    document[stage] = values_of(getattr(settings, stage), getattr(settings, stage).idle)
     if stage == "stage2" and preset in WITHOUT_STAGE1:
-        length = values_of(settings.stage1)
-        document["stage1"] = {key: length[key] for key in ("epochs", "steps") if key in length}
+        length = values_of(settings.stage1, settings.stage1.idle)
+        document["stage1"] = {key: length[key] for key in ("epochs", "steps", "min_epochs") if key in length}
     document["loss"] = loss_settings(settings.loss, preset, views)
     document["augmentation"] = augmentation_settings(settings.augmentation, views)
     return {
@@ -164,7 +172,11 @@ def shown_in_report(recipe: Recipe, views: Sequence[str]) -> Document:
         shown["relations"] = values_of(evaluation.relations)
     extraction = recipe.extraction.in_use(views)
     network = recipe.network.model_dump(mode="json", by_alias=True, exclude_defaults=True)
-    return merged(*stages) | {"network": network, "extraction": extraction, "evaluation": shown}
+    return merged(*stages, {"clip": {"pooling": recipe.clip.pooling}}) | {
+        "network": network,
+        "extraction": extraction,
+        "evaluation": shown,
+    }
 
 
 def running_settings(job: BaseModel, section: BaseModel) -> dict[str, Any]:

@@ -11,19 +11,22 @@ from typing import Any
 from pydantic import BaseModel
 
 from cocon.config import PROGRAM, flat, merged
-from cocon.config.defaults import with_kept_defaults
+from cocon.config.defaults import release_of, with_kept_defaults
 from cocon.config.problems import SectionT, validated
 from cocon.config.reading import parse, read_file
 from cocon.config.schema import AnyDataset, Config, ViewExtraction
 from cocon.config.typed import as_meant, expanded
 from cocon.config.under_snakemake import as_snakemake_reads, different
-from cocon.errors import ConfigError
+from cocon.errors import CoConError, ConfigError
 
 log = logging.getLogger(__name__)
 
 
-def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None) -> Config:
+def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None, lenient: bool = False) -> Config:
     """Read and validate ``config.yaml``, and the files on top of it; :func:`stacked` says how.
+
+    With ``lenient``, a data set or an ablation with a fault is set aside, and stops only those who need it
+    (``Config.check``). Unknown keys and values of a wrong type are errors all the same.
 
     Raises:
         ConfigError: with every problem, its line and the nearest known key.
@@ -31,11 +34,16 @@ def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None) -> Con
     name = " + ".join(map(_shown, paths))
     log.debug("reading %s", name)
     document, places = stacked(paths, overrides)
-    config = validated(Config, document, name, places)
+    config = validated(Config, document, name, places, lenient=lenient)
     for part in (config.results, *config.results.parents):
         if os.path.lexists(part) and not part.is_dir():
             fault = f"{name}: 'results' is {config.results}, but {part} is a file"
             raise ConfigError(fault, "give the name of a folder")
+    for dataset in list(config.datasets) if lenient else ():
+        try:
+            release_of(config.results / dataset)
+        except CoConError as error:
+            config.set_aside(f"datasets.{dataset}", error)
     return with_kept_defaults(config, paths)
 
 
@@ -44,7 +52,7 @@ def stacked(
 ) -> tuple[dict[str, Any], dict[str, str]]:
     """The merged document of several files, and the place of each of its dotted keys.
 
-    Later files count over earlier ones, key by key, and all of them over what they include. The keys of
+    Later files override earlier ones, key by key, and all of them override what they include. The keys of
     included files come last, so that the first data set is one of the files themselves.
 
     Args:

@@ -36,7 +36,7 @@ _HEAD_OF_PAGE = """\
 
 # Configuration
 
-`config.yaml` says what a run does. Write what is yours into a file on top of it, for instance `mine.yaml`:
+`config.yaml` says what a run does. Put your settings into a file that overrides it, for instance `mine.yaml`:
 
 ```yaml
 # yaml-language-server: $schema=workflow/schemas/config.schema.json
@@ -51,16 +51,16 @@ datasets:
 
 ```
 cocon data check mine --configfile mine.yaml
-snakemake --cores all eval_mine --configfile mine.yaml
+cocon run eval_mine --configfile mine.yaml
 ```
 
 ## Files
 
-- Files are merged key by key; a list replaces a list. Of several files after `--configfile` later ones count
-  over earlier ones, and what follows `--config` (`--config seed=1`) counts over all files.
+- Files are merged key by key; a list replaces a list. Of several files after `--configfile` later ones
+  override earlier ones, and `--config seed=1` overrides all files.
 - To [change one setting](own_videos.md#change-one-setting), name it with the sections that it is in. A recipe
   changes for all data sets that use it; one with a new name starts from the defaults below, the paper's.
-- `include` names files whose keys count where no other file has them. `config.yaml` includes
+- `include` names files whose keys apply unless another file sets them. `config.yaml` includes
   `config/paper.yaml`: the public data sets, and the recipes of the paper.
 - An unknown key is an error with its line and the nearest known name. Keys that a run does not read
   (`momentum` with `optimiser: adam`) are named when the configuration is read.
@@ -134,7 +134,7 @@ def _text() -> str:
 
 
 def _resolved(node: Any, definitions: Node) -> Any:
-    """A part of the schema with the sections that it refers to; its own description counts over theirs."""
+    """A part of the schema with the sections that it refers to; its own description overrides theirs."""
     if isinstance(node, list):
         return [_resolved(item, definitions) for item in node]
     if not isinstance(node, dict):

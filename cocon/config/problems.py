@@ -29,7 +29,9 @@ _WORDS = {
 }
 
 
-def validated(section: type[SectionT], document: Any, name: str, places: Mapping[str, str]) -> SectionT:
+def validated(
+    section: type[SectionT], document: Any, name: str, places: Mapping[str, str], *, lenient: bool = False
+) -> SectionT:
     """The section that a document describes.
 
     Args:
@@ -37,12 +39,17 @@ def validated(section: type[SectionT], document: Any, name: str, places: Mapping
         document: that was read.
         name: of its files.
         places: where each dotted key stands, for instance "line 3".
+        lenient: a configuration sets aside what does not fit together, and keeps the error for later.
 
     Raises:
         ConfigError: with a line for each finding of pydantic.
     """
+
+    def error_for(fault: str) -> ConfigError:
+        return _error(name, [_located(fault, places)])
+
     try:
-        return section.model_validate(document)
+        return section.model_validate(document, context=error_for if lenient else None)
     except ValidationError as invalid:
         errors = invalid.errors(include_url=False)
     except UnicodeEncodeError as refused:  # pydantic cannot pass on a sentence that quotes such a name
@@ -56,8 +63,17 @@ def validated(section: type[SectionT], document: Any, name: str, places: Mapping
         if must_be and subject in found:  # one of several types: a number, or a word
             line = f"{found[subject].partition(' (it is ')[0]} or {kind}"
         found[subject] = line
-    listed = "\n".join(f"    {line}" for line in found.values())
-    raise ConfigError(f"{name} has {len(found)} problem{'s' * (len(found) > 1)}:\n{listed}")
+    raise _error(name, list(found.values()))
+
+
+def _error(name: str, lines: Sequence[str]) -> ConfigError:
+    listed = "\n".join(f"    {line}" for line in lines)
+    return ConfigError(f"{name} has {len(lines)} problem{'s' * (len(lines) > 1)}:\n{listed}")
+
+
+def _located(fault: str, places: Mapping[str, str]) -> str:
+    """A sentence that begins with a key, with the place of that key before it."""
+    return _where(fault.partition(" ")[0].rstrip(":"), places) + fault
 
 
 def _says_nothing_new(error: Any, errors: Sequence[Any]) -> bool:
@@ -75,7 +91,7 @@ def _sentence(error: Any, section: type[BaseModel], document: Any, places: Mappi
     message: str = error["msg"].removeprefix("Value error, ")
     path = _in_document(error["loc"], document)
     if not path and kind == "value_error":  # a check of several sections: it begins with the key
-        return _where(message.partition(" ")[0].rstrip(":"), places) + message
+        return _located(message, places)
     if kind.startswith("union_tag_"):
         path = (*path, error["ctx"]["discriminator"].strip("'"))
     key = ".".join(map(str, path)) or "(the whole file)"

@@ -146,7 +146,7 @@ class _Nodes:
                 raise self._error(key, f"'{name}' is given twice", "keep one of the two")
             own[name] = key, value
         document: dict[str, Any] = {}
-        # what << takes over comes first, and own keys count over it
+        # what << takes over comes first, and own keys override it
         for name, (key, value) in sorted(own.items(), key=lambda entry: entry[1][0].tag != _MERGE):
             if key.tag != _MERGE:
                 self.lines[prefix + name] = key.start_mark.line + 1

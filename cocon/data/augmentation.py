@@ -12,6 +12,7 @@ from torch import Tensor
 
 from cocon.config.schema import Augmentation, Clip
 from cocon.machine.host_to_device import constant, sent_together
+from cocon.machine.threads import parallel_map
 from cocon.registry.views import VIEWS
 
 log = logging.getLogger(__name__)
@@ -70,7 +71,8 @@ def mirror(x_BTCHW: Tensor, view: str) -> Tensor:
 def mirror_some(x_u8_BTCHW: Tensor, flipped_B: Tensor, view: str) -> Tensor:
     """Convert stored bytes to clips in [0, 1], some of them mirrored; see :func:`mirror`.
 
-    Everything is computed for all clips and selected by a mask: indices would have to come from the host.
+    On a GPU everything is computed for all clips and selected by a mask: indices would have to come from the
+    host.
 
     Args:
         x_u8_BTCHW: ``uint8`` clips, on any device.
@@ -78,6 +80,11 @@ def mirror_some(x_u8_BTCHW: Tensor, flipped_B: Tensor, view: str) -> Tensor:
         view: name of the view.
     """
     known = VIEWS[view]
+    if x_u8_BTCHW.device.type == "cpu":
+        x_BTCHW = unit_range(x_u8_BTCHW)
+        for clip in flipped_B.nonzero().flatten().tolist():
+            x_BTCHW[clip] = mirror(x_BTCHW[clip, None], view)[0]
+        return x_BTCHW
     flipped_B1111 = flipped_B.view(-1, 1, 1, 1, 1)
     # of bytes: a quarter of the memory
     x_BTCHW = unit_range(torch.where(flipped_B1111, _reversed(x_u8_BTCHW, view), x_u8_BTCHW))
@@ -89,8 +96,15 @@ def mirror_some(x_u8_BTCHW: Tensor, flipped_B: Tensor, view: str) -> Tensor:
 
 def _reversed(x_BTCHW: Tensor, view: str) -> Tensor:
     """A copy of clips with the columns in reverse order and left and right joints swapped."""
-    order, x_BTCHW = VIEWS[view].mirrored, x_BTCHW.flip(-1)
-    return x_BTCHW.index_select(2, constant(order, x_BTCHW.device, torch.int64)) if order else x_BTCHW
+    order = VIEWS[view].mirrored
+    if not order:
+        return x_BTCHW.flip(-1)
+    # With the channels last in memory, as clips come, a row is one run of width * C values.
+    x_BTHWC = x_BTCHW.movedim(2, -1)
+    width, channels = x_BTHWC.shape[3:]
+    places = tuple(column * channels + channel for column in reversed(range(width)) for channel in order)
+    rows = x_BTHWC.reshape(-1, len(places)).index_select(1, constant(places, x_BTCHW.device, torch.int64))
+    return rows.view(x_BTHWC.shape).movedim(-1, 2)
 
 
 class Augmenter:
@@ -127,12 +141,13 @@ class Augmenter:
             draws = self._draw(len(x), x.shape[1], view, generator)
             drawn |= {(view, name): values for name, values in draws.items()}
         there = sent_together(drawn, device)
-        result = {}
-        for view, x in views.items():
+
+        def augmented(view: str, x: Tensor) -> Tensor:
             draws = {name: values for (of, name), values in there.items() if of == view}
             x = x.to(device, non_blocking=True)
-            result[view] = way_on(x.device)(x, view, draws, self.clip)
-        return result
+            return way_on(x.device)(x, view, draws, self.clip)
+
+        return dict(zip(views, parallel_map(augmented, views, views.values()), strict=True))
 
     def _draw(self, clips: int, frames: int, view: str, generator: torch.Generator) -> dict[str, Tensor]:
         """The random numbers for one view of a batch: a float32 per clip or frame and kind, on the CPU."""

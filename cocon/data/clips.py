@@ -1,9 +1,4 @@
-"""Cuts clips out of the videos in shards: which frames, which part of them, the same in all views.
-
-A clip is N blocks of K frames, ``stride`` frames apart (the paper: 8 x 5 frames, every third). A video that
-is shorter than N * K * stride frames is never dropped: its stride becomes 0.9 (length - 1) / (N K), and the
-positions are rounded down (as in the authors' code).
-"""
+"""Cuts clips out of the videos in shards: the same frames in all views, and a crop of each."""
 
 import math
 from collections.abc import Sequence
@@ -17,6 +12,10 @@ from torch import Tensor
 from torch.utils.data import Dataset, get_worker_info
 
 from cocon.config.schema import Augmentation, Clip
+from cocon.data.framing import Box, box_of_clip, cut_frames, draw_keypoints
+from cocon.data.windows import clip_frames as clip_frames
+from cocon.data.windows import eval_windows as eval_windows
+from cocon.data.windows import stride_of as stride_of
 from cocon.errors import ConfigError, ShardError
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
@@ -25,53 +24,8 @@ from cocon.shards import ShardSet
 Key = tuple[int, int]
 #: of a crop, down and across: (0, 0) is the upper left one, (1, 1) the lower right one
 Position = Sequence[float] | np.ndarray
-
-
-def stride_of(length: int, clip: Clip) -> float:
-    """The distance between the sampled frames of a video of ``length`` frames, in frames."""
-    if length >= clip.frames * clip.stride:
-        return float(clip.stride)
-    return 0.9 * (length - 1) / clip.frames
-
-
-def clip_frames(
-    length: int, clip: Clip, generator: np.random.Generator | None = None, place: tuple[int, int] = (1, 2)
-) -> np.ndarray:
-    """The frame numbers of one clip.
-
-    Args:
-        length: frames of the video.
-        clip: number of blocks, frames per block and stride.
-        generator: draws the first frame evenly from all that leave room for the clip.
-        place: without a generator, where in that room the clip starts: numerator and denominator.
-
-    Returns:
-        ``int64`` (N * K,), never decreasing, all in 0 .. length - 1.
-    """
-    offsets = np.floor(np.arange(clip.frames) * stride_of(length, clip)).astype(np.int64)
-    room = length - 1 - int(offsets[-1])
-    start = room * place[0] // place[1] if generator is None else int(generator.integers(room + 1))
-    frames: np.ndarray = start + offsets
-    return frames
-
-
-def eval_windows(length: int, clip: Clip) -> list[np.ndarray]:
-    """The clips that are averaged when a whole video is evaluated.
-
-    Windows of N blocks overlap by half; the last one lies flush with the end of the video, so that every
-    frame at the clip's stride is seen. There is always at least one window.
-
-    Returns:
-        Arrays as from :func:`clip_frames`, in the order of time.
-    """
-    stride = stride_of(length, clip)
-    if stride == 0:
-        return [np.zeros(clip.frames, np.int64)]
-    positions = np.floor(np.arange(int((length - 1) / stride) + 1) * stride).astype(np.int64)
-    step = max(1, clip.blocks // 2 * clip.frames_per_block)
-    last = len(positions) - clip.frames
-    starts = [*range(0, last, step), last]
-    return [positions[first : first + clip.frames] for first in starts]
+#: a box that random crops are cut from is this much larger than they are
+_SLACK = 1.15
 
 
 @dataclass(frozen=True)
@@ -129,6 +83,12 @@ def centre_crop(height: int, width: int, size: int) -> Crop:
     """The square crop in the middle."""
     crop_at(height, width, size, (0.0, 0.0))
     return Crop((height - size) // 2, (width - size) // 2, size, size)
+
+
+def check_crop(height: int, width: int, clip: Clip, view: str) -> None:
+    """Raise a ConfigError if the crop of a view is cut from frames of this size (px) and does not fit."""
+    if clip.framing == "centre":
+        centre_crop(height, width, crop_size(clip, view))
 
 
 def scaled(frames_THWC: np.ndarray, size: int) -> np.ndarray:
@@ -204,6 +164,55 @@ class FrameCache:
         return self.shards[view].read(video_id, needed), rows
 
 
+class ClipReader:
+    """Reads what the crops of a clip are cut from: stored frames, or their box as squares.
+
+    Args:
+        shards: the shards by view.
+        clip: its framing and its crops.
+        cache_bytes: memory for decoded frames, see :class:`FrameCache`.
+    """
+
+    def __init__(self, shards: dict[str, ShardSet], clip: Clip, cache_bytes: int = 0) -> None:
+        self.shards, self.clip = shards, clip
+        self._cache = FrameCache(shards, cache_bytes)
+
+    def frames_of(self, view: str, video_id: str) -> int:
+        """Number of frames of a video."""
+        return self._cache.frames_of(view, video_id)
+
+    def read(
+        self, video_id: str, indices: np.ndarray, slack: bool
+    ) -> dict[str, tuple[np.ndarray, np.ndarray]]:
+        """By view what :meth:`FrameCache.read` returns.
+
+        Args:
+            video_id: the video.
+            indices: the frames of one clip.
+            slack: whether a box leaves room to move the crop in; else it has the size of the crop.
+
+        Raises:
+            ShardError: the box follows the persons, and there are no shards of keypoints.
+        """
+        if self.clip.framing == "centre":
+            return {view: self._cache.read(view, video_id, indices) for view in self.shards}
+        factor = _SLACK if slack else 1.0
+        needed, rows = np.unique(indices, return_inverse=True)
+        box, found = Box(), {}
+        if self.clip.framing == "persons":
+            box = box_of_clip(
+                self.shards.get("pose") or next(iter(self.shards.values())), video_id, needed, factor
+            )
+        for view, shards in self.shards.items():
+            side = round(factor * crop_size(self.clip, view))
+            if VIEWS[view].content == "heatmaps":
+                found[view] = draw_keypoints(shards, video_id, needed, box, side), rows
+            else:
+                frames_FHWC, places = self._cache.read(view, video_id, needed)
+                found[view] = cut_frames(frames_FHWC[places], view, box, side), rows
+        return found
+
+
 class Clips(NamedTuple):
     """One clip, or after collation a batch of them.
 
@@ -255,9 +264,9 @@ class ClipDataset(Dataset[Clips]):
         self.seed = seed
         self.per_video = per_video
         self.shards = shards
-        self._cache = FrameCache(shards, cache_bytes)
+        self._reader = ClipReader(shards, clip, cache_bytes)
         for video_id in self.video_ids:
-            lengths = {view: self._cache.frames_of(view, video_id) for view in self.shards}
+            lengths = {view: self._reader.frames_of(view, video_id) for view in self.shards}
             if len(set(lengths.values())) != 1:
                 raise ShardError(
                     f"the views of video '{video_id}' differ in their number of frames: {lengths}",
@@ -272,14 +281,13 @@ class ClipDataset(Dataset[Clips]):
         epoch, number = key
         video, part = divmod(number, self.per_video)
         video_id = self.video_ids[video]
-        length = self._cache.frames_of(next(iter(self.shards)), video_id)
+        length = self._reader.frames_of(next(iter(self.shards)), video_id)
         drawn = self.augmentation is not None
         generator = np.random.default_rng([self.seed, epoch, number]) if drawn else None
         indices = clip_frames(length, self.clip, generator, (2 * part + 1, 2 * self.per_video))
         shared = generator.random(4) if generator is not None else np.zeros(4)
         views = {}
-        for view in self.shards:
-            frames_FHWC, rows = self._cache.read(view, video_id, indices)
+        for view, (frames_FHWC, rows) in self._reader.read(video_id, indices, slack=drawn).items():
             size = crop_size(self.clip, view)
             crop = self._crop(frames_FHWC, rows, view, generator, shared)
             part_THWC = scaled(crop.of(frames_FHWC)[rows], size)
@@ -327,12 +335,12 @@ def read_windows(
     corners: bool = False,
     part: slice = slice(None),
 ) -> np.ndarray:
-    """The evaluation windows of a video, cut out of the middle.
+    """The evaluation windows of a video: of each its box, or the crop in the middle.
 
     Args:
         shards: the frames.
         video_id: the video.
-        clip: frames and crop of a window.
+        clip: frames, framing and crop of a window.
         view: name of the view.
         corners: also crop every window at the four corners, five crops in all.
         part: which of the windows; by default all.
@@ -341,14 +349,20 @@ def read_windows(
         ``uint8`` (W, T, C, crop, crop), W half-overlapping windows (see :func:`eval_windows`); with
         ``corners`` (5 W, ...), first all windows of the middle.
     """
-    info = shards.videos[video_id]
-    windows_WT = np.stack(eval_windows(info.frames, clip)[part])
-    needed, rows = np.unique(windows_WT, return_inverse=True)
-    frames_FHWC = shards.read(video_id, needed)
-    sizes = info.height, info.width, crop_size(clip, view)
+    reader, windows = (
+        ClipReader({view: shards}, clip),
+        eval_windows(shards.videos[video_id].frames, clip)[part],
+    )
+    if clip.framing == "centre":  # windows overlap: their frames are decoded once
+        frames_FHWC, rows = reader.read(video_id, np.concatenate(windows), corners)[view]
+        sources = [(frames_FHWC, of_window) for of_window in np.split(rows, len(windows))]
+    else:
+        sources = [reader.read(video_id, window, corners)[view] for window in windows]
+    height, width = sources[0][0].shape[1:3]
+    sizes = height, width, crop_size(clip, view)
     crops = [centre_crop(*sizes)]
     if corners:
         crops += [crop_at(*sizes, (top, left)) for top in (0.0, 1.0) for left in (0.0, 1.0)]
-    parts = [crop.of(frames_FHWC)[rows.reshape(windows_WT.shape)] for crop in crops]
-    windows_WTHWC = np.concatenate(parts) if corners else parts[0]
-    return np.ascontiguousarray(windows_WTHWC.transpose(0, 1, 4, 2, 3))
+    return np.stack(
+        [crop.of(frames)[rows].transpose(0, 3, 1, 2) for crop in crops for frames, rows in sources]
+    )

@@ -6,6 +6,7 @@ import logging
 import math
 import os
 import re
+import sys
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -26,7 +27,7 @@ from cocon.text import messages
 log = logging.getLogger(__name__)
 _SHARED_MEMORY = Path("/dev/shm")
 _PREFETCHED = 2  # batches per worker
-#: of a process, by default: as many load more clips than an H100 trains on (docs/benchmarks.md)
+#: of a process, by default: as many load more clips than an H100 trains on
 MOST_WORKERS = 16
 _TOO_SMALL = re.compile(r"shared memory|Bus error|No space left|</torch_\w+>")
 _DEAD = re.compile(r"DataLoader worker \(pid\(?s?\)? [\d, ]+\)(.*)")
@@ -156,6 +157,9 @@ class Loader(Generic[ItemT]):
             persistent_workers=workers > 0 and batches is not None and not once,
             prefetch_factor=_PREFETCHED if workers else None,
             pin_memory=pin,
+            # Workers end when their parent dies. With forkserver, the default of Python 3.14, that parent
+            # would be the server, which outlives a killed training.
+            multiprocessing_context="fork" if workers and sys.platform == "linux" else None,
             worker_init_fn=functools.partial(_begin, messages.level()),
         )
 

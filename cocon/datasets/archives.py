@@ -156,8 +156,15 @@ def _read_zip(path: Path) -> Iterator[Member]:
 
 
 def _read_tar(path: Path) -> Iterator[Member]:
-    with tarfile.open(path, "r|*", bufsize=_BLOCK) as archive:
-        for info in archive:
+    """Reads the archive twice: gzip's checksum comes at its end, and no member may be taken before."""
+    with tarfile.open(path) as archive:
+        members, stream = archive.getmembers(), archive.fileobj
+        assert stream is not None
+        # tarfile takes a missing or damaged header for the end; a whole archive ends with blocks of zeros.
+        has_end = stream.tell() == archive.offset + tarfile.BLOCKSIZE
+        if not has_end or any(block.strip(b"\0") for block in iter(lambda: stream.read(_BLOCK), b"")):
+            raise ValueError(f"it is cut off or damaged after {len(members):,} members")
+        for info in members:
             if info.isreg() and (handle := archive.extractfile(info)):
                 yield Member(PurePosixPath(info.name), info.size, _blocks(handle))
 

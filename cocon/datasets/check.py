@@ -5,11 +5,15 @@ import json
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
+from functools import lru_cache, partial
 from itertools import chain
 from pathlib import Path
 from typing import Any
 
+import numpy as np
+
 from cocon.datasets import registry
+from cocon.datasets.copies import find_copies, signature
 from cocon.datasets.findings import find, named
 from cocon.datasets.manifest import (
     MISSING,
@@ -24,12 +28,14 @@ from cocon.datasets.manifest import (
     write_manifest,
 )
 from cocon.datasets.progress import READING, in_processes, progress_of
+from cocon.datasets.ranges import by_file, check_ends
+from cocon.datasets.recordings import small_frames
 from cocon.datasets.splits import evaluated_splits
 from cocon.errors import DatasetError
-from cocon.files import file_lock, prepare_for_spreadsheets, sha256_of
+from cocon.files import atomic_path, file_lock, fingerprint, prepare_for_spreadsheets, sha256_of
 from cocon.shards.format import FileState
 from cocon.text.terminal import printable, say
-from cocon.video import VideoError, open_video
+from cocon.video import Span, VideoError, open_video
 
 #: splits shown side by side; tested groups that are named
 _COLUMNS, _GROUPS = 3, 4
@@ -54,6 +60,7 @@ def check(
         DatasetError: a fault would affect the accuracies; everything is printed and written before.
     """
     videos = registry.list_videos(settings)
+    check_ends(videos)
     output.parent.mkdir(parents=True, exist_ok=True)
     if decode:
         facts = facts_of_all(videos, output.with_name(f".{output.stem}.jsonl"), processes)
@@ -62,7 +69,12 @@ def check(
     write_manifest(output, videos, facts)
     prepare_for_spreadsheets(output)
     say("\n".join(count_table(videos, facts, evaluated_splits(settings, videos))))
-    findings = list(find(settings, videos, facts, min_frames, fps))
+    if ranges := [video for video in videos if video.span]:
+        files = len(by_file(ranges))
+        say(f"{len(ranges):,} of these videos are ranges of {files:,} recording{'s' if files > 1 else ''}")
+    compared = decode and settings.own
+    copies = _copies(videos, output.with_name(f".{output.stem}.frames"), processes) if compared else []
+    findings = list(find(settings, videos, facts, min_frames, fps, copies))
     for finding in sorted(findings, key=lambda finding: not finding.serious):
         say(f"{'fault' if finding.serious else 'note '}  {finding.sentence}")
     say(output)
@@ -101,8 +113,8 @@ def count_table(videos: Sequence[Video], facts: Mapping[str, Facts], splits: Seq
             yield f"{split:<6}  {count[TRAIN]:>5,}   {count[TEST]:>5,}  {printable(named(groups, _GROUPS))}"
 
 
-def facts_of(path: Path) -> Facts:
-    """Decode every frame of the first video stream and read every byte.
+def facts_of(path: Path, span: Span | None = None) -> Facts:
+    """Decode every frame of the first video stream, or of a range of it, and read every byte.
 
     The status is "missing", or what the extraction will write into the video's row: "ok",
     "repaired: <what is missing>", or "skipped: <why there is not one frame>".
@@ -112,7 +124,7 @@ def facts_of(path: Path) -> Facts:
         return facts
     frames, fps = 0, 0.0
     try:
-        with open_video(path) as video:
+        with open_video(path, span) as video:
             video.skim()
             frames, fps = video.frames, video.fps
             status = f"{REPAIRED}: {video.reason}" if video.reason else OK
@@ -120,8 +132,35 @@ def facts_of(path: Path) -> Facts:
         status = f"{SKIPPED}: {error.message}"
     checksum = ""
     with contextlib.suppress(OSError):  # the status then records it
-        checksum = sha256_of(path)
+        checksum = _checksum(path, facts.size, facts.modified)
     return Facts(frames, round(fps, 3), facts.size, facts.modified, checksum, status)
+
+
+@lru_cache(maxsize=16)
+def _checksum(path: Path, *_state: int) -> str:
+    """The ranges of a recording follow each other: its file is read once."""
+    return sha256_of(path)
+
+
+def _copies(videos: Sequence[Video], memory: Path, processes: int) -> list[tuple[Video, Video]]:
+    """Test videos and the training videos that show the same; ``memory`` keeps their small frames."""
+    tested, trained = ({v.id: v for v in videos if role in v.splits.values()} for role in (TEST, TRAIN))
+    if not tested:
+        return []
+    found = in_processes(partial(_signature, memory), list((tested | trained).values()), processes)
+    signatures = {name: frames for name, frames in found if len(frames)}
+    queries, gallery = (
+        {name: signatures[name] for name in side if name in signatures} for side in (tested, trained)
+    )
+    return [(tested[a], trained[b]) for a, b, _ in find_copies(queries, gallery)]
+
+
+def _signature(memory: Path, video: Video) -> tuple[str, np.ndarray]:
+    file = memory / f"{fingerprint(_key(video))}.npy"
+    if not file.exists():
+        with atomic_path(file) as temporary:
+            np.save(temporary, signature(small_frames(video.path, video.span)))
+    return video.id, np.load(file)
 
 
 def facts_of_all(videos: Sequence[Video], memory: Path, processes: int) -> dict[str, Facts]:
@@ -138,7 +177,7 @@ def facts_of_all(videos: Sequence[Video], memory: Path, processes: int) -> dict[
         memory.open("a", encoding="utf-8", errors="surrogateescape") as handle,
     ):
         known = _recall(memory)
-        keys = {video.id: _key(video.path) for video in videos}
+        keys = {video.id: _key(video) for video in videos}
         found = {name: known[key] for name, key in keys.items() if key in known}
         waiting = [video for video in videos if video.id not in found]
         read = chain(list(found.items()), in_processes(_read, waiting, processes))
@@ -151,13 +190,13 @@ def facts_of_all(videos: Sequence[Video], memory: Path, processes: int) -> dict[
 
 
 def _read(video: Video) -> tuple[str, Facts]:
-    return video.id, facts_of(video.path)
+    return video.id, facts_of(video.path, video.span)
 
 
-def _key(path: Path) -> str:
-    """Identifies a file and its state, and how it was checked; empty if there is none."""
-    state = FileState.of(path)
-    return f"{_VERSION}|{path}|{state.size}|{state.modified}" if state.known else ""
+def _key(video: Video) -> str:
+    """Identifies a file, its state and range, and how it was checked; empty if there is none."""
+    state = FileState.of(video.path)
+    return f"{_VERSION}|{video.path}{video.span or ''}|{state.size}|{state.modified}" if state.known else ""
 
 
 def _recall(memory: Path) -> dict[str, Facts]:

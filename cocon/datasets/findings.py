@@ -9,18 +9,21 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
-from itertools import pairwise
 from operator import attrgetter
 from pathlib import Path
 from typing import Any, TypeVar
 
+from cocon.datasets.folder import unread_columns
+from cocon.datasets.labels import doubtful_labels
+from cocon.datasets.likely_files import with_likely_file
 from cocon.datasets.manifest import MISSING, REPAIRED, SKIPPED, TEST, TRAIN, Facts, Video, splits_of
 from cocon.datasets.published import Official, archive_folder
+from cocon.datasets.ranges import check_ends, overlapping
 from cocon.datasets.registry import source
 from cocon.datasets.splits import check_labels, evaluated_splits, pretraining_splits, pretraining_videos
 from cocon.errors import DatasetError
-from cocon.files import VIDEO_SUFFIXES
-from cocon.text.words import from_latin_1, look_alike
+from cocon.files.videos import left_out_in_words, videos_below
+from cocon.text.words import look_alike
 from cocon.video.decoder import share_kept
 
 log = logging.getLogger(__name__)
@@ -56,26 +59,38 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
         max_failed_fraction: of the extraction.
 
     Raises:
-        DatasetError: with the first files that are missing, or that are in train and test.
+        DatasetError: with the first files that are missing, or that are in train and test, or with the
+            line of a range beyond the end of its file.
     """
     known = source(settings.kind)
-    odd = [finding.sentence for finding in (*against_official(videos, known.official), *_spellings(videos))]
-    if odd:
-        log.warning(f"data set '{name}': {'; '.join(odd)}")
+    twins = _same_files(videos) if settings.own else []
+    for finding in (
+        *against_official(videos, known.official),
+        *_spellings(videos),
+        *_of_the_table(settings, videos),
+        *_divided_recordings(twins),
+    ):
+        log.warning(f"data set '{name}': {finding.sentence}")
     missing = without_file(videos)
     if len(missing) > max(max_failed_fraction, known.official.may_lack) * len(videos):
-        examples = "\n".join(f"    {_with_likely_file(video.path)}" for video in missing[:_EXAMPLES])
+        examples = "\n".join(f"    {with_likely_file(video.path)}" for video in missing[:_EXAMPLES])
         archives = archive_folder(settings) if hasattr(settings, "archives") else ""
         raise DatasetError(
             f"{len(missing):,} of {len(videos):,} videos are missing, the first of them:\n{examples}",
             known.advice.format(name=name, videos=settings.videos, archives=archives),
         )
-    for leak in _leaks(_same_files(videos)) if settings.own else ():
+    check_ends(videos)
+    for leak in _leaks(twins):
         raise DatasetError(leak.sentence, "leave out one of each pair")
 
 
 def find(
-    settings: Any, videos: Sequence[Video], facts: Mapping[str, Facts], min_frames: int, fps: float = 0
+    settings: Any,
+    videos: Sequence[Video],
+    facts: Mapping[str, Facts],
+    min_frames: int,
+    fps: float = 0,
+    copies: Sequence[tuple[Video, Video]] = (),
 ) -> Iterator[Finding]:
     """All faults of a data set.
 
@@ -85,11 +100,13 @@ def find(
         facts: of their files, by id; files that were not read are not checked.
         min_frames: a shorter video is reported.
         fps: frames per second that are stored, and so counted; 0: all.
+        copies: pairs of videos that show the same, in files that may differ.
     """
     published = source(settings.kind).official
     yield from against_official(videos, published)
     yield from _labels(settings, videos)
     yield from _spellings(videos)
+    yield from _of_the_table(settings, videos)
     if settings.own:
         yield from _pretrained(settings, videos)
         yield from _divided_groups(settings, videos)
@@ -98,7 +115,9 @@ def find(
     yield from _unusable(videos, facts, published.may_lack)
     twins = _alike(videos, lambda video: facts[video.id].checksum) or _same_files(videos)
     yield from _leaks(twins)
+    yield from _divided_recordings(twins)
     yield from _several_names(twins)
+    yield from _recoded([(a, b) for a, b in copies if facts[a.id].checksum != facts[b.id].checksum])
     stored = {name: math.ceil(of.frames * share_kept(of.fps, fps)) for name, of in facts.items()}
     if short := [video for video in videos if 0 < stored[video.id] < min_frames]:
         which = named(f"{video.id} ({stored[video.id]})" for video in short)
@@ -155,6 +174,13 @@ def _spellings(videos: Sequence[Video]) -> Iterator[Finding]:
         yield Finding(f"classes may be one in several spellings: {named(several)}")
 
 
+def _of_the_table(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
+    """Columns of one's own table that are not read, and labels that may be none or several."""
+    if settings.kind == "folder":
+        sentences = unread_columns(settings), *doubtful_labels({video.label for video in videos})
+        yield from (Finding(sentence, serious=False) for sentence in sentences if sentence)
+
+
 def _pretrained(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Whether there are videos to pretrain on, by ``pretrain_split``."""
     for split in () if settings.pretrain_on else pretraining_splits(settings, videos):
@@ -169,7 +195,10 @@ def _divided_groups(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]
     for split in evaluated_splits(settings, videos):
         trained = Counter(video.group for video in videos if video.splits.get(split) == TRAIN)
         tested = Counter(video.group for video in videos if video.splits.get(split) == TEST)
-        if both := sorted(trained.keys() & tested.keys()):
+        recordings = {
+            video.id.rpartition("@")[0] for video in videos if video.span
+        }  # have a line of their own
+        if both := sorted((trained.keys() & tested.keys()) - recordings):
             which = named(f"'{group}' ({trained[group]} train, {tested[group]} test)" for group in both)
             yield Finding(
                 f"split {split}: {len(both):,} group{'s are' if len(both) > 1 else ' is'} in train and test, "
@@ -196,7 +225,7 @@ def _unusable(videos: Sequence[Video], facts: Mapping[str, Facts], may_lack: flo
     missing = [video for video in videos if facts[video.id].status == MISSING]
     if missing:
         names = [str(video.path) for video in missing]
-        names[:_EXAMPLES] = [_with_likely_file(video.path) for video in missing[:_EXAMPLES]]
+        names[:_EXAMPLES] = [with_likely_file(video.path) for video in missing[:_EXAMPLES]]
         yield Finding(
             f"{_count(missing)} no file: {named(names)}", serious=len(missing) > may_lack * len(videos)
         )
@@ -216,18 +245,53 @@ def _leaks(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
         twins: videos with the same content.
     """
     for split in splits_of(video for group in twins for video in group):
-        found = []
-        for group in twins:
-            first = {video.splits.get(split): video.id for video in reversed(group)}
-            if TRAIN in first and TEST in first:
-                found.append(f"{first[TRAIN]} (train) is {first[TEST]} (test)")
+        found = [
+            f"{trained.id} (train) {'is' if trained.span == tested.span else 'overlaps'} {tested.id} (test)"
+            for group in twins
+            for tested, trained in overlapping(
+                _with_role(group, split, TEST), _with_role(group, split, TRAIN)
+            )
+        ]
         if found:
             yield Finding(f"split {split} leaks: the same content is in train and test, {named(found)}")
 
 
+def _with_role(videos: Sequence[Video], split: str, role: str) -> list[Video]:
+    return [video for video in videos if video.splits.get(split) == role]
+
+
+def _divided_recordings(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
+    """Splits that train on some ranges of a recording and test others."""
+    cut = [group for group in twins if any(video.span for video in group) and not any(_leaks([group]))]
+    for split in splits_of(video for group in cut for video in group):
+        both = [g[0].path.name for g in cut if _with_role(g, split, TRAIN) and _with_role(g, split, TEST)]
+        if both:
+            yield Finding(
+                f"split {split}: {len(both):,} recording{'s have' if len(both) > 1 else ' has'} ranges in "
+                f"train and test ({named(both)}), so accuracies may be higher than on new recordings",
+                serious=False,
+            )
+
+
+def _recoded(copies: Sequence[tuple[Video, Video]]) -> Iterator[Finding]:
+    """Splits that test copies of their training videos, in files that differ."""
+    for split in splits_of(video for pair in copies for video in pair):
+        found = {
+            tested.id: f"{trained.id} (train) and {tested.id} (test)"
+            for tested, trained in copies
+            if (tested.splits.get(split), trained.splits.get(split)) == (TEST, TRAIN)
+        }
+        if found:
+            yield Finding(
+                f"split {split} leaks: {len(found):,} test video{'s are' if len(found) > 1 else ' is'} "
+                f"nearly the same as a training video, {named(found.values())}"
+            )
+
+
 def _several_names(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
     """Videos with the same content that leak nothing; worst where they have two labels."""
-    rest = [group for group in twins if not any(_leaks([group]))]
+    same = (each for group in twins for each in _alike(group, lambda video: video.span or True))
+    rest = [group for group in same if not any(_leaks([group]))]
     if rest:
         which = named(" = ".join(video.id for video in group) for group in rest)
         torn = any(len({video.label for video in group}) > 1 for group in rest)
@@ -248,18 +312,20 @@ def _in_the_folder(videos: Sequence[Video], folder: Path) -> Iterator[Finding]:
         return real(where), name
 
     listed = {place(video.location) for video in videos}
+    left_out: list[Path] = []
     misplaced, unlisted = [], []
-    for where, _, names in os.walk(folder):
-        inside = _plain(os.path.basename(where))
-        for name in names:
-            path, owners = os.path.join(where, name), by_name.get(name, [])
-            there = place(path) in listed
-            # A file beside those of the list may have the name of one that is in its place.
-            is_owned = len(owners) == 1 and (there or not os.path.lexists(owners[0].location))
-            if is_owned and inside in labels and inside != _plain(owners[0].label):
-                misplaced.append(f"{path} belongs to {owners[0].label}")
-            elif not there and name.lower().endswith(VIDEO_SUFFIXES):
-                unlisted.append(path)
+    for path in videos_below(folder, left_out=left_out) if folder.is_dir() else ():
+        inside, owners, there = _plain(path.parent.name), by_name.get(path.name, []), place(path) in listed
+        # A file beside those of the list may have the name of one that is in its place.
+        is_owned = (
+            len(owners) == 1 and not owners[0].span and (there or not os.path.lexists(owners[0].location))
+        )
+        if is_owned and inside in labels and inside != _plain(owners[0].label):
+            misplaced.append(f"{path} belongs to {owners[0].label}")
+        elif not there:
+            unlisted.append(str(path))
+    if line := left_out_in_words([path for path in left_out if place(path) not in listed]):
+        yield Finding(line, serious=False)
     if misplaced:
         yield Finding(f"{len(misplaced):,} in the folder of another class: {named(sorted(misplaced))}")
     if unlisted:
@@ -278,46 +344,6 @@ def named(examples: Iterable[str], most: int = _EXAMPLES) -> str:
     """The first examples, and how many more there are."""
     found = list(examples)
     return ", ".join(found[:most]) + (f" and {len(found) - most:,} more" if len(found) > most else "")
-
-
-def _with_likely_file(path: Path) -> str:
-    """A path without a file, and the file that may be meant: of another suffix, or written otherwise."""
-    folder, parts = path.parent, path.parts
-    if folder.is_dir():
-        near = [other for other in _entries(folder) if _folded(other.stem) == _folded(path.stem)]
-        return (
-            f"{path} (there is {near[0].name}{_difference(near[0].stem, path.stem)})" if near else str(path)
-        )
-    # A table may have the name of the folder of videos in front of every path.
-    twice = [number for number, pair in enumerate(pairwise(parts)) if pair[0] == pair[1]]
-    for other in (Path(*parts[:number], *parts[number + 1 :]) for number in twice):
-        if other.is_file():
-            return f"{path} (there is {other})"
-    for other in _entries(folder.parent):
-        if _folded(other.name) == _folded(folder.name):
-            return f"{path} (there is the folder {other}{_difference(other.name, folder.name)})"
-    return str(path)
-
-
-def _folded(name: str) -> str:
-    """What two names have in common that differ in capitals, Unicode form or encoding only."""
-    return unicodedata.normalize("NFC", from_latin_1(name)).casefold()
-
-
-def _difference(there: str, wanted: str) -> str:
-    """How two names differ that look the same; empty if it can be seen."""
-    if there == wanted:
-        return ""
-    if (from_latin_1(there), from_latin_1(wanted)) != (there, wanted):
-        return ", in another encoding: write both in UTF-8"
-    if unicodedata.normalize("NFC", there) == unicodedata.normalize("NFC", wanted):
-        form = "NFC" if unicodedata.is_normalized("NFC", there) else "NFD"
-        return f", which looks the same: its letters are written in the Unicode form {form}"
-    return ""
-
-
-def _entries(folder: Path) -> list[Path]:
-    return sorted(folder.iterdir()) if folder.is_dir() else []
 
 
 def without_file(videos: Sequence[Video]) -> list[Video]:
@@ -357,12 +383,12 @@ def _files_of(videos: Sequence[Video]) -> dict[str, int]:
 
 
 def _files_in(folder: str) -> dict[str, int]:
-    """The inodes of files, or of the files that links lead to, by name."""
+    """The inodes of files and folders, or of those that links lead to, by name."""
     found = {}
     with contextlib.suppress(OSError, ValueError), os.scandir(folder) as entries:
         for entry in entries:
             try:
-                if entry.is_file():
+                if entry.is_file() or entry.is_dir():
                     found[entry.name] = entry.stat().st_ino if entry.is_symlink() else entry.inode()
             except OSError:  # a link that leads to itself
                 continue

@@ -1,9 +1,11 @@
 """Your own videos: a folder, and a table with the columns video, label, split (and group).
 
 Instead of ``split`` the table may have ``split_1``, ``split_2``, ..., or the configuration says into how many
-folds the videos are divided. Without a table, the folders say what a video shows.
+folds the videos are divided. With ``start`` and ``end`` a row is a range of its file. Without a table, the
+folders say what a video shows.
 """
 
+import contextlib
 import logging
 import os
 import re
@@ -14,12 +16,15 @@ from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.folder_table import table_from_folder
+from cocon.datasets.labels import EMPTY, check_one_label
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.datasets.published import Source
+from cocon.datasets.ranges import RangeColumns, range_columns, with_ranges
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.errors import DatasetError
-from cocon.files import VIDEO_SUFFIXES
-from cocon.text.tables import cell_text, check_text, open_table
+from cocon.files import from_spreadsheet_cell
+from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, left_out_in_words, video_id
+from cocon.text.tables import Table, cell_text, check_text, open_table
 from cocon.text.words import from_latin_1, look_alike
 
 log = logging.getLogger(__name__)
@@ -50,21 +55,43 @@ def list_videos(settings: FolderDataset) -> list[Video]:
 
     Raises:
         DatasetError: when the folder, the table or a column is missing, columns of splits contradict each
-            other or the folds, a split has an unknown name, a test video has no label, or one class is
-            written in two ways.
+            other or the folds, a split has an unknown name, a test video has no label, a video has several,
+            one class is written in two ways, or a range is wrong.
     """
     if not settings.videos.is_dir():
         raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this data set")
-    columns, rows = _in_table(settings, settings.table) if settings.table else _in_folder(settings)
+    columns, rows, ranges = _in_table(settings, settings.table) if settings.table else _in_folder(settings)
     column_of = _columns_of_splits(settings, columns)
     for column in ("label", "group"):
         _spell_alike(rows, column, settings.table or settings.videos)
     videos = [_video(settings, row, where, column_of) for where, row in rows]
-    return _in_folds(settings, videos, "group" in columns) if settings.folds else videos
+    if ranges:
+        videos = with_ranges(videos, [row for _, row in rows], ranges)
+    if settings.table:
+        check_one_label(videos, literal=settings.literal_labels)
+    return _in_folds(settings, videos, "group" in columns or bool(ranges)) if settings.folds else videos
 
 
-def _in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[_Row]]:
-    """The columns and the rows of the table."""
+def unread_columns(settings: FolderDataset) -> str:
+    """A sentence on the columns of the table that are not read; empty if there are none."""
+    if not settings.table:
+        return ""
+    with open_table(settings.table, COLUMNS) as table:
+        _name_columns(settings, table)
+    if not table.unread:
+        return ""
+    sentence = f"these columns of {table.path} are not read: {', '.join(table.unread)}"
+    with contextlib.suppress(DatasetError):
+        if not settings.ranges and range_columns(table):
+            sentence += (
+                "; whole files are used: 'ranges: true' in the settings of the data set "
+                "cuts the ranges, and computes its results again"
+            )
+    return sentence
+
+
+def _in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[_Row], RangeColumns | None]:
+    """The columns and the rows of the table, and the columns of its ranges."""
     if not path.is_file():
         raise DatasetError(
             f"there is no table {path}",
@@ -72,32 +99,58 @@ def _in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[_Row
             "'table:' if the folders are the classes",
         )
     with open_table(path, COLUMNS) as table:
-        if names := _columns_by_content(table.columns):
-            table.name_columns(names)
-        if settings.folds or any(map(_split_number, table.columns)):
-            table.need("video", "label")
-        else:
-            table.need(
-                *("video", "label", "split"),
-                hint="it needs video,label,split; or split_1, split_2, ... for several splits; or no split, "
-                "and 'folds: 5' in the settings of the data set",
-            )
-        columns = table.columns
-        rows = [
-            (f"{path}, line {line}", dict(zip(columns, map(cell_text, cells), strict=True)))
-            for line, cells in table.rows()
-        ]
-        if not rows:
-            raise DatasetError(f"{path} has no rows", "add one line per video: 'walk/a.mp4,walk,train'")
-        return columns, rows
+        ranges = _name_columns(settings, table)
+        return table.columns, read_rows(table, literal=settings.literal_labels), ranges
+
+
+def _name_columns(settings: FolderDataset, table: Table) -> RangeColumns | None:
+    """Find the columns that are read; returns those of ranges."""
+    if names := _columns_by_content(table.columns):
+        table.name_columns(names)
+    if settings.folds or any(map(_split_number, table.columns)):
+        table.need("video", "label")
+    else:
+        table.need(
+            *("video", "label", "split"),
+            hint="it needs video,label,split; or split_1, split_2, ... for several splits; or no split, "
+            "and 'folds: 5' in the settings of the data set",
+        )
+    read = [*COLUMNS, *filter(_split_number, table.columns)]
+    if ranges := range_columns(table) if settings.ranges else None:
+        table.notes.append(str(ranges))
+        read += [ranges.start, ranges.end]
+    table.read_only(read)
+    return ranges
+
+
+def read_rows(table: Table, *, literal: bool = False) -> list[_Row]:
+    """Where each row stands, and its cells by column; pandas' ``nan`` is an empty cell, unless ``literal``.
+
+    Raises:
+        DatasetError: there is no row.
+    """
+    rows = []
+    for line, cells in table.rows():
+        texts = [from_spreadsheet_cell(cell_text(cell)) for cell in cells]
+        row = dict(zip(table.columns, texts, strict=True))
+        for column in () if literal or EMPTY.isdisjoint(texts) else row.keys() - table.unread:
+            if row[column] in EMPTY:
+                if (note := f"'{row[column]}' is read as an empty cell") not in table.notes:
+                    table.notes.append(note)
+                row[column] = ""
+        rows.append((f"{table.path}, line {line}", row))
+    if not rows:
+        raise DatasetError(f"{table.path} has no rows", "add one line per video: 'walk/a.mp4,walk,train'")
+    return rows
 
 
 def _columns_by_content(cells: Sequence[str]) -> list[str]:
     """The columns of a table without their names, if its first line is clear; empty if it has names."""
-    if "video" in cells or not any(cell.lower().endswith(VIDEO_SUFFIXES) for cell in cells):
+    suffixes = (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
+    if "video" in cells or not any(cell.lower().endswith(suffixes) for cell in cells):
         return []
     names = [
-        "video" if cell.lower().endswith(VIDEO_SUFFIXES) else "split" if role_of(cell) else cell and "label"
+        "video" if cell.lower().endswith(suffixes) else "split" if role_of(cell) else cell and "label"
         for cell in cells
     ]
     if sorted(filter(None, names)) != ["label", "split", "video"]:
@@ -108,19 +161,19 @@ def _columns_by_content(cells: Sequence[str]) -> list[str]:
     return names
 
 
-def _in_folder(settings: FolderDataset) -> tuple[list[str], list[_Row]]:
+def _in_folder(settings: FolderDataset) -> tuple[list[str], list[_Row], None]:
     """The columns and the rows of the table that follows from the folders."""
-    table = table_from_folder(settings.videos)
+    table = table_from_folder(settings.videos, all_formats=settings.all_formats)
     if settings.folds and table.split_by_folders:
         raise DatasetError(
             f"folders in {settings.videos} say what is tested, and the data set has "
             f"'folds: {settings.folds}'",
             "leave out the folds, or write a table",
         )
-    log.info(table.understood(settings.videos))
+    log.info("; ".join(filter(None, [table.understood(settings.videos), left_out_in_words(table.left_out)])))
     columns = ["video", "label", "split"] if table.every_video_alone else list(COLUMNS)
     emptied = {"split": ""} if settings.folds else {}
-    return columns, [(str(settings.videos / row.video), vars(row) | emptied) for row in table.rows]
+    return columns, [(str(settings.videos / row.video), vars(row) | emptied) for row in table.rows], None
 
 
 def _split_number(column: str) -> str:
@@ -222,11 +275,16 @@ def _video(
             f"{where}: the test video {row['video']} has no label",
             "give it one, or the split 'train': videos without a label are used for pretraining only",
         )
-    name = row["video"]
-    if "\\" in name and not os.path.lexists(settings.videos / name):
+    name, path = place_of(settings.videos, row["video"])
+    own = video_id(PurePosixPath(name), path)
+    return Video(own, path, row["label"], row.get("group") or own, roles, origin=where)
+
+
+def place_of(folder: Path, name: str) -> tuple[str, Path]:
+    """The name in a table with slashes in place of Windows' back-slashes, and where its file is."""
+    if "\\" in name and not os.path.lexists(folder / name):
         name = name.replace("\\", "/")
-    video_id = str(PurePosixPath(name).with_suffix(""))
-    return Video(video_id, _place(settings.videos, name), row["label"], row.get("group") or video_id, roles)
+    return name, _place(folder, name)
 
 
 def _place(folder: Path, name: str) -> Path:

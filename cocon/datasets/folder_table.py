@@ -1,20 +1,24 @@
 """Makes the table of videos from a folder alone: its folders say what is a class, and what is tested."""
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, role_of
+from cocon.config.schema import FolderDataset
+from cocon.datasets.labels import EMPTY
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role_of
 from cocon.errors import DatasetError
-from cocon.files import VIDEO_SUFFIXES, videos_below
+from cocon.files.videos import left_out_in_words, video_id, videos_below
 
 #: as the names of UCF101 have it: v_Biking_g05_c02
 _GROUP = re.compile(r"(?:^|_)(g\d+)(?=_|$)")
 _DIGITS = re.compile(r"(\d+)")
 #: one group in so many is tested
 _TESTED = 4
+#: of more videos, the contents would take too much time and memory to compare
+_MOST_COMPARED = 20_000
 
 
 @dataclass(frozen=True)
@@ -45,6 +49,8 @@ class FolderTable:
         split_by_folders: folders such as ``train`` and ``test`` say what is tested; otherwise it was chosen.
         every_video_alone: every video is a group of its own: clips of one recording may stand on both sides.
         without_test: classes whose label was left out, because their videos cannot stand on both sides.
+        by_content: names and contents were compared to keep copies and clips of one recording together.
+        left_out: the files that are not taken as videos.
     """
 
     rows: tuple[FolderRow, ...]
@@ -52,6 +58,33 @@ class FolderTable:
     split_by_folders: bool
     every_video_alone: bool
     without_test: tuple[str, ...]
+    by_content: bool = False
+    left_out: tuple[Path, ...] = ()
+
+    def describe(self, table: Path) -> str:
+        """What was made of the folder, in a few lines about the table that holds it."""
+        splits, sizes = Counter(row.split for row in self.rows), Counter(row.group for row in self.rows)
+        lines = [f"{table}: new, {len(self.rows):,} videos"]
+        if self.labels:
+            roles = f"{splits[TRAIN]:,} to train and {splits[TEST]:,} to test"
+            lines[0] += (
+                f" of {len(self.labels):,} classes, {roles}{', as the folders say' * self.split_by_folders}"
+            )
+        else:
+            lines[0] += " without classes: encoders are trained, nothing is tested"
+        if self.left_out:
+            lines.append(left_out_in_words(self.left_out))
+        if self.without_test:
+            few = ", ".join(self.without_test)
+            lines.append(f"without a label, since they are too few to train and to test: {few}")
+        if self.by_content and not self.every_video_alone:
+            lines.append(
+                f"Copies and clips of one scene stay on one side: {len(sizes):,} groups by names and "
+                "content. If you know persons or recordings, correct the columns 'group' and 'split'."
+            )
+        elif self.labels and self.every_video_alone and not self.split_by_folders:
+            lines.append("Clips of one recording may stand on both sides: correct the column 'split' if so.")
+        return "\n  ".join(lines)
 
     def understood(self, folder: Path) -> str:
         """What was read from the folder, in one line."""
@@ -71,7 +104,7 @@ class FolderTable:
         )
 
 
-def table_from_folder(folder: Path) -> FolderTable:
+def table_from_folder(folder: Path, *, all_formats: bool = True, by_content: bool = False) -> FolderTable:
     """Find the videos below a folder, and their classes, roles and groups.
 
     ``walking/a.mp4``: the first level is the classes. ``train/walking/a.mp4``: folders whose names are roles
@@ -84,11 +117,14 @@ def table_from_folder(folder: Path) -> FolderTable:
     A group is the folder below the class (``walking/anna/a.mp4``: anna, in every class), else ``g01`` of a
     name such as ``v_walking_g01_c02.avi``, else the single video. Without folders for the splits, one group
     in four is tested, the last by name in numeric order, since clips of one recording mostly have
-    neighbouring names. The result depends on nothing but the paths, and every class has videos on both sides;
-    one that has a single group cannot, and loses its label.
+    neighbouring names. Every class has videos on both sides; one that has a single group cannot, and
+    loses its label.
 
     Args:
         folder: of videos.
+        all_formats: see :func:`cocon.files.videos_below`.
+        by_content: decode a few frames of each video, and keep copies and clips of one recording together
+            (:mod:`cocon.datasets.recordings`). Otherwise the result depends on nothing but the paths.
 
     Returns:
         A row per video, and what a caller should say about them.
@@ -98,20 +134,29 @@ def table_from_folder(folder: Path) -> FolderTable:
     """
     if not folder.is_dir():
         raise DatasetError(f"there is no folder {folder}", "give the folder of your videos")
-    videos = [PurePosixPath(path.relative_to(folder).as_posix()) for path in videos_below(folder)]
+    left_out: list[Path] = []
+    paths = videos_below(folder, all_formats=all_formats, left_out=left_out)
+    videos = [PurePosixPath(path.relative_to(folder).as_posix()) for path in paths]
     if not videos:
         raise DatasetError(
-            f"{folder} has no videos",
-            f"put them into a folder per class: walking/a.mp4; their names end in {' '.join(VIDEO_SUFFIXES)}",
+            f"{folder} has no videos" + (f": {left_out_in_words(left_out)}" if left_out else ""),
+            "put them into a folder per class: walking/a.mp4, or numbered pictures as walking/a/001.jpg",
         )
     videos.sort(key=lambda video: _in_numeric_order(str(video)))
     folders, roles = _without_roles(_telling([video.parts[:-1] for video in videos]))
     folders = _telling(folders)
     labels = [parts[0] if parts else "" for parts in folders]
+    if by_content:  # as the written table will be read
+        labels = ["" if label in EMPTY else label for label in labels]
     if len(set(filter(None, labels))) < 2:
         labels = [""] * len(videos)
     inner = _telling([parts[1:] for parts in folders])
-    groups, split = _divided(videos, labels, inner, roles)
+    alone = [video_id(video, folder / video) for video in videos]
+    groups, split = _divided(videos, alone, labels, inner, roles)
+    by_content = by_content and not roles and any(labels) and len(videos) <= _MOST_COMPARED
+    if by_content:
+        found = _by_content([folder / video for video in videos], labels, groups, split)
+        by_content, (groups, split) = bool(found), found or (groups, split)
     lacking = {label for label in labels if label} - _on_both_sides(labels, split)
     labels = ["" if label in lacking else label for label in labels]
     # A video without a class cannot be tested, and must not be learned from beside others of its group.
@@ -122,7 +167,36 @@ def table_from_folder(folder: Path) -> FolderTable:
         bool(roles),
         len(set(groups)) == len(videos),
         tuple(sorted(lacking)),
+        by_content,
+        tuple(left_out),
     )
+
+
+def unlisted(settings: FolderDataset, listed: Sequence[Video]) -> str:
+    """A line on the videos of a data set's folder that its table lacks; empty if there are none."""
+    there = {path.resolve() for path in videos_below(settings.videos)}
+    more = len(there - {path.resolve() for path in {video.path for video in listed}})
+    if more and not settings.table:
+        return f"{more:,} videos of {settings.videos} are left out: 'all_formats: true' takes them"
+    advice = "add them, or delete it to have all listed anew"
+    return f"{settings.table} lacks {more:,} videos of {settings.videos}: {advice}" if more else ""
+
+
+def _by_content(
+    paths: Sequence[Path], labels: Sequence[str], groups: list[str], split: list[str]
+) -> tuple[list[str], list[str]] | None:
+    """Groups and roles by content; None if they would not test a class that ``split`` tests."""
+    from cocon.datasets.recordings import split_by_recordings  # it loads NumPy, OpenCV and PyAV
+
+    firsts, tested = split_by_recordings(paths, labels, groups, 1 / _TESTED)
+    joined = [groups[first] for first in firsts]
+    for roles in (
+        [TEST if video in tested else TRAIN for video in range(len(paths))],
+        deal_splits(joined, labels),
+    ):
+        if _on_both_sides(labels, roles) >= _on_both_sides(labels, split):
+            return joined, roles
+    return None
 
 
 Folders = Sequence[tuple[str, ...]]
@@ -150,21 +224,24 @@ def _without_roles(folders: Folders) -> tuple[Folders, list[str]]:
 
 
 def _divided(
-    videos: Sequence[PurePosixPath], labels: Sequence[str], inner: Folders, roles: Sequence[str]
+    videos: Sequence[PurePosixPath],
+    alone: list[str],
+    labels: Sequence[str],
+    inner: Folders,
+    roles: Sequence[str],
 ) -> tuple[list[str], list[str]]:
     """The group and the role of each video.
 
     A group is the same in every class, as a person is, unless then a class would be on one side only, or a
     group on both.
     """
-    alone = [str(video.with_suffix("")) for video in videos]
     named = [parts[0] if parts else _numbered(video) for video, parts in zip(videos, inner, strict=True)]
     own = [f"{label}/{name}" if label and name else name for label, name in zip(labels, named, strict=True)]
     groups, split = alone, list(roles)
     for names in (named, own):
         groups = [name or single for name, single in zip(names, alone, strict=True)]
         if not roles:
-            split = _dealt(groups, labels)
+            split = deal_splits(groups, labels)
             if _on_both_sides(labels, split) == set(filter(None, labels)):
                 break
         elif len(set(zip(groups, roles, strict=True))) == len(set(groups)):  # each has one role
@@ -177,7 +254,7 @@ def _numbered(video: PurePosixPath) -> str:
     return found[1] if found else ""
 
 
-def _dealt(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
+def deal_splits(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
     """The role of each video: of every class, the last groups are tested, and never all of them."""
     classes_of: dict[str, set[str]] = defaultdict(set)
     groups_of: dict[str, list[str]] = defaultdict(list)

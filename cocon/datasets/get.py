@@ -80,10 +80,15 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
 def _take_published(settings: Any, published: Download, store: Path, keep: bool) -> list[dict[str, Any]]:
     """Lists first: they decide what is wanted of the archives."""
     lists = _Taking(_list_place(settings, published))
-    receipts = [_receive(part, store, lists, keep) for part in published.lists]
+    receipts = [_receive(part, store, settings.lists, lists, keep) for part in published.lists]
+    if published.bytes_per_video:
+        known = source(settings.kind)
+        listed = known.list_videos(settings)
+        to_get = sum(not video.path.is_file() for video in listed) - known.official.may_lack * len(listed)
+        _need_room(settings.videos, int(to_get * published.bytes_per_video), known.title)
     parts = published.parts(lambda archive: _obtain((archive,), store)[0])
     videos = _Taking(_video_place(settings), published.is_replacement)
-    receipts += [_receive(part, store, videos, keep) for part in parts]
+    receipts += [_receive(part, store, settings.videos, videos, keep) for part in parts]
     for pair in videos.conflicts.values():
         log.warning("two files with the same name differ, the first is taken: %s", pair)
     return receipts
@@ -132,14 +137,14 @@ def _video_place(settings: Any) -> Place:
     return lambda name: wanted.get(name) or alike.get(name.lower())
 
 
-def _receive(part: Part, store: Path, taking: _Taking, keep: bool) -> dict[str, Any]:
-    """One part of the data set: there already, put in place by the user, or downloaded."""
+def _receive(part: Part, store: Path, folder: Path, taking: _Taking, keep: bool) -> dict[str, Any]:
+    """Unpack one part into a folder, unless that is done; the user's archive, or a downloaded one."""
     for archive in part:
         receipt = _receipt(store / archive.name)
         if "files" in receipt:
             return receipt
     path, receipt = _obtain(part, store)
-    _need_room(store, path.stat().st_size, f"the files of {path.name}")
+    _need_room(folder, path.stat().st_size, f"unpacking {path.name}")
     receipt["files"] = taking.take(path, PurePath(path.name))
     os.sync()
     write_json(_receipt_path(path), receipt)
@@ -188,7 +193,7 @@ def _obtain(part: Part, store: Path) -> tuple[Path, dict[str, Any]]:
 
 
 def _need_room(folder: Path, size: int, what: str) -> None:
-    free = shutil.disk_usage(folder).free
+    free = shutil.disk_usage(next(each for each in (folder, *folder.parents) if each.exists())).free
     if size > free:
         raise DatasetError(
             f"{what} needs {size / 1e9:.1f} GB in {folder}, where {free / 1e9:.1f} GB are free",

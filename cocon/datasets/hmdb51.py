@@ -13,8 +13,8 @@ from cocon.text.tables import read_list
 SPLITS = ("1", "2", "3")
 ROLE_OF_FLAG = {"0": UNUSED, "1": TRAIN, "2": TEST}
 _ADVICE = (
-    "get them with `snakemake --cores 1 get_{name}` (2 GB), or put your hmdb51_org.rar into {archives} "
-    "first, or the folders of the classes into {videos}; docs/datasets.md says more"
+    "get them with `cocon run get_{name}` (2 GB), or put your hmdb51_org.rar into {archives} "
+    "first, or the folders of the classes into {videos}"
 )
 _COUNT = 6_766
 _OFFICIAL = Official(

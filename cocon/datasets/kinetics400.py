@@ -14,10 +14,11 @@ from cocon.errors import DatasetError
 from cocon.text.tables import cell_text, check_text, open_table, read_text
 
 _ADVICE = (
-    "get them with `snakemake --cores 1 get_{name}` (more than 100 GB), or put the clips anywhere below "
-    "{videos}; a file is known by its name, <youtube id>_<start>_<end>.mp4 with six-digit seconds; "
-    "docs/datasets.md says more"
+    "get them with `cocon run get_{name}` (about 380 GB), or put the clips anywhere below {videos}; "
+    "a file is known by its name, <youtube id>_<start>_<end>.mp4 with six-digit seconds"
 )
+#: 443 GB for the 299,758 clips of all three lists (github.com/cvdfoundation/kinetics-dataset/issues/15)
+_BYTES_PER_CLIP = 1_480_000
 #: Kay et al. name 400 classes; how many clips are left depends on when they were collected
 _OFFICIAL = Official(
     0,
@@ -145,6 +146,5 @@ def _rows(path: Path) -> Iterator[tuple[int, tuple[str, ...]]]:
             yield line, (" ".join(label.split()), *rest)
 
 
-SOURCE = Source(
-    "Kinetics-400", list_videos, _ADVICE, _OFFICIAL, Download(_LIST_NAME, _LISTS, list_parts, is_replacement)
-)
+_DOWNLOAD = Download(_LIST_NAME, _LISTS, list_parts, is_replacement, _BYTES_PER_CLIP)
+SOURCE = Source("Kinetics-400", list_videos, _ADVICE, _OFFICIAL, _DOWNLOAD)

@@ -1,18 +1,26 @@
 """The manifest: one table per data set, with its videos and the splits that they are in."""
 
+from __future__ import annotations
+
 import contextlib
 import csv
 import gc
+import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields
 from operator import itemgetter
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from cocon.errors import DatasetError
 from cocon.files import atomic_text
 from cocon.shards.format import UNKNOWN, FileState, sha256_in
 from cocon.text.tables import open_table
+from cocon.text.times import parse_time
 from cocon.text.words import look_alike
+
+if TYPE_CHECKING:
+    from cocon.video import Span
 
 TRAIN, TEST, VALIDATION, UNUSED = "train", "test", "validation", ""
 #: what people call them, in tables and as names of folders
@@ -35,13 +43,16 @@ class Video:
     """One video of a data set.
 
     Attributes:
-        id: its path below the video folder without the suffix; unique in the data set.
+        id: its path below the video folder without the suffix, with a range as in
+            ``walk/a@12.000-15.500``; unique in the data set.
         location: where the file is, as it was given; see :attr:`path`.
         label: its class; empty when it is unlabelled (then it serves for pretraining only).
         group: videos of one group (a film, a person) must not be divided by a validation split.
         splits: role ("train", "test", "validation" or "") by name of the split ("1", "2", ...).
         source: the state of the file when the list was made, as far as the list has it.
-        there: whether there was a file then; None: nobody looked. Both are ignored when videos are compared.
+        there: whether there was a file then; None: nobody looked.
+        span: the range of the file that is the video, in seconds; None: the whole file.
+        origin: its table and line, for messages. Comparisons ignore it, ``source`` and ``there``.
     """
 
     id: str
@@ -51,6 +62,8 @@ class Video:
     splits: dict[str, str]
     source: FileState = UNKNOWN
     there: bool | None = None
+    span: Span | None = None
+    origin: str = ""
 
     @property
     def path(self) -> Path:
@@ -60,8 +73,8 @@ class Video:
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Video) and self._values() == other._values()
 
-    def _values(self) -> tuple[str, Path, str, str, dict[str, str]]:
-        return self.id, self.path, self.label, self.group, self.splits
+    def _values(self) -> tuple[str, Path, str, str, dict[str, str], Span | None]:
+        return self.id, self.path, self.label, self.group, self.splits, self.span
 
 
 @dataclass(frozen=True)
@@ -86,9 +99,9 @@ class Facts:
 
 
 _HEAD, _FACTS = ("id", "path", "label"), tuple(field.name for field in fields(Facts))
-_READ = ("id", "path", "label", "group", "size", "modified", "checksum", "status")
+_READ = ("id", "path", "label", "group", "size", "modified", "checksum", "status", "start", "end")
 #: as :func:`cocon.text.tables.open_table` wants them; a table made by hand needs the first two
-COLUMNS: dict[str, tuple[str, ...]] = dict.fromkeys((*_HEAD, "group", *_FACTS), ())
+COLUMNS: dict[str, tuple[str, ...]] = dict.fromkeys((*_HEAD, "group", "start", "end", *_FACTS), ())
 
 
 def glance(path: Path) -> Facts:
@@ -105,24 +118,29 @@ def glance(path: Path) -> Facts:
 
 
 def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Facts] | None = None) -> None:
-    """Write the table: id, path, label, split_1, split_2, ..., group, and the facts by id as far as known."""
+    """Write the table: id, path, label, split_1, split_2, ..., group, and the facts by id as far as known.
+
+    If a video is a range, ``start`` and ``end`` (seconds) follow the group.
+    """
+    ranges = ("start", "end") if any(video.span for video in videos) else ()
     names = splits_of(videos)
     known = facts or {}
     with atomic_text(path) as handle:
         writer = csv.writer(handle)
-        writer.writerow([*_HEAD, *(f"{_PREFIX}{name}" for name in names), "group", *_FACTS])
+        writer.writerow([*_HEAD, *(f"{_PREFIX}{name}" for name in names), "group", *ranges, *_FACTS])
         for video in videos:
             fact = known.get(video.id)
             cells = [getattr(fact, name) or "" for name in _FACTS] if fact else [""] * len(_FACTS)
             roles = [video.splits.get(name, UNUSED) for name in names]
-            writer.writerow([video.id, video.path, video.label, *roles, video.group, *cells])
+            times = ["" if time == math.inf else time for time in video.span or ("",) * len(ranges)]
+            writer.writerow([video.id, video.path, video.label, *roles, video.group, *times, *cells])
 
 
 def read_manifest(path: Path) -> list[Video]:
     """Read what :func:`write_manifest` wrote, or a table made by hand with the same columns.
 
     Raises:
-        DatasetError: when the file is missing, is no such table, or a row has no id.
+        DatasetError: when the file is missing, is no such table, or a row has no id or a wrong range.
     """
     if not Path(path).is_file():
         raise DatasetError(f"there is no manifest {path}", "run the workflow, or `cocon index`, first")
@@ -135,14 +153,27 @@ def read_manifest(path: Path) -> list[Video]:
         videos = []
         for line, row in table.rows():
             row.append("")
-            video_id, location, label, group, size, modified, checksum, status = cells(row)
+            video_id, location, label, group, size, modified, checksum, status, start, end = cells(row)
             if not video_id or not location:
                 raise DatasetError(f"{path}, line {line}: the columns id and path must not be empty")
             roles = {name: row[number] for name, number in splits}
             source = _source(size, modified, checksum)
             there = False if status == MISSING else bool(size) or None
-            videos.append(Video(video_id, location, label, group, roles, source, there))
+            span = _span(start, end, f"{path}, line {line}") if start or end else None
+            videos.append(Video(video_id, location, label, group, roles, source, there, span))
     return videos
+
+
+def _span(start: str, end: str, where: str) -> Span:
+    from cocon.video import Span
+
+    try:
+        span = Span(parse_time(start or "0"), parse_time(end) if end else math.inf)
+    except ValueError as error:
+        raise DatasetError(f"{where}: {error}", "write seconds (62.5) or h:mm:ss (0:01:02.5)") from None
+    if span.end <= span.start:
+        raise DatasetError(f"{where}: the end {end} is not after the start {start or 0}", "correct the line")
+    return span
 
 
 def _source(size: str, modified: str, checksum: str) -> FileState:

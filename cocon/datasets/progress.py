@@ -25,8 +25,13 @@ def in_processes(make: Callable[[Task], Result], tasks: Sequence[Task], processe
             yield finished.result()
 
 
-def progress_of(items: Iterable[Result], count: int, total: int, words: Sequence[str]) -> Iterator[Result]:
-    """Pass on the last ``count`` of ``total`` items; a bar on a terminal, about ten lines elsewhere."""
+def progress_of(
+    items: Iterable[Result], count: int, total: int, words: Sequence[str], min_step: int = 1
+) -> Iterator[Result]:
+    """Pass on the last ``count`` of ``total`` items; a bar on a terminal, about ten lines elsewhere.
+
+    All lines but the last are at least ``min_step`` items apart.
+    """
     doing, done, unit = words
     if has_bars():
         from tqdm import tqdm
@@ -34,6 +39,6 @@ def progress_of(items: Iterable[Result], count: int, total: int, words: Sequence
         yield from tqdm(items, f"{doing} {unit}", total, initial=total - count, unit=f" {unit}")
         return
     for number, item in enumerate(items, start=total - count + 1):
-        if number == total or number % max(total // 10, 1) == 0:
+        if number == total or number % max(total // 10, min_step) == 0:
             log.info(f"{done} {number:,} of {total:,} {unit}")
         yield item

@@ -87,12 +87,14 @@ class Download:
         lists: the archives of the lists.
         parts: the archives with the videos; its argument gets a file that names them, where there is one.
         is_replacement: whether a file or folder, by its path, replaces a broken one of the same name.
+        bytes_per_video: on average, to check the free space beforehand where archives have no pinned size.
     """
 
     list_name: re.Pattern[str]
     lists: tuple[Part, ...]
     parts: Callable[[Callable[[Archive], Path]], Sequence[Part]]
     is_replacement: Callable[[PurePath], bool] = lambda path: False
+    bytes_per_video: int = 0
 
 
 @dataclass(frozen=True)

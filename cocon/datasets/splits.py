@@ -7,6 +7,7 @@ from typing import Any
 
 from cocon.config.schema import ALL, COMMON, EACH
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, splits_of, videos_of
+from cocon.datasets.ranges import by_file, overlapping
 from cocon.errors import DatasetError
 
 #: in place of a split: takes part in any of them
@@ -126,7 +127,7 @@ def pretraining_videos(videos: Sequence[Video], split: str) -> list[Video]:
     if not found:
         raise DatasetError(
             "no video is a training video in every split",
-            "set pretrain_split to 'each' or 'all', see docs/datasets.md",
+            "set pretrain_split to 'each' (encoders per split) or 'all' (pretrain on test videos too)",
         )
     return found
 
@@ -143,9 +144,11 @@ def seen_in_pretraining(
     """
     found = {}
     for split, learned in zip(splits, pretrained_on, strict=True):
-        known = {str(video.location) for video in learned}
-        tested = [str(video.location) for video in videos_of(videos, split, TEST, labelled=True)]
-        if seen := sum(video in known for video in tested):
+        known = by_file(learned)
+        tested = videos_of(videos, split, TEST, labelled=True)
+        if seen := sum(
+            1 for file, own in by_file(tested).items() for _ in overlapping(own, known.get(file, ()))
+        ):
             found[split] = seen, len(tested)
     return found
 

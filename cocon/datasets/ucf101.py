@@ -13,8 +13,8 @@ from cocon.text.tables import read_list
 
 SPLITS = ("1", "2", "3")
 _ADVICE = (
-    "get them with `snakemake --cores 1 get_{name}` (7 GB), or put your UCF101.rar into {archives} first, "
-    "or the folders of the classes into {videos}; docs/datasets.md says more"
+    "get them with `cocon run get_{name}` (7 GB), or put your UCF101.rar into {archives} first, "
+    "or the folders of the classes into {videos}"
 )
 _COUNT = 13_320
 _OFFICIAL = Official(

@@ -14,21 +14,12 @@ from typing import Any
 
 from cocon.datasets.manifest import in_order
 from cocon.errors import DatasetError
+from cocon.evaluation.accuracy_table import aligned, grouped, heading, listed_splits, ordered, rank, span
 from cocon.evaluation.linear import FrameSize
 from cocon.evaluation.metrics import Result, deviation
 from cocon.evaluation.paired import Hits, PairedDifference, accuracy_interval, compare, hits_of
 from cocon.evaluation.scores import hits_in, read_scores
-from cocon.evaluation.summary import (
-    aligned,
-    by_view,
-    grouped,
-    heading,
-    listed_splits,
-    rank,
-    read_results,
-    seen_sentence,
-    span,
-)
+from cocon.evaluation.summary import read_results, seen_sentence
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
 from cocon.training.class_similarity import NEAREST
@@ -285,10 +276,18 @@ def format_ablation(ablation: AblationResult) -> str:
     return "\n\n".join(tables)
 
 
+def _by_view(texts: Mapping[tuple[str, str], str], absent: str) -> list[list[str]]:
+    """Headings and a row per pretraining, with a column per view; ``texts`` are by pretraining and view."""
+    views = ordered("view", (view for _, view in texts))
+    names = dict.fromkeys(pretraining for pretraining, _ in texts)
+    rows = [[name, *(texts.get((name, view), absent) for view in views)] for name in names]
+    return [["pretraining", *views], *rows]
+
+
 def _accuracies(
     measure: str, cells: list[AblationCell], agreement: dict[str, AblationCell], ablation: AblationResult
 ) -> str:
-    head, *rows = by_view({(cell.pretraining, cell.view): _text(cell) for cell in cells}, _text(None))
+    head, *rows = _by_view({(cell.pretraining, cell.view): _text(cell) for cell in cells}, _text(None))
     views, sizes = len(head) - 1, ablation.frame_sizes
     for row in rows:
         tested = span([cell.n for cell in cells if cell.pretraining == row[0]])
@@ -312,7 +311,7 @@ def _differences(measure: str, cells: list[AblationCell]) -> Iterator[str]:
             if one.reference == reference
         }
         if found:
-            table = by_view({place: _difference(one) for place, one in found.items()}, "- ")
+            table = _by_view({place: _difference(one) for place, one in found.items()}, "- ")
             title = f"{heading(measure)}: difference to {reference} on the same test videos"
             count = span([one.groups for one in found.values()])
             units = "videos" if all(one.groups == one.n for one in found.values()) else "groups of videos"
@@ -327,7 +326,7 @@ def _difference(one: PairedDifference) -> str:
 
 def _likeness(measure: str, cells: list[AblationCell]) -> str:
     text = _text if measure == NEAR else _cosine
-    table = by_view({(cell.pretraining, cell.view): text(cell) for cell in cells}, _text(None))
+    table = _by_view({(cell.pretraining, cell.view): text(cell) for cell in cells}, _text(None))
     means = _means(cells[0])
     if measure == COSINE:
         title = f"Mean cosine of test videos of one class (in brackets: of different classes; {means})"

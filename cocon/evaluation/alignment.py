@@ -5,7 +5,7 @@ import torch
 
 from cocon.config.schema import Clip
 from cocon.data.augmentation import to_network_input
-from cocon.data.clips import centre_crop, crop_size
+from cocon.data.clips import ClipReader, centre_crop, crop_size
 from cocon.losses.instances import instance_features
 from cocon.models.network import ViewNetwork
 from cocon.shards import ShardSet
@@ -31,7 +31,7 @@ def block_frames(length: int, clip: Clip) -> np.ndarray:
 
 
 def block_features(network: ViewNetwork, shards: ShardSet, video_id: str, clip: Clip) -> np.ndarray:
-    """The instance features h of the blocks of a whole video, unit rows (N, D), from the centre crop.
+    """The instance features h of the blocks of a whole video, unit rows (N, D), framed as one clip.
 
     Args:
         network: the encoder of the shards' view, on any device; put into evaluation mode.
@@ -41,9 +41,10 @@ def block_features(network: ViewNetwork, shards: ShardSet, video_id: str, clip: 
     """
     info = shards.videos[video_id]
     frames_NK = block_frames(info.frames, clip)
-    needed, rows = np.unique(frames_NK, return_inverse=True)
-    crop = centre_crop(info.height, info.width, crop_size(clip, shards.view))
-    frames_THWC = crop.of(shards.read(video_id, needed))[rows.reshape(-1)]
+    reader = ClipReader({shards.view: shards}, clip)
+    frames_FHWC, rows = reader.read(video_id, frames_NK.reshape(-1), slack=False)[shards.view]
+    height, width = frames_FHWC.shape[1:3]
+    frames_THWC = centre_crop(height, width, crop_size(clip, shards.view)).of(frames_FHWC)[rows]
     x_u8_TCHW = torch.from_numpy(np.ascontiguousarray(frames_THWC.transpose(0, 3, 1, 2)))
     as_clip = clip.model_copy(update={"blocks": BLOCKS})
     device = next(network.parameters()).device

@@ -3,11 +3,12 @@
 The files are like those of the encoders of :mod:`cocon.training.network_file`.
 """
 
+import json
 import logging
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
 import numpy as np
 import torch
@@ -24,6 +25,8 @@ from cocon.files.checked import as_type, check_finite, reading
 from cocon.models.classifier import Classifier
 from cocon.models.network import build_network
 from cocon.shards import ShardSet
+from cocon.shards.compare import common_parameters
+from cocon.shards.writer import VERSIONS, differing
 from cocon.training.network_file import built_with, read_network, settings_in, write_network
 
 log = logging.getLogger(__name__)
@@ -40,6 +43,7 @@ class ClassifierInfo:
         head: which features of the network are read.
         network: architecture of the network below.
         clip: the clips that it was trained on.
+        extraction: the parameters of its training shards; empty in files before 0.5.0.
     """
 
     task: Task
@@ -47,6 +51,7 @@ class ClassifierInfo:
     head: Literal["context", "encoder"]
     network: Network
     clip: Clip
+    extraction: dict[str, Any] = field(default_factory=dict)
 
 
 def save_classifier(path: Path, classifier: Classifier, info: ClassifierInfo) -> None:
@@ -135,7 +140,8 @@ def predict(
         classes.
 
     Raises:
-        CheckpointError: A classifier is missing, something else, or has other classes than another one.
+        CheckpointError: A classifier is missing, something else, has other classes than another one, or
+            was trained on shards of other settings.
         ConfigError: A view has no usable weight.
         DatasetError: No video is usable in all views.
     """
@@ -149,6 +155,8 @@ def predict(
                 "give classifiers of the same data set",
             )
     sets = {view: ShardSet.of_folder(shards / view, shard_count) for view in classifiers}
+    for view, (_, info) in loaded.items():
+        _check_extraction(classifiers[view], info, sets[view])
     listed = list(dict.fromkeys(video for shard_set in sets.values() for video in shard_set.videos))
     ids = listed
     for shard_set in sets.values():
@@ -177,3 +185,26 @@ def predict(
         | {f"p_{name}": f"{value:.4f}" for name, value in zip(classes, p_C, strict=True)}
         for video, p_C in zip(ids, total_NC / sum(chosen.values()), strict=True)
     ]
+
+
+def _check_extraction(path: Path, info: ClassifierInfo, shards: ShardSet) -> None:
+    """Refuse shards that were extracted with other settings than the classifier's training shards."""
+    expected, view = info.extraction, info.task.view
+    if not expected:  # an older file; in its project the training shards say it
+        projects = [folder for folder in path.resolve().parents[:6] if folder.name == info.task.dataset]
+        found = [shard for folder in projects for shard in sorted(folder.glob(f"shards/{view}/[0-9]*.h5"))]
+        if not found:
+            log.warning(
+                "%s does not record how its training shards were extracted: use the same settings", path
+            )
+            return
+        expected = ShardSet(found[:1]).shards[0].parameters
+    given = common_parameters(shards.shards)
+    if keys := sorted(differing(view, expected, given) - {*VERSIONS}):
+        changes = (
+            f"{key}: {json.dumps(expected.get(key))}, not {json.dumps(given.get(key))}" for key in keys
+        )
+        raise CheckpointError(
+            f"{path} was trained on shards of other settings: {'; '.join(changes)}",
+            "extract the videos with the settings of the training, or use `cocon predict VIDEO --model`",
+        )

@@ -1,7 +1,7 @@
 """Runs a network on whole videos, in half-overlapping windows; the features of a frozen encoder."""
 
-import logging
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import chain, groupby, pairwise
 from operator import itemgetter
 from typing import Literal, TypeVar
@@ -14,29 +14,24 @@ from torch.utils.data import Dataset
 from cocon.config.schema import Clip
 from cocon.config.schema.training import Workers
 from cocon.data.augmentation import mirror, normalise, to_network_input, unit_range
-from cocon.data.clips import eval_windows, read_windows
+from cocon.data.clips import crop_size, eval_windows, read_windows
 from cocon.data.loader import Loader, clip_bytes, number_of_workers
-from cocon.datasets.manifest import TEST, TRAIN, Video
-from cocon.errors import DatasetError
-from cocon.evaluation.features import ARRAYS, Features
+from cocon.evaluation.features import Features
+from cocon.evaluation.frozen import frozen_windows
+from cocon.evaluation.selection import labelled_ids as labelled_ids
+from cocon.evaluation.selection import usable_videos as usable_videos
+from cocon.evaluation.selection import videos_to_encode
 from cocon.files.checked import check_finite
 from cocon.machine.host_to_device import PendingCopy
+from cocon.machine.threads import divided_threads, prefetched
 from cocon.models.network import ViewNetwork
 from cocon.shards import ShardSet
-from cocon.text.terminal import printable
 from cocon.training.devices import autocast
-
-log = logging.getLogger(__name__)
 
 Window = tuple[str, np.ndarray]
 T = TypeVar("T")
 #: windows of a video, with their crops, that are read together, at most: memory does not grow with its length
 _TOGETHER = 64
-
-
-def labelled_ids(videos: Sequence[Video]) -> list[str]:
-    """The videos that any split trains or tests a classifier with."""
-    return [v.id for v in videos if v.label and not {TRAIN, TEST}.isdisjoint(v.splits.values())]
 
 
 def encode_videos(
@@ -50,6 +45,7 @@ def encode_videos(
     batch_size: int = 16,
     workers: Workers = 0,
     half: bool = False,
+    mirror: bool = True,
 ) -> Features:
     """Features of all videos that are not skipped, averaged over their windows.
 
@@ -63,62 +59,87 @@ def encode_videos(
         batch_size: Windows per forward pass.
         workers: Processes that decode; 0: this one; auto: several on a GPU.
         half: Whether a GPU computes in half precision, which rounds like TF32.
+        mirror: Whether ``temporal`` pooling averages each window with its mirror image.
 
     Raises:
         DatasetError: No video is left, or features are not finite numbers.
     """
-    ids = usable_videos(shards, video_ids)
-    if not ids:
-        raise DatasetError(
-            f"none of the {len(video_ids)} labelled videos has usable frames of the view '{shards.view}'",
-            "give videos labels and splits, and check their status with `cocon shards show --status`",
-        )
-    network, half = network.to(device).eval(), half and device.type == "cuda"
-
-    def encoded(x_BNCKHW: Tensor) -> Tensor:
-        """The features in the order of ``ARRAYS``, (B, 3, D)."""
-        with autocast(device, "fp16" if half else "off"):
-            z_BNDSS = network.encode(x_BNCKHW)
-            context_BDSS = network.context(z_BNDSS)
-        mean_BD, max_BD = z_BNDSS.float().mean((1, 3, 4)), z_BNDSS.amax((1, 3, 4)).float()
-        return torch.stack([mean_BD, max_BD, context_BDSS.float().mean((2, 3))], 1)
-
-    means_3ND = np.empty((len(ARRAYS), len(ids), network.settings.features), np.float32)
-    windows_N = np.empty(len(ids), int)
+    ids, half = videos_to_encode(shards, video_ids), half and device.type == "cuda"
+    encoded, mirrored = _encoder_of(network, clip, device, half), mirror and clip.pooling == "temporal"
     outputs = apply_to_windows(
-        encoded, shards, ids, clip, device=device, batch_size=batch_size, workers=workers
+        encoded, shards, ids, clip, device=device, batch_size=batch_size, workers=workers, mirrored=mirrored
     )
-    for row, y_W3D in enumerate(outputs):
-        means_3ND[:, row], windows_N[row] = y_W3D.mean(0, np.float64), len(y_W3D)
-    arrays = dict(zip(ARRAYS, means_3ND, strict=True))
-    for name, values_ND in arrays.items():
+    x_NE, windows_N = np.empty((len(ids), 0), np.float32), np.empty(len(ids), int)
+    with divided_threads(device, batch_size * clip.frames * crop_size(clip, shards.view) ** 2):
+        for row, y_WE in enumerate(outputs):
+            if not row:
+                x_NE = np.empty((len(ids), y_WE.shape[1]), np.float32)
+            x_NE[row], windows_N[row] = y_WE.mean(0, np.float64), len(y_WE)
+    features = Features.of_vectors(ids, x_NE, shards.view, pretraining, clip.pooling)
+    for name in features.arrays:
         what = f"the {pretraining} features ({name}) of the view {shards.view}"
         hint = "look at these videos, or at the loss of the pretraining"
         if half:
             hint = f"half precision may be too small a range: use --amp off (jobs.features.amp); else {hint}"
-        check_finite(what, ids, values_ND, hint)
+        check_finite(what, ids, getattr(features, name), hint)
     settings = {"clip": clip.model_dump(mode="json"), "network": network.settings.model_dump(mode="json")}
-    return Features(
-        ids, **arrays, windows=windows_N, view=shards.view, pretraining=pretraining, settings=settings
+    return replace(features, windows=windows_N, settings=settings)
+
+
+def window_features(
+    view: str,
+    shards: ShardSet,
+    video_ids: Sequence[str],
+    clip: Clip,
+    *,
+    network: ViewNetwork | None = None,
+    mirror: bool = True,
+    device: torch.device | None = None,
+    batch_size: int = 16,
+) -> Iterator[np.ndarray]:
+    """The features of every window of videos, in any view.
+
+    Args:
+        view: a trained view, the skeleton, or a published model.
+        shards: of that view; of ``pose`` for the skeleton.
+        video_ids: the videos; none may have been skipped.
+        clip: what a window is.
+        network: of a trained view; put into evaluation mode.
+        mirror: whether a mirrored video has the same features: of the skeleton, and of ``temporal`` pooling.
+        device: where the network computes; None: on the CPU.
+        batch_size: windows per forward pass.
+
+    Yields:
+        For each video float32 (W, D), a row per window of :func:`~cocon.data.windows.eval_windows`. Their
+        mean is the video's row of :meth:`~cocon.evaluation.features.Features.vectors`.
+    """
+    if network is None:
+        return (frozen_windows(view, shards, video, clip, mirror) for video in video_ids)
+    device = device or torch.device("cpu")
+    encoded, mirrored = _encoder_of(network, clip, device, half=False), mirror and clip.pooling == "temporal"
+    return apply_to_windows(
+        encoded, shards, video_ids, clip, device=device, batch_size=batch_size, mirrored=mirrored
     )
 
 
-def usable_videos(shards: ShardSet, video_ids: Iterable[str]) -> list[str]:
-    """Those of ``video_ids`` that the extraction did not skip, in the given order.
+def _encoder_of(
+    network: ViewNetwork, clip: Clip, device: torch.device, half: bool
+) -> Callable[[Tensor], Tensor]:
+    """A function from network input to the arrays of :class:`Features` side by side, (B, 3 D) or (B, 5 D)."""
+    network = network.to(device).eval()
 
-    Videos that are in no shard are left out too, with a warning; coverage accounts for both.
-    """
-    infos = shards.videos
-    ids = list(video_ids)
-    missing = [video for video in ids if video not in infos]
-    if missing:
-        log.warning(
-            "%d videos of the manifest are in no shard of the view %s, for example '%s'",
-            len(missing),
-            shards.view,
-            printable(missing[0]),
-        )
-    return [video for video in ids if video in infos and infos[video].usable]
+    def encoded(x_BNCKHW: Tensor) -> Tensor:
+        with autocast(device, "fp16" if half else "off"):
+            z_BNDSS = network.encode(x_BNCKHW)
+            context_BDSS = network.context(z_BNDSS)
+        z_BNDSS = z_BNDSS.float()
+        parts = [z_BNDSS.mean((1, 3, 4)), z_BNDSS.amax((1, 3, 4)), context_BDSS.float().mean((2, 3))]
+        if clip.pooling == "temporal":
+            early_BD, late_BD = (part.mean((1, 3, 4)) for part in z_BNDSS.tensor_split(2, dim=1))
+            parts += [z_BNDSS.std(1).mean((2, 3)), late_BD - early_BD]
+        return torch.cat(parts, 1)
+
+    return encoded
 
 
 class _Windows(Dataset[tuple[str, np.ndarray]]):
@@ -157,6 +178,7 @@ def apply_to_windows(
     batch_size: int,
     workers: Workers = 0,
     crops: Literal[1, 10] = 1,
+    mirrored: bool = False,
 ) -> Iterator[np.ndarray]:
     """Call ``apply`` with batches of windows, and gather what it returns by video.
 
@@ -171,10 +193,11 @@ def apply_to_windows(
         batch_size: Windows per call, across videos.
         workers: Processes that decode; 0: this one; auto: several on a GPU.
         crops: 1: the middle of each window; 10: the middle and the corners, each unchanged and mirrored.
+        mirrored: Whether one crop is mirrored as well.
 
     Yields:
         For each video in the given order the outputs of its windows, float32 (W, ...), in the order of time,
-        crop by crop. With 10 crops an output is the mean of the window unchanged and mirrored.
+        crop by crop. Where windows are mirrored, an output is the mean of both.
     """
     windows = _Windows(shards, video_ids, clip, crops == 10)
     item_bytes = windows.most * clip_bytes(clip, [shards.view])
@@ -184,15 +207,19 @@ def apply_to_windows(
         x_u8_BTCHW = _uploaded([window for _, window in batch], device)
         with torch.inference_mode():
             outputs = apply(to_network_input(x_u8_BTCHW, shards.view, clip))
-            if crops == 10:
+            if crops == 10 or mirrored:
                 x_BTCHW = mirror(unit_range(x_u8_BTCHW), shards.view)
                 outputs = (outputs + apply(normalise(x_BTCHW, shards.view, clip))) / 2
             return [video for video, _ in batch], PendingCopy(outputs.float())
 
-    batches = _one_late(map(computed, _batched(loader, batch_size)))
+    batches = _one_late(map(computed, prefetched(_batched(loader, batch_size))))
     rows = (row for videos, late in batches for row in zip(videos, late.tensor().numpy(), strict=True))
     for _, of_video in groupby(rows, key=itemgetter(0)):
-        yield np.stack([output for _, output in of_video])
+        # As bytes in one buffer: small arrays that outlive their batch fragment the heap, and memory grows.
+        gathered = bytearray()
+        for _, output in of_video:
+            gathered += output.tobytes()
+        yield np.frombuffer(gathered, np.float32).reshape(-1, *output.shape)
 
 
 def _uploaded(windows: Sequence[np.ndarray], device: torch.device) -> Tensor:

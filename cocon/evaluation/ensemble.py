@@ -19,8 +19,9 @@ from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, Scores
 from cocon.evaluation.splits import Split
 from cocon.registry.protocols import PROTOCOLS
+from cocon.registry.views import ENSEMBLE
 
-VIEW = "ensemble"
+VIEW = ENSEMBLE
 ValueT = TypeVar("ValueT")
 
 log = logging.getLogger(__name__)
@@ -151,7 +152,7 @@ def best_views(
     views = [view for view in features if weights[view] > 0]
     sets = [list(chosen) for size in range(len(views), 0, -1) for chosen in combinations(views, size)]
     hits: list[list[bool]] = [[] for _ in sets]
-    for fold in _folds(split, groups, features):
+    for fold in folds_of(split, groups, features):
         fuse = _fusion(protocol, task, fold, features, weights, settings)
         for of_set, chosen in zip(hits, sets, strict=True):
             of_set += fuse(chosen).hits().tolist()
@@ -169,7 +170,7 @@ def best_views(
     return sets[found]
 
 
-def _folds(split: Split, groups: Mapping[str, str], features: Mapping[str, Features]) -> Iterator[Split]:
+def folds_of(split: Split, groups: Mapping[str, str], features: Mapping[str, Features]) -> Iterator[Split]:
     """Parts of the training videos as test videos, and the others to learn from."""
     from sklearn.model_selection import StratifiedGroupKFold  # not at the top: most commands need no extra
 

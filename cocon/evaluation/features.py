@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
-from typing import IO, Any
+from typing import IO, Any, Self
 
 import h5py
 import numpy as np
@@ -16,6 +16,7 @@ from cocon.errors import DatasetError
 from cocon.evaluation.splits import Split, labelled_split
 from cocon.files import atomic_path
 from cocon.files.checked import check_finite, reading
+from cocon.registry.views import VIEWS
 
 ARRAYS = ("encoder", "encoder_max", "context")
 _BLOCK = 512  # bytes, the smallest user block of HDF5
@@ -30,6 +31,8 @@ class Features:
 
     ``encoder`` and ``encoder_max`` are mean and maximum of z over blocks and locations; ``context`` is
     the spatial mean of the aggregator's last state over all blocks. ``windows`` (n,) counts windows.
+    With ``clip.pooling: temporal``, ``temporal`` (n, 2 D) has the deviation and the trend of z over blocks.
+    The skeleton and published models have one array, ``encoder``; the other two are (n, 0).
     ``settings`` records how they were computed.
     """
 
@@ -41,6 +44,24 @@ class Features:
     view: str
     pretraining: str
     settings: Mapping[str, Any] = field(default_factory=dict)
+    temporal: np.ndarray | None = None
+
+    @classmethod
+    def of_vectors(
+        cls, ids: Sequence[str], x_ND: np.ndarray, view: str, pretraining: str, pooling: str = "plain"
+    ) -> Self:
+        """The inverse of :meth:`vectors`, with one window a video; ``pooling`` is that of the clip."""
+        size, temporal = x_ND.shape[1], view in VIEWS and pooling == "temporal"
+        if view in VIEWS:
+            size //= len(ARRAYS) + 2 * temporal
+        mean_ND, max_ND, context_ND, rest_NE = np.hsplit(x_ND, [size, 2 * size, 3 * size])
+        arrays = mean_ND, max_ND, context_ND, np.ones(len(ids), int)
+        return cls(list(ids), *arrays, view, pretraining, temporal=rest_NE if temporal else None)
+
+    @property
+    def arrays(self) -> tuple[str, ...]:
+        """The names of the arrays that it has."""
+        return ARRAYS if self.temporal is None else (*ARRAYS, "temporal")
 
     @cached_property
     def rows(self) -> dict[str, int]:
@@ -57,6 +78,10 @@ class Features:
         check_finite(f"the {self.pretraining} features of the view {self.view}", ids, values, _DIVERGED)
         return values
 
+    def vectors(self, ids: Sequence[str]) -> np.ndarray:
+        """The arrays side by side for ``ids``, (len(ids), sum of their D); errors as of :meth:`select`."""
+        return np.hstack([self.select(name, ids) for name in self.arrays])
+
 
 def write_features(path: Path, features: Features) -> None:
     """Write ``features`` as HDF5, atomically.
@@ -68,7 +93,7 @@ def write_features(path: Path, features: Features) -> None:
     with h5py.File(path.name, "w", driver="core", backing_store=False) as file:
         ids = [video.encode("utf-8", "surrogateescape") for video in features.ids]
         file["ids"] = np.array(ids, dtype=np.bytes_)
-        for name in ARRAYS:
+        for name in features.arrays:
             file[name] = np.asarray(getattr(features, name), dtype=np.float32)
         file["windows"] = np.asarray(features.windows, dtype=np.int32)
         file.attrs["view"] = features.view
@@ -98,6 +123,7 @@ def read_features(path: Path) -> Features:
                 view=file.attrs["view"],
                 pretraining=file.attrs["pretraining"],
                 settings=json.loads(file.attrs["settings"]),
+                temporal=file["temporal"][()] if "temporal" in file else None,
             )
 
 

@@ -4,6 +4,7 @@ The protocols (CoCon's own, section 4 of the paper, and those of DPC, MemDPC and
 settings only, see docs/evaluation.md.
 """
 
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -16,7 +17,7 @@ from cocon.config import flat
 from cocon.config.defaults import defaults_of
 from cocon.config.keys_read import clip_settings, training_settings
 from cocon.config.schema import Clip, Finetune
-from cocon.data.clips import centre_crop, crop_size
+from cocon.data.clips import check_crop, crop_size
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
 from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, save_classifier
@@ -27,14 +28,15 @@ from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.evaluation.splits import dataset_name, labelled_split
 from cocon.files import check_output, fingerprint, sha256_of
+from cocon.machine.threads import divided_threads
 from cocon.models.classifier import Classifier
 from cocon.shards import ShardSet
-from cocon.shards.compare import read_with
+from cocon.shards.compare import common_parameters, read_with
 from cocon.training.devices import World
 from cocon.training.log import Reporter, write_log
 from cocon.training.loggers import Loggers, Run
 from cocon.training.loop import Loop, RunContext
-from cocon.training.network_file import changed_normalisation, load_encoder
+from cocon.training.network_file import changed_normalisation, load_network
 from cocon.training.schedule import Schedule
 from cocon.training.seeds import derived_seed
 from cocon.training.state import RunState
@@ -86,6 +88,12 @@ class ClassifierTrainer(Loop[LabelledClip]):
             accumulate=settings.accumulate,
             workers=workers,
         )
+
+    def threads(self) -> AbstractContextManager[None]:
+        """Small operations get one thread, and another one loads the next batch."""
+        clip = self.clips.clip
+        pixels = self.batch_size * clip.frames * crop_size(clip, self.clips.view) ** 2
+        return divided_threads(self.world.device, pixels)
 
     def make_optimiser(self) -> torch.optim.Optimizer:
         """One parameter group, or two if the backbone has its own learning rate: head and backbone.
@@ -185,7 +193,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
     settings = job.section
     for suffix in (".json", ".npz", ".log.jsonl", ".safetensors"):
         check_output(job.output.with_suffix(suffix))
-    network, info = load_encoder(job.checkpoint, view=job.view)
+    network, info = load_network(job.checkpoint, view=job.view)
     clip = job.settings.clip or info.clip
     shards = ShardSet.of_folder(job.shards / job.view, job.shard_count)
     videos = read_manifest(job.manifest)
@@ -194,7 +202,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
     train, test = split.available(set(usable_videos(shards, [*split.train, *split.test])))
     infos = shards.videos
     for video in test:  # frames smaller than the crop are refused before training starts
-        centre_crop(infos[video].height, infos[video].width, crop_size(clip, shards.view))
+        check_crop(infos[video].height, infos[video].width, clip, shards.view)
 
     task = Task(dataset_name(job.manifest), info.pretraining, job.view, job.row, job.split, job.seed)
     labels = {video: split.train[video] for video in train}
@@ -233,7 +241,9 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
             crops=settings.test_crops,
         )
         write_log(log, rows)
-        trained = ClassifierInfo(task, split.classes, settings.head, info.network, clip)
+        trained = ClassifierInfo(
+            task, split.classes, settings.head, info.network, clip, common_parameters(shards.shards)
+        )
         save_classifier(job.output.with_suffix(".safetensors"), classifier, trained)
         scores = ClassScores.of(task, split, test, probabilities_NC)
         result = write_result(scores, job.output, job.settings.bootstrap)

@@ -19,7 +19,7 @@ from cocon.data.augmentation import (
     normalise,
     way_on,
 )
-from cocon.data.clips import FrameCache, Key, clip_frames, crop_size, resized_crop_at, scaled
+from cocon.data.clips import ClipReader, Key, clip_frames, crop_size, resized_crop_at, scaled
 from cocon.machine.host_to_device import sent_together
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
@@ -68,7 +68,7 @@ class LabelledClips(Dataset[LabelledClip]):
         self.video_ids = list(labels)
         self.clip = clip
         self.seed = seed
-        self._cache = FrameCache({self.view: shards}, cache_bytes)
+        self._reader = ClipReader({self.view: shards}, clip, cache_bytes)
 
     def __len__(self) -> int:
         return len(self.video_ids)
@@ -77,8 +77,8 @@ class LabelledClips(Dataset[LabelledClip]):
         epoch, number = key
         video = self.video_ids[number]
         generator = np.random.default_rng([self.seed, epoch, number])
-        indices = clip_frames(self._cache.frames_of(self.view, video), self.clip, generator=generator)
-        frames_FHWC, rows = self._cache.read(self.view, video, indices)
+        indices = clip_frames(self._reader.frames_of(self.view, video), self.clip, generator=generator)
+        frames_FHWC, rows = self._reader.read(video, indices, slack=True)[self.view]
         clip_TCHW = _resized_crop(frames_FHWC, rows, crop_size(self.clip, self.view), generator)
         return LabelledClip(video, clip_TCHW, self.labels[video])
 

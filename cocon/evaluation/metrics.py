@@ -18,6 +18,9 @@ LEVEL = 0.95  # probability mass between the two ends of an interval
 _RANK = re.compile(r"r[0-9]{1,9}")
 _FEW = 5  # hits or misses, the usual minimum for the normal approximation of a proportion
 
+OPTIONAL = ("mean_class", "copies", "top1_without_copies", "same_scene", "top1_without_same_scene")
+"""The figures that a row has only where they apply."""
+
 Fraction = Annotated[float, Field(ge=0, le=1)]
 
 
@@ -38,8 +41,13 @@ class Result:
     """One row of ``summary.json``. Accuracies are fractions in [0, 1].
 
     ``coverage`` is the fraction of the test list that could be evaluated; ``chance`` is the
-    accuracy of a guess among the classes of the test list; ``recall`` maps k to R@k (retrieval only);
-    ``weights`` are those of the views in an ensemble.
+    share of the most frequent class; ``recall`` maps k to R@k (retrieval only); ``weights`` are those of the
+    views in an ensemble; ``mean_class`` is the mean accuracy per class, None if the classes are of one size.
+
+    ``copies`` counts the test videos that are copies of training videos, ``same_scene`` those that show the
+    scene of one, copies included; ``top1_without_copies`` and ``top1_without_same_scene`` are the accuracies
+    on the other test videos. All four are None if there is nothing to leave out, the latter two also if
+    nothing is left.
     """
 
     task: Task
@@ -50,6 +58,11 @@ class Result:
     chance: Fraction
     recall: Mapping[int, Fraction] = field(default_factory=dict)
     weights: Mapping[str, float] = field(default_factory=dict)
+    mean_class: Fraction | None = None
+    copies: int | None = None
+    top1_without_copies: Fraction | None = None
+    same_scene: int | None = None
+    top1_without_same_scene: Fraction | None = None
 
     def row(self) -> dict[str, Any]:
         """The result as a flat mapping that JSON can hold; R@k becomes the column ``r<k>``."""
@@ -65,6 +78,7 @@ class Result:
             "seed": seed,
             **({"weights": dict(self.weights)} if self.weights else {}),
             **{f"r{k}": value for k, value in sorted(self.recall.items())},
+            **{key: getattr(self, key) for key in OPTIONAL if getattr(self, key) is not None},
         }
 
     @classmethod
@@ -76,6 +90,12 @@ class Result:
         """
         recall = {key[1:]: row[key] for key in row if _RANK.fullmatch(key)}
         return as_type(cls, {**row, "task": row, "recall": recall})
+
+
+def mean_class_accuracy(labels_N: np.ndarray, hits_N: np.ndarray) -> float | None:
+    """The mean of the classes' accuracies (balanced accuracy); None if all classes have as many videos."""
+    _, class_N, counts_C = np.unique(labels_N, return_inverse=True, return_counts=True)
+    return float((np.bincount(class_N, hits_N) / counts_C).mean()) if np.ptp(counts_C) else None
 
 
 def deviation(figures: Sequence[float]) -> float | None:

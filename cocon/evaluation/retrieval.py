@@ -7,14 +7,12 @@ import numpy as np
 from cocon.config.schema import Retrieval
 from cocon.evaluation.features import Features
 from cocon.evaluation.metrics import Task
+from cocon.evaluation.scaling import Scaler
 from cocon.evaluation.scores import NeighbourScores
 from cocon.evaluation.splits import Split
-from cocon.training.class_similarity import unit_rows
 
 KEPT_NEIGHBOURS = 10
 _QUERIES_AT_ONCE = 256
-#: a smaller deviation of a feature is rounding, as in a view in which nobody was ever found
-_CONSTANT = 1e-6
 
 
 def evaluate(task: Task, split: Split, features: Features, settings: Retrieval) -> NeighbourScores:
@@ -52,6 +50,19 @@ def evaluate_views(
     # Side by side, the dot product of two rows is the weighted mean of the cosines.
     query_ND = np.hstack([query for query, _ in pairs.values()])
     gallery_MD = np.hstack([rows * (weights[name] / total) for name, (_, rows) in pairs.items()])
+    return ranked(task, split, queries, gallery, query_ND, gallery_MD, settings)
+
+
+def ranked(
+    task: Task,
+    split: Split,
+    queries: list[str],
+    gallery: list[str],
+    query_ND: np.ndarray,
+    gallery_MD: np.ndarray,
+    settings: Retrieval,
+) -> NeighbourScores:
+    """The neighbours of test videos among training videos, by the dot products of their rows."""
     neighbours, similarity = nearest(query_ND, gallery_MD, max(KEPT_NEIGHBOURS, *settings.ranks))
     return NeighbourScores(
         task=task,
@@ -75,13 +86,16 @@ def _vectors(
 
     Plain cosines spread differently in each view, and the view with the widest spread decides for all.
     """
-    names = ("encoder", "encoder_max") if settings.standardise else ("encoder",)
-    query_ND, gallery_MD = (np.hstack([features.select(n, ids) for n in names]) for ids in (queries, gallery))
-    if settings.standardise:
-        mean_D, deviation_D = gallery_MD.mean(0, dtype=float), gallery_MD.std(0, dtype=float)
-        deviation_D[deviation_D < _CONSTANT] = np.inf
-        query_ND, gallery_MD = (((x - mean_D) / deviation_D).astype(x.dtype) for x in (query_ND, gallery_MD))
-    return unit_rows(query_ND), unit_rows(gallery_MD)
+    scaler = fit_scaler(features, gallery, settings)
+    return scaler.unit(features.vectors(queries)), scaler.unit(features.vectors(gallery))
+
+
+def fit_scaler(features: Features, gallery: list[str], settings: Retrieval) -> Scaler:
+    """What makes the compared rows of a view: the plain mean, or more features, standardised."""
+    if not settings.standardise:
+        return Scaler.identity(features.encoder.shape[1])
+    names = ("encoder", "encoder_max") if features.temporal is None else features.arrays
+    return Scaler.fit(np.hstack([features.select(name, gallery) for name in names]))
 
 
 def nearest(query_ND: np.ndarray, gallery_MD: np.ndarray, k: int) -> tuple[np.ndarray, np.ndarray]:

@@ -10,7 +10,7 @@ from pathlib import Path
 import numpy as np
 
 from cocon.errors import DatasetError
-from cocon.evaluation.metrics import Result, Task, interval
+from cocon.evaluation.metrics import Result, Task, interval, mean_class_accuracy
 from cocon.evaluation.splits import Split
 from cocon.files import atomic_path, write_json
 from cocon.files.checked import CHECKSUM, as_type, check_finite, checksum_of_arrays, read_npz, reading
@@ -147,6 +147,7 @@ def write_result(
         chance=scores.chance,
         recall=scores.recall(),
         weights=weights or {},
+        mean_class=mean_class_accuracy(scores.labels, hits_N),
     )
     _save(output.with_suffix(".npz"), scores)
     write_json(output, result.row())

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 from pydantic import Field, create_model
 
-from cocon.config.schema import Clip, Evaluation, PositiveInt, Relations, Section, ViewName
+from cocon.config.schema import Clip, Evaluation, PositiveInt, Relations, Section
 from cocon.config.schema.base import completed_by
 from cocon.config.schema.evaluation import CHOICE_OF_VIEWS, EnsembleViews
 from cocon.config.schema.protocols import sections_of
@@ -20,6 +20,7 @@ class FeaturesSettings(Section):
     """Settings of ``cocon features``."""
 
     clip: Clip | None = Field(None, description="what a window is; as in pretraining when left out")
+    mirror: bool = Field(True, description="whether the skeleton and temporal pooling ignore mirroring")
 
 
 class ProtocolSettings(Section):
@@ -55,7 +56,7 @@ class FinetuneSettings(_OnFrames):
 class EnsembleSettings(_OnFeatures):
     """Settings of ``cocon ensemble``; the sections are for protocols that join features."""
 
-    ensemble: Annotated[dict[ViewName, float], completed_by(_DEFAULT.ensemble)] = Field(
+    ensemble: Annotated[dict[str, float], completed_by(_DEFAULT.ensemble)] = Field(
         _DEFAULT.ensemble, description="weights of the late fusion"
     )
     ensemble_views: EnsembleViews = Field(_DEFAULT.ensemble_views, description=CHOICE_OF_VIEWS)

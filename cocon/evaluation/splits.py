@@ -1,6 +1,7 @@
 """The labelled half of a manifest: which videos train, which test, and their class numbers."""
 
 import logging
+from collections import Counter
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -28,8 +29,8 @@ class Split:
 
     @cached_property
     def chance(self) -> float:
-        """Accuracy of a guess among the classes of the test list."""
-        return 1 / len(set(self.test.values()))
+        """Accuracy of always predicting the most frequent class of the test list."""
+        return max(Counter(self.test.values()).values()) / len(self.test)
 
     def available(self, ids: Container[str]) -> tuple[list[str], list[str]]:
         """The training and the test videos that are among ``ids``, in the manifest's order.

@@ -1,38 +1,45 @@
 """Gathers rows of metrics into one summary, as JSON, CSV and a table to read in a terminal."""
 
 import json
-from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+import textwrap
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from statistics import mean, stdev
-from typing import Any, TypeVar
+from statistics import mean
+from typing import Any
+
+import numpy as np
 
 from cocon.datasets.manifest import in_order
 from cocon.datasets.registry import source
 from cocon.errors import DatasetError
-from cocon.evaluation.ensemble import VIEW
-from cocon.evaluation.metrics import Result, deviation, ranks_of
+from cocon.evaluation.accuracy_table import (
+    COLUMNS,
+    aligned,
+    grouped,
+    is_published,
+    listed_splits,
+    ordered,
+    position,
+)
+from cocon.evaluation.accuracy_table import format_tables as format_tables
+from cocon.evaluation.audit import Duplicates
+from cocon.evaluation.headline import Headline
+from cocon.evaluation.metrics import OPTIONAL, Result, deviation, mean_class_accuracy, ranks_of
 from cocon.evaluation.paper import OURS, SOURCES, PaperCell, Setting, cells_beside
+from cocon.evaluation.scores import hits_in, read_scores
 from cocon.files import write_csv, write_json
-from cocon.files.checked import as_type, read_object, reading
-from cocon.registry.pretrainings import PRETRAININGS
-from cocon.registry.protocols import PROTOCOLS
-from cocon.registry.views import VIEWS
-from cocon.text.terminal import aligned as in_columns
-
-T = TypeVar("T")
-KeyT = TypeVar("KeyT")
+from cocon.files.checked import as_type, parse_object, read_object, reading
+from cocon.registry.published_models import published_model
+from cocon.registry.views import PHOTOGRAPH
 
 _FIRST = "run the evaluation first"
 _AGAIN = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
 _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]
 _FIGURES = ["top1", "ci95_low", "ci95_high", "coverage", "n", "chance", "seed"]
-_ORDERS = {
-    "protocol": list(PROTOCOLS),
-    "pretraining": list(PRETRAININGS),
-    "view": [*VIEWS, VIEW],
-}
+#: in notes of 0.4.0; the tables show the weights of the views
+_VIEWS_OF_ENSEMBLE = ": the ensemble is of "
 
 
 @dataclass(frozen=True)
@@ -44,12 +51,30 @@ class Summary:
         seen: See :func:`seen_sentence`.
         notes: See :func:`notes_on`.
         setting: Which published figures are comparable; None: none are shown.
+        label_issues: How many labels the audit doubts.
     """
 
     results: list[Result]
     seen: dict[str, tuple[int, int]] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
     setting: Setting | None = None
+    label_issues: int = 0
+
+    @property
+    def warnings(self) -> list[str]:
+        """Sentences that belong beside the result: duplicates, no gain over a guess, a failed training."""
+        return self.warnings_on(Headline(self.results)) if self.results else []
+
+    def warnings_on(self, headline: Headline) -> list[str]:
+        """The same for the result of any of its pretrainings."""
+        return [*headline.warnings(), *(note for note in self.notes if _VIEWS_OF_ENSEMBLE not in note)]
+
+    @property
+    def training_data(self) -> list[str]:
+        """Sentences on what published models were trained on, and on test videos in our pretraining."""
+        views = ordered("view", (row.task.view for row in self.results if is_published(row.task.view)))
+        sentences = [*(published_model(view).trained_on for view in views), seen_sentence(self.seen)]
+        return list(filter(None, sentences))
 
     @property
     def published(self) -> list[PaperCell]:
@@ -73,7 +98,33 @@ def read_results(paths: Iterable[Path]) -> dict[Path, Result]:
                 f"{sources[result.task]} and {path} contain the same row ({result.task})", "pass one of them"
             )
         sources[result.task] = path
-    return dict(sorted(results.items(), key=lambda entry: _position(entry[1])))
+    return dict(sorted(results.items(), key=lambda entry: position(entry[1])))
+
+
+def reviewed(result: Result, scores: Path, duplicates: Duplicates) -> Result:
+    """The row with its baseline, mean accuracy per class and accuracies without duplicates.
+
+    They are computed from the file ``scores``, so rows of earlier releases get them too. Without that file
+    the row stays as it is.
+
+    Raises:
+        DatasetError: The file is damaged.
+    """
+    if not scores.is_file():
+        return result
+    arrays = read_scores(scores)
+    ids, labels_N, hits_N = arrays["ids"].tolist(), arrays["labels"], hits_in(arrays)
+    figures: dict[str, Any] = {
+        "chance": float(np.bincount(labels_N).max() / len(labels_N)),
+        "mean_class": mean_class_accuracy(labels_N, hits_N),
+    }
+    leaks = {"copies": duplicates.copies, "same_scene": duplicates.copies | duplicates.same_scene}
+    for name, videos in leaks.items():
+        leaked_N = np.array([video in videos for video in ids])
+        if leaked_N.any():
+            figures[name] = int(leaked_N.sum())
+            figures[f"top1_without_{name}"] = None if leaked_N.all() else float(hits_N[~leaked_N].mean())
+    return replace(result, **figures)
 
 
 def write_summary(summary: Summary, output: Path, csv: Path) -> None:
@@ -82,9 +133,11 @@ def write_summary(summary: Summary, output: Path, csv: Path) -> None:
     rows = [result.row() for result in results]
     ranks = [f"r{k}" for k in ranks_of(results)]
     flat = [{**row, "ci95_low": row["ci95"][0], "ci95_high": row["ci95"][1]} for row in rows]
-    write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks])
+    optional = [key for key in OPTIONAL if any(key in row for row in rows)]
+    write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks, *optional])
     document: dict[str, object] = {"rows": rows, "means": means_over_splits(results)}
-    document |= {key: value for key, value in (("seen", summary.seen), ("notes", summary.notes)) if value}
+    more = {key: getattr(summary, key) for key in ("seen", "notes", "warnings", "label_issues")}
+    document |= {key: value for key, value in more.items() if value}
     if summary.setting:
         document["setting"] = summary.setting.model_dump(mode="json")
         document["published"] = [cell.row() for cell in summary.published]
@@ -137,11 +190,11 @@ def seen_sentence(seen: Mapping[str, Sequence[int]]) -> str:
         for split, (count, total) in splits.items()
         if count < total
     ]
-    return f"Pretraining has seen test videos, without their labels: {', '.join(parts)}."
+    return f"Pretraining included test videos, without their labels (transductive): {', '.join(parts)}."
 
 
 def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[str]:
-    """Sentences to read with the figures: trainings that taught little, and ensembles without some views.
+    """Sentences to read with the figures: trainings that failed, and encoders that began with labels.
 
     Args:
         results: The rows.
@@ -153,17 +206,21 @@ def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[st
             if (log := folder / name / "log.jsonl").is_file():
                 *_, last = list(read_lines(log)) or [{}]
                 notes += [f"{name}: {finding}" for finding in last.get("findings", [])]
-    ensembles = [result for result in results if result.weights]
-    fused = grouped(ensembles, lambda result: (result.task.protocol, result.task.pretraining))
-    views = {result.task.view for result in results} - {VIEW}
-    for (protocol, pretraining), members in fused.items():
-        count = Counter(view for result in members for view in result.weights)
-        if views - {view for view, times in count.items() if times == len(members)}:
-            parts = [
-                v if n == len(members) else f"{v} ({n} of {len(members)} splits)" for v, n in count.items()
-            ]
-            notes.append(f"{pretraining}, {protocol}: the ensemble is of {', '.join(parts)}")
+            if weights := _initial_weights(folder / name / f"{PHOTOGRAPH}.safetensors"):
+                notes.append(
+                    f"The {PHOTOGRAPH} encoder starts from published weights, trained with the labels of "
+                    f"{source(weights).title}: its figures and its ensembles' are not self-supervised."
+                )
     return list(dict.fromkeys(notes))
+
+
+def _initial_weights(checkpoint: Path) -> str:
+    """The data set whose published weights an encoder started from; empty: none, or it is not known."""
+    with suppress(OSError, ValueError, KeyError, MemoryError, OverflowError), checkpoint.open("rb") as file:
+        # The header of a safetensors file: a summary needs neither that package nor torch.
+        header = parse_object(file.read(int.from_bytes(file.read(8), "little")))
+        return str(parse_object(header["__metadata__"]["cocon"])["network"]["weights"]).replace("random", "")
+    return ""
 
 
 def read_lines(path: Path) -> Iterator[dict[str, Any]]:
@@ -178,50 +235,39 @@ def read_lines(path: Path) -> Iterator[dict[str, Any]]:
 
 
 def format_summary(summary: Summary) -> str:
-    """All that a summary says, as text."""
-    parts = format_tables(summary.results), seen_sentence(summary.seen), "\n".join(summary.notes)
-    return "\n\n".join(filter(None, [*parts, format_cells(summary.published)]))
+    """All that a summary says, as text; the result and its warnings come last, where people look."""
+    if not summary.results:
+        return ""
+    headline = Headline(summary.results)
+    result = headline.accuracy
+    interval = f"95 % interval {100 * result.low:.1f} to {100 * result.high:.1f}"
+    lines = [f"{headline.title}: {100 * result.value:.1f} % ({interval})"]
+    if result.mean_class is not None:
+        lines.append(f"Mean accuracy per class: {100 * result.mean_class:.1f} %")
+    for name, figures in (("By origin", headline.parts), ("Baselines", headline.baselines)):
+        if figures:
+            lines.append(f"{name}: " + ", ".join(f"{what} {100 * x:.1f}" for what, x in figures.items()))
+    lines += [f"Warning: {warning}" for warning in summary.warnings]
+    if count := summary.label_issues:
+        lines.append(f"The report shows {count:,} label{'s' * (count > 1)} that the classifier disputes.")
+    parts = (
+        format_tables(summary.results),
+        format_cells(summary.published),
+        _wrapped(summary.training_data),
+        _wrapped(lines),
+    )
+    return "\n\n".join(filter(None, parts))
 
 
-def format_tables(results: Sequence[Result]) -> str:
-    """One aligned table per data set and protocol: a row per pretraining, a column per view, per cent.
-
-    A cell of one result has half the width of its 95 % interval behind it; a cell of several is their mean,
-    with their standard deviation. ``cover`` is the coverage of the row, from the smallest to the largest.
-    """
-    groups = grouped(sorted(results, key=_position), lambda r: (r.task.dataset, r.task.protocol))
-    return "\n\n".join(_format_group(*key, members) for key, members in groups.items())
-
-
-def _format_group(dataset: str, protocol: str, results: list[Result]) -> str:
-    cells = grouped(results, lambda result: (result.task.pretraining, result.task.view))
-    head, *rows = by_view({place: _cell(members) for place, members in cells.items()}, _cell_text("-"))
-    for row in rows:
-        row.append(f"{span([round(100 * r.coverage) for r in results if r.task.pretraining == row[0]])} %")
-    chance = _cell_text(f"{100 * mean(result.chance for result in results):.1f}")
-    table = [[*head, "cover"], *rows, ["chance", *[chance] * (len(head) - 1), ""]]
-    splits = in_order({result.task.split for result in results})
-    named = f"split {splits[0]}" if len(splits) == 1 else f"mean ± sd of splits {listed_splits(splits)}"
-    counts = [max(result.n for result in results if result.task.split == split) for split in splits]
-    return f"{dataset}: {heading(protocol)}, % ({named}, {span(counts)} test videos)\n" + aligned(table)
-
-
-def _cell(results: list[Result]) -> str:
-    accuracies = [result.top1 for result in results]
-    low, high = results[0].ci95
-    spread = stdev(accuracies) if len(results) > 1 else (high - low) / 2
-    return _cell_text(f"{100 * mean(accuracies):.1f}", f"±{100 * spread:.1f}")
-
-
-def _cell_text(number: str, interval: str = "") -> str:
-    return f"{number:>5} {interval:<5}"
+def _wrapped(sentences: Iterable[str]) -> str:
+    return "\n".join(textwrap.fill(text, COLUMNS, subsequent_indent="  ") for text in sentences if text)
 
 
 def format_cells(cells: Sequence[PaperCell]) -> str:
     """Published figures and ours as a table in per cent, with their sources below; empty without any."""
     if not cells:
         return ""
-    table = [["test", "model", "sees", "network", "views", "pretrained on", "published", "ours", "cover"]]
+    table = [["test", "model", "sees", "network", "views", "pretrained on", "published", "ours", "coverage"]]
     for cell in cells:
         figure = cell.published
         name = figure.model + (f" ({figure.note})" if figure.note else "")
@@ -238,54 +284,3 @@ def _ours_text(cell: PaperCell) -> str:
         return "-" if cell.published.model in OURS else "another method"
     spread = "" if cell.sd is None else f" ± {100 * cell.sd:.1f}"
     return f"{100 * cell.ours:.1f}{spread} (split {', '.join(cell.splits)})"
-
-
-def by_view(texts: Mapping[tuple[str, str], str], absent: str) -> list[list[str]]:
-    """Headings and a row per pretraining, with a column per view; ``texts`` are by pretraining and view."""
-    views = sorted({view for _, view in texts}, key=lambda view: rank("view", view))
-    names = dict.fromkeys(pretraining for pretraining, _ in texts)
-    rows = [[name, *(texts.get((name, view), absent) for view in views)] for name in names]
-    return [["pretraining", *views], *rows]
-
-
-def grouped(items: Iterable[T], key: Callable[[T], KeyT]) -> dict[KeyT, list[T]]:
-    """The items by their key, both in the order in which they come."""
-    groups: dict[KeyT, list[T]] = {}
-    for item in items:
-        groups.setdefault(key(item), []).append(item)
-    return groups
-
-
-def span(counts: Sequence[int]) -> str:
-    """From the smallest to the largest, "70-79"; one number if all are the same."""
-    return "-".join(map(str, sorted({min(counts), max(counts)})))
-
-
-def heading(protocol: str) -> str:
-    """What a table of a protocol shows; a row with a name of its own has that."""
-    return PROTOCOLS[protocol].heading if protocol in PROTOCOLS else protocol
-
-
-def listed_splits(splits: Sequence[str]) -> str:
-    """Names of splits in a few words: "1, 2, 3", or "1 to 10" where there are many."""
-    many = len(splits) > 5 and list(splits) == [str(n) for n in range(1, len(splits) + 1)]
-    return f"1 to {len(splits)}" if many else ", ".join(splits)
-
-
-def aligned(table: list[list[str]]) -> str:
-    """The table in columns, with a rule below the headings."""
-    head, *lines = in_columns(table).split("\n")
-    return "\n".join([head, "-" * max(map(len, [head, *lines])), *lines])
-
-
-def rank(kind: str, name: str) -> tuple[int, str]:
-    """Position of a known name in its natural order; unknown names follow in alphabetical order."""
-    order = _ORDERS[kind]
-    return (order.index(name) if name in order else len(order), name)
-
-
-def _position(result: Result) -> tuple[object, ...]:
-    """Sort key of a row: protocol, pretraining, view, split, seed."""
-    task = result.task
-    ranks = (rank(kind, getattr(task, kind)) for kind in ("protocol", "pretraining", "view"))
-    return (task.dataset, *ranks, len(task.split), task.split, task.seed)

@@ -1,8 +1,9 @@
 """The model card of an exported encoder, in Markdown."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from cocon.config.schema import Network
 from cocon.evaluation.metrics import Result
 from cocon.evaluation.summary import format_tables
 from cocon.export.config import EncoderConfig, ExportedView
@@ -32,9 +33,11 @@ def model_card(config: EncoderConfig, results: Sequence[Result], name: str, lice
     rate = "every frame" if stride == 1 else f"one in {stride} frames"
     if fps := config.views[views[0]].extraction.get("fps"):
         rate = f"{fps / stride:g} frames a second"
+    exported = config.views.values()
+    labels = labels_used([view.network for view in exported], [view.training for view in exported])
     front = f"license: {licence}\n" if licence else ""
     source = f"the view {views[0]}" if len(views) == 1 else f"{len(views)} views: {', '.join(views)}"
-    table = "\n".join(_row(view, exported, config) for view, exported in config.views.items())
+    table = "\n".join(_row(view, of_view, config) for view, of_view in config.views.items())
     versions = ", ".join(f"{program} {version}" for program, version in config.exported_with.items())
     accuracy = f"```\n{format_tables(results)}\n```" if results else "Not stated at the export."
     return f"""\
@@ -45,7 +48,7 @@ tags: [video, self-supervised, feature-extraction]
 
 # {name}
 
-Embeddings of videos from {source}, learned {_labels(config)}. Each view has a network of its own.
+Embeddings of videos from {source}, learned {labels}. Each view has a network of its own.
 
 | view | encoder, width | numbers in the embedding | input | extracted by |
 | --- | --- | --- | --- | --- |
@@ -114,32 +117,37 @@ def _encoders(config: EncoderConfig) -> str:
     return f"Encoder{'s' * (len(named) > 1)}: {'; '.join(named)}"
 
 
-def _labels(config: EncoderConfig) -> str:
-    """The labels used in training."""
-    told = [
-        view.training.get(key) for view in config.views.values() for key in ("chosen_by", "start_chosen_by")
-    ]
-    if CHOSEN_BY["probe"] in told:
-        return "without labels, but that labels of training videos chose the epoch"
-    return "without labels"
+def labels_used(networks: Iterable[Network], trainings: Iterable[Mapping[str, Any]]) -> str:
+    """Which labels encoders have seen, from their settings and the metadata of their trainings."""
+    words = "without labels"
+    if any(network.weights != "random" for network in networks):
+        words = "from weights of rgb that were trained on the labels of Kinetics-400"
+    choices = [training.get(key) for training in trainings for key in ("chosen_by", "start_chosen_by")]
+    return words + (", but labels of training videos chose the epoch" * (CHOSEN_BY["probe"] in choices))
 
 
-def _epoch(told: Mapping[str, Any]) -> str:
+def _epoch(training: Mapping[str, Any]) -> str:
     """The epoch of the weights, and how it was chosen."""
-    if "epoch" not in told:
+    if "epoch" not in training:
         return ""
-    of = f" of {told['epochs']}" if "epochs" in told else ""
-    chosen = f", chosen by {told['chosen_by']}" if "chosen_by" in told else ""
-    start = f", from encoders chosen by {told['start_chosen_by']}" if "start_chosen_by" in told else ""
-    return f"epoch {told['epoch']}{of}{chosen}{start}"
+    of = f" of {training['epochs']}" if "epochs" in training else ""
+    chosen = f", chosen by {training['chosen_by']}" if "chosen_by" in training else ""
+    start = (
+        f", from encoders chosen by {training['start_chosen_by']}" if "start_chosen_by" in training else ""
+    )
+    return f"epoch {training['epoch']}{of}{chosen}{start}"
 
 
 def _run(config: EncoderConfig) -> str:
-    told = next(iter(config.views.values())).training
+    training = next(iter(config.views.values())).training
     data = config.dataset or "not named"
-    if "training_videos" in told:
-        data += f", {told['training_videos']} videos"
-    if "data_fingerprint" in told:
-        data += f", fingerprint {told['data_fingerprint']}"
-    run = [words for words in (_epoch(told), f"seed {told['seed']}" if "seed" in told else "") if words]
+    if "training_videos" in training:
+        data += f", {training['training_videos']} videos"
+    if "data_fingerprint" in training:
+        data += f", fingerprint {training['data_fingerprint']}"
+    run = [
+        words
+        for words in (_epoch(training), f"seed {training['seed']}" if "seed" in training else "")
+        if words
+    ]
     return f"Data: {data}; {', '.join(run)}" if run else f"Data: {data}"

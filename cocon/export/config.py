@@ -51,9 +51,10 @@ class EncoderConfig(Section):
     version: PositiveInt = Field(VERSION, description="number of the format's version")
     pretraining: str = Field(description="random, stage1 or the preset of the loss")
     dataset: str = Field(description="name of the training data; empty: not told")
-    embedding: Pooling = Field(description="which features an embedding is, see docs/export.md")
+    embedding: Pooling = Field(description="which features an embedding is")
     clip: Clip
     views: dict[str, ExportedView] = Field(min_length=1, description="by name, in the order of an embedding")
+    keypoints: dict[str, Any] = Field({}, description="`parameters` of pose, if crops follow the persons")
     accuracy: list[dict[str, Any]] = Field(description="rows of summary.json")
     exported_with: dict[str, str] = Field(description="versions, and git revision if known")
 

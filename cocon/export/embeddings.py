@@ -12,6 +12,7 @@ import numpy as np
 
 from cocon.errors import ConfigError
 from cocon.files import atomic_path, write_csv
+from cocon.shards import ShardSet
 
 FORMAT = "cocon-embeddings"
 MULTI_VIEW = "multi_view"
@@ -23,6 +24,16 @@ class VideoStatus(NamedTuple):
 
     status: str
     reason: str
+
+
+def video_status(shards: Mapping[str, ShardSet], video: str) -> VideoStatus:
+    """The status in the first view in which the video is not ok."""
+    if lacking := [view for view, part in shards.items() if video not in part.videos]:
+        return VideoStatus("skipped", f"it is in no shard of {lacking[0]}")
+    infos = [part.videos[video] for part in shards.values()]
+    worst = next((info for info in infos if not info.usable), None)
+    worst = worst or next((info for info in infos if info.status != "ok"), infos[0])
+    return VideoStatus(worst.status, worst.reason)
 
 
 @dataclass(frozen=True)
@@ -75,7 +86,7 @@ def check_output(path: Path) -> None:
         raise ConfigError(f"--output {path}: the suffix is not a known format", f"use {', '.join(SUFFIXES)}")
 
 
-def write_embeddings(path: Path, embeddings: Embeddings, about: Mapping[str, Any]) -> None:
+def write_embeddings(path: Path, embeddings: Embeddings, metadata: Mapping[str, Any]) -> None:
     """Write HDF5, NumPy's npz or CSV, by the suffix, atomically.
 
     HDF5 and npz have the same arrays: ``ids``, ``start``, ``end``, one per view, ``multi_view`` if there is
@@ -85,12 +96,12 @@ def write_embeddings(path: Path, embeddings: Embeddings, about: Mapping[str, Any
     Args:
         path: final name, see :func:`check_output`.
         embeddings: what to write.
-        about: the encoder, JSON-like; the array ``encoder`` of HDF5 and npz holds it.
+        metadata: the encoder, JSON-like; the array ``encoder`` of HDF5 and npz holds it.
     """
     if path.suffix == ".csv":
         _write_csv(path, embeddings)
         return
-    arrays = _arrays(embeddings) | {"encoder": np.array(json.dumps(about, sort_keys=True))}
+    arrays = _arrays(embeddings) | {"encoder": np.array(json.dumps(metadata, sort_keys=True))}
     if path.suffix == ".npz":
         with atomic_path(path) as temporary:
             np.savez(temporary, allow_pickle=False, **arrays)
@@ -123,8 +134,8 @@ def _write_csv(path: Path, embeddings: Embeddings) -> None:
     rows = (
         {
             "id": video,
-            "start": f"{start:.6g}",
-            "end": f"{end:.6g}",
+            "start": f"{start:.9g}",
+            "end": f"{end:.9g}",
             **embeddings.videos[video]._asdict(),
             # nine digits give back the same float32
             **{column: f"{value:.9g}" for column, value in zip(columns, vector, strict=True)},

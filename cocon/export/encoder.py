@@ -1,8 +1,9 @@
 """Loads an exported encoder and computes embeddings of any videos, from one or several views."""
 
-import logging
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -11,23 +12,23 @@ import torch
 from torch import Tensor, nn
 
 from cocon.config.schema import Clip, Network
-from cocon.data.clips import eval_windows
+from cocon.datasets.inputs import videos_from
+from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.evaluation.encode import apply_to_windows, usable_videos
 from cocon.export.config import NAME, EncoderConfig, Pooling, read_config
-from cocon.export.embeddings import Embeddings, VideoStatus, joined
-from cocon.export.extraction import Machine, extracted
+from cocon.export.embeddings import Embeddings, joined, video_status
+from cocon.export.extraction import Extractor, Machine
+from cocon.export.times import frame_times, window_times
 from cocon.files import sha256_of
 from cocon.files.checked import check_finite, parse_object, reading
 from cocon.models.network import ViewNetwork, aggregate_blocks, build_network, encode_blocks
-from cocon.shards import ShardSet, VideoInfo
-from cocon.text.messages import report
+from cocon.shards import ShardSet
 from cocon.training.class_similarity import unit_rows
 from cocon.training.devices import resolve_device
 from cocon.training.network_file import built_with, check_weights, read_tensors
 
-log = logging.getLogger(__name__)
-Videos = Sequence[str | os.PathLike[str]] | Mapping[str, Path]
+Videos = str | os.PathLike[str] | Sequence[str | os.PathLike[str] | Video] | Mapping[str, Path]
 
 
 class Embedder(nn.Module):
@@ -89,7 +90,7 @@ class Encoder:
         windows, L2-normalised.
 
         Args:
-            videos: paths, which are the ids, too; or paths by id.
+            videos: one or several files, folders or tables, whose paths are the ids; or paths by id.
             views: some of the encoder's views; None: all.
             per_window: one row per window instead of one per video.
             batch_size: windows per forward pass.
@@ -107,18 +108,17 @@ class Encoder:
         if unknown := [view for view in views or () if view not in self.networks]:
             raise ConfigError(f"the encoder has no view '{unknown[0]}'", f"it has {', '.join(self.views)}")
         chosen = [view for view in self.views if views is None or view in views]
-        paths = _videos_by_id(videos)
+        listed = _listed(videos)
         if videos_at_once < 1 or batch_size < 1:
             raise ConfigError("the numbers of videos and of windows at a time must be at least 1")
-        machine = Machine(self.device.type, threads, interpreters or {}, quiet)
         parameters = {view: self.config.views[view].extraction for view in chosen}
-        pairs, parts = list(paths.items()), []
-        for done in range(0, len(pairs), videos_at_once):
-            part = dict(pairs[done : done + videos_at_once])
-            if not quiet and len(part) < len(paths):
-                report(log, f"videos {done + 1} to {done + len(part)} of {len(paths)}")
-            with extracted(part, parameters, machine) as shards:
-                parts.append(self.encode(shards, list(part), per_window=per_window, batch_size=batch_size))
+        if self.config.clip.framing == "persons":
+            parameters.setdefault("pose", self.config.keypoints)
+        parts = []
+        with closing(Extractor(Machine(self.device.type, threads, interpreters or {}, quiet))) as extractor:
+            for part, shards in extractor.batches(listed, parameters, videos_at_once):
+                encoded, ids = {view: shards[view] for view in chosen}, [video.id for video in part]
+                parts.append(self.encode(encoded, ids, per_window=per_window, batch_size=batch_size))
         return joined(parts)
 
     def encode(
@@ -137,8 +137,7 @@ class Encoder:
         clip = self.config.clip
         usable = set.intersection(*(set(usable_videos(part, video_ids)) for part in shards.values()))
         ids = [video for video in video_ids if video in usable]
-        infos = [next(iter(shards.values())).videos[video] for video in ids]
-        times = [_window_times(info, clip) for info in infos]
+        times = [window_times(frame_times(next(iter(shards.values())).times(video)), clip) for video in ids]
         if not per_window:
             times = [np.array([[spans_W2[0, 0], spans_W2[-1, 1]]]) for spans_W2 in times]
         rows = [video for video, of_video in zip(ids, times, strict=True) for _ in of_video]
@@ -152,7 +151,7 @@ class Encoder:
             x_ND = np.concatenate([np.zeros((0, dimensions)), *means])
             check_finite(f"the embeddings of the view {view}", rows, x_ND, "leave these videos out")
             vectors[view] = unit_rows(x_ND.astype(np.float32))
-        statuses = {video: _status(shards, video) for video in video_ids}
+        statuses = {video: video_status(shards, video) for video in video_ids}
         return Embeddings(rows, spans_N2[:, 0], spans_N2[:, 1], vectors, statuses)
 
 
@@ -189,8 +188,8 @@ def _load_embedder(folder: Path, view: str, config: EncoderConfig) -> Embedder:
     text, tensors = read_tensors(path, again)
     check_weights(str(path), tensors)
     with reading(path, "readable encoder", CheckpointError, missing=again, damaged=again):
-        meant = about(view, network, config.clip, config.embedding, exported.extraction)
-        keys = ", ".join(sorted(_different(parse_object(text), meant)))
+        expected = metadata(view, network, config.clip, config.embedding, exported.extraction)
+        keys = ", ".join(sorted(_different(parse_object(text), expected)))
     if keys:
         mismatch = f"{path} does not match the network of {view} in {NAME}"
         raise CheckpointError(f"{mismatch}: different {keys}", again)
@@ -200,7 +199,7 @@ def _load_embedder(folder: Path, view: str, config: EncoderConfig) -> Embedder:
         )
 
 
-def about(
+def metadata(
     view: str, network: Network, clip: Clip, pooling: Pooling, extraction: Mapping[str, Any]
 ) -> dict[str, Any]:
     """The metadata in the file of a view's weights: everything else that an embedding depends on.
@@ -219,47 +218,31 @@ def about(
     }
 
 
-def _different(told: Mapping[str, Any], meant: Mapping[str, Any]) -> list[str]:
-    """Keys of ``told`` that have another value in ``meant``; keys added by a later version do not count."""
+def _different(stored: Mapping[str, Any], expected: Mapping[str, Any]) -> list[str]:
+    """Keys of ``stored`` that have another value in ``expected``; keys of a later version do not count."""
     found = []
-    for key in told.keys() & meant.keys():
-        if isinstance(told[key], dict) and isinstance(meant[key], dict):
-            found += [f"{key}.{inner}" for inner in _different(told[key], meant[key])]
-        elif told[key] != meant[key]:
+    for key in stored.keys() & expected.keys():
+        if isinstance(stored[key], dict) and isinstance(expected[key], dict):
+            found += [f"{key}.{inner}" for inner in _different(stored[key], expected[key])]
+        elif stored[key] != expected[key]:
             found.append(key)
     return found
 
 
-def _videos_by_id(videos: Videos) -> dict[str, Path]:
-    """Paths by id; the id of a bare path is the path as it was given.
+def _listed(videos: Videos) -> list[Video]:
+    """The videos with their ids; the id of a bare path is the path as it was given.
 
     Raises:
-        ConfigError: there is none, or one is named twice.
+        CoConError: there is none, or one is named twice.
     """
     if isinstance(videos, str | os.PathLike):
-        raise ConfigError(f"'{videos}' is one video, not several", "give a list of paths")
-    pairs: Iterable[tuple[str, Path]] = (
-        videos.items() if isinstance(videos, Mapping) else ((os.fspath(name), Path(name)) for name in videos)
-    )
-    found: dict[str, Path] = {}
-    for video_id, path in pairs:
-        if video_id in found:
-            raise ConfigError(f"the video '{video_id}' is given twice")
-        found[video_id] = path
+        return videos_from([videos])
+    if isinstance(videos, Mapping):
+        found = [Video(video_id, path, "", "", {}) for video_id, path in videos.items()]
+    else:
+        found = [one for v in videos for one in ([v] if isinstance(v, Video) else videos_from([v]))]
+    if twice := [video_id for video_id, count in Counter(video.id for video in found).items() if count > 1]:
+        raise ConfigError(f"the video '{twice[0]}' is given twice")
     if not found:
         raise ConfigError("there is no video to embed")
     return found
-
-
-def _window_times(info: VideoInfo, clip: Clip) -> np.ndarray:
-    """Begin and end of the windows of a video, (W, 2) in seconds; NaN when its frame rate is unknown."""
-    spans_W2 = np.array([(window[0], window[-1] + 1) for window in eval_windows(info.frames, clip)])
-    return spans_W2 / (info.fps or np.nan)
-
-
-def _status(shards: Mapping[str, ShardSet], video: str) -> VideoStatus:
-    """The status in the first view in which the video is not ok."""
-    infos = [part.videos[video] for part in shards.values()]
-    worst = next((info for info in infos if not info.usable), None)
-    worst = worst or next((info for info in infos if info.status != "ok"), infos[0])
-    return VideoStatus(worst.status, worst.reason)

@@ -1,16 +1,17 @@
 """Extracts views of videos with the settings of an encoder's training shards.
 
-The extractors are a separate program: it runs in another process, if needed with another Python.
+The extractors are a separate program: it runs in other processes, if needed with another Python.
 """
 
-import contextlib
 import logging
-import shlex
-import subprocess
+import shutil
 import sys
 import tempfile
-from collections.abc import Iterator, Mapping
+import weakref
+from collections.abc import Callable, Generator, Mapping, Sequence
+from concurrent.futures import FIRST_EXCEPTION, Future, wait
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,17 +19,24 @@ from pydantic import ValidationError
 
 from cocon.config.load import dump_settings
 from cocon.config.schema import Extraction, ViewExtraction
-from cocon.errors import CheckpointError, ShardError
-from cocon.files import write_csv
+from cocon.config.schema.extraction import DECODING
+from cocon.config.schema.published import PublishedSettings
+from cocon.datasets.manifest import Video
+from cocon.errors import CheckpointError, ConfigError
+from cocon.export.worker import Worker
 from cocon.files.checked import in_short
-from cocon.machine.host import environment_for_others
+from cocon.machine.host import available_cores
+from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 from cocon.shards.compare import differences
 from cocon.shards.writer import VERSIONS
-from cocon.text import messages
+from cocon.text.messages import report
 from cocon.versions import extraction_version
 
 log = logging.getLogger(__name__)
+
+Parameters = Mapping[str, Mapping[str, Any]]
+"""The attribute ``parameters`` of the training shards, by view."""
 
 
 @dataclass(frozen=True)
@@ -39,7 +47,7 @@ class Machine:
         device: where networks run: ``auto``, ``cpu`` or ``cuda``.
         threads: of the CPU; None: all.
         interpreters: Python interpreter by name of the backend, if not this one.
-        quiet: print nothing unless something fails.
+        quiet: do not report the progress of the extraction.
     """
 
     device: str = "auto"
@@ -54,7 +62,7 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
     Raises:
         CheckpointError: the parameters have a setting or a later backend version that this program lacks.
     """
-    section = Extraction.model_fields[view].annotation
+    section = Extraction.model_fields[view].annotation if view in VIEWS else PublishedSettings
     assert isinstance(section, type)
     assert issubclass(section, ViewExtraction)
     names = {entry.alias or name for name, entry in section.model_fields.items()}
@@ -65,6 +73,8 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
             f"the extraction of {view} has unknown settings: {in_short(error)}",
             "use the version of cocon that it was extracted with, or extract it again",
         ) from error
+    if view not in VIEWS:  # the hash of its weights is compared after the extraction
+        return dump_settings(settings)
     if "short_side" not in parameters:  # which every view has; other keys may be newer than the shards
         raise CheckpointError(
             f"the extraction settings of {view} are incomplete: short_side is missing",
@@ -88,74 +98,118 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
     return dump_settings(settings)
 
 
-@contextlib.contextmanager
-def extracted(
-    videos: Mapping[str, Path], parameters: Mapping[str, Mapping[str, Any]], machine: Machine
-) -> Iterator[dict[str, ShardSet]]:
-    """Extract views into a temporary folder, which lives as long as the context.
+class Extractor:
+    """Extracts views into temporary shards, in processes that stay until :meth:`close`.
 
-    Args:
-        videos: path of every video by its id.
-        parameters: those of the shards that the encoder was trained on, by view.
-        machine: device, threads and interpreters.
-
-    Yields:
-        The shards by view, with a row for every video; one that cannot be decoded is skipped.
-
-    Raises:
-        ShardError: the extraction failed as a whole.
-        CheckpointError: its result is not what the encoder was trained on (settings, weights).
+    The views of one interpreter share a process, which decodes every video once. With several threads the
+    published models have a process of their own, so that one video keeps two cores busy.
     """
-    passes: dict[str, dict[str, Mapping[str, Any]]] = {}  # the views of one Python decode the videos once
-    for view, known in parameters.items():
-        python = str(machine.interpreters.get(str(known.get("backend")), sys.executable))
-        passes.setdefault(python, {})[view] = known
-    with tempfile.TemporaryDirectory(prefix="cocon-embed-") as temporary:
-        folder = Path(temporary)
-        manifest = folder / "manifest.csv"
-        write_csv(manifest, [{"id": key, "path": path} for key, path in videos.items()], ["id", "path"])
-        for python, of_views in passes.items():
-            _run(python, manifest, of_views, machine)
-        shards = {view: ShardSet([folder / f"{view}.h5"]) for view in parameters}
-        for view, shard_set in shards.items():
-            _compare(view, parameters[view], shard_set.shards[0].parameters)
-        yield shards
+
+    def __init__(self, machine: Machine) -> None:
+        self.machine = machine
+        self._workers: dict[tuple[str, bool], Worker] = {}
+        self._folder: Path | None = None
+        self._cleanup: Callable[[], object] = lambda: None
+
+    def close(self) -> None:
+        """End the processes and remove the temporary files; the next extraction starts new ones."""
+        self._cleanup()
+        self._workers, self._folder = {}, None
+
+    def batches(
+        self,
+        videos: Sequence[Video],
+        parameters: Parameters,
+        at_once: int,
+        meanwhile: Callable[[], object] = lambda: None,
+    ) -> Generator[tuple[Sequence[Video], dict[str, ShardSet]], None, None]:
+        """Extract videos in batches; the next batch is extracted while the caller reads one.
+
+        Args:
+            videos: with different ids.
+            parameters: the views to extract.
+            at_once: videos in a batch.
+            meanwhile: called once, while the first batch is extracted.
+
+        Yields:
+            The videos of a batch and their shards by view, which exist until the next batch is asked for. A
+            video that cannot be decoded is skipped in them.
+
+        Raises:
+            CoConError: the extraction failed as a whole.
+            CheckpointError: its result is not what the encoder was trained on (settings, weights).
+        """
+        if at_once < 1:
+            raise ConfigError("the number of videos at a time must be at least 1")
+        settings = {view: settings_of(view, known) for view, known in parameters.items()}
+        parts = [videos[first : first + at_once] for first in range(0, len(videos), at_once)]
+        started: list[tuple[Path, list[Future[None]]]] = []
+        try:
+            for number, part in enumerate(parts):
+                if not self.machine.quiet and len(parts) > 1:
+                    first = number * at_once
+                    report(log, f"videos {first + 1} to {first + len(part)} of {len(videos)}")
+                if not started:
+                    started.append(self._start(part, parameters, settings))
+                    meanwhile()
+                folder, futures = started[0]
+                for future in wait(futures, return_when=FIRST_EXCEPTION).done:
+                    future.result()
+                if number + 1 < len(parts):
+                    started.append(self._start(parts[number + 1], parameters, settings))
+                shards = {view: ShardSet.of_folder(folder / view) for view in parameters}
+                for view, found in shards.items():
+                    _compare(view, parameters[view], found.shards[0].parameters)
+                yield part, shards
+                shutil.rmtree(started.pop(0)[0])
+        finally:
+            if not all(future.done() for _, futures in started for future in futures):
+                self.close()
+            for folder, _ in started:
+                shutil.rmtree(folder, ignore_errors=True)
+
+    def _start(
+        self, videos: Sequence[Video], parameters: Parameters, settings: Mapping[str, str]
+    ) -> tuple[Path, list[Future[None]]]:
+        """Hand a batch to the workers; returns the folder for ``<view>/00000.h5``, and their results."""
+        if self._folder is None:
+            self._folder = Path(tempfile.mkdtemp(prefix="cocon-extract-")).absolute()
+            self._cleanup = weakref.finalize(self, _end, self._workers, self._folder)
+        folder, threads = Path(tempfile.mkdtemp(dir=self._folder)), self.machine.threads or available_cores()
+        groups: dict[tuple[str, bool], list[str]] = {}
+        for view, known in parameters.items():
+            python = str(self.machine.interpreters.get(str(known.get("backend")), sys.executable))
+            groups.setdefault((python, view not in VIEWS and threads > 1), []).append(view)
+        futures: list[Future[None]] = []
+        for key, views in groups.items():
+            if key in self._workers and not self._workers[key].alive:
+                self._workers.pop(key).close()
+            if key not in self._workers:
+                self._workers[key] = Worker(key[0], self._folder)
+            request = {
+                "videos": {video.id: str(video.path.absolute()) for video in videos},
+                "spans": {video.id: video.span for video in videos if video.span},
+                "outputs": [(view, settings[view], str(folder / view / "00000.h5")) for view in views],
+                "decoding": {name: value for name, value in parameters[views[0]].items() if name in DECODING},
+                "threads": max(1, threads // len(groups)),
+                "device": self.machine.device,
+            }
+            with_progress = not self.machine.quiet and not futures  # all workers have the same videos
+            futures.append(self._workers[key].submit(request, partial(_show, with_progress)))
+        return folder, futures
 
 
-def _run(python: str, manifest: Path, parameters: Mapping[str, Mapping[str, Any]], machine: Machine) -> None:
-    settings = {view: settings_of(view, known) for view, known in parameters.items()}
-    first, *others = settings
-    command = [python, "-m", "view_extractors", *messages.as_options(), first, "--manifest", str(manifest)]
-    command += ["--output", str(manifest.with_name(f"{first}.h5")), "--settings", settings[first]]
-    for view in others:
-        command += ["--also", view, str(manifest.with_name(f"{view}.h5"))]
-        command += ["--also-settings", view, settings[view]]
-    command += ["--max-failed-fraction", "1", "--device", machine.device]
-    if fps := parameters[first].get("fps"):
-        command += ["--fps", str(fps)]
-    if parameters[first].get("brighten"):
-        command += ["--brighten"]
-    if machine.threads is not None:
-        command += ["--threads", str(machine.threads)]
-    log.debug("running %s", shlex.join(command))
-    quietly = subprocess.PIPE if machine.quiet else None
-    try:
-        result = subprocess.run(
-            command,
-            env=environment_for_others(manifest.parent),
-            stderr=quietly,
-            text=True,
-            errors="replace",
-            check=False,
-        )
-    except OSError as error:
-        raise ShardError(f"{python} cannot be started: {error.strerror}") from error
-    if result.returncode:
-        told = (result.stderr or "").strip().splitlines()[-10:] or ["its message stands above"]
-        raise ShardError(
-            f"the extraction of {', '.join(settings)} ended with exit status {result.returncode}: "
-            + "\n    ".join(told)
-        )
+def _end(workers: Mapping[Any, Worker], folder: Path) -> None:
+    for worker in workers.values():
+        worker.close()
+    shutil.rmtree(folder, ignore_errors=True)
+
+
+def _show(with_progress: bool, level: int, text: str, is_progress: bool) -> None:
+    if is_progress and with_progress and level == logging.INFO:
+        report(log, text)
+    else:
+        log.log(logging.DEBUG if is_progress and not with_progress else level, "%s", text)
 
 
 def _compare(view: str, expected: Mapping[str, Any], found: Mapping[str, Any]) -> None:

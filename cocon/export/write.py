@@ -3,26 +3,25 @@
 import contextlib
 import os
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from cocon.data.clips import crop_size
 from cocon.errors import CheckpointError, ConfigError, ShardError
-from cocon.evaluation.ensemble import VIEW as ENSEMBLE
 from cocon.evaluation.metrics import Result
 from cocon.evaluation.summary import read_summary
 from cocon.export.card import model_card
 from cocon.export.config import CARD, FORMAT, NAME, EncoderConfig, ExportedView, Normalisation, Pooling
-from cocon.export.encoder import Embedder, about
+from cocon.export.encoder import Embedder, metadata
 from cocon.export.extraction import settings_of
 from cocon.files import full_disk_named, sha256_of, sync_folder, write_json, write_text
 from cocon.models.network import ViewNetwork
-from cocon.registry.views import VIEWS
+from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED, ENSEMBLES, VIEWS
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, differences
 from cocon.shards.writer import VERSIONS
-from cocon.training.network_file import EncoderInfo, load_encoder, to_bytes
+from cocon.training.network_file import EncoderInfo, load_network, to_bytes
 from cocon.training.provenance import provenance
 
 #: metadata of a checkpoint on its training, without the extraction
@@ -66,10 +65,7 @@ def export(
         CoConError: a checkpoint is no encoder, two have the same view or do not belong together, how a view
             was extracted is unknown or contradictory, or the output folder is not an export.
     """
-    # Other programs have a config.json as well, and the whole folder is replaced.
-    ours = (output / NAME).is_file() and f'"format": "{FORMAT}"'.encode() in (output / NAME).read_bytes()
-    if output.exists() and not ours and (not output.is_dir() or any(output.iterdir())):
-        raise ConfigError(f"{output} exists and is not an exported encoder", "give another --output")
+    check_replaceable(output, NAME, FORMAT, "an exported encoder")
     loaded = _load(checkpoints)
     _, _, first = next(iter(loaded.values()))
     pretraining = first.pretraining
@@ -79,11 +75,12 @@ def export(
     }
     crop = {view: crop_size(info.clip, view) for view, (_, _, info) in loaded.items()}
     clip = first.clip.model_copy(update={"crop": crop})
-    with _folder(output) as folder:
+    keypoints = _keypoints(extraction, shards, shard_count) if clip.framing == "persons" else {}
+    with replaced_folder(output) as folder:
         views = {}
         for view, (_, network, info) in loaded.items():
             path = folder / f"{view}.safetensors"
-            document = about(view, info.network, clip, pooling, extraction[view])
+            document = metadata(view, info.network, clip, pooling, extraction[view])
             weights = Embedder(network, pooling).state_dict()
             path.write_bytes(to_bytes({name: x.contiguous() for name, x in weights.items()}, document))
             views[view] = ExportedView(
@@ -100,6 +97,7 @@ def export(
             embedding=pooling,
             clip=clip,
             views=views,
+            keypoints=keypoints,
             accuracy=[result.row() for result in results if result.task.pretraining == pretraining],
             exported_with={name: version for name, version in provenance().items() if version},
         )
@@ -112,7 +110,7 @@ def _load(paths: Sequence[Path]) -> dict[str, tuple[Path, ViewNetwork, EncoderIn
     """Path, network and metadata of the checkpoints by view, in the order of the views."""
     loaded: dict[str, tuple[Path, ViewNetwork, EncoderInfo]] = {}
     for path in paths:
-        network, info = load_encoder(path)
+        network, info = load_network(path)
         if info.view in loaded:
             raise CheckpointError(
                 f"{loaded[info.view][0]} and {path} are both encoders of the view '{info.view}'",
@@ -167,16 +165,42 @@ def _results(summary: Path | None, pretraining: str, views: Sequence[str]) -> li
     if summary is None:
         return []
     results = read_summary(summary).results
-    evaluated = {result.task.view for result in results} - {ENSEMBLE}
-    shown = [*views, ENSEMBLE] if evaluated == set(views) else views  # not an ensemble of other views
-    kept = [r for r in results if r.task.pretraining in (pretraining, "random") and r.task.view in shown]
+    kept = []
+    for name in dict.fromkeys(["random", pretraining]):
+        rows = [result for result in results if result.task.pretraining == name]
+        single = {row.task.view for row in rows} - set(ENSEMBLES)
+        # Only an ensemble of exactly these views says something about them.
+        joined = {ENSEMBLE: single, ENSEMBLE_TRAINED: single & set(VIEWS)}
+        kept += [row for row in rows if row.task.view in views or joined.get(row.task.view) == set(views)]
     if not any(result.task.pretraining == pretraining for result in kept):
         raise ConfigError(f"{summary} has no accuracy of '{pretraining}' for {', '.join(views)}")
     return kept
 
 
+def _keypoints(
+    extraction: Mapping[str, dict[str, Any]], folder: Path | None, count: int | None
+) -> dict[str, Any]:
+    """The parameters of the pose shards that the crops followed in training."""
+    if "pose" in extraction:
+        return extraction["pose"]
+    if folder is None:
+        raise CheckpointError(
+            "the crops of these encoders follow the persons, and none of them records how those were found",
+            "add the encoder of pose, or pass the folder of the training shards as --shards",
+        )
+    return common_parameters(ShardSet.of_folder(folder / "pose", count).shards)
+
+
+def check_replaceable(output: Path, name: str, format_name: str, what: str) -> None:
+    """Raise ConfigError unless ``output`` is absent, empty, or has a JSON file ``name`` of this format."""
+    # Other programs have a config.json as well, and the whole folder is replaced.
+    ours = (output / name).is_file() and f'"format": "{format_name}"'.encode() in (output / name).read_bytes()
+    if output.exists() and not ours and (not output.is_dir() or any(output.iterdir())):
+        raise ConfigError(f"{output} exists and is not {what}", "give another --output")
+
+
 @contextlib.contextmanager
-def _folder(final: Path) -> Iterator[Path]:
+def replaced_folder(final: Path) -> Iterator[Path]:
     """A folder that gets its name when it is complete; it replaces an existing one."""
     final.parent.mkdir(parents=True, exist_ok=True)
     temporary = final.with_name(f".{final.name}.{os.getpid()}.tmp")

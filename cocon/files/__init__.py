@@ -18,6 +18,9 @@ from typing import Any, TextIO
 
 from cocon.errors import CoConError, OutputError
 from cocon.files.locks import hold
+from cocon.files.videos import VIDEO_SUFFIXES as VIDEO_SUFFIXES
+from cocon.files.videos import video_id as video_id
+from cocon.files.videos import videos_below as videos_below
 
 log = logging.getLogger(__name__)
 
@@ -29,13 +32,8 @@ _HIDDEN_NUMBER = re.compile(r"\berrno = (\d+)|\(os error (\d+)\)")
 _TORCH_FULL = re.compile(r"inline_container.*unexpected pos|PytorchStreamWriter failed writing", re.DOTALL)
 #: bytes; file systems have 255, of which temporary files, locks and work folders need some more than a file
 _LONGEST_NAME = 255 - 16
-#: begins a formula in spreadsheets; a negative number is none
-_FORMULA = re.compile(r"[=+@\t\r]|-(?![\d.]+$)")
-#: suffixes of videos, in lower case; other files of a folder are ignored
-VIDEO_SUFFIXES = (
-    *(".3gp", ".asf", ".avi", ".flv", ".m2ts", ".m4v", ".mkv", ".mov", ".mp4"),
-    *(".mpeg", ".mpg", ".mts", ".ogv", ".ts", ".vob", ".webm", ".wmv"),
-)
+#: begins a formula in spreadsheets, perhaps behind apostrophes; a negative number is none
+_FORMULA = re.compile(r"'*(?:[=+@\t\r]|-(?![\d.]+$))")
 _KINDS = {
     stat.S_IFDIR: "a folder",
     stat.S_IFCHR: "a device",
@@ -260,6 +258,16 @@ def write_csv(path: Path, rows: Iterable[Mapping[str, Any]], columns: list[str])
         writer.writerows(rows)
 
 
+def spreadsheet_cell(text: str) -> str:
+    """A cell that spreadsheets show as text: what begins like a formula gets an apostrophe in front."""
+    return f"'{text}" if _FORMULA.match(text) else text
+
+
+def from_spreadsheet_cell(cell: str) -> str:
+    """The text that :func:`spreadsheet_cell` was given."""
+    return cell[1:] if cell.startswith("'") and _FORMULA.match(cell) else cell
+
+
 def prepare_for_spreadsheets(path: Path) -> None:
     """Rewrite a CSV table of ours so that Excel and its like show the text of users as it is.
 
@@ -267,7 +275,7 @@ def prepare_for_spreadsheets(path: Path) -> None:
     order mark, without which Excel reads it in another encoding.
     """
     with path.open(newline="", encoding="utf-8", errors="surrogateescape") as handle:
-        rows = [[f"'{cell}" if _FORMULA.match(cell) else cell for cell in row] for row in csv.reader(handle)]
+        rows = [list(map(spreadsheet_cell, row)) for row in csv.reader(handle)]
     plain = all(cell.isascii() for row in rows for cell in row)
     with atomic_text(path, "utf-8" if plain else "utf-8-sig") as handle:
         csv.writer(handle).writerows(rows)
@@ -286,31 +294,11 @@ def fingerprint(value: Any) -> str:
 
 
 def sha256_of(path: Path) -> str:
-    """The sha256 of a file's content, in hexadecimal."""
+    """The sha256 of a file's content, in hexadecimal; of a folder of pictures, that of their digests."""
+    if os.path.isdir(path):
+        from cocon.video.sequence import numbered_pictures
+
+        if pictures := numbered_pictures(Path(path)):
+            return hashlib.sha256("".join(map(sha256_of, pictures)).encode()).hexdigest()
     with Path(path).open("rb") as handle:
         return hashlib.file_digest(handle, "sha256").hexdigest()
-
-
-def videos_below(folder: Path, above: frozenset[str] = frozenset()) -> Iterator[Path]:
-    """The videos of a folder and of those below it, in order; hidden ones are left out, links are followed.
-
-    Args:
-        folder: where to look.
-        above: real paths of the folders that lead there: a link can lead back to one of them.
-    """
-    above |= {os.path.realpath(folder)}
-    for entry in sorted(os.scandir(folder), key=lambda entry: entry.name):
-        if entry.name.startswith("."):
-            continue
-        if _is_folder(entry):
-            if not entry.is_symlink() or os.path.realpath(entry) not in above:
-                yield from videos_below(folder / entry.name, above)
-        elif entry.name.lower().endswith(VIDEO_SUFFIXES):
-            yield folder / entry.name
-
-
-def _is_folder(entry: os.DirEntry[str]) -> bool:
-    try:
-        return entry.is_dir()
-    except OSError:  # a link that leads to itself
-        return False

@@ -1,8 +1,10 @@
 """Downloads pinned files; resumes broken connections and verifies size and hash."""
 
+import contextlib
 import logging
 import os
 import shutil
+import threading
 import time
 import urllib.error
 import urllib.request
@@ -23,6 +25,9 @@ TIMEOUT = 60
 ATTEMPTS = 4
 #: seconds before the second attempt; doubled for each further one
 PAUSE = 2.0
+#: seconds that a server has for its answer if there is another source
+PATIENCE = 4.0
+_AGENT = {"User-Agent": f"cocon/{__version__}"}
 
 
 class RefusedError(AssetError):
@@ -35,7 +40,7 @@ class Pin:
 
     Attributes:
         size: bytes; 0 if it was not published.
-        sha256: hexadecimal; empty if it was not published.
+        sha256: hexadecimal; as many of its first digits as were published.
     """
 
     size: int = 0
@@ -46,7 +51,7 @@ class Pin:
         if self.size and path.stat().st_size != self.size:
             return f"it has {path.stat().st_size:,} bytes, not {self.size:,}"
         found = sha256_of(path) if self.sha256 else ""
-        return f"its sha256 is {found}, not {self.sha256}" if found != self.sha256 else ""
+        return "" if found.startswith(self.sha256) else f"its sha256 is {found}, not {self.sha256}"
 
 
 def partial_path(path: Path) -> Path:
@@ -57,6 +62,22 @@ def partial_path(path: Path) -> Path:
 def bytes_in(partial: Path) -> int:
     """How much of a download has come so far."""
     return partial.stat().st_size if partial.exists() else 0
+
+
+def is_offered(url: str) -> bool:
+    """Whether a server begins to send this file within :data:`PATIENCE` seconds."""
+    answered = threading.Event()
+
+    def ask() -> None:
+        with contextlib.suppress(OSError, HTTPException):
+            urllib.request.urlopen(urllib.request.Request(url, headers=_AGENT), timeout=PATIENCE).close()
+            answered.set()
+
+    # A socket's timeout holds for each of a host's many addresses, and not for looking them up.
+    thread = threading.Thread(target=ask, daemon=True)
+    thread.start()
+    thread.join(PATIENCE)
+    return answered.is_set()
 
 
 def fetch_rest(url: str, partial: Path, size: int = 0) -> None:
@@ -75,7 +96,7 @@ def fetch_rest(url: str, partial: Path, size: int = 0) -> None:
         OSError: the disk is full; what came is kept.
     """
     have = bytes_in(partial)
-    headers = {"User-Agent": f"cocon/{__version__}"} | ({"Range": f"bytes={have}-"} if have else {})
+    headers = _AGENT | ({"Range": f"bytes={have}-"} if have else {})
     try:
         with urllib.request.urlopen(urllib.request.Request(url, headers=headers), timeout=TIMEOUT) as answer:
             resumed = answer.status == 206

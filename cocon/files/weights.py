@@ -14,10 +14,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cocon.errors import AssetError
-from cocon.files import sha256_of
 from cocon.files.assets import cache_folder, cache_lock
 from cocon.files.checked import reading
-from cocon.files.download import fetch_rest, partial_path
+from cocon.files.download import Pin, download
 
 if TYPE_CHECKING:
     import torch
@@ -68,8 +67,13 @@ WEIGHTS: dict[str, Weights] = {
         "01064c6dba73b0fc9fc8edf772248560a00a3acfd62ac6677e9eeebad9680e27",
     ),
     # torchvision's; Kinetics-400, with labels
-    "r2plus1d_18": Weights(f"{_PYTORCH}/r2plus1d_18-91a641e6.pth", "91a641e6"),
-    "s3d": Weights(f"{_PYTORCH}/s3d-d76dad2f.pth", "d76dad2f"),
+    "r2plus1d_18": Weights(
+        f"{_PYTORCH}/r2plus1d_18-91a641e6.pth",
+        "91a641e6c2ab531d1aca5f4321b4d802ec5c3babc15df855cdb6e39c6a1107c8",
+    ),
+    "s3d": Weights(
+        f"{_PYTORCH}/s3d-d76dad2f.pth", "d76dad2f4b2a6701ad7f64e85b294b2d1989f1ea0d3f8b240446ed2152850bbb"
+    ),
     # MMPose's RTMPose, 256 x 192; seven data sets of poses. (The hashes in the names of MMPose's weights from
     # COCO and AI Challenger are not those of the files.)
     "rtmpose-t": Weights(f"{_RTMPOSE}/rtmpose-t_{_BODY7}-026a1439_20230504.pth", "026a1439"),
@@ -116,7 +120,8 @@ def resolve(name: str) -> Path:
         with cache_lock(weights.filename):
             if not path.exists():
                 _download(weights, path)
-    _verify(weights, path)
+    if fault := Pin(sha256=weights.sha256).fault(path):
+        raise AssetError(f"{path} is not the pinned file: {fault}", "remove it and try again")
     return path
 
 
@@ -148,29 +153,11 @@ def check_finite(path: Path, tensors: Mapping[str, torch.Tensor]) -> None:
 
 
 def _download(weights: Weights, path: Path) -> None:
-    """Download the missing bytes of the file; it gets its final name when its hash is correct."""
-    path.parent.mkdir(parents=True, exist_ok=True)
-    partial = partial_path(path)
     try:
-        fetch_rest(weights.url, partial)
+        download([weights.url], path, Pin(sha256=weights.sha256))
     except AssetError as error:
         raise AssetError(
             error.message,
             f"run it again to resume; or connect to the network, or get {path.name} from {weights.url} "
             f"elsewhere (its sha256 begins with {weights.sha256}) and put it into {path.parent}",
         ) from error
-    try:
-        _verify(weights, partial)
-    except AssetError:
-        partial.unlink()
-        raise
-    partial.replace(path)
-
-
-def _verify(weights: Weights, path: Path) -> None:
-    found = sha256_of(path)
-    if not found.startswith(weights.sha256):
-        raise AssetError(
-            f"{path} is not the pinned file: its sha256 is {found}, expected {weights.sha256}",
-            f"remove it and try again; {weights.url} may have changed",
-        )

@@ -15,34 +15,11 @@ from torch import Tensor
 from torch.autograd.function import once_differentiable
 
 from cocon.config.schema import Loss
-from cocon.machine.distributed import gather_with_gradient, rank_and_world_size
+from cocon.machine.distributed import rank_and_world_size
 
 SLICE, GPU_SLICE = 2**20, 2**24
 """Number of scores computed at a time (4 MB in float32; on a GPU 64 MB, for fewer kernels), at least one
 row."""
-
-
-def cpc_loss(p_BPDSS: Tensor, z_BPDSS: Tensor, temperature: float) -> tuple[Tensor, Tensor]:
-    """Cross-entropy of each prediction against the features of the whole batch.
-
-    Row i is one (clip, predicted block, location). Its candidates are the features of every such row in
-    the batch of all processes, the right one is the feature at the row itself, and the score is
-    p_i . z_j / temperature. Gradient flows into predictions and features.
-
-    Args:
-        p_BPDSS: predictions, L2-normalised over D.
-        z_BPDSS: features of the same blocks, L2-normalised over D.
-        temperature: tau, > 0.
-
-    Returns:
-        The loss, a mean over this process's rows, and the fraction of rows whose right candidate scores
-        highest (top-1 accuracy, no gradient).
-
-    Raises:
-        ValueError: if the shapes differ or the temperature is not positive.
-    """
-    p_RD, z_RD = location_rows(p_BPDSS, z_BPDSS)
-    return cpc_term(p_RD, gather_with_gradient(z_RD), Loss(temperature=temperature))
 
 
 def location_rows(p_BPDSS: Tensor, z_BPDSS: Tensor) -> tuple[Tensor, Tensor]:
@@ -61,7 +38,21 @@ def location_rows(p_BPDSS: Tensor, z_BPDSS: Tensor) -> tuple[Tensor, Tensor]:
 
 
 def cpc_term(p_RD: Tensor, z_CD: Tensor, loss: Loss) -> tuple[Tensor, Tensor]:
-    """L_cpc of one view and its accuracy, as a term of kind ``PREDICTIONS``."""
+    """Cross-entropy of each prediction against the features of the batch; a term of kind ``PREDICTIONS``.
+
+    Row i is one (clip, predicted block, location), see :func:`location_rows`. Its candidates are the features
+    of every such row in the batch of all processes, the right one is the feature at the row itself, and the
+    score is p_i . z_j / tau. Gradient flows into predictions and features.
+
+    Args:
+        p_RD: predictions of this process, L2-normalised.
+        z_CD: features of the same blocks, of all processes in the order of their ranks, L2-normalised.
+        loss: ``temperature`` is tau.
+
+    Returns:
+        The loss, a mean over this process's rows, and the fraction of rows whose right candidate scores
+        highest (top-1 accuracy, no gradient).
+    """
     first = rank_and_world_size()[0] * len(p_RD)
     return matching_cross_entropy(p_RD, z_CD, loss.temperature, first)
 

@@ -15,7 +15,6 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 from torch.autograd.function import once_differentiable
-from torch.nn.grad import conv3d_input
 
 Sizes = tuple[int, int, int]
 
@@ -52,6 +51,7 @@ class _Tapwise(torch.autograd.Function):
     def forward(ctx: Any, x_FCKHW: Tensor, weight: Tensor, stride: Sizes, padding: Sizes) -> Tensor:
         ctx.save_for_backward(x_FCKHW, weight)
         ctx.stride, ctx.padding = stride, padding
+        weight, padding = _trimmed(x_FCKHW, weight, padding)
         return F.conv3d(x_FCKHW, weight, stride=stride, padding=padding)
 
     @staticmethod
@@ -60,10 +60,23 @@ class _Tapwise(torch.autograd.Function):
         x, weight = ctx.saved_tensors
         grad_x = grad_weight = None
         if ctx.needs_input_grad[0]:
-            grad_x = conv3d_input(x.shape, weight, grad, stride=ctx.stride, padding=ctx.padding)
+            taps, padding = _trimmed(x, weight, ctx.padding)
+            # Unlike torch.nn.grad.conv3d_input this gives the gradient the layout of x, channels last.
+            grad_x, _, _ = torch.ops.aten.convolution_backward(
+                grad, x, taps, None, ctx.stride, padding, (1, 1, 1), False, (0, 0, 0), 1, (True, False, False)
+            )
         if ctx.needs_input_grad[1]:
             grad_weight = _weight_gradient(x, grad, tuple(weight.shape[2:]), ctx.stride)
         return grad_x, grad_weight, None, None
+
+
+def _trimmed(x_FCKHW: Tensor, weight: Tensor, padding: Sizes) -> tuple[Tensor, Sizes]:
+    """Weight and padding without the taps that read only padding: along an axis of length 1 all but one."""
+    kept = list(padding)
+    for axis in range(3):
+        if x_FCKHW.shape[axis + 2] == 1:
+            weight, kept[axis] = weight.narrow(axis + 2, padding[axis], 1), 0
+    return weight, (kept[0], kept[1], kept[2])
 
 
 def _weight_gradient(x_FCKHW: Tensor, grad_FOKHW: Tensor, size: Sizes, stride: Sizes) -> Tensor:
@@ -81,9 +94,9 @@ def _weight_gradient(x_FCKHW: Tensor, grad_FOKHW: Tensor, size: Sizes, stride: S
     for k, (x_k, grad_k) in enumerate(meets[0]):
         for i, (x_i, grad_i) in enumerate(meets[1]):
             for j, (x_j, grad_j) in enumerate(meets[2]):
-                rows_x = x[:, x_k, x_i, x_j].reshape(-1, x.shape[4])
-                rows_grad = grad[:, grad_k, grad_i, grad_j].reshape(-1, grad.shape[4])
-                if len(rows_x):
+                if all(part.stop > part.start for part in (grad_k, grad_i, grad_j)):
+                    rows_x = x[:, x_k, x_i, x_j].reshape(-1, x.shape[4])
+                    rows_grad = grad[:, grad_k, grad_i, grad_j].reshape(-1, grad.shape[4])
                     torch.mm(rows_grad.t(), rows_x, out=total[:, k, i, j])
     return total.permute(0, 4, 1, 2, 3)
 

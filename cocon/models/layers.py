@@ -29,8 +29,9 @@ class StridedPointwise(nn.Linear):
 
     def forward(self, x: Tensor) -> Tensor:
         """(F, inputs, [K,] H, W) to (F, outputs, ...), the other sizes divided by stride, rounded up."""
-        every = (slice(None), slice(None), *[slice(None, None, self.stride)] * (x.dim() - 2))
-        return super().forward(x[every].movedim(1, -1)).movedim(-1, 1)
+        every = (slice(None), *[slice(None, None, self.stride)] * (x.dim() - 2))
+        # Sliced after the move, so that the gradient has its channels last, too.
+        return super().forward(x.movedim(1, -1)[every]).movedim(-1, 1)
 
 
 class Conv7x7(nn.Conv2d):

@@ -66,20 +66,26 @@ class ViewNetwork(nn.Module):
 
         Args:
             x_BNCKHW: network input, N blocks of K frames.
-            predicted: P, 1 <= P < N.
+            predicted: P, 0 <= P < N; with 0 aggregator and predictor do not run.
 
         Returns:
             z (B, N, D, S, S) of all blocks and p (B, P, D, S, S), the predictions of the last P of them,
             both L2-normalised over D at every location.
         """
         z_BNDSS = self.encode(x_BNCKHW)
+        return z_BNDSS, self.predict(z_BNDSS, predicted)
+
+    def predict(self, z_BNDSS: Tensor, predicted: int) -> Tensor:
+        """The predictions (B, P, D, S, S) of :meth:`forward`, from the features of all blocks."""
+        if not predicted:
+            return z_BNDSS[:, :0].detach()
         state = F.normalize(self.aggregator(_to_rows(z_BNDSS[:, :-predicted])), dim=1)
         predictions = []
         for step in range(predicted):
             predictions.append(self.predictor(state))
             if step < predicted - 1:
                 state = F.normalize(self.aggregator(predictions[-1][None], state), dim=1)
-        return z_BNDSS, torch.stack([_to_maps(rows, z_BNDSS) for rows in predictions], dim=1)
+        return torch.stack([_to_maps(rows, z_BNDSS) for rows in predictions], dim=1)
 
 
 def build_network(view: str, settings: Network) -> ViewNetwork:

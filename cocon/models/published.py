@@ -30,21 +30,31 @@ def load_published(encoder: EncoderNetwork, name: str) -> None:
 
 
 def load_torchvision(encoder: EncoderNetwork, theirs: Mapping[str, Tensor], name: str) -> None:
-    """Take over the weights of torchvision's model, whose layers have the same order and other names.
+    """Take over the weights of torchvision's model, whatever their order in the file.
+
+    Its layers have other names, which sort in the order of the encoder's layers.
 
     Raises:
         ValueError: the weights are of another model.
     """
-    values = [value for key, value in theirs.items() if not key.startswith(("fc.", "classifier."))]
     ours = encoder.state_dict()
+    numbered = [layer for layer in _layers(theirs) if layer.partition(".")[0] not in ("fc", "classifier")]
+    numbered.sort(key=lambda layer: (not layer.startswith("stem"), [p.zfill(3) for p in layer.split(".")]))
+    their_layer = dict(zip(_layers(ours), numbered, strict=True))
     extra = _EPSILON.get(name, 1e-5) - 1e-5
     state = {}
-    for (key, own), value in zip(ours.items(), values, strict=True):
-        if own.numel() != value.numel():
-            raise ValueError(f"'{key}' has another size")
+    for key, own in ours.items():
+        layer, _, kind = key.rpartition(".")
+        value = theirs.get(f"{their_layer[layer]}.{kind}")
+        if value is None or own.numel() != value.numel():
+            raise ValueError(f"'{their_layer[layer]}.{kind}' is missing or has another size")
         # 1x1 and per-frame convolutions have fewer dimensions here.
-        state[key] = value.reshape(own.shape) + (extra if key.endswith("running_var") else 0)
+        state[key] = value.reshape(own.shape) + (extra if kind == "running_var" else 0)
     encoder.load_state_dict(state)
+
+
+def _layers(state: Mapping[str, Tensor]) -> list[str]:
+    return list(dict.fromkeys(key.rpartition(".")[0] for key in state))
 
 
 @torch.no_grad()

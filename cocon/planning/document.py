@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from cocon.planning.stages import Plan, PlannedJobs, hours
+from cocon.registry.pretrainings import RANDOM
 from cocon.text.terminal import aligned
 
 
@@ -47,6 +48,9 @@ def _assumed(plan: Plan) -> Iterator[str]:
     )
     if plan.trainings > 1:
         yield f"{plan.trainings} pretrainings: every split has encoders of its own (pretrain_split)"
+    for name in sorted(plan.runs.keys() - {RANDOM}):
+        epochs, steps = plan.length(name)
+        yield f"{name} trains for {epochs:,} epochs of {steps:,} steps"
     yield from plan.extraction.assumed
     if plan.gpu_tflops is None:
         yield f"training steps measured on {where}, with frames in memory: the disks and the decoder keep up"
@@ -60,7 +64,9 @@ def _assumed(plan: Plan) -> Iterator[str]:
         yield "no view is extracted on a GPU: its backends run on CPUs, or this machine has no GPU"
     yield "n processes train n times as fast as one; fine-tuning a clip costs what pretraining it alone costs"
     yield "the linear probe needs all of its max_iterations, so it takes at most so long"
-    yield "a stage begins when the one before is done; tables, fusing, summary and page take no time"
+    yield "a stage begins when the one before is done; tables, fusing, audit, report and model take no time"
+    if frozen := plan.config.frozen_views_of(plan.dataset):
+        yield f"the features of {', '.join(frozen)} are read from the shards, and take no time"
     if plan.encoders_from:
         yield f"the encoders are those of {plan.encoders_from}, which has a plan of its own"
 

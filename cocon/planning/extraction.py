@@ -5,21 +5,21 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from cocon.config.load import dump_settings
 from cocon.config.schema import Config, Dataset, DemoDataset
 from cocon.datasets.findings import without_file
-from cocon.datasets.manifest import Video
+from cocon.datasets.manifest import Video, write_manifest
 from cocon.datasets.registry import source
 from cocon.errors import CoConError
-from cocon.files import write_csv
+from cocon.files.hub import is_cached
 from cocon.machine.host import environment_for_others
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.video.decoder import share_kept
-from cocon.workflow.extraction import backend_of, passes
+from cocon.workflow.extraction import backend_of, passes, settings_of_extraction
 
 
 @dataclass(frozen=True)
@@ -50,7 +50,8 @@ class ExtractionCosts:
 def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> ExtractionCosts:
     """Measure every pass with the settings, the device and the interpreters of the configuration.
 
-    The videos that are there are measured; a rendered one if there are none.
+    The videos that are there are measured; a rendered one if there are none. A plan downloads no published
+    model: one that is not in the cache has no costs, and a line says so.
 
     Raises:
         CoConError: a backend is not installed, or a video cannot be read; with the tool's message.
@@ -65,11 +66,18 @@ def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> Ex
     device = "cpu" if config.device == "cpu" else "auto"
     with tempfile.TemporaryDirectory() as folder:
         amount = _amount(dataset, videos, present, Path(folder), extraction.fps)
-        for together in passes(recipe, config.views):
-            python = str(config.interpreters.get(backend_of(recipe, together[0]), sys.executable))
-            settings = []
-            for view in together:
-                settings += ["--settings", view, dump_settings(getattr(extraction, view))]
+        models = config.published_views_of(name)
+        for model in (model for model in models.values() if not is_cached(model)):
+            assumed[f"NOT MEASURED: {model} is not downloaded yet; `cocon download {model}` does that"] = None
+        cached = [(view,) for view, model in models.items() if is_cached(model)]
+        for together in [*passes(recipe, config.views), *cached]:
+            python, settings = sys.executable, []
+            if together[0] in models:
+                settings += ["--settings", together[0], settings_of_extraction(config, name, together[0])]
+            else:
+                python = str(config.interpreters.get(backend_of(recipe, together[0]), python))
+                for view in together:
+                    settings += ["--settings", view, dump_settings(getattr(extraction, view))]
             command = [python, "-m", "view_extractors", "estimate", *together, *settings, *amount]
             found = _ask([*command, "--fps", str(extraction.fps), "--json", "--device", device], Path(folder))
             frames = round(found["frames"] * len(videos) / len(present)) if present else found["frames"]
@@ -87,7 +95,7 @@ def _amount(
     """Arguments of the tool: the amount of data, and the sample to measure with."""
     if present:
         table = folder / "present.csv"
-        write_csv(table, ({"id": v.id, "path": v.path.absolute()} for v in present), ["id", "path"])
+        write_manifest(table, [replace(video, location=video.path.absolute()) for video in present])
         return ["--manifest", str(table)]
     if isinstance(dataset, DemoDataset):
         size = f"{dataset.size}x{dataset.size}"

@@ -19,9 +19,10 @@ from cocon.planning.extraction import ExtractionCosts
 from cocon.planning.rates import Rate, Rates
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.protocols import FEATURES, PROTOCOLS
+from cocon.registry.views import ENSEMBLES
 from cocon.workflow.evaluated import Cell, cells_of, with_starts
 from cocon.workflow.extraction import passes
-from cocon.workflow.project import ENSEMBLE, Paths
+from cocon.workflow.project import Paths
 
 _FLOAT = 4
 #: of Adam's state to the weights, the weights included
@@ -127,6 +128,14 @@ class Plan:
         """How often each kind of encoder is pretrained: once, or once for every split."""
         return max(self.runs.values(), default=1)
 
+    def length(self, pretraining: str) -> tuple[int, int]:
+        """The epochs of a pretraining, and the steps of each; both depend on the number of videos."""
+        stage, settings = STAGE1 if pretraining == STAGE1 else "stage2", self.recipe.pretraining
+        videos = round(self.roles.pretrained * (1 - settings.validation_fraction))
+        processes = getattr(self.config.jobs, f"pretrain_{stage}").processes
+        steps = _steps(videos, getattr(settings, stage), processes)
+        return settings.whole_epochs(stage, pretraining, steps), steps
+
     def stages(self) -> list[list[PlannedJobs]]:
         """Extraction, stage 1, stage 2 and evaluation; each waits for the one before.
 
@@ -145,8 +154,9 @@ class Plan:
 
     def _extraction(self) -> Iterator[PlannedJobs]:
         shards, costs = self.config.datasets[self.dataset].shards, self.extraction
-        for views in passes(self.recipe, self.config.views_of(self.dataset)):
-            found = [costs.views[view] for view in views]
+        published = [(view,) for view in self.config.published_views_of(self.dataset)]
+        for views in [*passes(self.recipe, self.config.views_of(self.dataset)), *published]:
+            found = [costs.views[view] for view in views if view in costs.views]
             gpus = int(any(cost.on_gpu for cost in found))
             name = f"extract {' '.join(views)}"
             yield PlannedJobs(
@@ -166,10 +176,9 @@ class Plan:
         else:
             stage, name, rate = "stage2", preset, self.rates.together
         settings, trainings = self.recipe.pretraining, self.runs[preset]
-        section, job = getattr(settings, stage), getattr(self.config.jobs, f"pretrain_{stage}")
+        job = getattr(self.config.jobs, f"pretrain_{stage}")
         held_out, videos = settings.validation_fraction, self.roles.pretrained
-        steps = _steps(round(videos * (1 - held_out)), section, job.processes)
-        clips = settings.whole_epochs(stage, preset, steps) * videos * (1 - held_out + held_out / 3)
+        clips = self.length(preset)[0] * videos * (1 - held_out + held_out / 3)
         gpus = self._gpu * job.nodes * job.gpus
         kept = int(running_settings(job, settings).get("keep_checkpoints", job.keep_checkpoints))
         weights = _FLOAT * sum(self.rates.parameters[view] for view in views)
@@ -197,9 +206,12 @@ class Plan:
                 self._gpu,
                 runs * videos * len(ARRAYS) * self.recipe.network.features * _FLOAT,
             )
+        for view in self.config.frozen_views_of(self.dataset):
+            if runs := len({(c.run, c.pretraining) for c in self.cells if c.view == view}):
+                yield PlannedJobs(f"features {view}", "features", runs, 0.0, 1, 0)
 
     def _protocols(self) -> Iterator[PlannedJobs]:
-        counts = Counter((cell.protocol, cell.view) for cell in self.cells if cell.view != ENSEMBLE)
+        counts = Counter((cell.protocol, cell.view) for cell in self.cells if cell.view not in ENSEMBLES)
         for (protocol, view), count in counts.items():
             jobs = self._on_features if self._reads_features(protocol) else self._on_frames
             yield jobs(protocol, view, count)

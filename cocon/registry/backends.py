@@ -44,13 +44,13 @@ class Backend:
         return device != "cpu" and self.gpu in ("auto", device)
 
 
-_SEE = "see docs/backends.md"
+_CONDA = "use `cocon run --sdm conda`, which creates an environment for it"
 # Fields common to the backends of one network or package, in all views.
 _movenet = partial(Backend, gpu="cuda", network="movenet", package="ai_edge_litert")
 _blazepose = partial(Backend, network="blazepose", package="ai_edge_litert")
 _torchvision = partial(Backend, gpu="auto", package="torchvision", environment="torchvision")
-_detectron2 = partial(Backend, gpu="auto", package="detectron2", advice=_SEE, environment="detectron2")
-_mmpose = partial(Backend, gpu="auto", package="mmpose", advice=_SEE, environment="mmpose")
+_detectron2 = partial(Backend, gpu="auto", package="detectron2", advice=_CONDA, environment="detectron2")
+_mmpose = partial(Backend, gpu="auto", package="mmpose", advice=_CONDA, environment="mmpose")
 
 _BLAZEPOSE, _KEYPOINT_RCNN = "BlazePose (Bazarevsky et al. 2020)", "Keypoint R-CNN (He et al. 2017)"
 _FLOW, _MASK, _POSE = "view_extractors.flow", "view_extractors.mask", "view_extractors.pose"

@@ -16,6 +16,8 @@ A new encoder is a class in ``cocon/models``, an entry here, and tests. The clas
 * **Batch norm** with torch's defaults and running statistics, which evaluation uses. The statistics of a
   batch are over F, time and space, so that with S = 1 a batch of B clips of N blocks has B * N values per
   channel.
+* **No random numbers** in ``forward``, so no dropout: the encoders of several views run in threads that share
+  torch's generator.
 * **Initialisation.** :func:`cocon.models.layers.initialise` (He et al. 2015, fan out) from torch's global
   generator.
 * **Size.** ``fewest_weights`` is a lower bound of the number of weights, from the settings, without building

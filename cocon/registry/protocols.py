@@ -46,12 +46,12 @@ class Protocol:
         return f"{self.title}, {self.measure}"
 
     def fuses_features(self, views: str) -> bool:
-        """Whether the ensemble reads the views' features, not their scores: to join them, or to choose views.
+        """Whether the ensemble reads the views' features, not their scores: to join them, or to weigh views.
 
         Args:
             views: ``evaluation.ensemble_views``.
         """
-        return bool(self.joined) or (views == "best" and self.reads == FEATURES)
+        return bool(self.joined) or (views != "all" and self.reads == FEATURES)
 
     def load(self) -> Any:
         """The function that evaluates one view; imports its module."""

@@ -135,3 +135,22 @@ VIEWS: dict[str, View] = {
 
 PHOTOGRAPH = next(view.name for view in VIEWS.values() if view.content == "photograph")
 """The view that others are drawn over."""
+
+SKELETON = "skeleton"
+"""The view of statistics of the keypoints. It reads the shards of ``pose`` and has no encoder."""
+
+ENSEMBLE = "ensemble"
+"""All views together: the result of a run."""
+
+ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED = (
+    "ensemble_trained",
+    "ensemble_local",
+    "ensemble_published",
+)
+ENSEMBLES = {
+    ENSEMBLE_TRAINED: "encoders trained here",
+    ENSEMBLE_LOCAL: "without published models",
+    ENSEMBLE_PUBLISHED: "published models alone",
+    ENSEMBLE: "all views",
+}
+"""What each ensemble joins, by its name in results, in the order of tables."""

@@ -15,7 +15,9 @@ from cocon.report.sections import (
     alignment,
     confusion,
     curves,
+    duplicates,
     feature_space,
+    labels,
     nearest_classes,
     nearest_videos,
     resources,
@@ -29,18 +31,20 @@ from cocon.text.terminal import duration
 
 #: in their order on the page: module, anchor, title, and title in the list of sections
 _SECTIONS = (
-    (accuracy, "headline", "Accuracy", "Accuracy"),
-    (setup, "setup", "What ran", "What ran"),
-    (curves, "curves", "Curves of training", "Curves"),
-    (sheets, "sheets", "What the extractors saw", "Views"),
-    (confusion, "confusion", "Confusion and per-class accuracy", "Confusion"),
+    (accuracy, "headline", "Result", "Result"),
+    (duplicates, "duplicates", "Duplicates between training and test videos", "Duplicates"),
+    (labels, "labels", "Labels: what to do next", "Labels"),
+    (confusion, "confusion", "Confusion matrix and accuracy per class", "Confusion"),
+    (sheets, "sheets", "Extracted views", "Views"),
     (nearest_videos, "neighbours", "Nearest neighbours", "Neighbours"),
     (feature_space, "space", "Feature space", "Feature space"),
-    (nearest_classes, "relations", "Classes that are alike", "Classes"),
-    (alignment, "alignment", "Alignment of two videos", "Alignment"),
-    (truth, "truth", "Views against the truth", "Truth"),
+    (nearest_classes, "relations", "Class similarity", "Classes"),
+    (alignment, "alignment", "Temporal alignment", "Alignment"),
+    (curves, "curves", "Training curves", "Training"),
+    (truth, "truth", "Views compared with the ground truth", "Ground truth"),
+    (status, "status", "Decoding and missed detections", "Videos"),
+    (setup, "setup", "Setup", "Setup"),
     (resources, "resources", "Time and storage", "Time"),
-    (status, "status", "Videos that are not ok", "Videos"),
 )
 
 

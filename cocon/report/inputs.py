@@ -11,19 +11,19 @@ import numpy as np
 
 from cocon.datasets.manifest import TEST, Video, in_order, read_manifest
 from cocon.errors import CoConError, DatasetError
+from cocon.evaluation.accuracy_table import Accuracy, is_published, ordered
+from cocon.evaluation.audit import Audit, read_audit
 from cocon.evaluation.features import Features, read_features
 from cocon.evaluation.scores import read_scores
 from cocon.evaluation.splits import Split, labelled_split
-from cocon.evaluation.summary import Summary, rank, read_summary
+from cocon.evaluation.summary import Summary, read_summary
 from cocon.files.checked import in_short
 from cocon.registry.pretrainings import main_of
-from cocon.registry.views import VIEWS
+from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS
 from cocon.report.settings import ReportSettings
 from cocon.shards import ShardSet
 
 log = logging.getLogger(__name__)
-
-ENSEMBLE = "ensemble"
 
 Values = dict[str, Any]
 """What a template shows, by the names that it uses."""
@@ -54,7 +54,7 @@ class Inputs:
         shards: folder with one folder of shards per view.
         summary: the collected accuracies.
         title: name to show; by default that of the folder.
-        views: views to show, in this order; by default all that have shards or accuracies.
+        views: trained views to show, in this order; by default all that have shards or accuracies.
         pretraining: what the detailed sections are about; by default ``cocon``, or whatever was
             trained furthest.
         encoders: folder with one folder of checkpoints and logs per pretraining.
@@ -63,7 +63,10 @@ class Inputs:
 
     Attributes:
         videos: the manifest by id; empty when it is absent.
-        shards: the shards of each of the views that has any, in their order.
+        shards: the shards of each of the trained views that has any, in their order.
+        published: the same of the published models.
+        evaluated: the views, then the skeleton and published models that the shown pretraining has rows of.
+        ensembles: those that the shown pretraining has rows of; without any rows, that of all views.
         summary: accuracies and what to read with them; empty when it is absent.
         pretrainings: those that have rows, from the least to the most trained.
         missing: sentences on what could not be read of the ``manifest``, the ``summary`` and the ``shards``.
@@ -90,11 +93,20 @@ class Inputs:
         self.missing = {"manifest": Missing(), "summary": Missing(), "shards": Missing()}
         self._read_manifest(manifest or results / "manifest.csv")
         self._read_summary(summary or results / "summary.json")
-        self._open_shards(shards or results / "shards", views or VIEWS, shard_count)
+        self.shards = self._open_shards(shards or results / "shards", views or VIEWS, shard_count)
         found = {row.task.view for row in self.summary.results} | set(self.shards)
         self.views = tuple(views) or tuple(view for view in VIEWS if view in found)
-        self.pretrainings = order_pretrainings(row.task.pretraining for row in self.summary.results)
+        self.pretrainings = ordered("pretraining", (row.task.pretraining for row in self.summary.results))
         self.pretraining = pretraining or main_of(self.pretrainings)
+        self._rows = [row for row in self.summary.results if row.task.pretraining == self.pretraining]
+        shown = ordered("view", (row.task.view for row in self._rows))
+        self.evaluated = (*self.views, *(view for view in shown if view not in (*VIEWS, *ENSEMBLES)))
+        self.ensembles = (
+            tuple(view for view in reversed(shown) if view in ENSEMBLES) if shown else (ENSEMBLE,)
+        )
+        self.published = self._open_shards(
+            shards or results / "shards", filter(is_published, shown), shard_count
+        )
         self._read_features = cache(read_features)
 
     def _read_manifest(self, path: Path) -> None:
@@ -109,14 +121,24 @@ class Inputs:
             if not self.summary.results:
                 self.missing["summary"].append(f"The summary {path} has no accuracies yet.")
 
-    def _open_shards(self, folder: Path, views: Iterable[str], count: int | None) -> None:
-        self.shards: dict[str, ShardSet] = {}
+    def _open_shards(self, folder: Path, views: Iterable[str], count: int | None) -> dict[str, ShardSet]:
+        found = {}
         for view in views:
             with self.missing["shards"].on_failure(f"The view {view} has no shards to show"):
                 shards = ShardSet.of_folder(folder / view, count)
                 if self.videos:
                     shards.check_videos(self.videos.values())
-                self.shards[view] = shards
+                found[view] = shards
+        return found
+
+    def audit(self) -> Audit | None:
+        """What `cocon audit` found; None for results without it.
+
+        Raises:
+            DatasetError: when its file is damaged.
+        """
+        path = self.results / "audit.json"
+        return read_audit(path) if path.exists() else None
 
     def label(self, video_id: str) -> str:
         """The label of a video; empty if it is not in the manifest."""
@@ -170,23 +192,20 @@ class Inputs:
         folder = self.results / "features" / pretraining
         return {view: self._read_features(folder / f"{view}.h5") for view in views}
 
-    def shown_features(self, missing: Missing) -> dict[str, Features]:
+    def shown_features(self, views: Sequence[str], missing: Missing) -> dict[str, Features]:
         """Those of the pretraining that is shown; views whose features cannot be read get a sentence."""
-        if not self.views:
+        if not views:
             missing.append("There are no views, so there are no features to show.")
         found: dict[str, Features] = {}
-        for view in self.views:
+        for view in views:
             with missing.on_failure(f"The features of {self.pretraining}, {view}, cannot be shown"):
                 found |= self.features(self.pretraining, [view])
         return found
 
     def fusion_shares(self, views: Collection[str]) -> dict[str, float]:
-        """The weights of these views in the late fusion; their sum is 1."""
-        weights: dict[str, float] = dict(self.settings.recipe.evaluation.ensemble.items())
-        total = sum(weights[view] for view in views)
-        return {view: weights[view] / total for view in views}
-
-
-def order_pretrainings(names: Iterable[str]) -> list[str]:
-    """Each name once: known pretrainings from the least to the most trained, then any others by name."""
-    return sorted(set(names), key=lambda name: rank("pretraining", name))
+        """The weights of these views in the ensemble, with a sum of 1; equal if it has none of them."""
+        rows = [row for row in self._rows if row.task.view == ENSEMBLE and row.weights]
+        configured = dict.fromkeys(views, 1.0) | dict(self.settings.recipe.evaluation.ensemble.items())
+        weights = Accuracy(rows).weights if rows else configured
+        total = sum(weights.get(view, 0) for view in views)
+        return {view: weights.get(view, 0) / total if total else 1 / len(views) for view in views}

@@ -152,3 +152,11 @@ def png_uri(image_HW4: np.ndarray) -> str:
 def thumbnail(frame_HWC: np.ndarray, height: int) -> str:
     """A stored frame as a small JPEG data URI."""
     return jpeg_uri(fit(frame_HWC if frame_HWC.shape[2] == 3 else grey_to_rgb(frame_HWC), height), 80)
+
+
+def filmstrip(shards: Mapping[str, ShardSet], video_id: str, count: int = 4, height: int = 96) -> list[str]:
+    """Evenly spaced frames of a video as data URIs; none if no view is a plain picture."""
+    if (shown := shown_by(shards)) is None:
+        return []
+    frames = spaced(range(shown.videos[video_id].frames), count)
+    return [thumbnail(frame, height) for frame in shown.read(video_id, frames)]

@@ -15,12 +15,12 @@ from statistics import mean, stdev
 from markupsafe import Markup
 
 from cocon.errors import ConfigError, DatasetError
-from cocon.evaluation.summary import rank, read_lines
+from cocon.evaluation.accuracy_table import ordered, rank
+from cocon.evaluation.summary import read_lines
 from cocon.files import write_text
 from cocon.files.checked import number, reading
 from cocon.registry.pretrainings import PRESETS, STAGE1, start_of
 from cocon.report.charts import HEIGHT, WIDTH, Axes, Series, element, plot
-from cocon.report.inputs import order_pretrainings
 from cocon.report.pictures import spaced
 from cocon.report.style import asset, colour_of, light_colours, mark_of
 from cocon.text.terminal import printable
@@ -207,7 +207,7 @@ def _unmeasured(logs: Sequence[TrainingLog]) -> list[str]:
     without = Counter(log.pretraining for log in counted if not log.views)
     names = [
         name if without[name] == of[name] else f"{name} ({without[name]} of {of[name]} runs)"
-        for name in order_pretrainings(without)
+        for name in ordered("pretraining", without)
     ]
     return [f"not measured (see probe_every): {', '.join(names)}"] if names else []
 

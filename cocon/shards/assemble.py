@@ -8,7 +8,7 @@ import json
 import os
 import struct
 import zlib
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, BinaryIO, Self
 
@@ -30,6 +30,8 @@ from cocon.shards.format import (
     ShardHeader,
     Status,
     VideoInfo,
+    frame_seconds,
+    in_order,
 )
 
 _INDEX = np.dtype([("length", "<i8"), ("checksum", "<u8")])
@@ -39,8 +41,8 @@ _CHUNK = 1 << 20
 class VideoSpool:
     """Takes the frames of one video; see :meth:`cocon.shards.ShardWriter.video`.
 
-    Memory use is a few bytes per frame. The file holds the frames, then their lengths and checksums; it gets
-    its final name when it is complete and synced to disk.
+    Memory use is a few bytes per frame. The file holds the frames, their times if known, then their lengths
+    and checksums; it gets its final name when it is complete and synced to disk.
 
     Args:
         video_id: id of the video.
@@ -62,6 +64,7 @@ class VideoSpool:
         self._part = path.with_name(f"{path.name}.part")
         self._index = bytearray()
         self._crc32 = 0
+        self._dimension = 0
 
     @property
     def frames(self) -> int:
@@ -77,10 +80,20 @@ class VideoSpool:
 
         Args:
             frame: a coded picture; for the codec ``keypoints`` an array (persons, 17, 3) with x and y as
-                fractions of the source's width and height, and the score.
+                fractions of the source's width and height, and the score; for ``embedding`` a vector (D,).
+
+        Raises:
+            ValueError: the frame does not fit the codec.
         """
         if "keypoints" in self._codecs:
             frame = np.asarray(frame, "<f2").reshape(-1, *KEYPOINT_SHAPE).tobytes()
+        elif "embedding" in self._codecs:
+            with np.errstate(over="ignore"):
+                vector_D = np.asarray(frame, "<f2")
+            self._dimension = self._dimension or vector_D.size
+            if not vector_D.size or vector_D.shape != (self._dimension,) or not np.isfinite(vector_D).all():
+                raise ValueError("embeddings must be vectors of one length that are finite in float16")
+            frame = vector_D.tobytes()
         elif isinstance(frame, bytes) and (codec := codec_of(frame)) in self._codecs:
             self._codecs = {codec}
         else:
@@ -99,14 +112,26 @@ class VideoSpool:
         fps: float,
         status: Status = "ok",
         reason: str = "",
+        times: Sequence[float] | np.ndarray | None = None,
+        end: float | None = None,
     ) -> None:
-        """Finish the video and keep it. The arguments are those of its row.
+        """Finish the video and keep it. The arguments are those of its row, and its timestamps.
+
+        ``times`` are the seconds at which the stored frames begin and ``end`` those at which the last one
+        ends (by default 1 / ``fps`` later), both counted from the beginning of the video's file.
 
         Raises:
-            ValueError: when it has no frames.
+            ValueError: when it has no frames, or not one finite time for each, in order.
         """
         if not self._index:
             raise ValueError(f"video '{self._id}' has no frames; skip it with a reason instead")
+        if times is not None:
+            if len(times) != self.frames:
+                raise ValueError(f"video '{self._id}' has {self.frames} frames and {len(times)} times")
+            edges = np.append(times, times[-1] + frame_seconds(fps) if end is None else end).astype("<f8")
+            if not in_order(edges):
+                raise ValueError(f"the times of video '{self._id}' are not finite and in order")
+            self._file.write(edges.tobytes())
         self._file.write(self._index)
         self._file.flush()
         os.fsync(self._file.fileno())
@@ -132,7 +157,15 @@ def read_index(path: Path, frames: int) -> np.ndarray | None:
     if begin < 0:
         return None
     index = np.fromfile(path, _INDEX, offset=begin)
-    return index if index["length"].sum() == begin else None
+    return index if begin - index["length"].sum() in (0, 8 * (frames + 1)) else None
+
+
+def _read_times(path: Path, index: np.ndarray) -> np.ndarray:
+    """The (frames + 1,) times of a spooled video; NaN if it has none."""
+    begin = int(index["length"].sum())
+    if path.stat().st_size == begin + index.nbytes:
+        return np.full(len(index) + 1, np.nan)
+    return np.fromfile(path, "<f8", len(index) + 1, offset=begin)
 
 
 def assemble(
@@ -151,15 +184,19 @@ def assemble(
         ShardError: a spooled video is damaged; it is removed, so that the next run extracts it again.
     """
     spooled = {row: file for row, file in videos.items() if row.usable}
-    indices = []
+    indices, times = [], [np.empty(0)]
     for row, file in spooled.items():
         if (index := read_index(file, row.frames)) is None:
             raise _lost(row, file)
         indices.append(index)
+        times.append(_read_times(file, index))
+        if not (np.isnan(times[-1]).all() or in_order(times[-1])):
+            raise _lost(row, file)
     if codec == "dct" and not any(map(_holds_dct, spooled.values())):
         codec = "jpeg"
     attributes = {"view": view, "codec": codec, "parameters": json.dumps(parameters, sort_keys=True)}
-    tables, header = _tables(attributes, list(videos), np.concatenate([np.empty(0, _INDEX), *indices]))
+    whole_index = np.concatenate([np.empty(0, _INDEX), *indices])
+    tables, header = _tables(attributes, list(videos), whole_index, np.concatenate(times))
     with path.open("wb") as target:
         target.write(header.to_bytes() + tables[USER_BLOCK:])
         target.seek(header.position)
@@ -194,7 +231,7 @@ def _copy(source: Path, size: int, target: BinaryIO) -> int:
 
 
 def _tables(
-    attributes: dict[str, str], rows: list[VideoInfo], index: np.ndarray
+    attributes: dict[str, str], rows: list[VideoInfo], index: np.ndarray, times: np.ndarray
 ) -> tuple[bytes, ShardHeader]:
     """The file up to its frames, and the user block, which lacks its checksum.
 
@@ -216,6 +253,8 @@ def _tables(
             file[f"videos/{name}"] = np.array(values, type_)
         file["frames/offsets"] = offsets
         file["frames/xxh64"] = checksums
+        if not np.isnan(times).all():
+            file["frames/times"] = times.astype("<f8")
         data = _reserve(file["frames"], size)
         position = int(data.get_offset()) if size else USER_BLOCK  # an empty data set has no position
     return memory.getvalue(), ShardHeader(VERSION, 0, memory.size, position, size)

@@ -227,7 +227,7 @@ def with_nobody_counted(
     frames_V = np.array([row.frames for row in rows], np.int64)
     if codec == "keypoints":
         empty_F = np.diff(offsets) == 0
-    elif VIEWS[view].content == "silhouette" and codec == "delta" and checksums is not None:
+    elif codec == "delta" and VIEWS[view].content == "silhouette" and checksums is not None:
         sizes = {(row.height, row.width) for row in rows if row.usable}
         sums = {size: xxh64_intdigest(encode_as("delta", np.zeros((*size, 1), "u1"), 0)) for size in sizes}
         expected_V = np.array([sums.get((row.height, row.width), 0) for row in rows], np.uint64)

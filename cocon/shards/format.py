@@ -23,7 +23,7 @@ VERSION = 3
 READABLE = (2, 3)
 """Version 2 has neither checksums of frames nor the columns about the source files."""
 
-Codec = Literal["jpeg", "dct", "delta", "keypoints"]
+Codec = Literal["jpeg", "dct", "delta", "keypoints", "embedding"]
 Status = Literal["ok", "repaired", "skipped"]
 
 KEYPOINT_SHAPE = (17, 3)
@@ -68,9 +68,15 @@ class FileState(NamedTuple):
     @classmethod
     def of(cls, path: Path) -> Self:
         """The state of a file by its directory entry, without reading it; :data:`UNKNOWN` when it is
-        missing."""
+        missing. A folder of numbered pictures has the sum of their sizes and the latest of their times."""
         try:
             state = os.stat(path)
+            if stat.S_ISDIR(state.st_mode):
+                from cocon.video import numbered_pictures  # readers of shards need no PyAV
+
+                if states := [picture.stat() for picture in numbered_pictures(path)]:
+                    latest = max(each.st_mtime_ns for each in states)
+                    return cls(sum(each.st_size for each in states), min(latest, _LATEST))
         except OSError:
             return cls()
         return cls(state.st_size, min(state.st_mtime_ns, _LATEST))
@@ -174,6 +180,16 @@ class VideoRecord:
     def __post_init__(self) -> None:
         if (self.frames is None) == (self.keypoints is None):
             raise ValueError("a video has either frames or keypoints")
+
+
+def frame_seconds(fps: float) -> float:
+    """The duration of a frame; a file that states no rate is taken to have 25 frames per second."""
+    return 1 / (fps if fps > 0 else 25)
+
+
+def in_order(times: np.ndarray) -> bool:
+    """Whether timestamps are finite and never decrease."""
+    return bool(np.isfinite(times).all() and (times[1:] >= times[:-1]).all())
 
 
 def shard_of(video_id: str, shards: int) -> int:

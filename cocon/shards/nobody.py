@@ -1,16 +1,26 @@
-"""Frames without anybody, in the views that show persons: their share, and what to tell users about it."""
+"""Empty views: frames in which no person was found or nothing moves, and what to tell users about them."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from pathlib import Path
 
+import numpy as np
+
+from cocon.registry.views import FLOW_ZERO
 from cocon.shards.format import VideoInfo
+from cocon.shards.reader import Shard
 
 MANY = 0.2
 """A larger share of the frames is worth a look."""
 
 ADVICE = (
-    "look at some with cocon shards show; persons in them may be too small or blurred for the network, see "
-    "'Frames without anybody' in docs/backends.md"
+    "look at some with cocon shards show; persons in them may be too small or blurred for the network. For "
+    "videos without people, leave out mask and pose (views: [rgb, flow])"
 )
+
+#: share of empty frames from which a view shows nothing; networks take some things for persons
+_NEARLY_ALL = 0.9
+#: shards, videos of each, and frames of each in which flow is looked for
+_SAMPLE = 8, 25, 8
 
 
 def share(rows: Iterable[VideoInfo]) -> float | None:
@@ -23,3 +33,51 @@ def sentence(view: str, part: float) -> str:
     """The share of a view in words, with advice when it is high."""
     text = f"{view}: nobody found in {100 * part:.{0 if part >= 0.1 or not part else 1}f} % of the frames"
     return f"{text}; {ADVICE}" if part > MANY else text
+
+
+def empty_views(shards: Mapping[str, Iterable[Path]]) -> list[str]:
+    """Sentences on the views that are empty in nearly all frames, with what to do; none if all is well.
+
+    Args:
+        shards: the files of each view; those that are not on this machine are passed over.
+
+    Raises:
+        ShardError: a shard is damaged.
+    """
+    files = {view: [path for path in paths if Path(path).is_file()] for view, paths in shards.items()}
+    persons = {
+        view: part
+        for view in ("mask", "pose")
+        if (part := share(row for path in files.get(view, []) for row in Shard(path).videos.values()) or 0)
+        >= _NEARLY_ALL
+    }
+    found = []
+    if persons:
+        found.append(
+            f"No person was found in {100 * min(persons.values()):.0f} % of the frames, so there is "
+            f"nothing to learn from {' and '.join(persons)}. For videos without people, set "
+            "`views: [rgb, flow]` in the configuration; if they are there but small, crop the videos."
+        )
+    if (part := _still_share(files.get("flow", []))) >= _NEARLY_ALL:
+        found.append(
+            f"The flow is zero in {100 * part:.0f} % of a sample of the frames. If the videos repeat "
+            "frames, set `extraction.flow.reference_fps: 30` in the recipe; if they move slowly, a lower "
+            "value such as 5; if nothing moves, leave flow out of `views`."
+        )
+    return found
+
+
+def _still_share(paths: list[Path]) -> float:
+    """The share of a sample of frames of flow in which no vector is longer than a rounding error."""
+    still: list[bool] = []
+    for shard in (Shard(paths[index]) for index in _spread(len(paths), _SAMPLE[0])):
+        rows = [row for row in shard.videos.values() if row.usable]
+        for row in (rows[index] for index in _spread(len(rows), _SAMPLE[1])):
+            flow_THW2 = shard.read(row.id, _spread(row.frames, _SAMPLE[2])).astype(np.int16) - FLOW_ZERO
+            still += (np.abs(flow_THW2).max(axis=(1, 2, 3)) <= 2).tolist()
+    return sum(still) / max(1, len(still))
+
+
+def _spread(length: int, count: int) -> list[int]:
+    """At most ``count`` indices at even distances."""
+    return [int(index) for index in np.linspace(0, length - 1, min(length, count))]

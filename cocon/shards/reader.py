@@ -6,9 +6,7 @@ well: nothing outside the file is read, and no number takes more memory than the
 
 import json
 import logging
-import math
 import zlib
-from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property, lru_cache
 from itertools import accumulate
@@ -23,7 +21,6 @@ from cocon.errors import ShardError
 from cocon.registry.views import VIEWS
 from cocon.shards.codecs import decode_into, render_heatmaps, with_nobody_counted
 from cocon.shards.format import (
-    COLUMNS,
     FORMAT,
     KEYPOINT_SHAPE,
     PERSON_BYTES,
@@ -32,16 +29,17 @@ from cocon.shards.format import (
     FileState,
     ShardFile,
     ShardHeader,
-    Status,
     VideoInfo,
+    frame_seconds,
 )
+from cocon.shards.tables import read_column, read_rows, read_times
 
 log = logging.getLogger(__name__)
 
+Indices = Sequence[int] | np.ndarray
+
 #: px; a Gaussian of this width covers any picture
 _LARGEST_SIGMA = 1 << 16
-#: pixels; a picture of 8K has half of that
-_LARGEST_PICTURE = 1 << 26
 #: a few open files per process, however many shards there are
 _opened = lru_cache(maxsize=128)(ShardFile)
 _UNREADABLE = (AttributeError, KeyError, MemoryError, OSError, RuntimeError, TypeError, ValueError)
@@ -78,17 +76,17 @@ class Shard:
         )
         if (format_, file.attrs["version"]) != (FORMAT, header.version):
             raise ValueError("its attributes do not match its version")
-        if view not in VIEWS or codec not in get_args(Codec):
+        if (view in VIEWS) == (codec == "embedding") or codec not in get_args(Codec):
             raise ValueError(f"the view '{view}' or the codec '{codec}' is unknown")
-        data = _column(file, "frames/data", "u1", header)
+        data = read_column(file, "frames/data", "u1", header)
         if len(data) != header.size or (header.size and data.id.get_offset() != header.position):
             raise ValueError("frames/data differs from the user block")
         settings = json.loads(parameters)
         if not isinstance(settings, dict):
             raise ValueError("its parameters are not a mapping")
-        rows = _rows(file, header)
-        offsets = _column(file, "frames/offsets", "<i8", header)[:]
-        checksums = _column(file, "frames/xxh64", "<u8", header)[:] if header.version > 2 else None
+        rows = read_rows(file, header)
+        offsets = read_column(file, "frames/offsets", "<i8", header)[:]
+        checksums = read_column(file, "frames/xxh64", "<u8", header)[:] if header.version > 2 else None
         frames = sum(row.frames for row in rows)
         if len(offsets) != frames + 1 or (checksums is not None and len(checksums) != frames):
             raise ValueError("the offsets or checksums do not fit the frames")
@@ -103,6 +101,7 @@ class Shard:
         self._first = dict(zip(self.videos, accumulate([0, *(row.frames for row in rows)]), strict=False))
         self._starts = offsets + header.position  # of each frame in the file, and the end of the last one
         self._checksums = checksums
+        self._times = read_times(file, header, rows)
 
     def _info(self, video_id: str) -> VideoInfo:
         info = self.videos.get(video_id)
@@ -112,7 +111,7 @@ class Shard:
             raise ShardError(f"video '{video_id}' was skipped: {info.reason}")
         return info
 
-    def stored(self, video_id: str, indices: Sequence[int] | np.ndarray) -> Iterator[bytes]:
+    def stored(self, video_id: str, indices: Indices) -> Iterator[bytes]:
         """The stored bytes of frames, verified; arguments and errors as in :meth:`read`."""
         numbers = np.asarray(indices, np.int64).reshape(-1).tolist()
         return self._stored(self._info(video_id), numbers, _opened(self.path, self._identity))
@@ -128,7 +127,7 @@ class Shard:
                 raise self._damaged(info.id, f"frame {number}", "its checksum is wrong")
             yield data
 
-    def _points(self, video_id: str, indices: Sequence[int] | np.ndarray) -> tuple[np.ndarray, list[int]]:
+    def _points(self, video_id: str, indices: Indices) -> tuple[np.ndarray, list[int]]:
         """The persons of all these frames, ``float32`` (N, 17, 3), and how many each frame has."""
         if self.codec != "keypoints":
             raise ShardError(f"{self.path} holds the view '{self.view}', which has no keypoints")
@@ -144,7 +143,7 @@ class Shard:
             f"cocon shards verify {self.path}",
         )
 
-    def read(self, video_id: str, indices: Sequence[int] | np.ndarray) -> np.ndarray:
+    def read(self, video_id: str, indices: Indices) -> np.ndarray:
         """Frames of one video, decoded.
 
         Args:
@@ -159,6 +158,10 @@ class Shard:
             IndexError: for a frame that the video does not have.
         """
         info = self._info(video_id)
+        if self.codec == "embedding":
+            raise ShardError(
+                f"{self.path} holds the view '{self.view}', which has embeddings and no pictures"
+            )
         if self.codec == "keypoints":
             points_NJ3, counts_T = self._points(video_id, indices)
             return render_heatmaps(points_NJ3, counts_T, info.height, info.width, self._sigma())
@@ -176,10 +179,43 @@ class Shard:
             raise ShardError(f"{self.path} does not record how wide its heatmaps are drawn (sigma: {sigma})")
         return float(sigma)
 
-    def keypoints(self, video_id: str) -> list[np.ndarray]:
-        """Per frame an array ``float32`` (persons, 17, 3): x and y as fractions of the source, score."""
-        points_NJ3, counts_T = self._points(video_id, range(self._info(video_id).frames))
-        return np.split(points_NJ3, np.cumsum(counts_T)[:-1])
+    def _or_all(self, video_id: str, indices: Indices | None) -> Indices:
+        return range(self._info(video_id).frames) if indices is None else indices
+
+    def keypoints(self, video_id: str, indices: Indices | None = None) -> list[np.ndarray]:
+        """Per frame an array ``float32`` (persons, 17, 3): x and y as fractions of the source, score.
+
+        Arguments and errors are those of :meth:`read`; without ``indices`` all frames are read.
+        """
+        points_NJ3, counts_T = self._points(video_id, self._or_all(video_id, indices))
+        return np.split(points_NJ3, np.cumsum(counts_T))[:-1]
+
+    def embeddings(self, video_id: str, indices: Indices | None = None) -> np.ndarray:
+        """The vectors of a published model for these frames, ``float32`` (T, D).
+
+        Arguments and errors are those of :meth:`read`; without ``indices`` all frames are read.
+        """
+        if self.codec != "embedding":
+            raise ShardError(f"{self.path} holds the view '{self.view}', which has no embeddings")
+        frames = list(self.stored(video_id, self._or_all(video_id, indices)))
+        size = int(np.diff(self._starts[self._first[video_id] :][:2])[0])
+        if not size or size % 2 or any(len(data) != size for data in frames):
+            raise self._damaged(video_id, "a frame", "its vectors differ in length")
+        return np.frombuffer(b"".join(frames), "<f2").reshape(-1, size // 2).astype(np.float32)
+
+    def has_times(self, video_id: str) -> bool:
+        """Whether the video's timestamps are stored."""
+        return video_id in self._times
+
+    def times(self, video_id: str) -> np.ndarray:
+        """The seconds at which the frames begin and the last one ends, ``float64`` (frames + 1,).
+
+        They count from the beginning of the video's file. Without stored timestamps they are index / fps.
+        """
+        info = self._info(video_id)
+        if self.has_times(video_id):
+            return self._times[video_id].copy()
+        return np.arange(info.frames + 1) * frame_seconds(info.fps)
 
 
 class Listed(Protocol):
@@ -288,13 +324,21 @@ class ShardSet:
             raise ShardError(f"no shard of the view '{self.view}' has the video '{video_id}'")
         return self._home[video_id]
 
-    def read(self, video_id: str, indices: Sequence[int] | np.ndarray) -> np.ndarray:
+    def read(self, video_id: str, indices: Indices) -> np.ndarray:
         """As :meth:`Shard.read`."""
         return self.of_video(video_id).read(video_id, indices)
 
-    def keypoints(self, video_id: str) -> list[np.ndarray]:
+    def keypoints(self, video_id: str, indices: Indices | None = None) -> list[np.ndarray]:
         """As :meth:`Shard.keypoints`."""
-        return self.of_video(video_id).keypoints(video_id)
+        return self.of_video(video_id).keypoints(video_id, indices)
+
+    def embeddings(self, video_id: str, indices: Indices | None = None) -> np.ndarray:
+        """As :meth:`Shard.embeddings`."""
+        return self.of_video(video_id).embeddings(video_id, indices)
+
+    def times(self, video_id: str) -> np.ndarray:
+        """As :meth:`Shard.times`."""
+        return self.of_video(video_id).times(video_id)
 
 
 def verify(path: Path) -> list[VideoInfo]:
@@ -315,40 +359,3 @@ def verify(path: Path) -> list[VideoInfo]:
         if crc32 != row.crc32:
             raise DamagedShardError(f"{path}: the checksum of video '{row.id}' is wrong")
     return list(shard.videos.values())
-
-
-def _column(file: h5py.File, name: str, type_: str, header: ShardHeader) -> h5py.Dataset:
-    """A list of a type that is stored in one piece in the file itself; its content is not read."""
-    for part in accumulate(name.split("/"), "{}/{}".format):
-        if not isinstance(file.get(part, getlink=True), h5py.HardLink):
-            raise ValueError(f"{part} is not in this file")
-    found = file[name]
-    if not isinstance(found, h5py.Dataset) or found.ndim != 1:
-        raise ValueError(f"{name} is not a list")
-    if (found.dtype.kind if type_ == "S" else found.dtype) != type_:
-        raise ValueError(f"{name} has another type than {type_}")
-    if found.chunks or found.external or found.is_virtual or found.nbytes > header.file_size:
-        raise ValueError(f"{name} is not stored in one piece in the file itself")
-    return found
-
-
-def _rows(file: h5py.File, header: ShardHeader) -> list[VideoInfo]:
-    """The rows of the video table, in their order; raises ValueError for the first impossible one."""
-    table = {}
-    for name, type_ in COLUMNS.items():
-        if name == "id" or f"videos/{name}" in file:  # ids first: the group may be a link to another file
-            table[name] = _column(file, f"videos/{name}", type_, header)[:].tolist()
-            if type_ == "S":
-                table[name] = [text.decode("utf-8", "surrogateescape") for text in table[name]]
-    rows = [VideoInfo(**dict(zip(table, row, strict=True))) for row in zip(*table.values(), strict=True)]
-    repeated = [video_id for video_id, number in Counter(row.id for row in rows).items() if number > 1]
-    if repeated:
-        raise ValueError(f"the video '{repeated[0]}' is listed twice")
-    for row in rows:
-        if min(row.frames, row.source_height, row.source_width, row.source_bytes) < 0:
-            raise ValueError(f"the row of video '{row.id}' has a negative number")
-        if row.usable and not (min(row.height, row.width) > 0 and row.height * row.width <= _LARGEST_PICTURE):
-            raise ValueError(f"video '{row.id}' has pictures of {row.height} x {row.width} px")
-        if row.status not in get_args(Status) or not math.isfinite(row.fps):
-            raise ValueError(f"the row of video '{row.id}' has an unknown status or rate")
-    return rows

@@ -20,6 +20,7 @@ from cocon.config import flat
 from cocon.config.schema import Extraction
 from cocon.errors import CoConError, ShardError
 from cocon.files import atomic_path, file_lock, fingerprint, no_room, read_json, write_json, write_text
+from cocon.registry.views import VIEWS
 from cocon.shards.assemble import VideoSpool, assemble, read_index
 from cocon.shards.format import UNKNOWN, VERSION, Codec, FileState, VideoInfo, VideoRecord
 from cocon.shards.reader import Shard, verify
@@ -190,8 +191,9 @@ class ShardWriter:
                     continue
                 # Format 2 does not know its videos' files: they are right if they are older.
                 if row.source.same_state(source) if row.source.known else source.modified < made:
-                    frames = old.stored(row.id, range(row.frames))
-                    self._store(row, old.keypoints(row.id) if self.codec == "keypoints" else frames)
+                    arrays = {"keypoints": old.keypoints, "embedding": old.embeddings}.get(self.codec)
+                    frames: Any = arrays(row.id) if arrays else old.stored(row.id, range(row.frames))
+                    self._store(row, frames, old.times(row.id) if old.has_times(row.id) else None)
 
     @property
     def pending(self) -> list[str]:
@@ -217,7 +219,12 @@ class ShardWriter:
             raise ValueError(f"video '{record.id}' does not belong in a {self.codec} shard")
         self._store(record, frames)
 
-    def _store(self, record: VideoRecord | VideoInfo, frames: Iterable[bytes | np.ndarray]) -> None:
+    def _store(
+        self,
+        record: VideoRecord | VideoInfo,
+        frames: Iterable[bytes | np.ndarray],
+        times: np.ndarray | None = None,
+    ) -> None:
         with self.video(record.id) as spool:
             for frame in frames:
                 spool.append(frame)
@@ -229,6 +236,8 @@ class ShardWriter:
                 fps=record.fps,
                 status=record.status,
                 reason=record.reason,
+                times=None if times is None else times[:-1],
+                end=None if times is None else times[-1],
             )
 
     def skip(self, video_id: str, reason: str) -> None:
@@ -289,7 +298,7 @@ def essential(view: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
 
     A key added by a later version of the program is at its default in shards without it.
     """
-    section = getattr(Extraction(), view, None)
+    section = getattr(Extraction(), view, None) if view in VIEWS else None
     defaults = flat(section.model_dump(mode="json", by_alias=True)) if section else {}
     return {
         key: value for key, value in flat(parameters).items() if key not in defaults or defaults[key] != value

@@ -67,13 +67,14 @@ def of_command(options: argparse.Namespace, program: str, arguments: Sequence[st
             logger.propagate, logger.handlers = propagate, handlers
 
 
-def set_up(level: int) -> None:
+def set_up(level: int, handler: logging.Handler | None = None) -> None:
     """Show messages from a level of :mod:`logging` on, in this process.
 
     The root logger is unchanged and gets no messages: a package that configures it would show them twice.
 
     Args:
         level: of a program, or :func:`level` of the process that has started this one; NOTSET does nothing.
+        handler: gets the messages instead of standard error.
     """
     if level == logging.NOTSET:
         return
@@ -81,7 +82,9 @@ def set_up(level: int) -> None:
         logger = logging.getLogger(package)
         logger.setLevel(level)
         logger.propagate = False
-        if not any(isinstance(handler, _Handler) for handler in logger.handlers):
+        if handler:
+            logger.handlers = [handler]
+        elif not any(isinstance(each, _Handler) for each in logger.handlers):
             logger.addHandler(_Handler())
 
 

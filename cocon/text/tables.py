@@ -3,12 +3,10 @@
 import codecs
 import contextlib
 import csv
-import datetime
 import difflib
 import logging
 import re
-import warnings
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain, dropwhile, islice
 from operator import itemgetter
@@ -17,8 +15,8 @@ from string import digits, whitespace
 from typing import Any
 
 from cocon.errors import CoConError, DatasetError
-from cocon.installation import how_to_install
 from cocon.text.words import from_latin_1, look_alike
+from cocon.text.workbooks import Uncalculated, read_sheets
 
 log = logging.getLogger(__name__)
 
@@ -90,6 +88,8 @@ class Table:
     Attributes:
         path: the file.
         columns: their names as they are written, known ones as they are known.
+        unread: the columns that do not matter to the reader, see :meth:`read_only`.
+        notes: on how the table is read, for the line that is logged.
     """
 
     def __init__(
@@ -101,7 +101,7 @@ class Table:
         # As another program leaves quotation marks that it took for text.
         self._quoted = any(name != column.strip() for name, column in zip(plain, columns, strict=True))
         self._names, self._line, self._first, self._rows = names, line, line + 1, rows
-        self._form, self._read_as = form and f", {form}", list[str]()
+        self._form, self.notes, self.unread = form and f", {form}", list[str](), list[str]()
         for name in names:
             if (count := self.columns.count(name)) > 1:
                 raise DatasetError(
@@ -121,7 +121,7 @@ class Table:
         hint = hint or f"it needs {','.join(names)}"
         if not self.columns:
             raise DatasetError(f"{self.path} is empty", hint)
-        missing = [name for name in names if name not in self.columns and not self._find(name)]
+        missing = [name for name in names if not self.find(name)]
         if not missing:
             return
         near = difflib.get_close_matches(missing[0], self.columns, n=2)
@@ -131,8 +131,14 @@ class Table:
             what = f"{' or '.join(map(repr, missing))}; line {self._line} is: {','.join(self.columns)[:100]}"
         raise DatasetError(f"{self.path} has no column {what}", hint)
 
-    def _find(self, name: str) -> bool:
-        """Give a known name to the one column that is meant."""
+    def find(self, name: str) -> bool:
+        """Whether there is a known column. One that is called otherwise gets the known name.
+
+        Raises:
+            DatasetError: several may be meant.
+        """
+        if name in self.columns:
+            return True
         meant = {look_alike(each) for each in (name, *self._names[name])}
         found = [column for column in self.columns if look_alike(column) in meant]
         if len(found) > 1:
@@ -142,14 +148,18 @@ class Table:
             )
         for column in found:
             self.columns[self.columns.index(column)] = name
-            self._read_as.append(f"'{column}' is read as {name}")
+            self.notes.append(f"'{column}' is read as {name}")
         return bool(found)
 
     def name_columns(self, names: Sequence[str]) -> None:
         """Give names to the columns where none are written: the line in their place is a row."""
         self._rows = chain([(self._line, self.columns)], self._rows)
         self._first, self.columns = self._line, list(names)
-        self._read_as.append(f"there are no names of columns, they are read as {','.join(names)}")
+        self.notes.append(f"there are no names of columns, they are read as {','.join(names)}")
+
+    def read_only(self, columns: Collection[str]) -> None:
+        """Note the other columns as :attr:`unread`; their formulas need no values."""
+        self.unread = [column for column in self.columns if column and column not in columns]
 
     def rows(self, *, whole: bool = False) -> Rows:
         """The rows with any text, with as many cells as there are columns.
@@ -158,10 +168,13 @@ class Table:
             whole: a row with fewer cells than columns is an error; otherwise it gets empty cells.
 
         Raises:
-            DatasetError: a row has more cells than columns, or a quotation mark is not closed.
+            DatasetError: a row has more cells than columns, a quotation mark is not closed, or a formula has
+                no value.
         """
         width, count = len(self.columns), 0
         for line, row in self._rows:
+            if Uncalculated in map(type, row):
+                row = self._without_formulas(row)
             if len(row) < width:
                 if row == ["```"]:  # ends what was copied from a chat or a README
                     continue
@@ -180,9 +193,18 @@ class Table:
             count += 1
             yield line, list(map(_unquoted, row)) if self._quoted else row
         where = f" from line {self._first}" if self._first != 2 else ""
-        if where or self._form or self._read_as:
+        if where or self._form or self.notes:
             rows = f"{self.path.name}: {count:,} row{'s' * (count != 1)}{where}{self._form}"
-            log.info("; ".join([rows, *self._read_as]))
+            log.info("; ".join([rows, *self.notes]))
+
+    def _without_formulas(self, row: list[str]) -> list[str]:
+        for column, cell in zip(self.columns, row, strict=False):
+            if isinstance(cell, Uncalculated) and column and column not in self.unread:
+                raise DatasetError(
+                    f"{self.path}, cell {cell}: the workbook holds a formula, but not its value",
+                    "open it in Excel or LibreOffice, have it calculated and save it, or write values",
+                )
+        return ["" if isinstance(cell, Uncalculated) else cell for cell in row]
 
 
 @contextlib.contextmanager
@@ -294,39 +316,9 @@ def _rows(path: Path, reader: Any) -> Rows:
 
 def _sheets(path: Path) -> _Forms:
     """The sheets of an Excel workbook that have any text."""
-    try:
-        import openpyxl
-    except ModuleNotFoundError:
-        raise DatasetError(
-            f"{path} is an Excel workbook, and openpyxl is not installed",
-            f"{how_to_install('openpyxl')}, or save it as CSV in UTF-8",
-        ) from None
-    try:
-        with path.open("rb") as handle, warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # about styles
-            book = openpyxl.load_workbook(handle, read_only=True, data_only=True)
-            sheets = {
-                sheet.title: [
-                    (line, cells)
-                    for line, row in enumerate(sheet.iter_rows(values_only=True), start=1)
-                    if any(cells := list(map(_as_typed, row)))
-                ]
-                for sheet in book.worksheets
-            }
-    except Exception as error:  # of many kinds: the file is no workbook, or damaged
-        raise DatasetError(f"{path} is no Excel workbook: {error}", "save it as CSV in UTF-8") from error
-    full = {name: rows for name, rows in sheets.items() if rows} or {"": []}
+    full = {name: rows for name, rows in read_sheets(path).items() if rows} or {"": []}
     several = len(full) > 1
     return [(f"in the sheet '{name}'" * several, partial(iter, rows)) for name, rows in full.items()]
-
-
-def _as_typed(value: object) -> str:
-    """The text of a cell: 1 for 1.0, and a day without its hour."""
-    if isinstance(value, datetime.datetime) and value.time() == datetime.time():
-        value = value.date()
-    if isinstance(value, float) and value.is_integer():
-        value = int(value)
-    return "" if value is None else str(value)
 
 
 def cell_text(cell: str) -> str:

@@ -15,9 +15,10 @@ from torch import Tensor, distributed
 from cocon.errors import CoConError, ConfigError
 from cocon.machine.host_to_device import PendingCopy
 from cocon.machine.process_group import LISTENER, LOST
+from cocon.machine.threads import flushed_denormals
 
 ResultT = TypeVar("ResultT")
-_M_TRIM_THRESHOLD, _M_MMAP_MAX = -1, -4  # of glibc's malloc.h
+_M_TRIM_THRESHOLD, _M_MMAP_MAX, _M_ARENA_MAX = -1, -4, -8  # of glibc's malloc.h
 
 
 class LostContactError(CoConError):
@@ -128,6 +129,7 @@ def keep_freed_memory() -> None:
             libc = ctypes.CDLL(None)
             libc.mallopt(_M_MMAP_MAX, 0)
             libc.mallopt(_M_TRIM_THRESHOLD, -1)
+            libc.mallopt(_M_ARENA_MAX, 1)  # the arenas of further threads return memory regardless
 
 
 @contextlib.contextmanager
@@ -144,7 +146,12 @@ def world(device: str = "auto", threads: int | None = None) -> Iterator[World]:
     if threads is not None:
         torch.set_num_threads(threads)
     keep_freed_memory()
-    torch.set_flush_denormal(True)  # numbers below 1e-38 are zero: a CPU computes with them far slower
+    with flushed_denormals(), _process_group(device) as here:
+        yield here
+
+
+@contextlib.contextmanager
+def _process_group(device: str) -> Iterator[World]:
     size = int(os.environ.get("WORLD_SIZE", "1"))
     if size == 1:
         yield World(resolve_device(device))

@@ -4,6 +4,7 @@ A subclass defines the loss of a batch (:meth:`Loop.loss_of`) and what is measur
 (:meth:`Loop.evaluate`).
 """
 
+import contextlib
 import math
 from collections import defaultdict
 from collections.abc import Iterator
@@ -23,6 +24,7 @@ from cocon.data.loader import EpochBatches, Loader, steps_per_epoch, workers_wat
 from cocon.errors import CheckpointError
 from cocon.files.checked import reading
 from cocon.machine.host_to_device import PendingCopy
+from cocon.machine.threads import prefetched
 from cocon.training.devices import World
 from cocon.training.interrupt import TrainingInterruptedError, stop_requests
 from cocon.training.log import Reporter, Row, timing_row
@@ -74,8 +76,8 @@ class Loop(Optimisation[BatchT]):
         accumulate: batches per step.
         workers: processes that load batches; 0: this one.
         per_video: clips of a video in a batch.
-        keep_best: also keep the module with the lowest :meth:`figure`, on a tie the first or the last; None:
-            do not.
+        keep_best: also keep the module with the lowest :meth:`selection_metric`, on a tie the first or the
+            last; None: do not.
     """
 
     def __init__(
@@ -107,7 +109,7 @@ class Loop(Optimisation[BatchT]):
         )
         self.epochs, self.batch_size = schedule.epochs, batch_size
         self.state, self.reporter, self.loggers = context.state, context.reporter, context.loggers
-        self.keep_best, self.best_figure = keep_best, math.inf
+        self.keep_best, self.best_metric = keep_best, math.inf
         self._unwritten_best: dict[str, Any] | None = None
         self.order = EpochBatches(
             videos, batch_size, seed=self.seed, rank=world.rank, size=world.size, per_video=per_video
@@ -130,9 +132,13 @@ class Loop(Optimisation[BatchT]):
         """Measurements after an epoch; the plateau schedule uses ``validation/loss``."""
         return {}
 
-    def figure(self, row: Row) -> float | None:
-        """The figure to minimise for the best epoch; None: not measured after this one."""
+    def selection_metric(self, row: Row) -> float | None:
+        """The value to minimise for the best epoch; None: not measured after this one."""
         return row.get("validation/loss")
+
+    def threads(self) -> contextlib.AbstractContextManager[None]:
+        """How the threads of a CPU are used during :meth:`fit`; here as torch uses them."""
+        return contextlib.nullcontext()
 
     # ---------------------------------------------------------------------------------- the loop
 
@@ -157,7 +163,12 @@ class Loop(Optimisation[BatchT]):
         if self.workers:
             self.reporter.say(f"{self.workers} processes load data")
         self._restore(resume)
-        with self.loggers.opened(self._global_step()), workers_watched(), stop_requests() as stop:
+        with (
+            self.loggers.opened(self._global_step()),
+            workers_watched(),
+            stop_requests() as stop,
+            self.threads(),
+        ):
             self._saved_at = perf_counter()
             # Epoch 0 measures the weights at the start, which a resumed run does not have.
             if self._global_step() == 0 and (measured := self.probe()):
@@ -215,7 +226,7 @@ class Loop(Optimisation[BatchT]):
                 self.loggers.step(place | means | times)
 
     def _windows(self) -> Iterator[list[BatchT]]:
-        batches = iter(self.loader)
+        batches = iter(self.loader) if self.workers else prefetched(iter(self.loader))
         while window := list(islice(batches, self.accumulate)):
             yield window
 
@@ -242,8 +253,8 @@ class Loop(Optimisation[BatchT]):
                     "held out",
                 )
             self.schedule.observe(row["validation/loss"])
-        if (figure := self.figure(row)) is not None:
-            self._note_if_best(figure)
+        if (metric := self.selection_metric(row)) is not None:
+            self._note_if_best(metric)
         self._report_epoch(row)
         if timing["data_share"] > _STARVED and not self._starved:
             self._starved = True
@@ -255,10 +266,10 @@ class Loop(Optimisation[BatchT]):
         self.sums.clear()
         self.seconds = {"data": 0.0, "compute": 0.0}
 
-    def _note_if_best(self, figure: float) -> None:
+    def _note_if_best(self, metric: float) -> None:
         """Copy the weights; they are written with the next checkpoint, so the files on disk always match."""
-        if figure < self.best_figure or (self.keep_best == "last" and figure == self.best_figure):
-            self.best_figure = figure
+        if metric < self.best_metric or (self.keep_best == "last" and metric == self.best_metric):
+            self.best_metric = metric
             if self.keep_best and self.world.leads:
                 weights = {name: x.detach().cpu().clone() for name, x in self.module.state_dict().items()}
                 self._unwritten_best = {"module": weights, "epoch": self.epoch + 1}
@@ -316,7 +327,7 @@ class Loop(Optimisation[BatchT]):
             "sums": dict(self.sums),
             "seconds": self.seconds,
             "rows": self.rows,
-            "best": self.best_figure,
+            "best": self.best_metric,
         }
 
     def _newest(self) -> Path | None:
@@ -350,7 +361,7 @@ class Loop(Optimisation[BatchT]):
             self.epoch, self.step = stored["epoch"], stored["step"]
             self.sums.update(stored["sums"])
             self.seconds, self.rows = self.seconds | stored["seconds"], stored["rows"]
-            self.best_figure = stored["best"]
+            self.best_metric = stored["best"]
             theirs = Switches(**stored.get("switches", asdict(self.switches)))
         self.reporter.say(f"resuming after epoch {self.epoch}, step {self.step}, from {path}")
         if theirs != self.switches:

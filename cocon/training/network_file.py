@@ -88,7 +88,7 @@ def save_encoder(
     write_network(path, model, _ENCODER, document)
 
 
-def load_encoder(
+def load_network(
     path: Path, device: str | torch.device = "cpu", *, view: str | None = None, network: Network | None = None
 ) -> tuple[ViewNetwork, EncoderInfo]:
     """Build the network that a checkpoint describes and load its weights.

@@ -12,7 +12,7 @@ import torch
 from cocon.config.defaults import defaults_of
 from cocon.config.keys_read import pooling, pretraining_settings
 from cocon.config.schema import Pretraining, Stage
-from cocon.data.clips import ClipDataset, centre_crop, crop_size
+from cocon.data.clips import ClipDataset, check_crop
 from cocon.data.loader import steps_per_epoch
 from cocon.data.training_videos import BestEpochVideos, Selection, choosing_videos, select_videos
 from cocon.datasets.manifest import read_manifest
@@ -34,7 +34,7 @@ from cocon.training.network_file import (
     CHOSEN_BY,
     changed_normalisation,
     check_weights,
-    load_encoder,
+    load_network,
     save_encoder,
 )
 from cocon.training.probe import probe_videos
@@ -250,7 +250,7 @@ def _networks(job: PretrainJob) -> tuple[dict[str, ViewNetwork], dict[str, Any]]
     if job.init is None:
         return {view: initial_network(view, job.settings.network, job.seed) for view in job.views}, {}
     loaded = {
-        view: load_encoder(job.init / f"{view}.safetensors", view=view, network=job.settings.network)
+        view: load_network(job.init / f"{view}.safetensors", view=view, network=job.settings.network)
         for view in job.views
     }
     told = {info.extra.get(key) for _, info in loaded.values() for key in ("chosen_by", "start_chosen_by")}
@@ -265,9 +265,9 @@ def _check_sizes(job: PretrainJob, shards: dict[str, ShardSet], selection: Selec
         # Random resized crops of training clips are scaled; all others are cut out unscaled.
         probed = settings.probe_every or settings.reads_labels
         scaled = view in settings.augmentation.resized_crop and not probed
-        size, infos = crop_size(job.settings.clip, view), shard_set.videos
+        infos = shard_set.videos
         for video in (*selection.validation, *(() if scaled else selection.train)):
-            centre_crop(infos[video].height, infos[video].width, size)
+            check_crop(infos[video].height, infos[video].width, job.settings.clip, view)
 
 
 def _description(

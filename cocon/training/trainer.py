@@ -4,19 +4,20 @@ import contextlib
 import math
 from collections.abc import Iterable, Sequence
 from functools import reduce
-from typing import Literal
+from typing import Literal, cast
 
 import torch
 from torch import Tensor, nn
 
 from cocon.config.schema import Pretraining, Stage
 from cocon.data.augmentation import Augmenter, to_network_input
-from cocon.data.clips import ClipDataset, Clips
+from cocon.data.clips import ClipDataset, Clips, crop_size
 from cocon.data.loader import Loader, clip_bytes, fixed_batches, number_of_workers, steps_per_epoch
 from cocon.data.training_videos import BestEpochVideos
 from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss
 from cocon.machine.distributed import alone
+from cocon.machine.threads import divided_threads, parallel_networks
 from cocon.models.network import ViewNetwork
 from cocon.training.collapse import likeness, terms_at_chance
 from cocon.training.log import GROUP_KNN, Row
@@ -36,21 +37,35 @@ class ViewNetworks(nn.Module):
 
     Args:
         networks: the networks by view.
-        predicted_blocks: number of blocks that each predicts.
+        predicted_blocks: number of blocks that each predicts; 0 if the loss reads no predictions.
         queue: past clips for the loss, held here so that checkpoints include it; None: no queue.
+        side_by_side: whether each encoder may run in a thread of its own; not with DDP or torch.compile.
     """
 
     def __init__(
-        self, networks: dict[str, ViewNetwork], predicted_blocks: int, queue: ClipQueue | None
+        self,
+        networks: dict[str, ViewNetwork],
+        predicted_blocks: int,
+        queue: ClipQueue | None,
+        side_by_side: bool = False,
     ) -> None:
         super().__init__()
         self.by_view = nn.ModuleDict(networks)
         self.predicted_blocks = predicted_blocks
         self.queue = queue
+        self.side_by_side = side_by_side
 
     def forward(self, inputs: dict[str, Tensor]) -> dict[str, tuple[Tensor, Tensor]]:
         """Per view from x_BNCKHW to (z_BNDSS, p_BPDSS)."""
-        return {view: self.by_view[view](x, self.predicted_blocks) for view, x in inputs.items()}
+        networks = {view: cast(ViewNetwork, self.by_view[view]) for view in inputs}
+        if not self.side_by_side:
+            return {view: networks[view](x, self.predicted_blocks) for view, x in inputs.items()}
+        features = parallel_networks([network.encode for network in networks.values()], [*inputs.values()])
+        # The aggregators run in this thread, in order: their dropout draws from one generator.
+        return {
+            view: (z, network.predict(z, self.predicted_blocks))
+            for (view, network), z in zip(networks.items(), features, strict=True)
+        }
 
 
 class Trainer(Loop[Clips]):
@@ -87,7 +102,9 @@ class Trainer(Loop[Clips]):
         self.networks, self.pretraining, self.clip, self.train = networks, settings, train.clip, train
         batch_bytes = stage.batch_size * clip_bytes(self.clip, networks)
         workers = number_of_workers(settings.workers, world.device, batch_bytes)
-        module: nn.Module = ViewNetworks(networks, self.clip.predicted_blocks, loss.queue).to(world.device)
+        self.side_by_side = world.device.type == "cpu" and world.size == 1 and not settings.compile
+        predicted = self.clip.predicted_blocks if loss.predicts else 0
+        module: nn.Module = ViewNetworks(networks, predicted, loss.queue, self.side_by_side).to(world.device)
         if settings.sync_batch_norm and world.size > 1:
             module = synchronised(module, world.device)
         for network in networks.values():
@@ -132,14 +149,22 @@ class Trainer(Loop[Clips]):
         """The one that ``pretraining.optimiser`` names."""
         if self.pretraining.optimiser == "adam":
             return super().make_optimiser()
-        return Muon(self.parameters, self.schedule.learning_rate, weight_decay=self.settings.weight_decay)
+        decay = self.settings.weight_decay, self.pretraining.decoupled_weight_decay
+        return Muon(self.parameters, self.schedule.learning_rate, *decay)
+
+    def threads(self) -> contextlib.AbstractContextManager[None]:
+        """A thread per view, where the encoders can run side by side."""
+        side = max(crop_size(self.clip, view) for view in self.networks)
+        parts = len(self.networks) if self.side_by_side else 1
+        return divided_threads(self.world.device, self.batch_size * self.clip.frames * side**2, parts)
 
     def loss_of(self, batch: Clips, number: int) -> dict[str, Tensor]:
         """Loss and terms of a batch of clips, augmented on the device."""
         generator = self.seeded("network", "augmentation", self.epoch, number, self.world.rank)
-        return self.compare(self.augment.batch(batch.views, self.world.device, generator), batch.video_id)
+        inputs = self.augment.batch(batch.views, self.world.device, generator)
+        return self.compute_loss(inputs, batch.video_id)
 
-    def compare(self, inputs: dict[str, Tensor], videos: Sequence[str]) -> dict[str, Tensor]:
+    def compute_loss(self, inputs: dict[str, Tensor], videos: Sequence[str]) -> dict[str, Tensor]:
         """Loss and terms of network inputs x_BNCKHW by view, of clips of these videos."""
         with self.autocast():
             outputs = self.model(inputs)
@@ -164,10 +189,10 @@ class Trainer(Loop[Clips]):
             row |= choice(self.choosing, self._features(self.choosing.labels))
         return row
 
-    def figure(self, row: Row) -> float | None:
+    def selection_metric(self, row: Row) -> float | None:
         """The validation loss, or the error rate of the selecting probe."""
         if self.choosing is None:
-            return super().figure(row)
+            return super().selection_metric(row)
         accuracy = row.get(f"{GROUP_KNN}/mean")
         return None if accuracy is None else 1 - accuracy
 
@@ -201,7 +226,7 @@ class Trainer(Loop[Clips]):
                 for view, x in batch.views.items()
             }
             with alone() if len(clips) < world.size else contextlib.nullcontext():
-                values = self.compare(inputs, batch.video_id)
+                values = self.compute_loss(inputs, batch.video_id)
             found.append(torch.stack(list(values.values())).double())
         means = world.mean(reduce(torch.add, found) / len(found))
         return dict(zip(values, means.tolist(), strict=True))

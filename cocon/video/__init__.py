@@ -4,25 +4,25 @@
 """
 
 from cocon.former_names import in_module
-from cocon.video.decoder import (
-    MAX_PIXELS,
-    Instant,
-    VideoError,
-    VideoMissingError,
-    VideoReader,
-    check_file,
-    decode,
-    open_video,
-)
+from cocon.video.decoder import Instant, VideoReader, decode, open_video
+from cocon.video.sequence import numbered_pictures
+from cocon.video.source import VideoError, VideoMissingError, check_file, duration, frame_times, is_video
+from cocon.video.span import Span
+from cocon.video.whole import MAX_PIXELS
 
 __all__ = [
     "MAX_PIXELS",
     "Instant",
+    "Span",
     "VideoError",
     "VideoMissingError",
     "VideoReader",
     "check_file",
     "decode",
+    "duration",
+    "frame_times",
+    "is_video",
+    "numbered_pictures",
     "open_video",
 ]
 

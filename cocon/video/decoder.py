@@ -3,44 +3,36 @@
 from __future__ import annotations
 
 import contextlib
-import errno
+import functools
 import itertools
-import os
-import stat
-import struct
-from collections import deque
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import av
 import numpy as np
-from av.video.reformatter import VideoReformatter
 
-from cocon.errors import CoConError
-from cocon.video.whole import HEAD_BYTES, Declared, WholeFrames, error_text
+from cocon.video.motion import Frame, Repeats, motion_pairs, neighbour_pairs
+from cocon.video.pictures import Converter, grey_levels
+from cocon.video.sequence import PictureFrames
+from cocon.video.source import FileFrames, VideoError, duration, frames_from, per_file
+from cocon.video.span import Span
+from cocon.video.whole import USUAL_FPS as USUAL_FPS
 
 #: irregular intervals per regular one that a stream of constant rate may have
 _IRREGULAR = 0.05
 #: s; Matroska keeps milliseconds
 _ROUNDING = 0.002
-#: frames per second of a video that does not say
-USUAL_FPS = 25.0
+#: s by which a file may end before a range does: tables round, and sound may be longer
+_SHORTER = 0.5
+#: frames, spread over a video, that tell which levels of grey it uses
+_PROBES = 16
 
 #: grey levels below which a frame is dark, and up to which it is amplified
 _DARK_MEAN, _DARK_HIGHLIGHTS, _MOST_GAIN = 56, 128, 16
 #: pixels along the shorter side that tell how bright a frame is
 _SAMPLES = 45
-#: px; a header can declare any size, and memory for one frame of it is allocated at once
-MAX_PIXELS = 8192 * 4352
-#: what a decoder checks (``err_detect``), where it is not the usual: MPEG-1 and 2 take the zeros behind a
-#: picture for damage, and Motion JPEG marks no frame
-_REPORTS = {"mjpeg": "crccheck+explode", "mpeg1video": "crccheck", "mpeg2video": "crccheck"}
-#: "videos" that are a picture, or text
-_NO_VIDEO = ("_pipe", "image2", "tty")
-#: there is no such file, or a link leads nowhere or to itself
-_NOWHERE = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG)
 
 
 def period_of(seconds: float, fps: float) -> int:
@@ -100,24 +92,20 @@ class Times:
         return (self._regular + self._irregular) / (self._last - self._first)
 
 
-class VideoError(CoConError):
-    """A file of which not one frame can be decoded; the message has the reason, without the file's name."""
-
-
-class VideoMissingError(VideoError):
-    """There is no such file."""
-
-
 class Instant(NamedTuple):
     """A frame of a video that may be one of a few.
 
     Attributes:
         frame: RGB ``uint8`` (height, width, 3).
-        pair: on request, the frame and the next one of the video; at the end, the last two.
+        pair: on request, the frame and a later one of the video; at the end, the last such two.
+        scale: turns the displacement in the pair into that per ``1 / reference_fps`` s.
+        time: when the frame is shown, s from the first frame of the file.
     """
 
     frame: np.ndarray
     pair: tuple[np.ndarray, ...] = ()
+    scale: float = 1.0
+    time: float = 0.0
 
     def brightened(self) -> Instant:
         """The same, amplified if the frame is dark: as a whole, and in its brightest twentieth.
@@ -131,7 +119,7 @@ class Instant(NamedTuple):
         if gain <= 1:
             return self
         levels = np.rint(np.arange(256) * gain).clip(0, 255).astype(np.uint8)
-        return Instant(levels[self.frame], tuple(levels[frame] for frame in self.pair))
+        return self._replace(frame=levels[self.frame], pair=tuple(levels[frame] for frame in self.pair))
 
 
 class VideoReader:
@@ -144,52 +132,68 @@ class VideoReader:
 
     Attributes:
         path: the file.
+        span: the range of it that is read; None: all.
         rate: frames per second that the file declares.
         frames: decoded so far.
+        end: when the last of them ends, s from the first frame of the file.
         height: px, known from the first frame on.
         width: px, known from the first frame on.
     """
 
-    def __init__(self, path: Path, whole: WholeFrames) -> None:
-        self.path = path
-        self.rate = whole.declared.rate
+    def __init__(
+        self,
+        path: Path,
+        source: FileFrames | PictureFrames,
+        span: Span | None = None,
+        as_displayed: bool = False,
+    ) -> None:
+        self.path, self.span = path, span
+        self.rate = source.rate
         self.frames = self.height = self.width = 0
-        self._whole = whole
-        self._resized = ""
+        self.end = 0.0
+        self._source = source
+        self._resized = self._ends_early = ""
+        self._gaps, self._before = 0, -1 / (self.rate or USUAL_FPS)
         self._times = Times(self.rate)
-        self._reformatter = VideoReformatter()
-        if not whole.stream.codec_context.width:
-            whole.first_fault = f"no size in the header, or more than {MAX_PIXELS} px"
+        self._convert = Converter(source.aspect, as_displayed, lambda: _grey_levels(path))
 
     def __iter__(self) -> Iterator[np.ndarray]:
-        return itertools.starmap(self._picture, self._counted_frames())
+        return (self._picture(frame, size) for frame, size, _ in self._counted_frames())
 
-    def instants(self, fps: float = 0.0, *, pairs: bool = False) -> Iterator[Instant]:
+    def instants(
+        self,
+        fps: float = 0.0,
+        *,
+        pairs: bool = False,
+        reference_fps: float = 0.0,
+        repeats: Repeats | None = None,
+    ) -> Iterator[Instant]:
         """The first frame of every ``1 / fps`` s; the others are decoded, but not made into pictures.
 
         Args:
             fps: frames per second, at most: no frame is repeated. 0: all frames.
-            pairs: whether each comes with the pair of neighbours that shows its motion.
+            pairs: whether each comes with the pair of frames that shows its motion.
+            reference_fps: pairs are distinct pictures about ``1 / reference_fps`` s apart. 0: neighbours.
+            repeats: counts the repeated frames among the first ones.
         """
-        period, waiting = -1, None
-        last_two: deque[tuple[Any, tuple[int, int]]] = deque(maxlen=2)
-        for coded in self._counted_frames():
-            last_two.append(coded)
+        frames = repeats.counted(self._chosen(fps)) if repeats else self._chosen(fps)
+        picture = functools.lru_cache(maxsize=2)(lambda image: self._picture(*image[:2]))
+        if not pairs:
+            return (Instant(picture(frame.image), time=frame.image[2]) for frame in frames if frame.stored)
+        paired = motion_pairs(frames, 1 / reference_fps) if reference_fps else neighbour_pairs(frames)
+        return (
+            Instant(picture(image), tuple(map(picture, pair)), _scale(seconds, reference_fps), image[2])
+            for image, pair, seconds in paired
+        )
+
+    def _chosen(self, fps: float) -> Iterator[Frame]:
+        period = -1
+        for image in self._counted_frames():
             before, period = period, period_of(self._times.elapsed, fps) if fps else self.frames
-            if period == before and waiting is None:
-                continue
-            picture = self._picture(*coded)
-            if waiting is not None:
-                yield Instant(waiting, (waiting, picture))
-            if not pairs:
-                yield Instant(picture)
-            waiting = picture if pairs and period != before else None
-        if waiting is not None:
-            yield Instant(waiting, (self._picture(*last_two[0]), waiting))
+            yield Frame(image, self._times.elapsed, period != before)
 
     def _picture(self, frame: Any, size: tuple[int, int]) -> np.ndarray:
-        rgb = self._reformatter.reformat(frame, width=size[0], height=size[1], format="rgb24", threads=1)
-        picture = _upright(rgb.to_ndarray(), frame)
+        picture = self._convert(frame, size)
         self.height, self.width = picture.shape[:2]
         return picture
 
@@ -205,64 +209,94 @@ class VideoReader:
     @property
     def fps(self) -> float:
         """Average frames per second; of irregular times, of what was decoded so far."""
-        return self.rate if self._whole.lost else self._times.average or self.rate
+        return self.rate if self._lost else self._times.average or self.rate
 
     @property
     def expected_frames(self) -> int:
         """The estimated number of frames before they are decoded; 0 if the file declares nothing."""
-        return self._whole.declared.frames
+        if not self.span:
+            return self._source.expected
+        seconds = min(self.span.end, self._source.seconds or math.inf) - self.span.start
+        return round(seconds * self.rate) if 0 < seconds < math.inf else 0
+
+    @property
+    def unlike_display(self) -> set[str]:
+        """What the pictures so far have that ``as_displayed`` corrects: "HDR" and the like."""
+        return self._convert.unlike_display
 
     @property
     def reason(self) -> str:
-        """What was wrong with the file; empty if nothing was. Final after the last frame."""
-        faults = [self._resized]
-        if lost := self._whole.left_out(self.frames):
-            cause = self._whole.first_fault
-            faults.append(f"{lost} frames left out, damaged or predicted from these ({cause})")
-        faults.append(self._whole.declared.shortfall(self._whole.read))
-        return "; ".join(filter(None, faults))
+        """What was wrong with the file, or its range; empty if nothing was. Final after the last frame."""
+        if self.span:
+            damage = f"{self._lost} frames left out, damaged or predicted from these" if self._lost else ""
+            faults = [damage, self._ends_early]
+        else:
+            faults = self._source.faults(self.frames)
+        return "; ".join(filter(None, [self._resized, *faults]))
 
-    def _counted_frames(self) -> Iterator[tuple[Any, tuple[int, int]]]:
-        """Whole frames, and the size (width, height) that all of them get."""
-        size = None
-        for frame in self._whole:
+    @property
+    def _lost(self) -> int:
+        """Decoding begins before a range: only what is lost and leaves a gap in the range counts."""
+        return min(self._source.lost, self._gaps) if self.span else self._source.lost
+
+    def _counted_frames(self) -> Iterator[tuple[Any, tuple[int, int], float]]:
+        """Whole frames, each with the size (width, height) that all of them get, and with its time."""
+        source, size = self._source, self._source.size
+        for frame, time in source:
             size = size or (frame.width, frame.height)
+            if self.span and (place := self._place(time, self.span)):
+                if place > 0:
+                    break
+                continue
             if size != (frame.width, frame.height) and not self._resized:
-                change = f"{size[0]}x{size[1]} to {frame.width}x{frame.height} px"
-                self._resized = f"size changes from {change} at frame {self.frames}: scaled to the first"
+                sizes = f"{size[0]}x{size[1]} to {frame.width}x{frame.height} px"
+                self._resized = f"size changes from {sizes} at frame {self.frames}: scaled to the first"
             self.frames += 1
-            self._times.add(None if frame.pts is None else frame.pts * self._whole.declared.tick)
-            yield frame, size
+            self.end = max(time, min(source.end, self.span.end if self.span else math.inf))
+            self._times.add(source.pts(frame))
+            yield frame, size, time
+        else:
+            if self.span:
+                self._ended(self.span)
         if not self.frames:
-            raise VideoError(f"no frame can be decoded: {self.reason or 'none is coded'}")
+            empty = "none is shown in the range" if self.span else "none is coded"
+            raise VideoError(f"no frame can be decoded: {self.reason or empty}")
+
+    def _place(self, time: float, span: Span) -> int:
+        """:meth:`Span.place` of the next frame; those that should have come before it are counted."""
+        step = 1 / (self.rate or USUAL_FPS)
+        if self._source.lost:
+            missing = range(1, round((min(time, span.end + step) - self._before) / step))
+            self._gaps += sum(not span.place(self._before + number * step) for number in missing)
+        self._before = time
+        return span.place(time)
+
+    def _ended(self, span: Span) -> None:
+        """The file has no more frames."""
+        wanted = span.end if span.end < math.inf else self._source.seconds
+        self._place(self._source.read_until, span)
+        if not self.frames or self._source.read_until < wanted - _SHORTER:
+            self._ends_early = f"ends after {self._source.read_until:.2f} s, before the range does"
 
 
 @contextlib.contextmanager
-def open_video(path: Path) -> Iterator[VideoReader]:
-    """Open the video of ``path``; of several, the one that FFmpeg shows.
+def open_video(path: Path, span: Span | None = None, *, as_displayed: bool = False) -> Iterator[VideoReader]:
+    """Open a video file, or a folder of numbered pictures; of several videos, the one that FFmpeg shows.
 
-    FFmpeg gets an open file, never the name: a name such as ``a:b`` is not taken for a protocol, and
-    playlists inside a file cannot reach other files or the network. It decodes in one thread, since with
-    several the frames around damage depend on their timing.
+    It is decoded in one thread, since with several the frames around damage depend on their timing.
+
+    Args:
+        path: of the file or the folder.
+        span: only the frames of this range, equal to those of a decode from the beginning. Decoding begins
+            at the keyframe before it; in a raw stream, or where timestamps restart, at the beginning.
+        as_displayed: tone-map HDR, stretch pixels that are not square, and scale grey of more than 8 bit to
+            the levels that the video uses.
 
     Raises:
         VideoError: the file cannot be read, is not a video, or has no picture.
     """
-    check_file(path)
-    with contextlib.ExitStack() as stack:
-        try:
-            handle = stack.enter_context(Path(path).open("rb"))
-            head = handle.read(HEAD_BYTES).ljust(HEAD_BYTES, b"\0")
-            handle.seek(0)
-            options = {"protocol_whitelist": "none", "max_pixels": str(MAX_PIXELS)}
-            container = stack.enter_context(av.open(handle, metadata_errors="ignore", options=options))
-        except (av.FFmpegError, OSError) as error:
-            raise _cannot_be_opened(error) from error
-        if container.format.name.endswith(_NO_VIDEO):
-            raise VideoError(f"is a still image or a text, not a video ({container.format.name})")
-        stream, declared = _main_stream(container, head)
-        _prepare(stream.codec_context)
-        yield VideoReader(Path(path), WholeFrames(container, stream, declared))
+    with frames_from(path, span.start if span else None) as source:
+        yield VideoReader(Path(path), source, span, as_displayed)
 
 
 def decode(path: Path) -> Iterator[np.ndarray]:
@@ -271,68 +305,18 @@ def decode(path: Path) -> Iterator[np.ndarray]:
         yield from video
 
 
-def check_file(path: Path) -> int:
-    """The size (bytes) of a file that may be a video; it is not opened.
-
-    Raises:
-        VideoMissingError: there is no such file.
-        VideoError: opening or reading it would block or never end, or it is empty.
-    """
-    try:
-        state = os.stat(path)
-    except OSError as error:
-        if error.errno in _NOWHERE:
-            raise VideoMissingError("file is missing") from error
-        raise _cannot_be_opened(error) from error
-    if not stat.S_ISREG(state.st_mode):
-        kinds = {stat.S_IFDIR: "directory", stat.S_IFIFO: "fifo", stat.S_IFSOCK: "socket"}
-        raise VideoError(f"is a {kinds.get(stat.S_IFMT(state.st_mode), 'device')}, not a file")
-    if not state.st_size:
-        raise VideoError("is empty")
-    return state.st_size
+def _scale(seconds: float, reference_fps: float) -> float:
+    """Rounded, so that a video at the reference rate has exactly the flow of its neighbours."""
+    return float(f"{1 / (seconds * reference_fps or 1):.4g}")
 
 
-def _prepare(codec: Any) -> None:
-    """One thread, for the same frames around damage every time, and reports of what would be concealed."""
-    errors = _REPORTS.get(codec.name, "crccheck+bitstream")
-    codec.options = {"err_detect": errors, "max_pixels": str(MAX_PIXELS)}
-    codec.flags |= av.codec.context.Flags.copy_opaque
-    codec.thread_count, codec.thread_type = 1, "NONE"
+@per_file
+def _grey_levels(path: Path) -> tuple[float, float]:
+    """The same for every frame and range of a video: levels that follow the scene would look like motion."""
 
+    def probes() -> Iterator[Any]:
+        for start in np.linspace(0, duration(path), _PROBES, endpoint=False).tolist():
+            with frames_from(path, start) as frames:
+                yield from itertools.islice((frame for frame, time in frames if time >= start), 1)
 
-def _main_stream(container: Any, head: bytes) -> tuple[Any, Declared]:
-    """The stream that FFmpeg's tools show, but no single picture beside a video.
-
-    They prefer the default one, then the largest picture, then the first.
-    """
-    videos = container.streams.video
-    streams = [stream for stream in videos if not stream.disposition & av.stream.Disposition.attached_pic]
-    if not streams:
-        raise VideoError("has no video stream" + (" but a cover picture" if videos else ""))
-    known = [(stream, Declared(container, stream, head)) for stream in streams if stream.codec_context]
-    if not known:
-        raise VideoError("is coded in a format that this build of FFmpeg does not support")
-
-    def preference(candidate: tuple[Any, Declared]) -> tuple[bool, bool, int]:
-        stream, declared = candidate
-        is_default = bool(stream.disposition & av.stream.Disposition.default)
-        return declared.frames != 1, is_default, stream.width * stream.height
-
-    return max(known, key=preference)
-
-
-def _upright(picture: np.ndarray, frame: Any) -> np.ndarray:
-    """Apply the quarter turns and mirrorings of the frame's display matrix."""
-    # An unknown kind of side data among others is a ValueError in PyAV before version 19.
-    with contextlib.suppress(ValueError, KeyError):
-        if frame.side_data:  # most have none, and an exception costs more than a small picture
-            # A pixel at (x, y) is shown at (a x + c y, b x + d y).
-            a, b, _, c, d = struct.unpack_from("=5i", bytes(frame.side_data["DISPLAYMATRIX"]))
-            if abs(a) + abs(d) < abs(b) + abs(c):
-                picture, a, d = picture.swapaxes(0, 1), c, b
-            picture = picture[:: -1 if d < 0 else 1, :: -1 if a < 0 else 1]
-    return np.ascontiguousarray(picture)
-
-
-def _cannot_be_opened(error: Exception) -> VideoError:
-    return VideoError(f"cannot be opened as a video: {error_text(error)}")
+    return grey_levels(probes())

@@ -10,7 +10,7 @@ from cocon.config.schema import Config
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.text.brace_paths import expanded, one_of
 from cocon.versions import STAGES
-from cocon.workflow.evaluated import Cell, views_and_ensemble, with_starts
+from cocon.workflow.evaluated import Cell, ablation_rows, with_starts
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
 
@@ -58,7 +58,7 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
     """The table of an ablation."""
     paths, protocols = project.paths, one_of(project.config.ablations[ablation].protocols)
     runs = [(run, one_of(names), split) for (run, split), names in _runs(project, ablation).items()]
-    views, splits = views_and_ensemble(project.config, dataset), project.lists.compared_splits(ablation)
+    views, splits = ablation_rows(project.config, dataset), project.lists.compared_splits(ablation)
     cells = [Cell(run, pretrainings, one_of(views), protocols, split) for run, pretrainings, split in runs]
     patterns = {
         "metrics": [paths.metrics(dataset, *cell) for cell in cells],

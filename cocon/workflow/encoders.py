@@ -1,6 +1,9 @@
 """Jobs that initialise, pretrain and export encoders."""
 
+import os
 from collections.abc import Iterable
+from dataclasses import replace
+from functools import partial
 
 from cocon.config import merged
 from cocon.config.keys_read import (
@@ -10,10 +13,12 @@ from cocon.config.keys_read import (
     pretraining_settings,
     running_settings,
 )
-from cocon.registry.pretrainings import RANDOM, STAGE1
+from cocon.errors import CoConError
+from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
+from cocon.workflow.training_data import TrainingData
 
 
 def initialise(project: Project, dataset: str, run: str, view: str) -> Job:
@@ -48,12 +53,14 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
     seed, split = paths.seed_of(run), paths.pretrained_on(dataset, run)
     # The command gets whole sections, so that no key can be lost on its way.
     settings = {name: changed_keys(getattr(recipe, name)) for name in ("clip", "network", "pretraining")}
-    return project.job(
-        paths.log(dataset, run, pretraining, views[0]),
+    log = paths.log(dataset, run, pretraining, views[0])
+    data = TrainingData(project, dataset, split, paths.views_read(dataset, views), log)
+    training = project.job(
+        log,
         f"encoders by {pretraining} of {dataset}",
         {
-            "videos": paths.training_videos(dataset, project.table_suffix(dataset, split)),
-            "shards": [shard for view in views for shard in paths.shards(dataset, view)],
+            "videos": data.table,
+            "shards": paths.shards_read(dataset, views),
             "start": [] if stage == STAGE1 else paths.start(dataset, run, pretraining),
         },
         {
@@ -64,6 +71,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
             "split": split,
             "seed": seed,
             "processes": job.processes,
+            **data.depends(),
         },
         stage=stage,
         preset=preset,
@@ -75,6 +83,17 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
         state=f"{paths.run(dataset, run)}pretrain/.state",
         shard_count=config.shard_count(dataset),
     )
+    training = replace(training, read_provenance=partial(data.read_provenance, training))
+
+    def spare_inputs() -> tuple[str, ...]:
+        together = f"{os.path.dirname(log)}/together"  # of stage 2; 0.1.0 had none
+        own = stage != STAGE1 and os.path.exists(together)
+        outputs = [log, *([] if own else paths.encoders(dataset, run, pretraining, views))]
+        alone = views if stage != STAGE1 and start_of(pretraining) == STAGE1 else []
+        before = (pretrain_stage1(project, dataset, run, view).spare_inputs() for view in alone)
+        return ("videos", "shards") if data.outlives_its_inputs(training, outputs) and all(before) else ()
+
+    return replace(training, spare_inputs=spare_inputs)
 
 
 def export(project: Project, dataset: str, pretraining: str) -> Job:
@@ -110,5 +129,13 @@ def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) 
     Raises:
         CoConError: the training videos do not fill a batch, or too many files are missing.
     """
-    if set(pretrainings) != {RANDOM}:
-        project.lists.check_batches(project.config.trained_on(dataset))
+    if set(pretrainings) == {RANDOM}:
+        return
+    source = project.config.trained_on(dataset)
+    try:
+        project.lists.check_batches(source)
+    except CoConError as error:
+        if source == dataset:
+            raise
+        own = f'{dataset} is pretrained on {source}; with `pretrain_on: ""` on its own videos'
+        raise CoConError(error.message, f"{error.hint}\n  hint: {own}" if error.hint else own) from error

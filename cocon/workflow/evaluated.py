@@ -9,7 +9,9 @@ from typing import NamedTuple
 from cocon.config.schema import Config
 from cocon.evaluation.paper import NETWORKS, Setting, wanted
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
-from cocon.workflow.project import ENSEMBLE, Paths
+from cocon.registry.protocols import FEATURES, PROTOCOLS
+from cocon.registry.views import ENSEMBLE, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED, ENSEMBLE_TRAINED
+from cocon.workflow.project import Paths
 
 
 class Cell(NamedTuple):
@@ -27,10 +29,45 @@ class Cell(NamedTuple):
         return f"{self.run}{self.pretraining}/{self.view}/{self.protocol}_split{self.split}"
 
 
-def views_and_ensemble(config: Config, dataset: str) -> list[str]:
-    """What is evaluated: every view of a data set, and all of them together."""
+def frozen_views(config: Config, dataset: str, pretraining: str, protocol: str = "linear") -> list[str]:
+    """The skeleton and the published models, if they are evaluated beside the encoders of a pretraining.
+
+    Random encoders are the baseline of the trained ones and stay alone, unless the recipe trains none.
+    """
+    evaluation = config.recipe_of(dataset).evaluation
+    beside = [name for name in evaluation.pretrainings if name != RANDOM] or [RANDOM]
+    reads_features = PROTOCOLS[evaluation.kind(protocol)].reads == FEATURES
+    return config.frozen_views_of(dataset) if reads_features and pretraining in beside else []
+
+
+def joined_views(
+    config: Config, dataset: str, pretraining: str, ensemble: str = ENSEMBLE, protocol: str = "linear"
+) -> list[str]:
+    """The views that an ensemble of :data:`cocon.registry.views.ENSEMBLES` joins."""
+    trained, frozen = config.views_of(dataset), frozen_views(config, dataset, pretraining, protocol)
+    published = [view for view in frozen if view in config.published_views_of(dataset)]
+    return {
+        ENSEMBLE: [*trained, *frozen],
+        ENSEMBLE_TRAINED: trained,
+        ENSEMBLE_LOCAL: [*trained, *(view for view in frozen if view not in published)],
+        ENSEMBLE_PUBLISHED: published,
+    }[ensemble]
+
+
+def summary_rows(config: Config, dataset: str, pretraining: str, protocol: str) -> list[str]:
+    """Every view, and every ensemble that joins two or more of them and equals none before it."""
+    ensembles: dict[tuple[str, ...], str] = {}
+    for name in (ENSEMBLE, ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED):
+        ensembles.setdefault(tuple(joined_views(config, dataset, pretraining, name, protocol)), name)
+    views = joined_views(config, dataset, pretraining, ENSEMBLE, protocol)
+    return [*views, *(name for joined, name in ensembles.items() if len(joined) > 1)]
+
+
+def ablation_rows(config: Config, dataset: str) -> list[str]:
+    """The trained views and their ensemble: frozen views would hide what the pretrainings differ in."""
     views = config.views_of(dataset)
-    return [*views, *([ENSEMBLE] if len(views) > 1 else [])]
+    ensemble = ENSEMBLE_TRAINED if config.frozen_views_of(dataset) else ENSEMBLE
+    return [*views, *([ensemble] if len(views) > 1 else [])]
 
 
 def cells_of(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
@@ -40,7 +77,7 @@ def cells_of(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
         Cell(paths.run_for(dataset, pretraining, split), pretraining, view, protocol, split)
         for protocol in evaluation.protocols
         for pretraining in dict.fromkeys(evaluation.evaluated_by(protocol))
-        for view in views_and_ensemble(paths.config, dataset)
+        for view in summary_rows(paths.config, dataset, pretraining, protocol)
         for split in splits
     ]
 

@@ -3,31 +3,64 @@
 from typing import Any
 
 from cocon.config import merged
-from cocon.config.keys_read import Document, clip_settings, protocol_settings, running_settings
+from cocon.config.keys_read import (
+    Document,
+    clip_settings,
+    mirror_settings,
+    protocol_settings,
+    running_settings,
+)
 from cocon.config.schema import Config, Finetune
 from cocon.datasets.splits import ANY
 from cocon.registry.protocols import PROTOCOLS
+from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS
 from cocon.versions import STAGES, version_of
-from cocon.workflow.evaluated import Cell
-from cocon.workflow.jobs import Inputs, Job, changed_keys
-from cocon.workflow.project import ENSEMBLE, Project
+from cocon.workflow.evaluated import Cell, joined_views
+from cocon.workflow.jobs import Inputs, Job, changed_keys, chosen_keys
+from cocon.workflow.project import Project
 
 _NONE: Document = {}
 
 
 def features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
     """The features of a view."""
-    config, job = project.config, project.config.jobs.features
+    if view not in VIEWS:
+        return _frozen_features(project, dataset, run, pretraining, view)
+    config, job, recipe = project.config, project.config.jobs.features, project.config.recipe_of(dataset)
+    mirror, pooling = mirror_settings(recipe, [view]), {"clip": {"pooling": recipe.clip.pooling}}
+    inputs = _frames(project, dataset, run, pretraining, view, ANY)
     return project.job(
         project.paths.features(dataset, run, pretraining, view),
         f"features of {dataset}",
-        _frames(project, dataset, run, pretraining, view, ANY),
-        {"version": STAGES["features"], **_clips(config, dataset, view)},
-        settings={"clip": changed_keys(config.recipe_of(dataset).clip)},
+        inputs,
+        merged({"version": STAGES["features"], **mirror}, _clips(config, dataset, view), pooling),
+        checkpoint=inputs["encoder"],
+        settings={"clip": changed_keys(recipe.clip), **mirror},
         device=config.device,
         workers=job.workers,
         batch_size=job.batch_size,
         amp=job.amp,
+        shard_count=config.shard_count(dataset),
+    )
+
+
+def _frozen_features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
+    """The features of the skeleton or of a published model: they come from the shards, without an encoder."""
+    config, recipe = project.config, project.config.recipe_of(dataset)
+    mirror = mirror_settings(recipe, [view])
+    windows = chosen_keys(recipe.clip, {"blocks", "frames_per_block", "stride"})
+    return project.job(
+        project.paths.features(dataset, run, pretraining, view),
+        f"features of {dataset}",
+        {"manifest": project.manifest(dataset, ANY), "shards": project.paths.shards_read(dataset, [view])},
+        {
+            "version": STAGES["features"],
+            "clip": windows,
+            "shards of": config.owner_of_shards(dataset),
+            **mirror,
+        },
+        pretraining=pretraining,
+        settings={"clip": changed_keys(recipe.clip), **mirror},
         shard_count=config.shard_count(dataset),
     )
 
@@ -61,26 +94,44 @@ def finetune(
     )
 
 
-def ensemble(project: Project, dataset: str, run: str, pretraining: str, protocol: str, split: str) -> Job:
-    """The metrics of all views together: of their features and the labels, or of their scores."""
-    evaluation, views = project.config.recipe_of(dataset).evaluation, project.config.views_of(dataset)
+def ensemble(
+    project: Project,
+    dataset: str,
+    run: str,
+    pretraining: str,
+    protocol: str,
+    split: str,
+    name: str = ENSEMBLE,
+) -> Job:
+    """The metrics of several views together: of their features and the labels, or of their scores."""
+    paths, evaluation = project.paths, project.config.recipe_of(dataset).evaluation
+    views = joined_views(project.config, dataset, pretraining, name, protocol)
     chosen: Document = {"ensemble": {v: weight for v, weight in evaluation.ensemble.items() if v in views}}
     if evaluation.fuses_features(protocol):
         chosen["ensemble_views"] = evaluation.ensemble_views
-        files = project.paths.all_features(dataset, run, pretraining)
-        inputs = {"views": files, "manifest": [project.manifest(dataset, split)]}
+        files = [paths.features(dataset, run, pretraining, view) for view in views]
+        manifest = [project.manifest(dataset, split)]
     else:
-        files = [project.paths.scores(dataset, run, pretraining, view, protocol, split) for view in views]
-        inputs = {"views": files, "manifest": []}
-    cell = Cell(run, pretraining, ENSEMBLE, protocol, split)
-    return _metrics(project, dataset, cell, inputs, {"evaluation": chosen}, chosen)
+        files = [paths.scores(dataset, run, pretraining, view, protocol, split) for view in views]
+        manifest = []
+    return _metrics(
+        project,
+        dataset,
+        Cell(run, pretraining, name, protocol, split),
+        {"views": files, "manifest": manifest},
+        {"evaluation": chosen, "views": sorted(views)},
+        chosen,
+        view=None if name == ENSEMBLE else name,
+        inputs=[f"{view}={file}" for view, file in zip(views, files, strict=True)],
+        manifest=manifest,
+    )
 
 
 def _frames(project: Project, dataset: str, run: str, pretraining: str, view: str, split: str) -> Inputs:
     """The inputs of a job that runs an encoder; it may have been trained on another data set."""
     return {
         "manifest": project.manifest(dataset, split),
-        "shards": project.paths.shards(dataset, view),
+        "shards": project.paths.shards_read(dataset, [view]),
         "encoder": project.paths.encoder(project.config.trained_on(dataset), run, pretraining, view),
     }
 
@@ -101,6 +152,7 @@ def _metrics(
     inputs: Inputs,
     depends: Document = _NONE,
     more: Document = _NONE,
+    /,
     **options: Any,
 ) -> Job:
     """The metrics of a protocol; what is given is added to what all of them depend on and get."""
@@ -108,10 +160,10 @@ def _metrics(
     kind, section = evaluation.kind(cell.protocol), evaluation.section(cell.protocol)
     read: Document = {"bootstrap": evaluation.bootstrap}
     settings = dict(read)
-    if cell.view != ENSEMBLE or evaluation.fuses_features(cell.protocol):
+    if cell.view not in ENSEMBLES or evaluation.fuses_features(cell.protocol):
         read[kind] = protocol_settings(section)
         settings[kind] = changed_keys(section, {"like"})
-    trained = STAGES["ensemble" if cell.view == ENSEMBLE else "finetune"]
+    trained = STAGES["ensemble" if cell.view in ENSEMBLES else "finetune"]
     version = trained if isinstance(section, Finetune) else version_of(kind)
     return project.job(
         project.paths.metrics(dataset, *cell),

@@ -1,15 +1,20 @@
 """Jobs from videos to shards: they render, download and list videos, extract views and score them."""
 
 import os
-from collections.abc import Sequence
+import shlex
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from cocon.config import merged
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.splits import ANY
+from cocon.errors import CoConError, ConfigError
+from cocon.files.hub import check_available, model_files
 from cocon.registry.backends import backend_named
+from cocon.registry.published_models import PUBLISHED, published_model
+from cocon.registry.views import VIEWS
 from cocon.versions import STAGES, extraction_version
-from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, given
+from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_options
 from cocon.workflow.lists import as_text, identity_of_table, said_by_shard
 from cocon.workflow.project import Project, split_of_suffix
 
@@ -22,7 +27,7 @@ def render(project: Project, dataset: str) -> Job:
     """The videos of a demo."""
     section, file = project.config.datasets[dataset], str(project.lists.videos(dataset)[0].path)
     depends = {"version": STAGES["render"], "datasets": chosen_keys(section, _RENDERED)}
-    options = given(settings=changed_keys(section))
+    options = cli_options(settings=changed_keys(section))
     return Job((f"{dataset}/rendered",), {}, depends, options, f"videos of {dataset}", file=file)
 
 
@@ -30,7 +35,7 @@ def render_pairs(project: Project, dataset: str) -> Job:
     """The videos with two persons in a frame, of a demo."""
     section, table = project.config.datasets[dataset], project.paths.pairs(dataset)
     depends = {"version": STAGES["pairs"], "datasets": chosen_keys(section, {"seed"})}
-    options = given(settings=changed_keys(section), root=os.path.dirname(table))
+    options = cli_options(settings=changed_keys(section), root=os.path.dirname(table))
     return Job((f"{dataset}/pairs",), {}, depends, options, f"pairs of {dataset}", file=table)
 
 
@@ -41,6 +46,16 @@ def rendered(project: Project, dataset: str, shard: str = "") -> list[str]:
     shards = project.lists.shards(dataset)
     chosen = [shards[int(shard)]] if shard else shards
     return [str(video.path) for videos in chosen for video in videos]
+
+
+def set_aside_faulty_demos(project: Project) -> None:
+    """The rules list the videos of every demo; one that cannot be listed must stop only its own targets."""
+    for name in list(project.config.datasets):
+        try:
+            if name in project.config.datasets:  # else it went with one that it needs
+                rendered(project, name)
+        except CoConError as error:
+            project.config.set_aside(f"datasets.{name}", error)
 
 
 def get(project: Project, dataset: str) -> Job:
@@ -81,32 +96,97 @@ def _table(project: Project, path: str, dataset: str, split: str, *, labels: boo
     )
 
 
+def download(project: Project, dataset: str, view: str) -> Job:
+    """A published model, fetched into the cache where there is a network."""
+    section = project.config.recipe_of(dataset).extraction.published
+    depends = {
+        "version": STAGES["download"],
+        "extraction": {PUBLISHED: chosen_keys(section, {"precision"})},
+        **_model(source_of(project.config, dataset, view)),
+    }
+    path = project.paths.download(dataset, view)
+    return project.job(path, f"download of {view}", {}, depends, settings=changed_keys(section))
+
+
+def _model(source: str) -> dict[str, str]:
+    """What identifies a published model; the files of a folder can change under the same name."""
+    folder = not published_model(source).repository and os.path.isdir(os.path.expanduser(source))
+    return {"model": source, **({"weights": model_files(source).checksum} if folder else {})}
+
+
+def announce_models(config: Config, jobs: Iterable[tuple[str, str, str]]) -> Iterator[str]:
+    """Before the first job: a line with size and licence for every published model that is fetched.
+
+    Args:
+        config: the configuration.
+        jobs: rule, data set and view of the jobs that are about to run.
+
+    Raises:
+        AssetError: a model that they need is neither cached nor reachable.
+    """
+    needed = {
+        (source_of(config, dataset, view), rule)
+        for rule, dataset, view in jobs
+        if rule in ("download", "extract") and view not in VIEWS
+    }
+    check_available(sorted({source for source, _ in needed}))
+    for model in map(published_model, sorted(source for source, rule in needed if rule == "download")):
+        size = f"{model.size / 1e6:,.0f} MB, " if model.size else ""
+        yield f"published model {model.title}: {size}licence: {model.licence}; downloaded once, then cached"
+
+
+def source_of(config: Config, dataset: str, view: str) -> str:
+    """The published model of a view, as the data set names it.
+
+    Raises:
+        ConfigError: the data set has no such view.
+    """
+    sources = config.published_views_of(dataset)
+    if view not in sources:
+        raise ConfigError(f"{dataset} has no view '{view}'", f"add it to datasets.{dataset}.published_models")
+    return sources[view]
+
+
 def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
     """A shard of one view; without a view, or with one of them, of the pass that gives mask and pose."""
     config, recipe = project.config, project.config.recipe_of(dataset)
-    views = [view] if (view,) in passes(recipe, config.views_of(dataset)) else ["mask", "pose"]
+    inputs = {"videos": rendered(project, dataset, shard)}
+    depends: dict[str, Any]
+    if view and view not in VIEWS:
+        views, inputs["model"] = [view], [project.paths.download(dataset, view)]
+        depends = {"version": {view: 1}, **_model(source_of(config, dataset, view))}
+    else:
+        views = [view] if (view,) in passes(recipe, config.views_of(dataset)) else ["mask", "pose"]
+        depends = {"version": {each: extraction_version(each, backend_of(recipe, each)) for each in views}}
     paths = [project.paths.among_results(dataset, each, shard) for each in views]
     return project.job(
         paths,
         f"{' and '.join(views)} of {dataset}",
-        {"videos": rendered(project, dataset, shard)},
+        inputs,
         {
-            "version": {each: extraction_version(each, backend_of(recipe, each)) for each in views},
-            "extraction": recipe.extraction.in_use(views),
+            **depends,
+            "extraction": recipe.extraction.in_use(map(command, views)),
             "videos": project.lists.members(dataset, int(shard)),
         },
         lambda: merged(*map(said_by_shard, paths)),
         fps=recipe.extraction.fps or None,
         brighten=recipe.extraction.brighten,
+        as_displayed=recipe.extraction.as_displayed,
         max_failed_fraction=config.max_failed_fraction(dataset),
         device=config.device,
         settings=settings_of_extraction(config, dataset, views[-1]),
     )
 
 
+def target(project: Project, dataset: str) -> list[str]:
+    """What ``extract_<dataset>`` is for: the shards of all views."""
+    views = [*project.config.views_of(dataset), *project.config.published_views_of(dataset)]
+    return project.paths.shards_read(dataset, views)
+
+
 def listing(project: Project, dataset: str, shard: str) -> list[str]:
     """The options of the command that lists the videos of a shard."""
-    return given(
+    return cli_options(
         settings=changed_keys(project.config.datasets[dataset]),
         shard=shard,
         shards=project.config.shard_count(dataset),
@@ -160,25 +240,35 @@ def _network(recipe: Recipe, view: str) -> tuple[str, Any] | None:
     return (entry.network, getattr(own, entry.network, own)) if entry.network else None
 
 
+def command(view: str) -> str:
+    """The command of ``view-extractors`` that extracts a view, and its section of ``extraction``."""
+    return view if view in VIEWS else PUBLISHED
+
+
 def environment(config: Config, dataset: str, view: str = "pose") -> str | None:
     """The file of the conda environment, for --sdm conda, of the job that extracts a view.
 
     As the rules see it; None for most backends. Without a view, of the pass that gives mask and pose.
     """
-    backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
-    return f"../envs/{backend.environment}.yml" if backend.environment else None
+    name = view in VIEWS and backend_named(view, backend_of(config.recipe_of(dataset), view)).environment
+    return f"../envs/{name}.yml" if name else None
 
 
-def python(config: Config, dataset: str, view: str = "pose") -> str:
-    """The Python that extracts a view: of the configuration, else the first one on the path.
+def python(config: Config, dataset: str, view: str = "pose", conda: bool = False) -> str:
+    """The Python that extracts a view, quoted for a shell.
 
-    That is the one next to Snakemake, or with --sdm conda the one of the backend's environment, if it has
-    one.
+    It is that of ``interpreters``; else, with ``conda``, that of the backend's environment; else the one next
+    to Snakemake, which is the first on the path.
     """
-    return str(config.interpreters.get(backend_of(config.recipe_of(dataset), view), "python"))
+    backend = backend_of(config.recipe_of(dataset), view) if view in VIEWS else ""
+    if backend in config.interpreters:
+        return shlex.quote(str(config.interpreters[backend]))
+    # Activating an environment replaces conda's base where it stands on the path, behind our own folder.
+    return '"$CONDA_PREFIX/bin/python"' if conda and environment(config, dataset, view) else "python"
 
 
 def settings_of_extraction(config: Config, dataset: str, view: str) -> str:
     """The settings of a view's extraction as JSON."""
-    section = getattr(config.recipe_of(dataset).extraction, view)
-    return as_json(changed_keys(section, section.idle))
+    section = getattr(config.recipe_of(dataset).extraction, command(view))
+    model = {} if view in VIEWS else {"model": source_of(config, dataset, view)}
+    return as_json(changed_keys(section, section.idle) | model)

@@ -41,8 +41,9 @@ class Job:
         depends: the settings that count, named as in the configuration; see :class:`Records`.
         options: of its command.
         title: the result in messages.
-        said: what a result without a record says of itself, in place of parts of ``depends``.
+        read_provenance: reads parts of ``depends`` from a result that has no record.
         file: that is there if the result is, where it is none of ``results``.
+        spare_inputs: names the inputs that must not repeat the job, which is up to date without them.
     """
 
     results: tuple[str, ...]
@@ -50,8 +51,9 @@ class Job:
     depends: Document
     options: Sequence[str] = ()
     title: str = ""
-    said: Callable[[], Document] = field(default=dict, compare=False)
+    read_provenance: Callable[[], Document] = field(default=dict, compare=False)
     file: str = ""
+    spare_inputs: Callable[[], Collection[str]] = field(default=tuple, compare=False)
 
     @property
     def dataset(self) -> str:
@@ -59,7 +61,7 @@ class Job:
         return self.results[0].rpartition("/")[0].partition("/")[0]
 
 
-def given(**options: Any) -> list[str]:
+def cli_options(**options: Any) -> list[str]:
     """Options of a command: ``--batch-size 4`` of ``batch_size=4``; documents as JSON, none for what is
     empty."""
     words: list[str] = []
@@ -102,14 +104,17 @@ class Records:
         self.root = root
         self._usual = cache(self._defaults)
 
+    def settings(self, job: Job) -> Document:
+        """What the results of a job were made with; empty without a record."""
+        return merged(*(read(self.path(result)).get("with", {}) for result in job.results))
+
     def reasons(self, job: Job, touch: bool = False) -> list[str]:
-        """The settings that a result was made with and that are others now, in words; none if it is up to
-        date, or was never made."""
-        then = merged(*(read(self.path(result)).get("with", {}) for result in job.results))
+        """The settings that changed since a result was made, in words; none if it was never made."""
+        then = self.settings(job)
         there = os.path.exists(job.file) or any((self.root / result).exists() for result in job.results)
         unknown = there and (not then or ("videos" in job.depends and "videos" not in then))
         if unknown or (touch and there):
-            then = job.depends if touch else merged(job.said(), then) or job.depends
+            then = job.depends if touch else merged(job.read_provenance(), then) or job.depends
             self.write(job.results, then)
         found = differences(then, job.depends, self._usual(job.dataset)) if then else {}
         videos = [key for key in found if key.startswith("videos.")]

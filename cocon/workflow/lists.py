@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from cocon.config.schema import Config, Dataset
+from cocon.config.schema.extraction import DECODING, Extraction
 from cocon.data.training_videos import check_batches
 from cocon.datasets.findings import check_videos
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
@@ -54,12 +55,13 @@ class VideoLists:
         self.shards = cache(self._shards)
         self.members = cache(self._members)
         self.table = cache(self._table)
+        self.training = cache(self._training)
         self.splits = cache(self._splits)
         self.splits_independent = cache(self._splits_independent)
         self.seen = cache(self._seen)
         self.check_labels = cache(self._check_labels)
         self.check_batches = cache(self._check_batches)
-        self._files = cache(self._states)
+        self.files = cache(self._states)
 
     def _videos(self, dataset: str) -> list[Video]:
         """All videos of a data set, in the order of their ids.
@@ -96,7 +98,7 @@ class VideoLists:
             for path, then, now in self._changes(dataset):
                 if now.size == then.size:
                     os.utime(path, ns=(then.modified, then.modified))
-        self._files.cache_clear()
+        self.files.cache_clear()
 
     def _changes(self, dataset: str) -> Iterator[tuple[Path, FileState, FileState]]:
         """The files whose state is not the one in the written table, with that and the present one."""
@@ -105,7 +107,7 @@ class VideoLists:
         with contextlib.suppress(CoConError, OSError):
             table = read_manifest(self.config.results / dataset / "manifest.csv")
             known = {video.id: video.source for video in table}
-            files = self._files(dataset) or {}
+            files = self.files(dataset) or {}
             for video in self.videos(dataset):
                 now, then = files[video.id], known.get(video.id, FileState())
                 if then.known and not now.same_state(then):
@@ -119,7 +121,7 @@ class VideoLists:
 
     def _members(self, dataset: str, shard: int) -> Identity:
         """Identifies the videos of a shard."""
-        return members_of(self.shards(dataset)[shard], self._files(dataset))
+        return members_of(self.shards(dataset)[shard], self.files(dataset))
 
     def _splits(self, dataset: str) -> tuple[str, ...]:
         """The splits that a data set is evaluated on."""
@@ -150,7 +152,11 @@ class VideoLists:
 
         With a split (or ``common``, ``all``, ``any``) the roles are those in it only.
         """
-        return table_of(self.videos(dataset), self._files(dataset), labels=labels, split=split)
+        return table_of(self.videos(dataset), self.files(dataset), labels=labels, split=split)
+
+    def _training(self, dataset: str, split: str) -> Identity:
+        """Identifies the videos that are pretrained on (a split, ``common`` or ``all``), and no others."""
+        return training_of(self.videos(dataset), self.files(dataset), split)
 
     def training_labels(self, dataset: str, split: str) -> str:
         """Identifies the labels that choose encoders: those of training videos that are tested nowhere."""
@@ -265,6 +271,19 @@ def identity_of_table(path: Path | str, *, labels: bool, split: str = "") -> Ide
     return table_of(videos, _if_known(files), labels=labels, split=split)
 
 
+def training_of(videos: Iterable[Video], files: Mapping[str, FileState] | None, split: str) -> Identity:
+    """Identifies the videos that are pretrained on by their ids, groups and, if they count, files."""
+    return _identity({video.id: video.group for video in videos if role_in(video, split) == TRAIN}, files)
+
+
+def identity_of_training(path: Path | str, split: str) -> Identity:
+    """:func:`training_of` of a table that was written; nothing if there is none."""
+    if not Path(path).is_file():
+        return {}
+    videos = read_manifest(Path(path))
+    return training_of(videos, _if_known({video.id: video.source for video in videos}), split)
+
+
 def said_by_shard(path: Path | str) -> dict[str, Any]:
     """Settings and videos of a shard, by itself: as the record of its extraction has them; nothing if there
     is none."""
@@ -273,7 +292,7 @@ def said_by_shard(path: Path | str) -> dict[str, Any]:
     shard = Shard(Path(path))
     files = {name: info.source for name, info in shard.videos.items()}
     videos = _identity(dict.fromkeys(shard.videos, ""), _if_known(files))
-    decoding = {"fps": shard.parameters.get("fps", 0), "brighten": shard.parameters.get("brighten", False)}
+    decoding = {key: shard.parameters.get(key, Extraction.model_fields[key].default) for key in DECODING}
     return {"extraction": decoding | {shard.view: shard.parameters}, "videos": videos}
 
 

@@ -2,7 +2,7 @@
 
 import os
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -11,10 +11,9 @@ from cocon.config.keys_read import Document
 from cocon.config.schema import EACH, Config, DemoDataset
 from cocon.datasets.splits import ANY
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
-from cocon.workflow.jobs import Inputs, Job, given
+from cocon.registry.views import SKELETON, VIEWS
+from cocon.workflow.jobs import Inputs, Job, Records, cli_options
 from cocon.workflow.lists import VideoLists
-
-ENSEMBLE = "ensemble"
 
 
 @dataclass(frozen=True)
@@ -89,8 +88,29 @@ class Paths:
         ]
 
     def all_shards(self, dataset: str) -> list[str]:
-        """All shards of all views."""
-        return [shard for view in self.config.views_of(dataset) for shard in self.shards(dataset, view)]
+        """All shards of all trained views."""
+        return self.shards_read(dataset, self.config.views_of(dataset))
+
+    def views_read(self, dataset: str, views: Iterable[str]) -> list[str]:
+        """The stored views that reading some views opens: pose for the skeleton and for crops of persons."""
+        stored = ["pose" if view == SKELETON else view for view in views]
+        follows_persons = self.config.recipe_of(dataset).clip.framing == "persons"
+        if follows_persons and any(view in VIEWS for view in stored):
+            stored.append("pose")
+        return list(dict.fromkeys(stored))
+
+    def shards_read(self, dataset: str, views: Iterable[str]) -> list[str]:
+        """All shards that reading some views opens."""
+        return [shard for view in self.views_read(dataset, views) for shard in self.shards(dataset, view)]
+
+    def download(self, dataset: str = "{dataset}", view: str = "{view}") -> str:
+        """The receipt of a published model, which itself lies in the cache."""
+        return f"{self.dataset(dataset)}/downloads/{view}.json"
+
+    def downloads(self, dataset: str) -> list[str]:
+        """The receipts of all published models of a data set."""
+        owner = self.config.owner_of_shards(dataset)
+        return [self.download(owner, view) for view in self.config.published_views_of(dataset)]
 
     def encoder(self, dataset: str, run: str, pretraining: str, view: str) -> str:
         """An encoder that was trained on a data set."""
@@ -123,7 +143,7 @@ class Paths:
         return f"{self.run(dataset, run)}features/{pretraining}/{view}.h5"
 
     def all_features(self, dataset: str, run: str, pretraining: str) -> list[str]:
-        """The features of all views by one pretraining."""
+        """The features of all trained views by one pretraining."""
         return [self.features(dataset, run, pretraining, view) for view in self.config.views_of(dataset)]
 
     def evaluation(self, dataset: str, run: str, pretraining: str) -> str:
@@ -153,6 +173,10 @@ class Paths:
     def summary(self, dataset: str = "{dataset}") -> str:
         """All metrics of a data set."""
         return f"{self.dataset(dataset)}/summary.json"
+
+    def audit(self, dataset: str = "{dataset}") -> str:
+        """Near duplicates and likely label errors of a data set."""
+        return f"{self.dataset(dataset)}/audit.json"
 
     def scores_of_shards(self, dataset: str = "{dataset}") -> str:
         """The views of a demo against the truth."""
@@ -197,6 +221,7 @@ class Project:
         self.config = config
         self.lists = VideoLists(config, look)
         self.paths = Paths(config)
+        self.records = Records(config.results)
 
     def job(
         self,
@@ -204,14 +229,14 @@ class Project:
         title: str,
         inputs: Inputs,
         depends: Document,
-        said: Callable[[], Document] = dict,
+        read_provenance: Callable[[], Document] = dict,
         /,
         **options: Any,
     ) -> Job:
-        """The job that makes some files, with the options of its command as ``given`` takes them."""
+        """The job that makes some files, with the options of its command as ``cli_options`` takes them."""
         paths = [paths] if isinstance(paths, str) else paths
         results = tuple(os.path.relpath(path, self.config.results) for path in paths)
-        return Job(results, inputs, depends, given(**options), title, said)
+        return Job(results, inputs, depends, cli_options(**options), title, read_provenance)
 
     def manifest(self, dataset: str, split: str = ANY) -> str:
         """The table that an evaluation reads: of its split, or, for features, of the videos of any split."""

@@ -1,14 +1,53 @@
-"""Jobs that collect metrics: the summary, the paper's table and the report."""
+"""Jobs that collect metrics: the audit, the summary, the paper's table and the report."""
 
+import os
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
-from cocon.config.keys_read import shown_in_report
+from cocon.config.keys_read import protocol_settings, shown_in_report
+from cocon.registry.protocols import FEATURES, PROTOCOLS
+from cocon.registry.views import PHOTOGRAPH
 from cocon.versions import STAGES
 from cocon.workflow.encoders import check_training
-from cocon.workflow.evaluated import Cell, cells_of, cells_of_paper, setting_of
-from cocon.workflow.jobs import Job
+from cocon.workflow.evaluated import Cell, cells_of, cells_of_paper, joined_views, setting_of
+from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
+
+
+def audit(project: Project, dataset: str) -> Job:
+    """Near duplicates between training and test videos, and likely label errors."""
+    config, paths, splits = project.config, project.paths, project.lists.splits(dataset)
+    evaluation, views = config.recipe_of(dataset).evaluation, config.views_of(dataset)
+    view = PHOTOGRAPH if PHOTOGRAPH in views else views[0]
+    features = {}
+    if any(PROTOCOLS[evaluation.kind(name)].reads == FEATURES for name in evaluation.protocols):
+        chosen = evaluation.delivered
+        run = paths.run_for(dataset, chosen, splits[0])
+        features = {v: paths.features(dataset, run, chosen, v) for v in joined_views(config, dataset, chosen)}
+    fusion = {"ensemble": evaluation.ensemble, "ensemble_views": evaluation.ensemble_views}
+    linear = evaluation.section("linear")
+    read = {"evaluation": {**fusion, "linear": protocol_settings(linear)}} if features else {}
+    return project.job(
+        paths.audit(dataset),
+        f"audit of {dataset}",
+        {
+            "manifest": paths.manifest(dataset),
+            "shards": paths.shards(dataset, view),
+            "features": list(features.values()),
+        },
+        {
+            "version": STAGES["audit"],
+            "splits": list(splits),
+            "features": sorted(os.path.relpath(file, config.results) for file in features.values()),
+            **read,
+        },
+        view=view,
+        splits=list(splits),
+        features=[f"{name}={file}" for name, file in features.items()],
+        settings={**fusion, "linear": changed_keys(linear)},
+        shard_count=config.shard_count(dataset),
+    )
 
 
 def summary(project: Project, dataset: str) -> Job:
@@ -16,7 +55,8 @@ def summary(project: Project, dataset: str) -> Job:
     project.lists.check_labels(dataset)
     cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
     more = {"seen": project.lists.seen(dataset), "encoders": project.paths.trainings(dataset)}
-    return _summary(project, project.paths.summary(dataset), dataset, cells, **more)
+    job = _summary(project, project.paths.summary(dataset), dataset, cells, **more)
+    return replace(job, inputs={**job.inputs, "audit": project.paths.audit(dataset)})
 
 
 def paper_cells(project: Project, dataset: str) -> Job:
@@ -35,6 +75,7 @@ def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], *
 
 def reproduce_paper(project: Project) -> Job:
     """The paper's table."""
+    project.config.check("paper")
     datasets = list(project.config.paper)
     inputs = {"cells": [f"{project.paths.dataset(name)}/paper.json" for name in datasets]}
     depends = {"version": STAGES["summary"], "datasets": datasets}
@@ -57,6 +98,7 @@ def page(project: Project, dataset: str) -> Job:
         {
             "manifest": paths.manifest(dataset),
             "summary": paths.summary(dataset),
+            "audit": paths.audit(dataset),
             "shards": paths.all_shards(dataset),
             "truth": paths.truth_figures(dataset),
         },

@@ -16,6 +16,11 @@ def any_of(names: Iterable[str]) -> str:
     return "|".join(map(re.escape, names)) or "(?!)"
 
 
+def published_views(config: Config) -> list[str]:
+    """The views of the published models of any data set."""
+    return sorted({view for name in config.datasets for view in config.published_views_of(name)})
+
+
 def rendered(config: Config) -> list[str]:
     """The data sets whose videos are rendered."""
     return [name for name, settings in config.datasets.items() if settings.rendered]

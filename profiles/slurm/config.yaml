@@ -56,6 +56,7 @@ groups:
   features: probes
   evaluate_features: probes
   ensemble: ensembles
+  audit: report
   summary: report
   page: report
 group-components:

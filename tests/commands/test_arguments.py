@@ -26,10 +26,14 @@ def options(parser: argparse.ArgumentParser, command: str = "") -> Iterator[tupl
 @pytest.mark.parametrize(
     ("option", "commands"),
     [
-        ("--device", {"pretrain", "features", "finetune", "predict", "embed"}),
+        ("--device", {"pretrain", "features", "finetune", "predict", "embed", "model", "search"}),
         ("--batch-size", {"features", "predict", "embed"}),
         ("--workers", {"features", "predict"}),
-        ("--shard-count", {"pretrain", "features", "finetune", "sizes", "predict", "report", "export"}),
+        (
+            "--shard-count",
+            {"pretrain", "features", "finetune", "sizes", "predict", "report", "export"}
+            | {"audit", "model", "search"},
+        ),
     ],
 )
 def test_an_option_takes_the_same_in_all_commands(option: str, commands: set[str]) -> None:

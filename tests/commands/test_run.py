@@ -1,25 +1,31 @@
 """What ``cocon run`` writes for a folder, and what it shows of Snakemake's jobs."""
 
+import argparse
 import io
 import logging
 import re
+import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
-from cocon.commands.run import new_defaults
-from cocon.commands.run_folder import describe_folder
+from cocon.commands.run import new_defaults, run
+from cocon.commands.run_folder import Choices, describe_folder
 from cocon.commands.run_progress import Job, Progress, sentence, stage_of
 from cocon.config import PROGRAM
 from cocon.config.defaults import release_of
 from cocon.config.load import load_config
 from cocon.errors import ConfigError
 from cocon.versions import __version__
+from tests import warm
+from tests.workflow.conftest import jobs_in, official_lists, shipped_with_few_shards, stand_in_videos
 
 CONFIG = PROGRAM / "config.yaml"
 WALKING = [f"walking/v{number}.mp4" for number in range(4)]
+TARGETS = ["eval_my_clips", "model_my_clips"]
 RUNNING = [f"running/v{number}.mp4" for number in range(4)]
 
 
@@ -37,9 +43,9 @@ def put(folder: Path, names: Sequence[str]) -> None:
         (folder / name).touch()
 
 
-def described(folder: Path, *files: Path) -> tuple[str, list[Path]]:
+def described(folder: Path, *files: Path) -> tuple[list[str], list[Path]]:
     files = files or (CONFIG,)
-    return describe_folder(folder, "small", load_config(*files), files)
+    return describe_folder(folder, Choices(dry_run=True), load_config(*files), files)
 
 
 @pytest.mark.parametrize(("videos", "shards"), [(120, 4), (400, 8), (1801, 10)])
@@ -50,19 +56,19 @@ def test_shards_keep_several_cores_busy(clips: Path, videos: int, shards: int) -
 
 def test_a_folder_gets_a_table_and_settings_once(clips: Path, capsys: pytest.CaptureFixture[str]) -> None:
     put(clips, [*WALKING, *RUNNING])
-    assert described(clips) == ("eval_my_clips", [Path("my_clips.yaml")])
+    assert described(clips) == (TARGETS, [Path("my_clips.yaml")])
     said = capsys.readouterr().out
     assert "my_clips.csv: new, 8 videos of 2 classes, 6 to train and 2 to test" in said
     assert "Clips of one recording may stand on both sides" in said
     section = load_config(CONFIG, Path("my_clips.yaml")).datasets["my_clips"]
-    assert (section.recipe, section.shards) == ("small", 1)
+    assert (section.recipe, section.shards, section.published_models) == ("small", 1, ("xclip", "dinov2"))
 
     table, settings = Path("my_clips.csv"), Path("my_clips.yaml")
     table.write_text(table.read_text().replace("running/v0.mp4,running,train", "running/v0.mp4,running,test"))
     settings.write_text(settings.read_text().replace("small", "large"))
     put(clips, ["running/late.mp4"])
     written = table.read_text(), settings.read_text()
-    assert described(clips) == ("eval_my_clips", [settings])
+    assert described(clips) == (TARGETS, [settings])
     assert (table.read_text(), settings.read_text()) == written
     assert capsys.readouterr().out == (
         "my_clips.csv lacks 1 videos of my clips: add them, or delete it to have all listed anew\n"
@@ -71,7 +77,9 @@ def test_a_folder_gets_a_table_and_settings_once(clips: Path, capsys: pytest.Cap
 
 def test_videos_without_classes_are_learned_from(clips: Path) -> None:
     put(clips, ["a.mp4", "b.mp4"])
-    assert described(clips)[0] == "export_my_clips"
+    assert described(clips)[0] == ["export_my_clips", "model_my_clips"]
+    Path("random.yaml").write_text("recipes: {small: {evaluation: {pretrainings: [random]}}}")
+    assert described(clips, CONFIG, Path("random.yaml"))[0] == ["model_my_clips"], "an export would train"
 
 
 def test_a_folder_that_is_evaluated_on_validation_videos(clips: Path) -> None:
@@ -80,7 +88,7 @@ def test_a_folder_that_is_evaluated_on_validation_videos(clips: Path) -> None:
     table, settings = Path("my_clips.csv"), Path("my_clips.yaml")
     table.write_text(table.read_text().replace(",test,", ",validation,"))
     settings.write_text(settings.read_text().replace("    kind:", "    evaluate_on: validation\n    kind:"))
-    assert described(clips)[0] == "eval_my_clips"
+    assert described(clips)[0] == TARGETS
 
 
 @pytest.mark.parametrize("count", [4, 100])
@@ -104,7 +112,7 @@ def test_few_videos_get_small_batches(clips: Path) -> None:
 def test_an_unknown_recipe_writes_nothing(clips: Path) -> None:
     put(clips, WALKING)
     with pytest.raises(ConfigError, match="there is no recipe 'smal'"):
-        describe_folder(clips, "smal", load_config(CONFIG), [CONFIG])
+        describe_folder(clips, Choices("smal"), load_config(CONFIG), [CONFIG])
     assert list(Path().iterdir()) == [clips]
 
 
@@ -142,14 +150,14 @@ def test_a_data_set_of_the_configuration_needs_no_other(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
     described(clips)
     Path("my_clips.yaml").rename("mine.yaml")
-    assert described(clips, CONFIG, Path("mine.yaml")) == ("eval_my_clips", [])
+    assert described(clips, CONFIG, Path("mine.yaml")) == (TARGETS, [])
     assert not Path("my_clips.yaml").exists()
 
 
 def test_a_folder_may_have_the_name_of_a_data_set(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
     clips.rename("demo")
-    assert described(Path("demo")) == ("eval_demo_videos", [Path("demo_videos.yaml")])
+    assert described(Path("demo")) == (["eval_demo_videos", "model_demo_videos"], [Path("demo_videos.yaml")])
 
 
 def test_new_defaults_are_those_of_this_release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -168,6 +176,97 @@ def test_new_defaults_are_those_of_this_release(tmp_path: Path, monkeypatch: pyt
         new_defaults(config, ["reproduce_paper"], keep=True),
     ):
         pass
+
+
+def cocon_run(*arguments: str, status: int = 0) -> str:
+    """What the command prints."""
+    result = subprocess.run([warm.folder() / "cocon", "run", *arguments], capture_output=True, text=True)
+    assert result.returncode == status, result.stdout + result.stderr
+    return result.stdout + result.stderr
+
+
+def test_results_without_their_settings_get_no_published_models(clips: Path) -> None:
+    put(clips, [*WALKING, *RUNNING])
+    Path("results/my_clips").mkdir(parents=True)
+    assert load_config(CONFIG, *described(clips)[1]).datasets["my_clips"].published_models == ()
+
+
+def test_without_a_network_one_option_goes_without_published_models(
+    clips: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    put(clips, [*WALKING, *RUNNING])
+    monkeypatch.setenv("HF_HUB_OFFLINE", "1")
+    for name in ("HF_HOME", "COCON_CACHE"):
+        monkeypatch.setenv(name, str(Path("cache").absolute()))
+    assert "--published-models none" in cocon_run(str(clips), status=2)
+    assert not Path("my_clips.yaml").exists()
+    cocon_run(str(clips), "--published-models", "none", "--until", "index")
+    assert "published_models: []" in Path("my_clips.yaml").read_text()
+
+
+def test_options_that_differ_from_the_settings_are_named(clips: Path) -> None:
+    put(clips, [*WALKING, *RUNNING])
+    described(clips)
+    output = cocon_run(str(clips), "--published-models", "none", "--recipe", "large", "-n")
+    assert "--recipe large is ignored: the settings of my_clips have `recipe: small`" in output
+    assert "write `published_models: []` into the settings of my_clips" in output
+    assert "download" not in jobs_in(output)
+
+
+@pytest.mark.parametrize("options", [["-n"], []])
+def test_a_warning_about_the_lists_is_shown_once(clips: Path, options: list[str]) -> None:
+    official_lists(Path(), "data/{}/lists")
+    Path("config.yaml").write_text(yaml.safe_dump(shipped_with_few_shards()))
+    stand_in_videos(Path.cwd(), ["ucf101"])
+    output = cocon_run("results/ucf101/manifest.csv", *options)
+    assert output.count("the lists have 2 classes, published are 101") == 1
+
+
+def test_a_relative_working_folder_is_made_and_entered_once(clips: Path) -> None:
+    put(clips, [*WALKING, *RUNNING])
+    output = cocon_run(f"../{clips}", "-d", "work", "--published-models", "none", "--rulegraph")
+    assert output.count("digraph") == 1
+    assert "report:" not in output, "nothing was run"
+    assert Path("work/my_clips.yaml").exists()
+    assert not Path("work/work").exists()
+
+
+@pytest.mark.parametrize(
+    ("options", "fault"),
+    [(["--config", "foo"], "--config takes KEY=VALUE"), (["--report-after-run"], "requires the --report")],
+)
+def test_wrong_options_of_snakemake_are_no_bugs(clips: Path, options: list[str], fault: str) -> None:
+    output = cocon_run("eval_demo", *options, status=2)
+    assert fault in output
+    assert "Traceback" not in output
+
+
+def test_a_logger_of_the_user_is_kept(clips: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    from snakemake import cli
+
+    loggers: list[str] = []
+
+    def parsed(arguments: Sequence[str]) -> Any:
+        parser, options = cli.parse_args(["--snakefile", str(PROGRAM / "Snakefile"), *arguments])
+        options.logger = ["mine"]
+        return cli, parser, options
+
+    monkeypatch.setattr("cocon.commands.run._parsed", parsed)
+    monkeypatch.setattr(cli, "args_to_api", lambda options, _: not loggers.extend(options.logger))
+    run(argparse.Namespace(others=["extract_demo"], recipe=None, published_models=None, new_defaults=False))
+    assert loggers == ["mine", "cocon"]
+
+
+def test_errors_and_long_waits_without_an_event_are_shown() -> None:
+    stream = io.StringIO()
+    progress = Progress(stream)
+    progress.take(record(None, "Building DAG of jobs..."))
+    progress.take(record(None, "Creating conda environment envs/a.yml..."))
+    progress.take(record(None, "Exiting because a job execution failed. Look above", logging.ERROR))
+    progress.take(record(None, "nothing can be written to results", logging.ERROR))
+    assert (
+        stream.getvalue() == "Creating conda environment envs/a.yml...\nnothing can be written to results\n"
+    )
 
 
 def test_every_rule_that_runs_something_has_a_stage(repository: Path) -> None:

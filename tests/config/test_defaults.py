@@ -12,21 +12,22 @@ from tests.config.written import load, write
 MINE = {"kind": "folder", "recipe": "small", "shards": 1, "videos": "videos", "table": "table.csv"}
 SCORES = ("extraction.mask.selfie.movenet.score", "extraction.pose.movenet.score")
 COOPERATION = "pretraining.loss.cooperation"
-#: of the recipes small and demo, in 0.2.0, 0.3.0 and 0.4.0
+SYNC, CMC = ["random", "cmc_sync"], ["random", "cmc"]
+#: of the recipes small and demo, in 0.2.0, 0.3.0, 0.4.0 and 0.5.0
 SMALL = {
-    "extraction.fps": (0, 10, 10),
-    "extraction.rgb.codec": ("dct", "jpeg", "jpeg"),
-    "clip.stride": (3, 1, 1),
-    COOPERATION: (10, 1, 1),
-    "pretraining.loss.earned": (0, 0, 20),
-    "pretraining.optimiser": ("adam", "adam", "muon"),
-    "pretraining.stage2.steps": (500, 500, 350),
-    "evaluation.ensemble_views": ("all", "best", "best"),
-    "evaluation.pretrainings": (["random", "cmc_sync"], ["random", "cmc"], ["random", "cmc_sync"]),
-    **dict.fromkeys(SCORES, (0.2, 0.08, 0.08)),
+    "extraction.fps": (0, 10, 10, 10),
+    "extraction.rgb.codec": ("dct", "jpeg", "jpeg", "jpeg"),
+    "clip.stride": (3, 1, 1, 1),
+    COOPERATION: (10, 1, 1, 1),
+    "pretraining.loss.earned": (0, 0, 20, 20),
+    "pretraining.optimiser": ("adam", "adam", "muon", "muon"),
+    "pretraining.stage2.steps": (500, 500, 350, 350),
+    "evaluation.ensemble_views": ("all", "best", "best", "weighted"),
+    "evaluation.pretrainings": (SYNC, CMC, SYNC, SYNC),
+    **dict.fromkeys(SCORES, (0.2, 0.08, 0.08, 0.08)),
 }
 LARGE = {key: SMALL[key] for key in (COOPERATION, "evaluation.ensemble_views", *SCORES)}
-LARGE["evaluation.pretrainings"] = (["random", "cmc_sync"], ["random", "cmc"], ["random", "cmc"])
+LARGE["evaluation.pretrainings"] = (SYNC, CMC, CMC, CMC)
 
 
 @pytest.fixture
@@ -45,7 +46,8 @@ def kept(dataset: str, *texts: str, **keys: str) -> dict[str, Any]:
 def test_projects_keep_their_recipe(shipped: str, recipe: str, expected: dict) -> None:
     keep_release(Path("results/later"), "0.3.0")
     keep_release(Path("results/later"))  # as every run does
-    found = [kept(name, shipped, recipe=recipe) for name in ("old", "later", "new")]
+    keep_release(Path("results/recent"), "0.4.0")
+    found = [kept(name, shipped, recipe=recipe) for name in ("old", "later", "recent", "new")]
     assert {key: tuple(each[key] for each in found) for key in expected} == expected
 
 

@@ -125,6 +125,14 @@ def test_encoders_of_another_data_set_are_pretrained_by_its_recipe() -> None:
     assert ignored({"datasets": {"other": DEMO | {"recipe": "other"}}, "recipes": recipes}) == []
 
 
+def test_settings_of_published_models_need_one() -> None:
+    keys = {"recipes.r.extraction.published.precision": "float32"}
+    assert ignored(keys) == [
+        "recipes.r.extraction.published is not read: none of its data sets has published_models"
+    ]
+    assert ignored(keys | {"datasets.mine.published_models": ["xclip"]}) == []
+
+
 def test_a_probe_that_is_off_measures_no_videos() -> None:
     assert ignored({"jobs": {"pretrain_stage1": {"probe_videos": 50}}}) == [
         "jobs.pretrain_stage1.probe_videos is not read: probe_every is 0"

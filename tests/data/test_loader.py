@@ -268,3 +268,15 @@ def test_fixed_batches_of_several_clips() -> None:
 )
 def test_steps_of_an_epoch(videos: int, batch: int, accumulate: int, size: int, steps: int) -> None:
     assert steps_per_epoch(videos, batch, accumulate=accumulate, size=size) == steps
+
+
+def parent_process(number: int) -> int:
+    return os.getppid()
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="elsewhere Python starts workers as children")
+def test_workers_are_children_of_the_training(monkeypatch: pytest.MonkeyPatch) -> None:
+    """They end when their parent is killed. With the default of Python 3.14 that would be a fork server."""
+    default = multiprocessing.context._default_context
+    monkeypatch.setattr(default, "_actual_context", multiprocessing.get_context("forkserver"))
+    assert take_all(parent_process, None, 2) == [os.getpid()] * 4

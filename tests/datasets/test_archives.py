@@ -1,3 +1,4 @@
+import random
 import stat
 import sys
 import tarfile
@@ -131,3 +132,29 @@ def test_damage_of_any_kind_gets_a_sentence(tmp_path: Path) -> None:
 
     for damaged in (*flips(content, 100), *mutants(content, 100)):
         refused(path, damaged, read, lambda found: found in (b"", b"abc" * 50))
+
+
+#: as videos do not compress, gzip stores them, and only its checksum reveals a changed bit
+CLIPS = {f"{number}.avi": random.Random(number).randbytes(20_000) for number in range(3)}
+
+
+@pytest.mark.parametrize("mode", ["w:gz", "w:bz2", "w:xz"])
+def test_nothing_is_taken_from_a_compressed_tar_with_a_flipped_bit(tmp_path: Path, mode: str) -> None:
+    content = tarred(CLIPS, mode)
+    assert unpacked(tmp_path / "whole", content) == 3
+    for place in range(1000, len(content), len(content) // 10):
+        damaged = bytearray(content)
+        damaged[place] ^= 4
+        with refusal("archive cannot be unpacked"):
+            unpacked(tmp_path, damaged)
+    assert not (tmp_path / "out").exists(), "a later run would keep files of the right size"
+
+
+def test_a_plain_tar_does_not_end_at_a_damaged_or_missing_header(tmp_path: Path) -> None:
+    content = tarred(CLIPS, "w")
+    header = content.index(b"1.avi")
+    assert header % tarfile.BLOCKSIZE == 0
+    for damaged in (content[:header], content[: header + 100], content.replace(b"1.avi", b"7.avi")):
+        with refusal("cut off or damaged after 1 members"):
+            unpacked(tmp_path, damaged)
+    assert not (tmp_path / "out").exists()

@@ -10,6 +10,7 @@ import pytest
 from benchmarks.video_files import write
 from cocon.cli import main
 from cocon.datasets.check import facts_of
+from cocon.video import decode
 from tests.datasets.cases import put, rows_in
 
 Check = Callable[..., str]
@@ -215,7 +216,7 @@ def test_a_second_check_reads_only_what_changed(check: Check, monkeypatch: pytes
     before = rows()
     write_video(Path("v/run/d.mp4"), 12, 99)
     read = []
-    monkeypatch.setattr("cocon.datasets.check.facts_of", lambda path: read.append(path) or facts_of(path))
+    monkeypatch.setattr("cocon.datasets.check.facts_of", lambda path, _: read.append(path) or facts_of(path))
     check()
     assert read == [Path("v/run/d.mp4")]
     after = rows()
@@ -283,3 +284,24 @@ def test_folds_are_listed_with_the_groups_that_they_test(check: Check) -> None:
     assert "note   3 folds do not test every class: 1 (1 of 2), 2 (1 of 2), 4 (1 of 2)" in output
     write_table("video,label,group", *rows)
     assert "fold '3' tests all videos of the class 'run' (1)" in check("--no-decode", status=2)
+
+
+def test_a_recoded_copy_is_a_leak(folder: Path, check: Check) -> None:
+    write(folder / "v/walk/c.mp4", list(decode(folder / "v/walk/a.mp4")))
+    leak = "1 test video is nearly the same as a training video, walk/a (train) and walk/c (test)"
+    assert leak in check(status=2)
+
+
+def test_ranges_are_checked_one_by_one(folder: Path, check: Check) -> None:
+    write_video(folder / "v/long.mp4", 50, 9)
+    table = "video,label,split,start,end\nlong.mp4,walk,train,0,0.8\nlong.mp4,walk,test,{},2\n"
+    put(folder / "table.csv", table.format(1))
+    said = check()
+    assert "2 of these videos are ranges of 1 recording\n" in said
+    assert "1 recording has ranges in train and test (long.mp4)" in said
+    assert {name: row["frames"] for name, row in rows().items()} == {
+        "long@0.000-0.800": "20",
+        "long@1.000-2.000": "25",
+    }
+    put(folder / "table.csv", table.format(0.6))
+    assert "long@0.000-0.800 (train) overlaps long@0.600-2.000 (test)" in check(status=2)

@@ -217,6 +217,10 @@ def test_kinetics400_is_many_tars_of_which_videos_are_missing(
     name = "replacement_for_corrupted_k400.tgz"
     monkeypatch.setattr(kinetics400, "_REPLACEMENTS", Archive(name, (f"{base}/{name}",)))
     settings = public("kinetics400", tmp_path)
+    with monkeypatch.context() as small_disk, refusal("Kinetics-400 needs", str(settings.videos)):
+        small_disk.setattr(module.shutil, "disk_usage", lambda path: SimpleNamespace(free=50_000_000))
+        get(settings)
+    assert all(path.endswith(".csv") for path, _ in server.asked), "the space is checked before any archive"
     receipt = get(settings)
     assert (receipt["videos"], receipt["listed"]) == (38, 40)
     videos = {video.id: video.path for video in list_videos(settings)}
@@ -224,6 +228,7 @@ def test_kinetics400_is_many_tars_of_which_videos_are_missing(
     assert videos["val/-val03_000001_000011"].read_bytes() == b"val3"
     assert not list((tmp_path / "archives").rglob("*.tar.gz")), "one part at a time lies on the disk"
     asked = len(server.asked)
+    monkeypatch.setattr(module.shutil, "disk_usage", lambda path: SimpleNamespace(free=0))
     get(settings)
     assert len(server.asked) == asked
 

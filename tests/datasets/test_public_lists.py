@@ -168,9 +168,10 @@ def test_a_list_may_be_saved_again(ucf: Ucf101Dataset) -> None:
 
 def test_a_list_that_was_cut_is_named(ucf: Ucf101Dataset, caplog: pytest.LogCaptureFixture) -> None:
     check_videos("ucf", ucf, list_videos(ucf), 1)
-    assert (
-        "data set 'ucf': the lists have 2 classes, published are 101; the lists have 6 videos" in caplog.text
-    )
+    assert caplog.messages[:2] == [
+        "data set 'ucf': the lists have 2 classes, published are 101",
+        "data set 'ucf': the lists have 6 videos, published are 13,320",
+    ]
     path = ucf.lists / "trainlist02.txt"
     path.write_text(path.read_text().rstrip()[:-3])
     with pytest.raises(DatasetError, match=r"trainlist02.txt, line \d: '.*' is not of the form"):

@@ -164,7 +164,7 @@ def test_the_size_of_frames_stands_there_where_it_differs(tables: Tables) -> Non
 
 
 def test_what_the_encoders_have_seen_is_said(tables: Tables) -> None:
-    said = "Pretraining has seen test videos, without their labels: all of split 2."
+    said = "Pretraining included test videos, without their labels (transductive): all of split 2."
     assert tables(ALL, "--seen", '{"2": [40, 40]}')[-1] == said
 
 

@@ -1,5 +1,6 @@
 import json
-from dataclasses import asdict
+import shutil
+from dataclasses import asdict, replace
 from pathlib import Path
 
 import pytest
@@ -12,9 +13,9 @@ from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, loa
 from cocon.evaluation.metrics import Task
 from cocon.files import read_csv
 from cocon.models.classifier import Classifier
-from cocon.shards import ShardSet
+from cocon.shards import ShardSet, ShardWriter
 from cocon.training.initialise import initial_network
-from cocon.training.network_file import load_encoder
+from cocon.training.network_file import load_network
 from tests.damage import flips, mutants, refused
 from tests.evaluation.conftest import CLASSES, CPU, TINY_CLIP, TINY_NETWORK, run
 
@@ -40,7 +41,7 @@ def test_round_trip(classifier: Classifier, path: Path) -> None:
     x = torch.randn(2, 2, 1, 2, 16, 16)
     assert torch.equal(loaded(x), classifier.eval()(x))
     with pytest.raises(CheckpointError, match=r"split2.safetensors is a classifier \(mask\), not an encoder"):
-        load_encoder(path)
+        load_network(path)
 
 
 def test_a_flipped_bit_is_noticed_wherever_it_is(classifier: Classifier, path: Path) -> None:
@@ -133,3 +134,27 @@ def test_probabilities_that_are_not_finite_name_the_video(shards: ShardSet, clas
         classifier.linear.bias[0] = torch.nan
     with pytest.raises(DatasetError, match=r"probabilities of the view mask .* 'run/test0' for one"):
         class_probabilities(classifier, shards, ["run/test0"], TINY_CLIP, device=CPU, batch_size=5, workers=0)
+
+
+def test_shards_of_other_settings_than_the_trainings_are_refused(
+    striped: Path, shards: ShardSet, classifier: Classifier, path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    parameters = shards.shards[0].parameters
+    save_classifier(path, classifier, replace(INFO, extraction={**parameters, "fps": 10, "short_side": 52}))
+    assert predict(striped, f"mask={path}") == 2
+    assert "other settings: fps: 10, not null; short_side: 52, not " in capsys.readouterr().err
+    save_classifier(path, classifier, replace(INFO, extraction={**parameters, "opencv": "1.0"}))
+    assert predict(striped, f"mask={path}") == 0
+
+
+def test_an_older_classifier_is_compared_with_the_shards_of_its_project(
+    striped: Path, path: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert predict(striped, f"mask={path}") == 0
+    assert "does not record how its training shards were extracted" in capsys.readouterr().err
+    (folder := tmp_path / "old" / "demo" / "evaluation" / "random" / "mask").mkdir(parents=True)
+    output = tmp_path / "old" / "demo" / "shards" / "mask" / "00000.h5"
+    with ShardWriter(output, view="mask", video_ids=[], parameters={"fps": 7}, codec="delta") as writer:
+        writer.finish()
+    assert predict(striped, f"mask={shutil.copy(path, folder)}") == 2
+    assert "fps: 7, not null" in capsys.readouterr().err

@@ -15,7 +15,7 @@ from cocon.evaluation import encode
 from cocon.evaluation.encode import apply_to_windows, encode_videos, labelled_ids, usable_videos
 from cocon.evaluation.features import Features, read_features
 from cocon.shards import ShardSet, ShardWriter, VideoRecord, codecs
-from cocon.training.network_file import load_encoder
+from cocon.training.network_file import load_network
 from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks
 
 
@@ -27,7 +27,7 @@ def test_command_writes_the_features_of_a_slow_loop(striped: Path, shards: Shard
     assert len(features.ids) == 23
     assert "run/test1" not in features.ids
 
-    network, info = load_encoder(striped / "mask.safetensors")
+    network, info = load_network(striped / "mask.safetensors")
     network.eval()
     for video in ("jump/train0", "walk/test1"):
         windows = torch.from_numpy(read_windows(shards, video, info.clip, "mask"))
@@ -43,7 +43,7 @@ def test_command_writes_the_features_of_a_slow_loop(striped: Path, shards: Shard
 
 
 def encoded(root: Path, device: str = "cpu", *, half: bool = False) -> Features:
-    network, info = load_encoder(root / "mask.safetensors")
+    network, info = load_network(root / "mask.safetensors")
     shards = ShardSet.of_folder(root / "shards" / "mask")
     options = {"pretraining": "random", "device": torch.device(device), "half": half}
     return encode_videos(network, shards, ["jump/train0", "walk/test1"], info.clip, **options)  # type: ignore[arg-type]
@@ -92,7 +92,7 @@ def test_mistakes_get_a_sentence(striped: Path, capsys: pytest.CaptureFixture[st
 
 
 def test_nothing_to_encode(striped: Path, shards: ShardSet) -> None:
-    network, info = load_encoder(striped / "mask.safetensors")
+    network, info = load_network(striped / "mask.safetensors")
     with pytest.raises(DatasetError, match="none of the 1 labelled videos"):
         encode_videos(network, shards, ["run/test1"], info.clip, pretraining="random", device=CPU)
 
@@ -111,7 +111,7 @@ def test_labelled_videos_of_any_split_are_encoded() -> None:
 
 
 def test_features_that_are_not_finite_are_refused(striped: Path, shards: ShardSet) -> None:
-    network, info = load_encoder(striped / "mask.safetensors")
+    network, info = load_network(striped / "mask.safetensors")
     with torch.no_grad():
         next(network.aggregator.parameters())[0] = torch.inf
     with pytest.raises(DatasetError, match=r"random features \(context\) of the view mask .* 'jump/train0'"):

@@ -22,7 +22,7 @@ from cocon.files import read_json
 from cocon.shards import ShardSet
 from cocon.training import state as state_module
 from cocon.training.interrupt import TrainingInterruptedError
-from cocon.training.network_file import load_encoder
+from cocon.training.network_file import load_network
 from cocon.training.state import RunState
 from cocon.training.step import StepValues, TrainingDivergedError
 from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks
@@ -104,7 +104,7 @@ def trainers(monkeypatch: pytest.MonkeyPatch) -> list[ClassifierTrainer]:
 
 
 def test_the_backbone_learns_ten_times_more_slowly(striped: Path, trainers: list[ClassifierTrainer]) -> None:
-    before, _ = load_encoder(striped / "mask.safetensors")
+    before, _ = load_network(striped / "mask.safetensors")
     finetune(_job(striped, epochs=1, protocol="finetune_coclr", milestones=[]), CPU)
     trainer = trainers[0]
     head, backbone = trainer.optimiser.param_groups
@@ -135,7 +135,7 @@ def test_linear_sgd_leaves_the_encoder_as_it_is(striped: Path, trainers: list[Cl
     assert isinstance(trainers[0].optimiser, torch.optim.SGD)
     assert trainers[0].optimiser.param_groups[0]["weight_decay"] == 1e-3
     assert len(trainers[0].optimiser.param_groups) == 1
-    before, _ = load_encoder(striped / "mask.safetensors")
+    before, _ = load_network(striped / "mask.safetensors")
     for name, tensor in trainers[0].classifier.encoder.state_dict().items():
         assert torch.equal(tensor, before.encoder.state_dict()[name]), name
 

@@ -10,6 +10,7 @@ from cocon.evaluation import retrieval
 from cocon.evaluation.features import Features
 from cocon.evaluation.scores import write_result
 from cocon.evaluation.splits import labelled_split
+from cocon.training.class_similarity import unit_rows
 from tests.evaluation.conftest import TASK, make_features, make_videos
 
 VIDEOS = make_videos(6, 4)
@@ -48,7 +49,7 @@ def test_ties_go_to_the_earlier_video_and_zeros_are_harmless() -> None:
     indices, values = retrieval.nearest(np.ones((1, 2)), np.array([[0, 0], [1, 1], [2, 0], [1, 1]]), 3)
     np.testing.assert_array_equal(indices, [[1, 2, 3]])
     np.testing.assert_array_equal(values, [[2, 2, 2]])
-    np.testing.assert_array_equal(retrieval.unit_rows(np.zeros((1, 3))), np.zeros((1, 3)))
+    np.testing.assert_array_equal(unit_rows(np.zeros((1, 3))), np.zeros((1, 3)))
 
 
 def test_scores_on_disk_with_a_gallery_smaller_than_k(tmp_path: Path) -> None:

@@ -2,9 +2,10 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from safetensors.numpy import save_file
 
 from cocon.evaluation.metrics import Result, Task
-from cocon.evaluation.summary import format_tables, means_over_splits, notes_on, read_summary, seen_sentence
+from cocon.evaluation.summary import format_tables, means_over_splits, read_summary, seen_sentence
 from cocon.files import read_csv, read_json, write_text
 from tests.evaluation.conftest import run, write_rows
 
@@ -66,16 +67,21 @@ def test_summary_has_the_rows_of_all_files_in_order() -> None:
 
 
 def test_table_is_aligned_and_in_per_cent(capsys: pytest.CaptureFixture[str]) -> None:
-    linear, retrieval = printed(capsys).split("\n\n")
+    linear, retrieval, result = printed(capsys).split("\n\n")
     assert linear.splitlines() == [
-        "demo: Linear probe, top-1, % (split 1, 78 test videos)",
-        "pretraining          rgb     ensemble  cover",
-        "--------------------------------------------",
-        "random        25.0 ±10.0      -         98 %",
-        "cocon         50.0 ±10.0   87.5 ±10.0   98 %",
-        "chance        10.0         10.0",
+        "demo: Linear probe, top-1, % (split 1; 78 test videos; 95 % intervals)",
+        "view      random (untrained)         cocon",
+        "------------------------------------------",
+        "rgb             25.0 (15-35)  50.0 (40-60)",
+        "ensemble           -          87.5 (78-98)",
+        "chance          10.0          10.0",
+        "98 % of the listed test videos could be evaluated.",
     ]
     assert retrieval.splitlines()[0].startswith("demo: Retrieval, R@1, %")
+    assert result.splitlines() == [
+        "Linear probe, top-1, all views, pretraining cocon: 87.5 % (95 % interval 77.5 to 97.5)",
+        "Baselines: chance 10.0",
+    ]
 
 
 def test_means_over_splits_have_the_deviation_of_a_sample() -> None:
@@ -84,14 +90,14 @@ def test_means_over_splits_have_the_deviation_of_a_sample() -> None:
     assert (both["pretraining"], both["splits"]) == ("cocon", ["1", "2"])
     assert (both["top1"], both["sd"]) == pytest.approx((0.55, 0.05 * 2**0.5))
     assert (one["pretraining"], one["splits"], one["top1"], one["sd"]) == ("random", ["1"], 0.2, None)
-    assert "mean ± sd of splits 1, 2" in format_tables(two)
-    assert "55.0 ±7.1" in format_tables(two)  # sqrt(2) * 5
+    assert "mean of splits 1, 2" in format_tables(two)
+    assert "55.0 (sd 7.1)" in format_tables(two)  # sqrt(2) * 5
 
 
 def test_coverage_of_a_row_is_a_range() -> None:
     results = [_result("cocon", view, "linear", 0.5) for view in ("rgb", "flow")]
     text = format_tables([results[0], replace(results[1], coverage=0.5)])
-    assert text.splitlines()[3].endswith("50-98 %")
+    assert text.splitlines()[-1].startswith("50-98 % of the listed test videos")
 
 
 def test_mistakes_get_a_sentence(capsys: pytest.CaptureFixture[str]) -> None:
@@ -121,15 +127,15 @@ def test_splits_are_counted_as_people_do() -> None:
     assert summarise(results=[_result("cocon", "rgb", "linear", 0.5, str(n)) for n in range(10, 0, -1)]) == 0
     found = read_summary(SUMMARY).results
     assert [result.task.split for result in found] == [str(split) for split in range(1, 11)]
-    assert "mean ± sd of splits 1 to 10, 78 test videos" in format_tables(found)
+    assert "mean of splits 1 to 10; 78 test videos" in format_tables(found)
     fewer = [replace(result, n=70 + number) for number, result in enumerate(found)]
-    assert "mean ± sd of splits 1 to 10, 70-79 test videos" in format_tables(fewer)
-    assert "mean ± sd of splits 1, 2, 4," in format_tables([found[n] for n in (3, 0, 1)])
+    assert "mean of splits 1 to 10; 70-79 test videos" in format_tables(fewer)
+    assert "mean of splits 1, 2, 4;" in format_tables([found[n] for n in (3, 0, 1)])
 
 
 def test_what_pretraining_has_seen_is_said(capsys: pytest.CaptureFixture[str]) -> None:
-    said = "has seen test videos, without their labels: 30 of 60 of split 2, 1 of 1,000 of split 3."
-    assert said in printed(capsys, "--seen", '{"2": [30, 60], "3": [1, 1000]}')
+    said = "test videos, without their labels (transductive): 30 of 60 of split 2, 1 of 1,000 of split 3."
+    assert said in " ".join(printed(capsys, "--seen", '{"2": [30, 60], "3": [1, 1000]}').split())
     assert read_json(SUMMARY)["seen"] == {"2": [30, 60], "3": [1, 1000]}
     assert seen_sentence({"2": (6, 6), "1": (3, 9)}).endswith(": all of split 2, 3 of 9 of split 1.")
     ten = {str(split): (6, 6) for split in (10, *range(1, 10))}
@@ -147,7 +153,9 @@ def test_a_training_that_taught_little_is_named(capsys: pytest.CaptureFixture[st
 def test_published_figures_stand_beside_ours(capsys: pytest.CaptureFixture[str]) -> None:
     tuned = [_result("cocon", "ensemble", "finetune", 0.68 + n / 50, str(n)) for n in (1, 2, 3)]
     setting = "{kind: ucf101, pretrained_on: ucf101, layers: [2, 2, 2, 2], pixels: 128, views: 4}"
-    assert "82.4  72.0 ± 2.0 (split 1, 2, 3)   98 %" in printed(capsys, "--setting", setting, results=tuned)
+    assert "82.4  72.0 ± 2.0 (split 1, 2, 3)      98 %" in printed(
+        capsys, "--setting", setting, results=tuned
+    )
     assert [row["published"] for row in read_json(SUMMARY)["published"]] == [0.824]
     assert run("summary", "--paper", SUMMARY, "--output", "paper.json", "--csv", "paper.csv") == 0
     assert "another method" in capsys.readouterr().out
@@ -157,13 +165,48 @@ def test_published_figures_stand_beside_ours(capsys: pytest.CaptureFixture[str])
     assert [row["published"] for row in rows if row["ours"]] == ["0.824"]
 
 
-def test_an_ensemble_without_some_views_names_its_views() -> None:
+def test_the_weights_of_an_ensemble_are_mean_shares_over_the_splits() -> None:
     def fused(split: str, *views: str) -> Result:
-        weights = dict.fromkeys(views, 1.0)
+        weights = dict.fromkeys(views, 2.0)
         return replace(_result("cocon", "ensemble", "linear", 0.875, split), weights=weights)
 
-    views = [_result("cocon", view, "linear", 0.5) for view in ("rgb", "flow")]
-    assert notes_on([*views, fused("1", "rgb", "flow"), fused("2", "rgb", "flow")]) == []
-    (note,) = notes_on([*views, fused("1", "rgb"), fused("2", "rgb", "flow")])
-    assert note == "cocon, linear: the ensemble is of rgb, flow (1 of 2 splits)"
+    views = [_result("cocon", view, "linear", 0.5) for view in ("rgb", "flow", "mask")]
+    lines = format_tables([*views, fused("1", "rgb"), fused("2", "rgb", "flow")]).splitlines()
+    assert [line.split()[-1] for line in (lines[1], *lines[3:6])] == ["weight", "0.75", "0.25", "0.00"]
     assert Result.from_row(fused("1", "rgb").row()) == fused("1", "rgb")
+
+
+@pytest.mark.parametrize("trained", [["cocon"], ["stage1", "cpc", "cmc_sync", "cocon"]])
+def test_our_figures_and_published_ones_stand_apart_in_100_columns(
+    trained: list[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    ours = dict.fromkeys(("rgb", "flow", "mask", "pose"), 0.3)
+    frozen = {"skeleton": 0.6, "xclip": 0.7, "dinov2": 0.55}
+    joined = {"ensemble_trained": 0.5, "ensemble_local": 0.65, "ensemble_published": 0.75, "ensemble": 0.8}
+    results = [_result("random", view, "linear", 0.25) for view in (*ours, "ensemble")]
+    results += [_result(p, v, "linear", x) for p in trained for v, x in (ours | frozen | joined).items()]
+    text = printed(capsys, results=[replace(r, mean_class=0.2, weights=ours | frozen) for r in results])
+    assert max(map(len, text.splitlines())) <= 100
+    words = " ".join(text.split())
+    assert "ensemble_trained 25.0 (15-35) 20.0 50.0 (40-60)" in words
+    assert "Published models dinov2 - - 55.0" in words
+    assert "All views together ensemble - - 80.0" in words
+    assert "labels of Kinetics-400" in words
+    assert words.endswith(
+        "By origin: CoCon's encoders alone 50.0, keypoint statistics alone 60.0, without published models "
+        "65.0, published models alone 75.0 Baselines: untrained encoders 25.0, most frequent class 10.0"
+    )
+
+
+def test_an_interval_ends_at_100(capsys: pytest.CaptureFixture[str]) -> None:
+    perfect = replace(_result("cocon", "rgb", "linear", 1.0), ci95=(0.342, 1.0))
+    text = printed(capsys, results=[perfect])
+    assert "100.0 (34-100)" in text
+    assert "95 % interval 34.2 to 100.0" in text
+
+
+def test_an_encoder_that_began_with_labels_is_named(capsys: pytest.CaptureFixture[str]) -> None:
+    Path("pretrain/cocon").mkdir(parents=True)
+    for network, named in (("{}", False), ('{"weights": "kinetics400"}', True)):
+        save_file({}, "pretrain/cocon/rgb.safetensors", {"cocon": f'{{"network": {network}}}'})
+        assert ("trained with the labels of" in printed(capsys, "--encoders", "pretrain")) == named

@@ -111,8 +111,7 @@ def test_only_videos_that_are_named_once(data: Path, encoder: Encoder) -> None:
         encoder.embed(["a.mp4", "a.mp4"])
     with pytest.raises(ConfigError, match="no video"):
         encoder.embed([])
-    with pytest.raises(ConfigError, match="one video, not several"):
-        encoder.embed("a.mp4")
+    assert encoder.embed("a.mp4", views=["rgb"]).skipped == {"a.mp4": "file is missing"}
     with pytest.raises(ConfigError, match="no view 'pose'") as caught:
         encoder.embed(["a.mp4"], views=["pose"])
     assert caught.value.hint == "it has rgb, flow"

@@ -1,5 +1,6 @@
 import hashlib
 import json
+import shutil
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -9,9 +10,11 @@ from safetensors import safe_open
 from safetensors.torch import save_file
 
 from cocon.cli import main
+from cocon.config.schema import Network
 from cocon.errors import CheckpointError, ConfigError, ShardError
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.summary import Summary, write_summary
+from cocon.export.card import labels_used
 from cocon.export.config import read_config
 from cocon.export.encoder import load_encoder
 from cocon.export.write import export
@@ -54,7 +57,7 @@ def test_only_what_the_embedding_needs_is_exported(
     assert found == set(["encoder", "aggregator"][:parts])
     assert load_encoder(tmp_path / "x", "cpu").views == ["rgb"]
     with pytest.raises(CheckpointError, match=r"is an exported encoder \(rgb\), not an encoder"):
-        network_file.load_encoder(tmp_path / "x" / "rgb.safetensors")
+        network_file.load_network(tmp_path / "x" / "rgb.safetensors")
 
 
 @pytest.mark.parametrize(
@@ -223,3 +226,24 @@ def test_the_card_says_what_chose_the_epoch(
     assert f"; {line}, seed 0\n" in card
     assert ("labels of training videos chose the epoch" in card) == (KNN in line)
     assert "learned without labels" in card
+
+
+def test_weights_from_kinetics_are_not_said_to_be_without_labels() -> None:
+    from_kinetics = Network(encoder="r2plus1d_18", features=512, weights="kinetics400")
+    assert labels_used([Network()], [{}]) == "without labels"
+    assert labels_used([Network(), from_kinetics], [{}]).endswith("trained on the labels of Kinetics-400")
+
+
+def test_crops_that_follow_persons_need_the_settings_of_pose(
+    data: Path, checkpoint: Callable[..., Path], tmp_path: Path
+) -> None:
+    from view_extractors.cli import main as extract
+
+    path = checkpoint(tmp_path / "rgb.safetensors", "rgb", CLIP.model_copy(update={"framing": "persons"}))
+    with pytest.raises(CheckpointError, match="follow the persons"):
+        export([path], tmp_path / "x")
+    shards, video = shutil.copytree(data / "shards", tmp_path / "shards"), data / "videos" / "short.mp4"
+    settings = "{short_side: 28, movenet: {frame_long_side: 64}}"
+    assert extract(["pose", str(video), "--settings", settings, "--output", f"{shards}/pose/00000.h5"]) == 0
+    assert export([path], tmp_path / "x", shards=shards).keypoints["short_side"] == 28
+    assert list(load_encoder(tmp_path / "x", "cpu").embed(video, threads=1).views) == ["rgb"]

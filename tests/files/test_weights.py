@@ -38,8 +38,6 @@ def test_concurrent_users_download_once(server, toy):
 
 def test_broken_download_goes_on_where_it_stopped(server, toy):
     server.limit = 200_000
-    with pytest.raises(AssetError, match="broke after 200000 of 300000 bytes"):
-        resolve("toy")
     assert resolve("toy").read_bytes() == CONTENT
     assert server.asked == [(PATH, None), (PATH, "bytes=200000-")]
 

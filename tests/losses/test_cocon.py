@@ -9,8 +9,8 @@ from torch import Tensor
 from cocon.config.schema import Loss
 from cocon.errors import ConfigError
 from cocon.losses.cocon import CoConLoss
-from cocon.losses.cpc import cpc_loss
 from cocon.registry.pretrainings import PRESETS, TERMS, keys_read
+from tests.losses.test_cpc import cpc_loss
 from tests.losses.vectors import dot, instances, outputs
 
 SETTINGS = Loss(temperature=0.1, cooperation=7.0, similarity=0.5)

@@ -8,11 +8,17 @@ from torch import Tensor
 from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils._pytree import tree_leaves
 
+from cocon.config.schema import Loss
 from cocon.losses import cpc
-from cocon.losses.cpc import cpc_loss, matching_cross_entropy
+from cocon.losses.cpc import cpc_term, location_rows, matching_cross_entropy
 from tests.losses.vectors import dot, unit
 
 SHAPE = (2, 3, 4, 2, 2)
+
+
+def cpc_loss(p: torch.Tensor, z: torch.Tensor, temperature: float) -> tuple[torch.Tensor, torch.Tensor]:
+    """L_cpc and its accuracy in one process, from maps (B, P, D, S, S)."""
+    return cpc_term(*location_rows(p, z), Loss(temperature=temperature))
 
 
 def reference(p: Tensor, z: Tensor, temperature: float) -> tuple[float, float]:

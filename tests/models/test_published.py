@@ -21,6 +21,7 @@ def encoder_of(name: str) -> EncoderNetwork:
     return build_encoder(3, Network(encoder=name, width=64, features=SIZES[name])).eval()
 
 
+@pytest.mark.backends
 @pytest.mark.parametrize("name", SIZES)
 def test_features_are_those_of_torchvision(name: str) -> None:
     """With the same random weights and statistics, up to the ReLU that ends their network."""
@@ -33,7 +34,7 @@ def test_features_are_those_of_torchvision(name: str) -> None:
             nn.init.normal_(module.running_mean, std=0.1)
             nn.init.uniform_(module.running_var, 0.5, 1.5)
     ours = encoder_of(name)
-    load_torchvision(ours, theirs.state_dict(), name)
+    load_torchvision(ours, dict(sorted(theirs.state_dict().items())), name)
     maps: list[Tensor] = []
     last = ours.stage4[-1] if name == "r2plus1d_18" else ours.last
     last.register_forward_hook(lambda _module, _inputs, output: maps.append(output.relu()))
@@ -62,7 +63,11 @@ def test_the_normalisation_is_that_of_the_weights() -> None:
 
 def test_only_rgb_starts_from_them(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     file = tmp_path / "s3d.pth"
-    torch.save(encoder_of("s3d").state_dict(), file)
+    state = encoder_of("s3d").state_dict()
+    layers = list(dict.fromkeys(key.rpartition(".")[0] for key in state))
+    numbered = {"features.{}.{}".format(layers.index(key.rpartition(".")[0]), key.split(".")[-1]): value
+                for key, value in reversed(state.items())}  # fmt: skip
+    torch.save(numbered, file)
     monkeypatch.setattr("cocon.models.published.resolve", lambda name: {"s3d": file}[name])
     chosen = Network(encoder="s3d", width=64, features=1024, weights="kinetics400")
     plain = chosen.model_copy(update={"weights": "random"})
@@ -71,17 +76,17 @@ def test_only_rgb_starts_from_them(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
     rgb, flow = (initial_network(view, chosen, 0).encoder.state_dict() for view in ("rgb", "flow"))
     name = "stage4.0.branches.0.0.weight"
     assert torch.equal(flow[name], initial_network("flow", plain, 0).encoder.state_dict()[name])
-    assert torch.equal(rgb[name], torch.load(file)[name])
+    assert torch.equal(rgb[name], state[name])
 
 
 def test_without_a_connection_the_message_says_what_to_do(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    def refused(url: str, partial: Path) -> None:
-        raise AssetError(f"cannot download {url}: no network")
+    def refused(urls: list[str], *_: object) -> None:
+        raise AssetError(f"cannot download {urls[0]}: no network")
 
     monkeypatch.setenv("COCON_CACHE", str(tmp_path))
-    monkeypatch.setattr(weights, "fetch_rest", refused)
+    monkeypatch.setattr(weights, "download", refused)
     with pytest.raises(AssetError, match=r"s3d-d76dad2f\.pth") as error:
         initial_network("rgb", Network(encoder="s3d", width=64, features=1024, weights="kinetics400"), 0)
     assert str(tmp_path / "weights") in str(error.value.hint)

@@ -87,3 +87,12 @@ def test_each_backend_is_measured_by_its_own_interpreter(asked) -> None:
 def test_what_the_tool_complains_of_is_handed_on(tmp_path: Path) -> None:
     with pytest.raises(CoConError, match="could not measure"):
         extraction._ask([sys.executable, "-c", "import sys; sys.exit('no backend')", "", ""], tmp_path)
+
+
+def test_published_models_are_measured_if_they_are_cached(asked, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr(extraction, "is_cached", lambda source: source == "dinov2")
+    settings = config_with(mine={"published_models": ["xclip", "dinov2"]}, views=["rgb"])
+    costs = measure_extraction(settings, "mine", videos(tmp_path, present=5))
+    assert list(costs.views) == ["rgb", "dinov2"]
+    assert json.loads(asked[-1][7]) == {"model": "dinov2"}
+    assert "NOT MEASURED: xclip is not downloaded yet" in costs.assumed[0]

@@ -171,3 +171,11 @@ def test_steps_of_the_optimiser_are_whole_epochs_of_the_videos_there_are() -> No
     assert found["finetune rgb"].seconds == pytest.approx(3 * 700 + 200 * 0.25)  # 43 batches
     several = jobs(plan(config_with(recipe, jobs={"pretrain_stage2": {"gpus": 8}}), gpus=8))
     assert several["stage2 cocon"].seconds == pytest.approx(3 * 167 * epoch / 8)  # 500 / 3
+
+
+def test_a_training_grows_with_the_videos() -> None:
+    recipe = {"pretraining": {"stage2": {"steps": 90, "min_epochs": 5}, "stage1": {"steps": 90}}}
+    many = plan(config_with(recipe))
+    few = replace(many, roles=replace(ROLES, pretrained=40))
+    assert (few.length("cocon"), many.length("cocon")) == ((45, 2), (5, 45))
+    assert "cocon trains for 5 epochs of 45 steps" in tables(document_of(many, 8))

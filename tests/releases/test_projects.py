@@ -2,6 +2,7 @@
 
 ``0.1.0.tar.gz`` and ``0.2.0.tar.gz`` are working folders in which ``snakemake eval_mine`` had finished: eight
 rendered clips of two classes, small networks. That of 0.1.0 has an unfinished training and exported encoders.
+``0.4.0.tar.gz`` is one of ``cocon run clips/``, whose table has columns of times that this release ignored.
 """
 
 import hashlib
@@ -45,12 +46,12 @@ class Project(Workflow):
         own = self.folder / "mine.yaml"
         return [*super().command(*arguments), *(["--configfile", str(own)] if own.exists() else [])]
 
-    def add_video(self) -> None:
+    def add_video(self, role: str = "train") -> None:
         """Another take of a person, in the table as well."""
         clips = self.folder / "data" / "clips" / "box"
         shutil.copy(clips / "box_s01_t1.mp4", clips / "box_s09_t1.mp4")
         table = self.folder / "data" / "table.csv"
-        table.write_text(table.read_text() + "box/box_s09_t1.mp4,box,train\n")
+        table.write_text(table.read_text() + f"box/box_s09_t1.mp4,box,{role}\n")
 
 
 @pytest.fixture
@@ -99,6 +100,35 @@ def test_a_new_video_is_extracted_like_its_neighbours(
     logs = [log.read_text() for log in (grown.folder / "results/mine/logs/extract").glob("*.log")]
     assert all("[1/1] box/box_s09_t1" in text for text in logs if "s09" in text), logs
     assert grown.plan("extract_mine") == {}
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_new_test_video_trains_nothing(project: Callable[[str], Project], release: str) -> None:
+    grown = project(release)
+    grown.add_video("test")
+    planned = grown.plan("eval_mine")
+    assert "extract" in planned
+    assert not [rule for rule in planned if rule.startswith("pretrain")]
+
+
+def test_a_project_of_cocon_run_gains_a_model_and_nothing_else(project: Callable[[str], Project]) -> None:
+    folder = project("0.4.0").folder
+
+    def run(*arguments: str) -> str:
+        command = [warm.folder() / "cocon", "run", "clips/", *arguments]
+        result = subprocess.run(command, cwd=folder, capture_output=True, text=True)
+        assert result.returncode == 0, result.stdout + result.stderr
+        return result.stdout + result.stderr
+
+    assert jobs_in(run("export_clips", "-n")) == {"model": 1, "model_clips": 1}
+    assert "cocon predict NEW_VIDEOS --model results/clips/model" in run()
+    assert "Nothing to be done" in run("-n")
+    shutil.copy(folder / "clips/a/0.mp4", folder / "clips/a/9.mp4")
+    table = folder / "clips.csv"
+    rows = table.read_text()
+    for role, trainings in (("test", 0), ("train", 1)):
+        table.write_text(f"{rows}a/9.mp4,a,{role},a/9,0.2,0.8\n")
+        assert jobs_in(run("-n")).get("pretrain_stage2", 0) == trainings
 
 
 def test_results_that_were_copied_without_their_videos_hinder_no_other_target(

@@ -20,8 +20,8 @@ from tests.http_server import serving
 from tests.report.conftest import HOSTILE, SETTINGS
 from tests.report.page import Node, parsed, shown
 
-SECTIONS = ["headline", "setup", "curves", "sheets", "confusion", "neighbours", "space", "relations",
-            "alignment", "resources", "status"]  # fmt: skip
+SECTIONS = ["headline", "confusion", "sheets", "neighbours", "space", "relations", "alignment", "curves",
+            "status", "setup", "resources"]  # fmt: skip
 BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 in_browser = pytest.mark.skipif(BROWSER is None, reason="Chromium is not installed")
 
@@ -121,7 +121,7 @@ def test_a_damaged_checkpoint_an_absurd_figure_and_a_dead_link_are_named(copy: P
     summary["rows"][0]["ci95"] = [0, 1e200]
     write_json(copy / "summary.json", summary)
     said = {name: section.texts(".missing")[0] for name, section in with_sentences(copy).items()}
-    assert list(said) == ["headline", "setup", "alignment", "resources"]
+    assert list(said) == ["headline", "alignment", "setup", "resources"]
     assert "summary.json" in said["headline"]
     assert "flow.safetensors" in said["setup"]
     assert "gone.h5" in said["resources"]
@@ -162,7 +162,8 @@ def test_what_macos_puts_beside_files_is_passed_over(copy: Path) -> None:
     for path in list(copy.rglob("*")):
         path.with_name(f"._{path.name}").write_bytes(b"\0\5\x16\7\xff")
     after = render(Inputs(copy, settings=SETTINGS))
-    assert after.partition('id="curves"')[2] == before.partition('id="curves"')[2]  # the setup has the time
+    written = r"<dt>Report written</dt><dd>[^<]*"
+    assert re.sub(written, "", after) == re.sub(written, "", before)
 
 
 def test_shards_of_another_list_are_not_shown(results: Path, copy: Path) -> None:
@@ -185,7 +186,7 @@ def test_the_command_writes_what_is_asked_for(
     assert page.texts("h1") == ["no ? UTF-8"]
     assert {name.text for name in page.all(".strip-name")} == {"flow", None}
     assert page.texts(".row")[-1] == "random"
-    assert page.texts("summary")[1].startswith("Recipe small 2 settings")
+    assert page.texts("summary")[-2].startswith("Recipe small 2 settings")
     assert str(output) in capsys.readouterr().err
     assert list(output.parent.iterdir()) == [output]
     assert main(["report", "--results", str(tmp_path / "none")]) == 2
@@ -245,17 +246,16 @@ def test_clicks_sort_enlarge_and_change_tabs(html: str, tmp_path: Path) -> None:
     document = clicked(
         html,
         """
-        document.querySelectorAll(".accuracies .sort")[1].click();
+        document.querySelectorAll(".matrix-split .sort")[2].click();
         document.querySelectorAll(".shot")[2].click();
         document.querySelector("#enlarged [data-step='1']").click();
         document.getElementById("confusion-tab-2").click();
         """,
         tmp_path,
     )
-    table = document[document.index('<table class="accuracies">') :]
-    column = [
-        float(v) for v in re.findall(r'<tr>\s*<th scope="row"[^>]*>.*?data-value="([\d.]+)"', table, re.S)[:3]
-    ]
+    table = document[document.index('<div class="split matrix-split">') :].partition("</table>")[0]
+    column = [float(v) for v in re.findall(r'<th scope="row"[^>]*>.*?data-value="([\d.]+)"', table, re.S)]
+    assert len(set(column)) > 1
     assert column == sorted(column, reverse=True)
     assert 'aria-sort="descending"' in table
     dialog = document[document.index('<dialog id="enlarged"') :]

@@ -41,3 +41,16 @@ def test_the_shard_counts_frames_without_anybody(
 def test_no_advice_when_the_share_is_low() -> None:
     assert nobody.sentence("mask", 0.004) == "mask: nobody found in 0.4 % of the frames"
     assert nobody.sentence("mask", 0) == "mask: nobody found in 0 % of the frames"
+
+
+@pytest.mark.parametrize(("empty", "reported"), [(8, False), (9, True), (10, True)])
+def test_views_with_nobody_in_nearly_all_frames_are_named(tmp_path: Path, empty: int, reported: bool) -> None:
+    masks, poses = ([view[0]] * empty + [view[1]] * (10 - empty) for view in (MASKS, POSES))
+    shards = {
+        "mask": [write_shard(tmp_path / "mask.h5", "mask", "delta", {"a": masks, "b": "broken"})],
+        "pose": [write_shard(tmp_path / "pose.h5", "pose", "keypoints", {"a": poses}), tmp_path / "gone.h5"],
+    }
+    lines = nobody.empty_views(shards)
+    assert len(lines) == reported
+    parts = f"in {10 * empty} % of the frames", "from mask and pose", "`views: [rgb, flow]`"
+    assert all(part in line for part in parts for line in lines)

@@ -85,6 +85,6 @@ def test_a_cancelled_job_is_sent_again_with_more_memory(story) -> None:
 def test_small_rules_share_a_job_and_logs_are_found(story) -> None:
     logs = story["run"].folder / "logs" / "slurm"
     assert list(logs.glob("rule_pretrain_stage2/**/*.log"))
-    # features, probe and report would be seven jobs; they are one for each view, and two
+    # features, probes, ensemble, audit, summary and page would be eight jobs; they are one per view, and two
     assert len(list(logs.glob("group_*/**/*.log"))) == 4
     assert "videos" in (story["run"].folder / "results/demo/logs/pretrain/cocon.log").read_text()

@@ -78,15 +78,15 @@ def runs(dataset: Path, output: Path, settings: PretrainSettings, here: World) -
             rows["stopped"] = error.message
     rows["resumed"] = run(job("resumed"), here)
 
-    compare = Trainer.compare
+    compute_loss = Trainer.compute_loss
 
     def poisoned(self: Trainer, inputs: dict[str, Tensor], videos: list[str]) -> dict[str, Tensor]:
-        values = compare(self, inputs, videos)
+        values = compute_loss(self, inputs, videos)
         if last:
             values["loss"] = values["loss"] * torch.nan
         return values
 
-    with mock.patch.object(Trainer, "compare", poisoned):
+    with mock.patch.object(Trainer, "compute_loss", poisoned):
         try:
             run(job("diverged"), here)
         except TrainingDivergedError as error:

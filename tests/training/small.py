@@ -23,7 +23,7 @@ from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.log import Reporter, Row
 from cocon.training.loggers import Loggers
 from cocon.training.loop import RunContext
-from cocon.training.network_file import EncoderInfo, load_encoder
+from cocon.training.network_file import EncoderInfo, load_network
 from cocon.training.pretrain import PretrainJob, PretrainSettings, pretrain
 from cocon.training.state import RunState
 from cocon.training.trainer import Trainer
@@ -92,7 +92,7 @@ def trainer_of(
 
 
 def info_of(job: PretrainJob, view: str = "rgb") -> EncoderInfo:
-    return load_encoder(job.output / f"{view}.safetensors")[1]
+    return load_network(job.output / f"{view}.safetensors")[1]
 
 
 def spy(patch: pytest.MonkeyPatch, method: str, before: Callable[..., object]) -> None:

@@ -9,7 +9,7 @@ import torch
 from safetensors.torch import load_file
 
 from cocon.cli import main
-from cocon.training.network_file import load_encoder
+from cocon.training.network_file import load_network
 from tests import warm
 from tests.training.small import read_log, settings
 
@@ -28,11 +28,11 @@ def arguments(dataset: Path, tmp_path: Path) -> list[str]:
 
 def test_pretrain(arguments: list[str], tmp_path: Path) -> None:
     assert main(arguments) == 0
-    assert load_encoder(tmp_path / "stage1" / "rgb.safetensors")[1].pretraining == "stage1"
+    assert load_network(tmp_path / "stage1" / "rgb.safetensors")[1].pretraining == "stage1"
     assert len(read_log(tmp_path / "stage1" / "rgb.log.jsonl")) == 3
     stage2 = ["--stage", "stage2", "--init", f"{tmp_path}/stage1", "--output-dir", str(tmp_path)]
     assert main([*arguments, *stage2]) == 0
-    assert load_encoder(tmp_path / "rgb.safetensors")[1].pretraining == "cocon"
+    assert load_network(tmp_path / "rgb.safetensors")[1].pretraining == "cocon"
 
 
 def test_shards_of_another_list_are_not_trained_on(
@@ -69,7 +69,7 @@ def test_init(tmp_path: Path) -> None:
     document = settings().model_dump(mode="json", include={"clip", "network"})
     settings_ = ["--settings", json.dumps(document)]
     assert main(["init", "--views", "rgb", "mask", "--output-dir", str(tmp_path), *settings_]) == 0
-    assert {load_encoder(path)[1].view for path in tmp_path.glob("*.safetensors")} == {"rgb", "mask"}
+    assert {load_network(path)[1].view for path in tmp_path.glob("*.safetensors")} == {"rgb", "mask"}
 
 
 def test_help_needs_no_torch() -> None:

@@ -11,7 +11,7 @@ from cocon.config.schema import Clip, Network
 from cocon.errors import CheckpointError
 from cocon.registry.encoders import ENCODERS
 from cocon.training.initialise import initial_network
-from cocon.training.network_file import load_encoder, save_encoder
+from cocon.training.network_file import load_network, save_encoder
 from tests.training.small import Job, assert_resumes, info_of, run
 
 SHAPES: dict[str, dict[str, Any]] = {
@@ -32,7 +32,7 @@ def test_learns_and_goes_on_after_an_interruption(job: Job, name: str) -> None:
     this = job(network=small(name), stage1=stage, loss={"temperature": 0.1})
     rows = assert_resumes(this, 3)
     assert rows[-1]["loss"] < 0.9 * rows[0]["loss"]
-    network, info = load_encoder(this.output / "rgb.safetensors")
+    network, info = load_network(this.output / "rgb.safetensors")
     assert (info.network.encoder, network.encoder.features) == (name, 16)
 
 
@@ -58,7 +58,7 @@ def test_a_file_has_what_its_encoder_reads_and_no_more(tmp_path: Path, name: str
     network = small(name)
     path = tmp_path / "rgb.safetensors"
     save_encoder(path, initial_network("rgb", network, 0), "rgb", Clip(), "random")
-    assert load_encoder(path)[1].network == network
+    assert load_network(path)[1].network == network
     stored = json.loads(network.model_dump_json())
     assert stored.keys() == {"encoder", "features", "dropout", "views", *ENCODERS[name].reads}
 

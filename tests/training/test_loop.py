@@ -343,6 +343,6 @@ def test_of_equal_epochs_one_is_the_best_also_when_resumed(
 def test_an_epoch_that_was_not_measured_is_not_the_best(fit: Any) -> None:
     trainer = fit(epochs=4, keep_best="first")
     trainer.evaluate = lambda: {}
-    trainer.figure = lambda row: {2: 5.0}.get(row["epoch"])
+    trainer.selection_metric = lambda row: {2: 5.0}.get(row["epoch"])
     trainer.fit()
     assert trainer.load_best() == 2

@@ -35,3 +35,31 @@ def test_steps_have_their_size_and_resume_bit_for_bit() -> None:
     step(layer, optimiser, 1)
     step(other, resumed, 1)
     torch.testing.assert_close(layer.state_dict(), other.state_dict(), atol=0, rtol=0)
+
+
+@pytest.mark.parametrize("shape", [(6, 20), (20, 6)])
+def test_decoupled_decay_shrinks_weights_without_a_gradient_by_its_factor(shape: tuple[int, int]) -> None:
+    weights = [nn.Parameter(torch.ones(shape)), nn.Parameter(torch.ones(3))]
+    optimiser = Muon(weights, lr=0.1, weight_decay=0.5, decoupled=True)
+    for _ in range(3):
+        for weight in weights:
+            weight.grad = torch.zeros_like(weight)
+        optimiser.step()
+    for weight in weights:
+        torch.testing.assert_close(weight, torch.full_like(weight, 0.95**3))
+
+
+def test_an_l2_penalty_is_part_of_the_gradient() -> None:
+    start = torch.randn(4, 9, generator=torch.Generator().manual_seed(0))
+    weight = nn.Parameter(start.clone())
+    weight.grad = torch.zeros_like(weight)
+    Muon([weight], lr=0.1, weight_decay=0.5).step()
+    torch.testing.assert_close(weight, start - 0.1 * 0.2 * 3 * orthogonal(start))
+
+
+def test_the_memory_layout_changes_no_step() -> None:
+    layer = nn.Conv3d(2, 4, 3)
+    other = copy.deepcopy(layer).to(memory_format=torch.channels_last_3d)
+    for each in (layer, other):
+        step(each, Muon(each.parameters(), lr=0.01), 0)
+    torch.testing.assert_close(layer.state_dict(), other.state_dict())

@@ -13,7 +13,7 @@ from cocon.errors import CheckpointError
 from cocon.registry.encoders import ENCODERS
 from cocon.registry.views import VIEWS
 from cocon.training.initialise import InitSettings, initial_network, write_initial_encoders
-from cocon.training.network_file import changed_normalisation, load_encoder, save_encoder
+from cocon.training.network_file import changed_normalisation, load_network, save_encoder
 from tests.damage import flips, mutants, refused
 from tests.models.agreement import assert_same_weights
 
@@ -40,7 +40,7 @@ def edited(path: Path, tensors: Any = (), **changes: object) -> Path:
 
 
 def test_round_trip(path: Path) -> None:
-    model, info = load_encoder(path)
+    model, info = load_network(path)
     assert (info.view, info.network, info.clip, info.pretraining) == ("flow", NETWORK, CLIP, "cocon")
     assert info.extra == {"epoch": 7, "seed": 3}
     assert_same_weights(model.state_dict(), initial_network("flow", NETWORK, 3).state_dict())
@@ -48,15 +48,15 @@ def test_round_trip(path: Path) -> None:
     for _ in range(3):
         save_encoder(path, model, "flow", CLIP, "cocon", **info.extra)
         assert path.read_bytes() == content, "equal networks are equal files"
-    assert load_encoder(edited(path))[1] == info, "a file of an earlier version has no checksum"
+    assert load_network(edited(path))[1] == info, "a file of an earlier version has no checksum"
 
 
 def test_the_expected_view_and_network_are_checked(path: Path) -> None:
-    load_encoder(path, view="flow", network=NETWORK)
+    load_network(path, view="flow", network=NETWORK)
     with pytest.raises(CheckpointError, match="view 'flow', not of 'rgb'"):
-        load_encoder(path, view="rgb")
+        load_network(path, view="rgb")
     with pytest.raises(CheckpointError, match=r"features 16 \(not 32\)"):
-        load_encoder(path, network=NETWORK.model_copy(update={"features": 32}))
+        load_network(path, network=NETWORK.model_copy(update={"features": 32}))
 
 
 @pytest.mark.parametrize(
@@ -70,7 +70,7 @@ def test_the_expected_view_and_network_are_checked(path: Path) -> None:
 def test_something_else_in_its_place(path: Path, write: Any, message: str) -> None:
     write(path)
     with pytest.raises(CheckpointError, match=message):
-        load_encoder(path)
+        load_network(path)
 
 
 @pytest.mark.parametrize(
@@ -93,13 +93,13 @@ def test_something_else_in_its_place(path: Path, write: Any, message: str) -> No
 )
 def test_metadata_that_do_not_fit(path: Path, changes: dict[str, object], message: str) -> None:
     with pytest.raises(CheckpointError, match=message):
-        load_encoder(edited(path, **changes))
+        load_network(edited(path, **changes))
 
 
 def test_initial_encoders(tmp_path: Path) -> None:
     write_initial_encoders(["rgb", "pose"], tmp_path, InitSettings(clip=CLIP, network=NETWORK), seed=5)
     assert sorted(path.name for path in tmp_path.iterdir()) == ["pose.safetensors", "rgb.safetensors"]
-    model, info = load_encoder(tmp_path / "pose.safetensors")
+    model, info = load_network(tmp_path / "pose.safetensors")
     assert (info.view, info.pretraining, info.clip) == ("pose", "random", CLIP)
     again, other = (initial_network("pose", NETWORK, seed).state_dict() for seed in (5, 6))
     assert all(torch.equal(tensor, again[name]) for name, tensor in model.state_dict().items())
@@ -115,7 +115,7 @@ def test_initialising_leaves_the_global_generator_alone() -> None:
 
 
 def test_a_flipped_bit_is_noticed_wherever_it_is(path: Path) -> None:
-    model, info = load_encoder(path)
+    model, info = load_network(path)
     before = {name: tensor.clone() for name, tensor in model.state_dict().items()}
 
     def same(found: tuple[torch.nn.Module, object]) -> bool:
@@ -123,12 +123,12 @@ def test_a_flipped_bit_is_noticed_wherever_it_is(path: Path) -> None:
         return found[1] == info and all(torch.equal(tensors[name], before[name]) for name in before)
 
     content = path.read_bytes()
-    errors = [refused(path, flipped, lambda: load_encoder(path), same) for flipped in flips(content, 150)]
+    errors = [refused(path, flipped, lambda: load_network(path), same) for flipped in flips(content, 150)]
     assert sum(error is not None for error in errors) > 140
     assert "its checksum is wrong" in str(errors[-1])
     assert "delete it and run" in str(errors[-1])
     for damaged in mutants(content, 40):
-        refused(path, damaged, lambda: load_encoder(path), same)
+        refused(path, damaged, lambda: load_network(path), same)
 
 
 @pytest.mark.parametrize(
@@ -149,7 +149,7 @@ def test_a_flipped_bit_is_noticed_wherever_it_is(path: Path) -> None:
 def test_metadata_of_another_kind(path: Path, text: str, message: str) -> None:
     save_file(load_file(path), path, {"cocon": text})
     with pytest.raises(CheckpointError, match=message) as error:
-        load_encoder(path)
+        load_network(path)
     assert str(path) in error.value.message
     assert "\n" not in error.value.message
     assert error.value.hint
@@ -158,7 +158,7 @@ def test_metadata_of_another_kind(path: Path, text: str, message: str) -> None:
 def test_weights_of_another_type_are_refused(path: Path) -> None:
     name, tensor = next(iter(load_file(path).items()))
     with pytest.raises(CheckpointError, match=f"does not match the network it describes: {name}"):
-        load_encoder(edited(path, {name: tensor.half()}))
+        load_network(edited(path, {name: tensor.half()}))
 
 
 @pytest.mark.parametrize("value", [float("nan"), float("inf")])
@@ -174,7 +174,7 @@ def test_weights_that_are_not_finite_are_neither_written_nor_loaded(path: Path, 
     assert [file.name for file in path.parent.iterdir()] == [path.name]
     edited(path, {"aggregator.update.bias": model.aggregator.update.bias.detach()})
     with pytest.raises(CheckpointError, match=r"flow.safetensors has weights that are not finite"):
-        load_encoder(path)
+        load_network(path)
 
 
 def test_the_normalisation_of_the_view_is_that_of_the_training(
@@ -185,7 +185,7 @@ def test_the_normalisation_of_the_view_is_that_of_the_training(
     assert document.pop("normalisation") == {"mean": [128 / 255] * 2, "std": [127 / 255] * 2}
     unrecorded = path.with_name("unrecorded.safetensors")
     save_file(load_file(path), unrecorded, {"cocon": json.dumps(document)})
-    load_encoder(unrecorded)
+    load_network(unrecorded)
     assert changed_normalisation(VIEWS) == {}
 
     monkeypatch.setitem(VIEWS, "flow", replace(VIEWS["flow"], std=(0.5, 0.5)))
@@ -194,6 +194,6 @@ def test_the_normalisation_of_the_view_is_that_of_the_training(
     }
     for trained in (path, unrecorded):
         with pytest.raises(CheckpointError, match="another normalisation of the view 'flow'"):
-            load_encoder(trained)
+            load_network(trained)
     write_initial_encoders(["flow"], path.parent, InitSettings(clip=CLIP, network=NETWORK), seed=5)
-    load_encoder(path)
+    load_network(path)

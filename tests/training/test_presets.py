@@ -9,7 +9,7 @@ import torch
 
 from cocon.errors import ConfigError
 from cocon.registry.pretrainings import PRESETS, TERMS
-from cocon.training.network_file import load_encoder
+from cocon.training.network_file import load_network
 from tests.training.small import Job, assert_resumes, assert_same_result, run, spy
 
 
@@ -33,7 +33,7 @@ def test_the_loss_of_every_preset_falls(together: Job, preset: str) -> None:
     assert terms - {"accuracy"} == set(PRESETS[preset].terms) <= TERMS.keys()
     for view in this.views:
         (before, _), (after, info) = (
-            load_encoder(at / f"{view}.safetensors") for at in (this.init, this.output)
+            load_network(at / f"{view}.safetensors") for at in (this.init, this.output)
         )
         assert (info.pretraining, info.extra["epoch"]) == (preset, 8)
         assert not torch.equal(before.encoder.stem.conv.weight, after.encoder.stem.conv.weight)

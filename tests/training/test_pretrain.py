@@ -18,7 +18,7 @@ from cocon.registry.views import VIEWS
 from cocon.training import probe, state, switches, trainer
 from cocon.training.devices import World, resolve_device
 from cocon.training.initialise import initial_network
-from cocon.training.network_file import load_encoder
+from cocon.training.network_file import load_network
 from cocon.training.trainer import Trainer
 from tests.models.agreement import assert_same_weights
 from tests.training.small import (
@@ -241,7 +241,11 @@ def test_the_best_epoch_by_neighbours_of_other_groups(labelled: Job, monkeypatch
     monkeypatch.setattr(probe, "group_knn", lambda *_: next(figures))
     this = labelled(stage1={"epochs": 4, "batch_size": 4}, **BY_PROBE)
     kept: list[dict[str, torch.Tensor]] = []
-    spy(monkeypatch, "figure", lambda trainer, _: kept.append(deepcopy(trainer.networks["rgb"].state_dict())))
+    spy(
+        monkeypatch,
+        "selection_metric",
+        lambda trainer, _: kept.append(deepcopy(trainer.networks["rgb"].state_dict())),
+    )
     assert [row["group_knn/rgb"] for row in run(this)] == [n / 16 for n in (5, 9, 9, 4)]
     info = info_of(this)
     assert (info.extra["epoch"], info.extra["epochs"]) == (3, 4)
@@ -357,7 +361,7 @@ def test_mistakes(job: Job, changes: dict[str, Any], error: type[Exception], mes
 def test_random_initialisation_is_where_stage1_starts(job: Job) -> None:
     this = job(stage1={"epochs": 1, "batch_size": 16, "learning_rate": 1e-30})
     run(this)
-    trained, _ = load_encoder(this.output / "rgb.safetensors")
+    trained, _ = load_network(this.output / "rgb.safetensors")
     start = initial_network("rgb", this.settings.network, 0)
     for (name, one), (_, other) in zip(trained.named_parameters(), start.named_parameters(), strict=True):
         torch.testing.assert_close(one, other, msg=name)

@@ -1,9 +1,12 @@
 """With ``--brighten`` dark videos show what is in them, and others stay as they are."""
 
+from contextlib import closing
+
 import numpy as np
 import pytest
 
-from cocon.export.extraction import Machine, extracted
+from cocon.datasets.inputs import videos_from
+from cocon.export.extraction import Extractor, Machine
 from cocon.video.decoder import Instant
 from cocon.workflow.lists import said_by_shard
 from tests.view_extractors.test_fps import views
@@ -46,5 +49,7 @@ def test_a_dark_video_is_amplified_in_its_shard_and_for_an_exported_encoder(tmp_
     rgb, _ = views(video, tmp_path, "--brighten")
     assert rgb.read("a", [0]).mean() == pytest.approx(56, abs=2)
     assert said_by_shard(rgb.path)["extraction"]["brighten"]
-    with extracted({"a": video}, {"rgb": rgb.parameters}, Machine("cpu", 1, {}, True)) as shards:
-        np.testing.assert_array_equal(shards["rgb"].read("a", [0]), rgb.read("a", [0]))
+    machine = Machine("cpu", 1, {}, True)
+    with closing(Extractor(machine).batches(videos_from([video]), {"rgb": rgb.parameters}, 1)) as batches:
+        (new,), shards = next(batches)
+        np.testing.assert_array_equal(shards["rgb"].read(new.id, [0]), rgb.read("a", [0]))

@@ -63,6 +63,11 @@ def test_name_that_is_no_utf8_gives_an_id_that_is():
     assert {"\\xff", "walk/\\xff"} <= from_names([name, Path("videos")]).keys()
 
 
+def test_files_of_one_name_are_told_apart_by_their_folders():
+    names = [Path(name) for name in ("x/a/3.mp4", "y/a/3.mp4", "b/3.mp4", "b/4.mp4")]
+    assert from_names(names) == dict(zip(["x/a/3", "y/a/3", "b/3", "4"], names, strict=True))
+
+
 def test_parts_of_a_manifest():
     ids = [f"walk/{i}" for i in range(6)]
     Path("m.csv").write_text("label,path,id\n" + "".join(f"walk,my.mp4,{key}\n" for key in ids))
@@ -135,7 +140,7 @@ def test_backends_are_listed_with_how_to_get_them(capsys, monkeypatch):
     [
         ([], "no videos"),
         (["my.mp4", "--manifest", "m.csv"], "both"),
-        (["my.mp4", "other/my.mp4"], "same id 'my'"),
+        (["my.mp4", "my.avi"], "same id 'my'"),
         (["--manifest", "absent.csv"], "no manifest absent.csv"),
         (["--manifest", "empty_id.csv"], "line 2: the columns id and path must not be empty"),
         (["--manifest", "no_id.csv"], "no_id.csv has no column 'id'"),

@@ -1,11 +1,13 @@
 """With ``--fps`` the shards are a part of those without: the same instants of every view."""
 
 import json
+from contextlib import closing
 
 import numpy as np
 import pytest
 
-from cocon.export.extraction import Machine, extracted
+from cocon.datasets.inputs import videos_from
+from cocon.export.extraction import Extractor, Machine
 from cocon.shards import Shard
 from cocon.video.decoder import Times
 from view_extractors.cli import main
@@ -71,8 +73,12 @@ def test_a_shard_of_another_rate_is_not_up_to_date(tmp_path, write_video, moving
 def test_new_videos_are_embedded_at_the_rate_of_the_training(tmp_path, write_video, moving):
     trained_on, _ = views(write_video(tmp_path / "a.mp4", moving(3)), tmp_path, "--fps", "10")
     phone = write_video(tmp_path / "b.mp4", moving(18), rate=60)
-    with extracted({"b": phone}, {"rgb": trained_on.parameters}, Machine(quiet=True)) as shards:
-        assert shards["rgb"].videos["b"].frames == 3
+    machine = Machine("cpu", 1, {}, True)
+    with closing(
+        Extractor(machine).batches(videos_from([phone]), {"rgb": trained_on.parameters}, 1)
+    ) as batches:
+        (new,), shards = next(batches)
+        assert shards["rgb"].videos[new.id].frames == 3
 
 
 def test_the_estimate_counts_stored_frames(tmp_path, write_video, moving, capsys):

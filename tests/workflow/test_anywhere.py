@@ -1,5 +1,6 @@
 """``cocon run`` without a clone: installed from a wheel, in a folder with nothing but videos."""
 
+import itertools
 import os
 import re
 import shutil
@@ -63,14 +64,16 @@ def installed(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> Pat
 
 
 def render(folder: Path) -> None:
-    """Clips of a bright square that moves down, or to the right."""
+    """Clips of a square that moves down, or to the right; their colours differ, as those of scenes do."""
+    colours = itertools.product((120, 255), repeat=3)
     for action, step in (("falling", (3, 0)), ("sliding", (0, 3))):
         (folder / action).mkdir(parents=True)
         for start in range(4):
             frames = np.zeros((18, 96, 96, 3), np.uint8)
+            colour = next(colours)
             for number, frame in enumerate(frames):
                 row, column = (start * 5 + number * speed for speed in step)
-                frame[row : row + 30, column : column + 30] = 255
+                frame[row : row + 30, column : column + 30] = colour
             write_video(folder / action / f"{start}.mp4", frames)
 
 
@@ -78,14 +81,25 @@ def render(folder: Path) -> None:
 def test_from_a_folder_of_videos_to_the_report(installed: Path, tmp_path: Path) -> None:
     render(tmp_path / "clips")
     (tmp_path / "tiny.yaml").write_text(yaml.safe_dump(SETTINGS))
-    command = (installed / "cocon", "run", "clips/", "--configfile", "tiny.yaml")
+    command = (
+        installed / "cocon",
+        "run",
+        "clips/",
+        "--published-models",
+        "none",
+        "--configfile",
+        "tiny.yaml",
+    )
 
     first = ended(*command, folder=tmp_path)
     assert "clips.csv: new, 8 videos of 2 classes, 6 to train and 2 to test" in first
-    assert re.search(r"^\[(\d+)/\1\] Writing the report of clips", first, re.M)
+    steps = re.findall(r"^\[(\d+)/(\d+)\] (.+) \(", first, re.M)
+    assert steps[-1][0] == steps[-1][1]
+    assert {text for *_, text in steps[-2:]} == {"Writing the report of clips", "Fitting the model of clips"}
     report = tmp_path / "results" / "clips" / "report.html"
     assert f"report: {report}\n" in first
     assert report.stat().st_size > 10_000
+    assert f"model: {report.with_name('model')}\n" in first
 
     second = ended(*command, folder=tmp_path)
     assert "Writing" not in second

@@ -84,6 +84,7 @@ def follows(
     fusion: bool = False,
     more: dict[str, int] | None = None,
     summary: bool = False,
+    bootstrap: bool = False,
 ) -> dict[str, int]:
     """The jobs that run when these results have to be made again, by rule; ``more`` are those before them."""
     jobs: Counter[str] = Counter(more or {})
@@ -96,6 +97,8 @@ def follows(
     found = everything if features else again
     tuned = {(name, view) for name, view in (everything if finetune else again) if name in FINETUNED}
     by_features = {name for name, _ in found}
+    jobs["audit"] = int("cocon" in by_features or linear or fusion)
+    linear, retrieval = linear or bootstrap, retrieval or bootstrap
     jobs["initialise"] = len(initial)
     jobs["pretrain_stage1"] = len(stage1)
     jobs["pretrain_stage2"] = int(stage2)
@@ -131,7 +134,7 @@ def of_extraction(path: str) -> dict[str, int]:
     match path.split("."):
         case ["max_failed_fraction"]:
             return NOTHING
-        case ["fps" | "brighten"]:
+        case ["fps" | "brighten" | "as_displayed"]:
             return follows(VIEWS, more=extracted(*VIEWS))
         case ["rgb", _]:
             return follows(["rgb"], more=extracted("rgb"))
@@ -143,12 +146,14 @@ def of_extraction(path: str) -> dict[str, int]:
             return follows([view], more={"extract": 2})
         case ["mask" | "pose", _] | ["mask", "selfie", _]:
             return PERSONS
-    return NOTHING  # the section of a backend that is not used
+    return NOTHING  # the section of published models, or of a backend that is not used
 
 
 def of_clip(path: str) -> dict[str, int]:
     if path == "predicted_blocks":
         return follows(initial=VIEWS, stage1=VIEWS)
+    if path == "pooling":
+        return follows(features=True)
     if path.startswith("crop."):
         view = path.removeprefix("crop.")
         return follows(initial=[view], stage1=[view])
@@ -158,6 +163,10 @@ def of_clip(path: str) -> dict[str, int]:
 def of_pretraining(path: str) -> dict[str, int]:
     head, _, key = path.partition(".")
     if head in RUNNING or path in ("milestones", "sync_batch_norm", "loss.contrast_temperature"):
+        return NOTHING
+    if key == "min_epochs":  # of a length in steps
+        return NOTHING
+    if path == "decoupled_weight_decay":  # of muon
         return NOTHING
     if head.startswith("best_"):  # the result is the last epoch
         return NOTHING
@@ -187,13 +196,16 @@ def of_evaluation(path: str) -> dict[str, int]:
         case "retrieval":
             return follows(retrieval=True)
         case "finetune":
-            return NOTHING if key in RUNNING or key == "momentum" else follows(finetune=True)
+            return NOTHING if key in (*RUNNING, "momentum", "min_epochs") else follows(finetune=True)
         case "ensemble":
             return follows(fusion=True)
         case "ensemble_views":  # of protocols that read features
-            return follows(summary=True) | {"ensemble": 2 * len(PRETRAININGS)}
+            return follows(summary=True) | {"ensemble": 2 * len(PRETRAININGS), "audit": 1}
         case "bootstrap":
-            return follows(linear=True, retrieval=True, finetune=True)
+            return follows(bootstrap=True, finetune=True)
+        case "skeleton":  # beside stage1 and cocon; `ensemble_trained` is new
+            more = {"features": 2, "evaluate_features": 4, "ensemble": 4 + 4, "audit": 1}
+            return follows(summary=True) | more
         case "relations":
             return {"page": 1, TARGET: 1}
     return NOTHING  # protocols that are not used
@@ -324,6 +336,23 @@ def test_each_key_by_itself_changes_a_result(project: Finished, monkeypatch: pyt
     assert [path for path in ACTIVE if depends(with_keys(DOCUMENT, {path: KEYS[path]})) == usual] == []
 
 
+@pytest.mark.parametrize(
+    ("path", "beside"),
+    [
+        ("pretraining.decoupled_weight_decay", {"pretraining.optimiser": "muon"}),
+        ("pretraining.stage2.min_epochs", {"pretraining.stage2.steps": 9}),
+        ("evaluation.finetune.min_epochs", {"evaluation.finetune.steps": 9}),
+    ],
+)
+def test_keys_that_count_beside_another(
+    project: Finished, monkeypatch: pytest.MonkeyPatch, path: str, beside: dict[str, Any]
+) -> None:
+    monkeypatch.chdir(project.folder)
+    recipes = with_keys({}, beside), with_keys({}, beside | {path: RECIPE_KEYS[path]})
+    without, given = (depends(with_keys(DOCUMENT, {"recipes.r": recipe})) for recipe in recipes)
+    assert given != without
+
+
 def depends(document: dict[str, Any], presets: Iterable[str] = ("cocon",)) -> list[Any]:
     """What a result of each kind depends on."""
     project = Project(Config.model_validate(document))
@@ -378,6 +407,32 @@ def test_a_change_of_the_table(project: Finished, rows: list[str], plan: dict[st
 def test_a_video_is_replaced(project: Finished, file: dict[str, Any]) -> None:
     write_video(project.folder, "a0", **file)
     assert project.plan(TARGET) == ONE_VIDEO
+
+
+#: what one more test video plans: its shard of every view, the manifest, and the evaluations
+ONE_TEST_VIDEO = EVALUATED_AGAIN | {"index": 1} | extracted(*VIEWS, shards=1)
+
+
+def test_a_test_video_trains_nothing(copied: Finished) -> None:
+    write_table(copied.folder, [*ROWS, "a99,a,test"])
+    assert copied.plan(TARGET) == ONE_TEST_VIDEO
+    assert copied.plan("export_mine") == {"export": 1, "export_mine": 1}
+    assert copied.plan("pretrain_mine", "--forcerun", "pretrain_stage2")["index_for_pretraining"] == 1
+    write_table(copied.folder, ROWS)
+    for shard in (copied.folder / "results/mine/shards").rglob("*.h5"):
+        shard.touch()
+    assert copied.plan("pretrain_mine") == NOTHING, "the video is gone again, and the shards are newer"
+    write_video(copied.folder, "a0", content=b"a training video")
+    assert copied.plan("pretrain_mine")["pretrain_stage1"] == len(VIEWS)
+    write_video(copied.folder, "a0")
+    copied.configure(with_keys(DOCUMENT, {"recipes.r.extraction.flow.bound": 4}))
+    assert copied.plan("pretrain_mine")["pretrain_stage1"] == 1
+    copied.configure(with_keys(DOCUMENT, {"recipes.r.pretraining.stage1.epochs": 3}))
+    assert "--shards ''" not in copied.shown("pretrain_mine"), "stage 2 runs again too, and needs its inputs"
+
+
+def test_an_extraction_that_is_forced_trains_again(project: Finished) -> None:
+    assert project.plan("pretrain_mine", "--forcerun", "extract_persons")["pretrain_stage1"] == 2
 
 
 def test_videos_that_moved_to_another_folder_are_the_same(project: Finished) -> None:

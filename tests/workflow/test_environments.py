@@ -109,6 +109,14 @@ def test_a_backend_has_its_conda_environment(configured, conda, repository: Path
     assert resolved == {Path("workflow/envs") / f"{name}.yml" for name in OWN.values()}
 
 
+def test_with_conda_a_backend_runs_in_the_python_of_its_environment(configured, conda):
+    """With conda's base active, a bare `python` would be the one beside Snakemake."""
+    workflow = configured({"mask": "detectron2", "pose": "mmpose"}, interpreters={"mmpose": "/opt/python"})
+    found = pythons(workflow.shown("extract_mine", "--sdm", "conda"))
+    own = '"$CONDA_PREFIX/bin/python"'
+    assert found == {"rgb": "python", "flow": "python", "mask": own, "pose": "/opt/python"}
+
+
 def test_all_else_runs_beside_snakemake(configured, conda, tmp_path: Path):
     """An environment whose Python no command starts would be made for nothing."""
     write_table(tmp_path, [f"{n},{'xy'[n % 2]},{'train' if n > 20 else 'test'}" for n in range(100)])
@@ -125,7 +133,7 @@ def test_only_commands_that_use_an_environment_name_one(repository: Path):
         for text in re.split(r"^ *rule(?: \w+)?:$", path.read_text(), flags=re.M)[1:]:
             if "shell:" not in text:
                 continue
-            expected = ["of(extraction.environment)"] if "python=of(" in text else []
+            expected = ["bind_wildcards(extraction.environment)"] if "python=bind_wildcards(" in text else []
             assert re.findall(r"^ *conda:\n *(.+)$", text, re.M) == expected, text
             rules += 1
     assert rules > 20
@@ -208,11 +216,11 @@ def imported(folder: Path) -> set[str]:
 def test_environments_hold_what_extraction_imports(repository: Path, name: str):
     text = (repository / "workflow" / "envs" / f"{name}.yml").read_text()
     environment = yaml.safe_load(text)
-    assert environment["channels"] == ["conda-forge", "nodefaults"]
-    assert "python =3.11" in environment["dependencies"]
+    assert environment["channels"] == ["conda-forge"]
     needed = imported(repository / "view_extractors") | imported(repository / "cocon" / "shards")
     needed -= {*sys.stdlib_module_names, "cocon", "view_extractors"}
     needed -= {"ai_edge_litert", "mmengine", "torch", "torchvision"}  # of single backends
+    needed -= {"huggingface_hub", "onnx", "onnxruntime", "safetensors", "transformers"}  # of published models
     needed -= {"llvmlite", "triton"}  # come with numba, and with torch where there is a GPU
     for package in needed:
         assert {"cv2": "opencv", "yaml": "pyyaml"}.get(package, package) in text

@@ -282,7 +282,7 @@ def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was() -> None:
 
 def test_a_job_that_is_given_in_part_keeps_the_rest_of_its_defaults() -> None:
     jobs = config_with(jobs={"pretrain_stage2": {"gpus": 2}}).jobs
-    assert (jobs.pretrain_stage2.threads_with(0), jobs.pretrain_stage2.memory_with(0)) == (2, 8000)
+    assert (jobs.pretrain_stage2.threads_with(0), jobs.pretrain_stage2.memory_with(0)) == (4, 8000)
 
 
 def test_the_parameters_of_a_filter_count_where_it_is_used(folder: Path) -> None:

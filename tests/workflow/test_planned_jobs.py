@@ -25,6 +25,7 @@ OWN = {"protocols": ["linear_sgd", "mine", "finetune_coclr"], "own": {"mine": {"
         (list(VIEWS), {}, {}),
         (["rgb"], {}, {"protocols": ["finetune", "linear"], "finetune_pretrainings": ["cmc"]}),
         (["rgb", "flow"], {}, OWN),
+        (["rgb", "pose"], {"published_models": ["xclip"]}, {"skeleton": True}),
         (["rgb", "flow"], {"folds": 3}, {}),
         (["rgb", "flow"], {"folds": 3, "pretrain_split": "all"}, {"protocols": ["finetune"]}),
         (

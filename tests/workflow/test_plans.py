@@ -59,6 +59,7 @@ def whole_plan(dataset: str, shards: int, splits: int) -> dict[str, int]:
         "evaluate_features": 2 * 3 * 4 * splits,  # linear probe and retrieval
         "finetune": 2 * 4 * splits,
         "ensemble": (2 * 3 + 2) * splits,
+        "audit": 1,
         "summary": 1,
         "page": 1,
         f"eval_{dataset}": 1,
@@ -205,7 +206,8 @@ def shipped(workflow, repository: Path):
 
 def test_the_shipped_demo(shipped) -> None:
     plan = shipped.plan("eval_demo")
-    two_encoders = {"features": 8, "evaluate_features": 2 * 8, "ensemble": 2 * 2}
+    # Random and trained encoders of four views; the skeleton joins the trained ones in a third ensemble.
+    two_encoders = {"features": 8 + 1, "evaluate_features": 2 * (8 + 1), "ensemble": 2 * 3}
     expected = whole_plan("demo", 4, 1) | two_encoders | {"render": 1, "score_shards": 1}
     for unused in ("pretrain_stage1", "finetune"):  # it trains cmc_sync, and has no fine-tuning
         del expected[unused]

@@ -37,7 +37,7 @@ def test_extraction_has_a_gpu_where_its_backend_uses_one(view: str, count: int) 
 
 @pytest.mark.parametrize(
     ("device", "threads", "memory"),
-    [("cpu", (1, 1, 1, 2), (4000, 4000, 4000, 8000)), ("auto", (1, 4, 4, 32), (4000, 8000, 8000, 64000))],
+    [("cpu", (1, 1, 1, 4), (4000, 4000, 4000, 8000)), ("auto", (1, 4, 4, 32), (4000, 8000, 8000, 64000))],
     ids=["cpu", "gpu"],
 )
 def test_jobs_on_a_gpu_have_threads_and_memory_that_keep_up_with_it(

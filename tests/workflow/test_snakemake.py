@@ -5,13 +5,22 @@ import re
 from pathlib import Path
 
 from snakemake.api import Workflow
+from snakemake.dag import DAG
 from snakemake.scheduling.job_scheduler import JobScheduler
-from snakemake.settings.types import ConfigSettings, DAGSettings, OutputSettings, ResourceSettings
+from snakemake.settings.types import (
+    ConfigSettings,
+    DAGSettings,
+    DeploymentSettings,
+    OutputSettings,
+    ResourceSettings,
+)
 
 PARTS = {
     "scheduler": JobScheduler,
+    "dag": DAG,
     "config_settings": ConfigSettings,
     "dag_settings": DAGSettings,
+    "deployment_settings": DeploymentSettings,
     "output_settings": OutputSettings,
     "resource_settings": ResourceSettings,
 }

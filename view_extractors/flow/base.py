@@ -9,6 +9,7 @@ import numpy as np
 
 from cocon.config.schema import FlowExtraction
 from cocon.registry.views import FLOW_ZERO
+from cocon.video import Instant
 from view_extractors.base import Extractor, resize, scaled_size
 from view_extractors.networks.resizing import resized
 
@@ -22,6 +23,7 @@ REACH = 127
 class FlowExtractor(Extractor):
     """Flow from frame i to frame i + 1, in pixels of the stored size.
 
+    With ``reference_fps`` it is that to a later frame, scaled to ``1 / reference_fps`` s.
     The last frame repeats the flow before it, so that every view has as many frames as the video; the only
     frame of a one-frame video has zero flow. A backend defines :meth:`flows`.
 
@@ -66,17 +68,26 @@ class FlowExtractor(Extractor):
 
     def process_pairs(self, pairs: Sequence[Sequence[np.ndarray]]) -> list[Any]:
         """The result of each pair."""
-        return [self.between(self.pictures(pair))[0] for pair in pairs]
+        return self.process_instants([Instant(pair[0], tuple(pair)) for pair in pairs])
 
-    def between(self, pictures: list[np.ndarray]) -> list[Any]:
+    def process_instants(self, instants: Sequence[Instant]) -> list[Any]:
+        """The result of each pair, scaled to the reference frame rate."""
+        return [self._of_instant(instant) for instant in instants]
+
+    def _of_instant(self, instant: Instant) -> Any:
+        pictures = self.pictures(instant.pair)
+        return (self.between(pictures) if instant.scale == 1 else self.between(pictures, instant.scale))[0]
+
+    def between(self, pictures: list[np.ndarray], scale: float = 1.0) -> list[Any]:
         """A result of :meth:`process` per pair of neighbours: by default the flow (h, w, 2).
 
         Bytes (h, w, 2) of the stored size are results as well, and so are pending ones.
 
         Args:
             pictures: see :meth:`flows`; a picture that two calls share is the same object.
+            scale: the flow is multiplied by this.
         """
-        return list(self.flows(np.stack(pictures)))
+        return list(self.flows(np.stack(pictures)) * np.float32(scale))
 
     def pictures(self, batch: Sequence[np.ndarray]) -> list[np.ndarray]:
         """What the flow is computed from: the frames scaled, and grey unless :attr:`colour`."""
@@ -113,8 +124,12 @@ def bytes_to_flow(stored_HW2: np.ndarray, bound: float) -> np.ndarray:
     return (stored_HW2.astype(np.float32) - FLOW_ZERO) * np.float32(bound / REACH)
 
 
-def stored_bytes(flow_B2HW: "torch.Tensor", size: tuple[int, int], bound: float) -> "torch.Tensor":
+def stored_bytes(
+    flow_B2HW: "torch.Tensor", size: tuple[int, int], bound: float | np.ndarray
+) -> "torch.Tensor":
     """:func:`rescale_flow` and :func:`flow_to_bytes` in torch, so that only bytes leave a GPU.
+
+    ``bound`` is one number, or (B,).
 
     Returns:
         ``uint8`` (B, h, w, 2); the same as theirs, except for values that rounding has moved across a half.
@@ -122,5 +137,5 @@ def stored_bytes(flow_B2HW: "torch.Tensor", size: tuple[int, int], bound: float)
     height, width = flow_B2HW.shape[2:]
     factors = flow_B2HW.new_tensor([size[1] / width, size[0] / height])
     flow_BHW2 = resized(flow_B2HW, size, by_area=size[0] < height).permute(0, 2, 3, 1) * factors
-    fraction = (flow_BHW2 / flow_B2HW.new_tensor(bound)).clamp(-1, 1)
+    fraction = (flow_BHW2 / flow_B2HW.new_tensor(bound).reshape(-1, 1, 1, 1)).clamp(-1, 1)
     return (FLOW_ZERO + REACH * fraction).round().byte()

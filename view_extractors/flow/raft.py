@@ -50,12 +50,12 @@ class Raft(FlowExtractor):
         self._on_gpu = self._device.type == "cuda"
         self._network = network.eval().to(self._device)
 
-    def between(self, pictures: list[np.ndarray]) -> list[Any]:
+    def between(self, pictures: list[np.ndarray], scale: float = 1.0) -> list[Any]:
         """Flow from a CPU; from a GPU stored bytes, which are less to copy."""
         if not self._on_gpu:
-            return super().between(pictures)
+            return super().between(pictures, scale)
         parts = self._parts(pictures)
-        size, bound = self.stored_size, self.settings.bound
+        size, bound = self.stored_size, self.settings.bound / scale
         return [stored for part in parts for stored in stored_bytes(part, size, bound).cpu().numpy()]
 
     def flows(self, pictures: np.ndarray) -> np.ndarray:

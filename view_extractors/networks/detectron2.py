@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 INSTALL = (
     "pip install 'setuptools<82' && "
     "pip install --no-build-isolation 'git+https://github.com/facebookresearch/detectron2'"
-    ", or from conda-forge; see docs/backends.md"
+    ", or conda install -c conda-forge detectron2"
 )
 #: the class of persons, counted as Detectron2 does
 PERSON = 0

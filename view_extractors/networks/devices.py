@@ -34,7 +34,7 @@ def import_for(backend: str, module: str, install: str = "") -> Any:
         return importlib.import_module(module)
     except ImportError as error:
         package = module.partition(".")[0]
-        install = install or f"{how_to_install(package)} (docs/backends.md)"
+        install = install or how_to_install(package)
         raise CoConError(*failed_import(f"the backend '{backend}'", package, error, install)) from error
 
 

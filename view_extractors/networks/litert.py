@@ -1,7 +1,11 @@
 """Networks in TensorFlow Lite files, run by LiteRT on a CPU."""
 
+import contextlib
 import importlib
-from collections.abc import Callable, Sequence
+import os
+import tempfile
+import threading
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from queue import SimpleQueue
@@ -14,6 +18,7 @@ from cocon.installation import failed_import, how_to_install
 
 Runner = Callable[[Sequence[np.ndarray]], list[np.ndarray]]
 """From pictures of one size, ``uint8`` (H, W, 3), to an array for each."""
+_STDERR = threading.Lock()
 
 
 def import_litert(module: str, user: str) -> Any:
@@ -27,6 +32,19 @@ def import_litert(module: str, user: str) -> Any:
     except ImportError as error:
         install = how_to_install("ai_edge_litert")
         raise AssetError(*failed_import(user, "ai-edge-litert", error, install)) from error
+
+
+@contextlib.contextmanager
+def _without_info() -> Iterator[None]:
+    """Drop the INFO lines that LiteRT's C++ code writes to stderr; no setting turns them off."""
+    with _STDERR, tempfile.TemporaryFile() as held, open(os.dup(2), "wb") as stderr:
+        os.dup2(held.fileno(), 2)
+        try:
+            yield
+        finally:
+            os.dup2(stderr.fileno(), 2)
+            held.seek(0)
+            stderr.writelines(line for line in held if not line.startswith(b"INFO: "))
 
 
 class LiteRt:
@@ -46,7 +64,8 @@ class LiteRt:
         """The outputs by their shapes, for a picture of the input's type."""
         if picture_HWC.shape != self._shape:
             self._interpreter.resize_tensor_input(self._input["index"], (1, *picture_HWC.shape))
-            self._interpreter.allocate_tensors()
+            with _without_info():
+                self._interpreter.allocate_tensors()
             self._outputs = {
                 tuple(output["shape"].tolist()): output["index"]
                 for output in self._interpreter.get_output_details()

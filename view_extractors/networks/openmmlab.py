@@ -20,7 +20,7 @@ from view_extractors.networks.devices import import_for, placed
 if TYPE_CHECKING:
     import torch
 
-_INSTALL = "make .venv-backends/ready; docs/backends.md says how to use it from there"
+_INSTALL = "run with --sdm conda; or, in a clone, `make .venv-backends/ready` and name it in `interpreters`"
 _NOT_NEEDED = ("mmcv._ext", "xtcocotools", "xtcocotools.coco", "xtcocotools.cocoeval", "xtcocotools.mask")
 
 

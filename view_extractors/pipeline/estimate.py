@@ -27,9 +27,18 @@ from cocon.errors import CoConError
 from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS
 from cocon.text.terminal import aligned, duration, say
-from cocon.video import Instant, VideoError, open_video
+from cocon.video import Instant, Span, VideoError, VideoReader, open_video
 from cocon.video.decoder import share_kept
-from view_extractors.base import Extractor, Pending, Resources, SharedNetwork, finished, network_key, work_of
+from view_extractors.base import (
+    Extractor,
+    Pending,
+    Resources,
+    SharedNetwork,
+    finished,
+    instants_for,
+    network_key,
+    work_of,
+)
 from view_extractors.pipeline.run import from_manifest
 from view_extractors.pipeline.stages import GPU_BATCH
 from view_extractors.registry import extractor_of, on_gpu
@@ -45,6 +54,8 @@ _PATIENCE = 3.0
 _CPU_BATCH = 4
 #: frames of a sample that are used
 _FRAMES = 240
+#: a file to measure with, or a range of one
+Sample = Path | tuple[Path, Span | None]
 
 
 @dataclass(frozen=True)
@@ -147,7 +158,7 @@ def run(options: argparse.Namespace) -> None:
     say(json.dumps(document, indent=2) if options.json else _table(document))
 
 
-def _amount(options: argparse.Namespace) -> tuple[Extent, list[Path]]:
+def _amount(options: argparse.Namespace) -> tuple[Extent, list[Sample]]:
     """What is to be extracted, and the videos to measure with, if there are any."""
     counted = options.videos is not None and options.frames is not None
     if [bool(options.dataset), bool(options.manifest), counted].count(True) != 1:
@@ -170,12 +181,12 @@ def _amount(options: argparse.Namespace) -> tuple[Extent, list[Path]]:
     return amount, options.sample or []
 
 
-def _of_manifest(table: Path, fps: float) -> tuple[Extent, list[Path]]:
-    paths = [row.path for row in from_manifest(table).values()]
-    frames: dict[Path, float] = {}
+def _of_manifest(table: Path, fps: float) -> tuple[Extent, list[Sample]]:
+    paths: list[Sample] = [(row.path, row.span) for row in from_manifest(table).values()]
+    frames: dict[Sample, float] = {}
     size = (0, 0)
     for path in _spread(paths, _OPENED):
-        with contextlib.suppress(VideoError), open_video(path) as video:
+        with contextlib.suppress(VideoError), _opened(path) as video:
             next(iter(video))
             frames[path] = video.expected_frames * share_kept(video.rate, fps)
             size = (video.height, video.width)
@@ -186,14 +197,18 @@ def _of_manifest(table: Path, fps: float) -> tuple[Extent, list[Path]]:
     return Extent(len(paths), total, size, "", source), _spread(list(frames), _MEASURED)
 
 
-def _spread(paths: Sequence[Path], count: int) -> list[Path]:
+def _opened(sample: Sample) -> contextlib.AbstractContextManager[VideoReader]:
+    return open_video(*sample) if isinstance(sample, tuple) else open_video(sample)
+
+
+def _spread(paths: Sequence[Sample], count: int) -> list[Sample]:
     """So many of the paths, at even distances."""
     return [paths[i] for i in np.linspace(0, len(paths) - 1, min(count, len(paths))).astype(int)]
 
 
 def measure(
     extractors: Sequence[Extractor],
-    samples: Sequence[Path],
+    samples: Sequence[Sample],
     resources: Resources,
     batch_size: int | None,
     fps: float = 0.0,
@@ -209,8 +224,8 @@ def measure(
     began = time.perf_counter()
     videos = []
     for path in samples:
-        with open_video(path) as video:
-            videos.append(list(itertools.islice(video.instants(fps, pairs=bool(fps)), _FRAMES)))
+        with _opened(path) as video:
+            videos.append(list(itertools.islice(instants_for(extractors, video, fps), _FRAMES)))
     decode = (time.perf_counter() - began) / sum(map(len, videos))
     networks: dict[Any, tuple[str, SharedNetwork]] = {}
     costs = []

@@ -36,6 +36,7 @@ class Summary:
         busy: seconds that each stage was busy; stages that run at the same time add up to more than
             ``seconds``. Decode includes reading, write includes scaling and encoding, inference includes
             waiting for a GPU.
+        advice: what in the videos makes a view misleading with these settings, and the option for it.
         nobody: by view, the share of the shard's frames in which no person was found; None: it shows none.
     """
 
@@ -46,6 +47,7 @@ class Summary:
     seconds: float = 0.0
     busy: dict[str, float] = field(default_factory=lambda: dict.fromkeys(STAGES, 0.0))
     nobody: dict[str, float | None] = field(default_factory=dict)
+    advice: list[str] = field(default_factory=list)
     _counting: Lock = field(default_factory=Lock, init=False, repr=False, compare=False)
 
     @property
@@ -164,6 +166,8 @@ class ConsoleProgress(Progress):
                 f"{summary.frames:,} frames in {duration(seconds)}, {summary.frames / seconds:.1f} frames/s\n"
                 f"at work: {shares} of the time; bottleneck: {summary.bottleneck}"
             )
+        for sentence in summary.advice:
+            self._log(sentence, logging.WARNING)
         for view, share in summary.nobody.items():
             if share is not None:
                 level = logging.WARNING if share > nobody.MANY else logging.INFO

@@ -1,14 +1,19 @@
 """One pass over videos, named or in a manifest, that writes one shard per view and skips finished work."""
 
 import contextlib
+import functools
 import logging
 import os
+import re
+import zlib
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 import cv2
 
+from cocon.config.schema.extraction import DECODING
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError, ShardError
 from cocon.files import VIDEO_SUFFIXES, check_output, no_room, sha256_of, videos_below
@@ -16,43 +21,55 @@ from cocon.shards import Shard, ShardWriter, nobody
 from cocon.shards.format import FileState
 from cocon.shards.reader import verify
 from cocon.shards.writer import essential
-from view_extractors.base import Extractor, Output, Resources
+from cocon.video import Span, numbered_pictures
+from view_extractors.base import Extractor, Output, Resources, SharedNetwork
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.stages import Stages
 
 log = logging.getLogger(__name__)
+
+#: the end of an id that a table of ranges gives: @12.000-15.500, @f300-f387, @12.000-end
+_NAMES_RANGE = re.compile(r"@f?[0-9.]+-(f?[0-9.]+|end)$")
 
 
 def from_names(names: Sequence[Path]) -> dict[str, Path]:
     """The paths of videos by id, from files and folders.
 
     The id of a file is its name without the suffix; that of a file in a folder is its path from there,
-    without the suffix: ``walk/a`` for ``videos/walk/a.mp4``, when the folder is ``videos``.
+    without the suffix: ``walk/a`` for ``videos/walk/a.mp4``, when the folder is ``videos``. Ids that would be
+    the same get as many of the folders above as tell them apart. A folder of numbered pictures is one video.
 
     Raises:
-        CoConError: two videos would have the same id, or a folder has none.
+        CoConError: a video is given twice, two differ only in their suffix, or a folder has none.
     """
-    videos: dict[str, Path] = {}
+    paths: list[Path] = []
+    depths: list[int] = []
     for name in names:
-        if name.is_dir():
-            found = [(path.relative_to(name).with_suffix(""), path) for path in videos_below(name)]
-            if not found:
+        below = list(videos_below(name)) if name.is_dir() else []
+        if not below and name.is_dir() and not numbered_pictures(name):
+            raise CoConError(
+                f"there is no video in the folder '{name}'",
+                f"a video is a file ({' '.join(VIDEO_SUFFIXES)}) or a folder of numbered pictures",
+            )
+        paths += below or [name]
+        depths += [len(path.relative_to(name).parts) for path in below] or [1]
+    full = [Path(os.path.abspath(path)) for path in paths]
+    parts = [(*path.parent.parts[1:], path.name if path.is_dir() else path.stem) for path in full]
+    while True:
+        ids = ["/".join(whole[-depth:]) for whole, depth in zip(parts, depths, strict=True)]
+        first: dict[tuple[str, tuple[str, ...]], int] = {}
+        for index, key in enumerate(ids):
+            if (other := first.setdefault((key, parts[index]), index)) != index:
                 raise CoConError(
-                    f"there is no video in the folder '{name}'",
-                    f"a video's name ends in one of {' '.join(VIDEO_SUFFIXES)}",
-                )
-        else:
-            found = [(Path(name.stem), name)]
-        for short, path in found:
-            # A name that is not UTF-8 still gives an id that can be written as text.
-            video_id = os.fsencode(short.as_posix()).decode("utf-8", "backslashreplace")
-            if video_id in videos:
-                raise CoConError(
-                    f"'{videos[video_id]}' and '{path}' would have the same id '{video_id}'",
+                    f"'{paths[other]}' and '{paths[index]}' would have the same id '{key}'",
                     "give a --manifest with the columns id and path",
                 )
-            videos[video_id] = path
-    return videos
+        counts = Counter(ids)
+        if len(counts) == len(ids):
+            # A name that is not UTF-8 still gives an id that can be written as text.
+            texts = (os.fsencode(key).decode("utf-8", "backslashreplace") for key in ids)
+            return dict(zip(texts, paths, strict=True))
+        depths = [depth + (counts[key] > 1) for key, depth in zip(ids, depths, strict=True)]
 
 
 def from_manifest(table: Path) -> dict[str, Video]:
@@ -91,6 +108,9 @@ def extract(
     remember: bool = False,
     fps: float = 0.0,
     brighten: bool = False,
+    as_displayed: bool = False,
+    spans: Mapping[str, Span] | None = None,
+    networks: dict[Any, SharedNetwork] | None = None,
 ) -> Summary:
     """Write one shard per output; every video is decoded once for all of them.
 
@@ -117,6 +137,9 @@ def extract(
             first.
         fps: frames per second that are stored, the same ones in every view; 0: all.
         brighten: amplify dark frames, for all views.
+        as_displayed: tone-map HDR, stretch pixels that are not square, and scale grey of more than 8 bit.
+        spans: by id, the range of its file that a video is; without one it is the whole file.
+        networks: keeps the networks of this call, for later calls with the same dictionary and resources.
 
     Returns:
         What was done in this call, and how long each stage took.
@@ -128,20 +151,24 @@ def extract(
         OutputError: an output cannot be written; no video has been read.
     """
     resources, progress = resources or Resources(), progress or Progress()
-    was_there, checksums = was_there or {}, checksums or {}
+    was_there, checksums, spans = was_there or {}, checksums or {}, spans or {}
     cv2.setNumThreads(resources.threads)
     wanted = []
-    sources = {video_id: FileState.of(path) for video_id, path in videos.items()}
-    decoding = {key: value for key, value in (("fps", fps), ("brighten", brighten)) if value}
+    states = {path: FileState.of(path) for path in set(videos.values())}
+    sources = {key: _with_range(states[path], key, spans.get(key)) for key, path in videos.items()}
+    decoding = {
+        key: value for key, value in zip(DECODING, (fps, brighten, as_displayed), strict=True) if value
+    }
     for output in outputs:
         if _up_to_date(output, sources, checksums, decoding):
             progress.up_to_date(output.path)
         else:
             check_output(output.path)
             wanted.append(output)
+    check_content = functools.cache(_check_content)  # many ranges share a file
     for video_id, source in sources.items():
         if wanted and source.known and (listed := checksums.get(video_id)):
-            _check_content(videos[video_id], listed)
+            check_content(videos[video_id], listed)
             sources[video_id] = source._replace(sha256=listed)
     summary = Summary()
     writers: dict[ShardWriter, Extractor] = {}
@@ -160,12 +187,25 @@ def extract(
             log.debug("%s: %d of %d videos to do", output.path, len(writer.pending), len(sources))
             writers[writer] = output.extractor
         if any(writer.pending for writer in writers):
-            summary = Stages(writers, resources, batch_size, progress, was_there, fps, brighten).run(videos)
+            options = fps, brighten, as_displayed, {} if networks is None else networks
+            summary = Stages(writers, resources, batch_size, progress, was_there, *options).run(videos, spans)
         missing = [video_id for video_id, there in was_there.items() if not there]
         for writer in writers:
             summary.nobody[writer.view] = nobody.share(writer.finish(max_failed_fraction, missing))
     progress.finish(summary)
     return summary
+
+
+def _with_range(state: FileState, video_id: str, span: Span | None) -> FileState:
+    """The state that a stored video must have to be reused.
+
+    Shards know a video by its id and its file. If the id does not name the range, the range shifts the file's
+    time: another range under the same id is then extracted again, as a changed file is.
+    """
+    if span is None or not state.known or _NAMES_RANGE.search(video_id):
+        return state
+    shift = zlib.crc32(f"{span.start:.4f} {span.end:.4f}".encode())
+    return state._replace(modified=state.modified + 2 * 10**9 + 10**4 * (shift % 10**8))
 
 
 @contextlib.contextmanager

@@ -1,30 +1,37 @@
-"""The three stages of a run: decode, infer, write; see :func:`view_extractors.pipeline.run.extract`.
+"""The three stages of a run: decode, infer, write; see :func:`view_extractors.pipeline.run.extract`."""
 
-:func:`prefetched` decodes ahead of inference, :func:`written_behind` writes behind it. Both keep the order,
-hold a bounded number of items, pass errors to the caller's thread and leave no thread running. With no room
-they start none: the same code then runs one stage after the other.
-"""
+from __future__ import annotations
 
 import contextlib
 import copy
 import itertools
 import logging
 import sys
-import threading
 import time
+from array import array
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
-from queue import SimpleQueue
-from typing import Any, TypeVar
+from typing import Any
 
 from cocon.shards import ShardWriter
 from cocon.shards.assemble import VideoSpool
 from cocon.shards.writer import MISSING
-from cocon.video import Instant, VideoError, VideoMissingError, open_video
+from cocon.video import Instant, Span, VideoError, VideoMissingError, open_video
 from cocon.video.decoder import share_kept
-from view_extractors.base import Extractor, Resources, finished, network_key, work_of
+from cocon.video.motion import Repeats
+from view_extractors.base import (
+    Extractor,
+    Resources,
+    SharedNetwork,
+    finished,
+    instants_for,
+    network_key,
+    work_of,
+)
+from view_extractors.pipeline.advice import Advice
+from view_extractors.pipeline.overlap import prefetched, written_behind
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.registry import on_gpu
 
@@ -39,10 +46,6 @@ _PENDING_BYTES = 256 << 20
 #: bytes of decoded frames in a batch: large frames come in smaller batches
 _BATCH_BYTES = 64 << 20
 
-T = TypeVar("T")
-
-_END = object()
-
 
 @dataclass
 class WorkItem:
@@ -53,12 +56,14 @@ class WorkItem:
         path: of the video.
         writers: the shards that lack it, each with an extractor of the video's own: while its last results
             are written, the next video has begun.
+        span: the range of the file that is the video; None: all.
         spools: per writer, where the stored frames go.
         expected_frames: how many the file declares; 0: none.
         size: height and width of the frames, px.
         fps: stored frames per second of the video.
         started: inference has begun.
-        frames: to be stored; final, like the next two, when decoding has ended.
+        times: of the frames to be stored, s; final, like the next three, when decoding has ended.
+        end: of the last frame, s.
         reason: what was wrong with the file.
         skipped: no frame can be decoded, or no view can store one, for this reason.
         refused: the reason, per shard whose view cannot store the video; ``writers`` has it no longer.
@@ -67,12 +72,14 @@ class WorkItem:
     id: str
     path: Path
     writers: dict[ShardWriter, Extractor]
+    span: Span | None = None
     spools: list[VideoSpool] = field(default_factory=list)
     expected_frames: int = 0
     size: tuple[int, int] = (0, 0)
     fps: float = 0.0
     started: bool = False
-    frames: int = 0
+    times: array[float] = field(default_factory=lambda: array("d"))
+    end: float = 0.0
     reason: str = ""
     skipped: bool = False
     refused: dict[ShardWriter, str] = field(default_factory=dict)
@@ -108,7 +115,7 @@ class WorkItem:
         """How many frames are kept, and what is missing, in any of the views."""
         if self.skipped:
             return 0, self.reason
-        return self.frames, "; ".join(filter(None, [self.reason, *self.refused.values()]))
+        return len(self.times), "; ".join(filter(None, [self.reason, *self.refused.values()]))
 
     def commit(self) -> None:
         """Commit the video, or the reason why it has no frames."""
@@ -119,7 +126,6 @@ class WorkItem:
                 writer.skip(self.id, self.reason)
             return
         for extractor, spool in zip(self.writers.values(), self.spools, strict=True):
-            assert spool.frames == self.frames
             spool.commit(
                 height=extractor.stored_size[0],
                 width=extractor.stored_size[1],
@@ -128,6 +134,8 @@ class WorkItem:
                 fps=self.fps,
                 status="repaired" if self.reason else "ok",
                 reason=self.reason,
+                times=self.times,
+                end=self.end,
             )
 
 
@@ -143,6 +151,8 @@ class Stages:
         was_there: whether a video's file was there when the videos were listed, where that is known.
         fps: frames per second that are stored; 0: all.
         brighten: amplify dark frames.
+        as_displayed: see :func:`cocon.video.open_video`.
+        networks: those that are loaded, by :func:`~view_extractors.base.network_key`; others are added.
     """
 
     writers: Mapping[ShardWriter, Extractor]
@@ -152,20 +162,23 @@ class Stages:
     was_there: Mapping[str, bool]
     fps: float
     brighten: bool
+    as_displayed: bool
+    networks: dict[Any, SharedNetwork]
 
     def __post_init__(self) -> None:
         for extractor in self.writers.values():
             extractor.prepare(self.resources)
         keys = {key for key in map(network_key, self.writers.values()) if key}
-        self._networks = {key: key[0](key[1], self.resources) for key in keys}
+        for key in keys - self.networks.keys():
+            self.networks[key] = key[0](key[1], self.resources)
         self._on_gpu = any(on_gpu(extractor, self.resources) for extractor in self.writers.values())
         self._batch_size = self.batch_size or (GPU_BATCH if self._on_gpu else CPU_BATCH)
         self._fitting = self._batch_size
         self._map: Callable[..., Iterable[Any]] = map
         self._open = contextlib.ExitStack()
-        self._summary = Summary()
+        self._summary, self._advice = Summary(), Advice()
 
-    def run(self, videos: Mapping[str, Path]) -> Summary:
+    def run(self, videos: Mapping[str, Path], spans: Mapping[str, Span]) -> Summary:
         """Send the videos that a writer lacks through the stages."""
         began, threads = time.perf_counter(), self.resources.threads
         depth = _DEPTH if threads > 1 or self._on_gpu else 0
@@ -178,23 +191,25 @@ class Stages:
                 self._map = stack.enter_context(ThreadPoolExecutor(threads - 1)).map
             stack.enter_context(self._open)
             put = stack.enter_context(written_behind(self._write, _PENDING_BYTES if self._on_gpu else depth))
-            for item, batch in stack.enter_context(prefetched(self._decode(videos, pending), depth)):
+            for item, batch in stack.enter_context(prefetched(self._decode(videos, spans, pending), depth)):
                 with self._summary.at_work("inference"), item.named_in_errors("inference"):
                     results = self._infer(item, batch)
                 weight = max([_bytes(batch), *map(_size, results)]) if self._on_gpu else 1
                 put((item, len(batch), results), weight)
         self._summary.seconds = time.perf_counter() - began
+        self._summary.advice = self._advice.sentences()
         return self._summary
 
     def _decode(
-        self, videos: Mapping[str, Path], pending: Mapping[ShardWriter, set[str]]
+        self, videos: Mapping[str, Path], spans: Mapping[str, Span], pending: Mapping[ShardWriter, set[str]]
     ) -> Generator[tuple[WorkItem, list[Instant]], None, None]:
         """Batches of RGB frames; an empty one ends its video."""
         for video_id, path in videos.items():
             lacking = [writer for writer, ids in pending.items() if video_id in ids]
             if not lacking:
                 continue
-            item = WorkItem(video_id, path, {writer: copy.copy(self.writers[writer]) for writer in lacking})
+            extractors = {writer: copy.copy(self.writers[writer]) for writer in lacking}
+            item = WorkItem(video_id, path, extractors, spans.get(video_id))
             with item.named_in_errors("decoding"):
                 try:
                     yield from self._batches(item)
@@ -208,16 +223,20 @@ class Stages:
     def _batches(self, item: WorkItem) -> Iterator[tuple[WorkItem, list[Instant]]]:
         with contextlib.ExitStack() as stack:
             with self._summary.at_work("decode"):
-                video = stack.enter_context(open_video(item.path))
-            pairs = bool(self.fps) and any(extractor.motion for extractor in item.writers.values())
-            instants, share = video.instants(self.fps, pairs=pairs), share_kept(video.rate, self.fps)
+                video = stack.enter_context(open_video(item.path, item.span, as_displayed=self.as_displayed))
+            of_neighbours = any(each.motion and not each.reference_fps for each in item.writers.values())
+            repeats = Repeats() if of_neighbours else None
+            instants = instants_for(item.writers.values(), video, self.fps, repeats)
+            share = share_kept(video.rate, self.fps)
             while batch := self._batch(instants):
                 if not any(item.size):
                     item.start(video.height, video.width, video.rate * share)
                 item.expected_frames = round(video.expected_frames * share)
-                item.frames += len(batch)
+                item.times.extend(instant.time for instant in batch)
                 yield item, batch
-            item.fps, item.reason = video.fps * (item.frames / video.frames), video.reason
+            item.fps, item.reason = video.fps * (len(item.times) / video.frames), video.reason
+            item.end = video.end
+            self._advice.add(item.id, video, self.as_displayed, repeats)
 
     def _batch(self, instants: Iterator[Instant]) -> list[Instant]:
         with self._summary.at_work("decode"):
@@ -236,7 +255,7 @@ class Stages:
         if not frames:
             return [extractor.finish() for extractor in extractors]
         keys = [network_key(extractor) for extractor in extractors]
-        used = {key: self._networks[key] for key in keys if key}
+        used = {key: self.networks[key] for key in keys if key}
         if not item.started:
             item.started = True
             for network in used.values():
@@ -298,98 +317,3 @@ def _bytes(batch: Sequence[Instant]) -> int:
 def _size(arrays: Sequence[Any]) -> int:
     """Bytes of arrays; other results are small, or as large as the frames while they are pending."""
     return sum(getattr(array, "nbytes", 0) for array in arrays)
-
-
-@contextlib.contextmanager
-def prefetched(items: Generator[T, None, None], depth: int) -> Iterator[Iterator[T]]:
-    """Iterate over ``items`` in a thread of its own, while up to ``depth`` of them wait.
-
-    An error of ``items`` is raised where the next item would have been taken. Leaving the context closes
-    ``items``, after the item in progress.
-    """
-    if depth == 0:
-        with contextlib.closing(items):
-            yield items
-        return
-    made: SimpleQueue[tuple[Any, BaseException | None]] = SimpleQueue()
-    room = threading.Semaphore(depth)
-    stopped = threading.Event()
-
-    def produce() -> None:
-        try:
-            with contextlib.closing(items):
-                for item in items:
-                    room.acquire()
-                    if stopped.is_set():
-                        return
-                    made.put((item, None))
-            made.put((_END, None))
-        except BaseException as error:
-            made.put((_END, error))
-
-    def consume() -> Iterator[T]:
-        while True:
-            item, error = made.get()
-            if error is not None:
-                raise error
-            if item is _END:
-                return
-            room.release()
-            yield item
-
-    thread = threading.Thread(target=produce, name="prefetched", daemon=True)
-    thread.start()
-    try:
-        yield consume()
-    finally:
-        stopped.set()
-        room.release()
-        thread.join()
-
-
-@contextlib.contextmanager
-def written_behind(consume: Callable[[T], None], room: int) -> Iterator[Callable[[T, int], None]]:
-    """Call ``consume`` for every item in a thread of its own, while items of up to ``room`` in weight wait.
-
-    The context gives ``put(item, weight)``, which waits for room; a single item always has it, however heavy.
-    An error of ``consume`` is raised by the next ``put``, or when the context is left; after it, items are
-    dropped. Leaving the context, whether or not by an error, first consumes what was put.
-    """
-    if room == 0:
-        yield lambda item, weight: consume(item)
-        return
-    waiting: SimpleQueue[Any] = SimpleQueue()
-    used = 0
-    changed = threading.Condition()
-    errors: list[BaseException] = []
-
-    def put(item: T, weight: int) -> None:
-        nonlocal used
-        with changed:
-            changed.wait_for(lambda: not used or used + weight <= room)
-            used += weight
-        if errors:
-            raise errors[0]
-        waiting.put((item, weight))
-
-    def work() -> None:
-        nonlocal used
-        for item, weight in iter(waiting.get, _END):
-            try:
-                if not errors:
-                    consume(item)
-            except BaseException as error:
-                errors.append(error)
-            with changed:
-                used -= weight
-                changed.notify_all()
-
-    thread = threading.Thread(target=work, name="writer", daemon=True)
-    thread.start()
-    try:
-        yield put
-    finally:
-        waiting.put(_END)
-        thread.join()
-    if errors:
-        raise errors[0]

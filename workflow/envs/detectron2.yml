@@ -1,9 +1,8 @@
 # The backend detectron2, for `snakemake --sdm conda`: conda-forge builds it, the package index does not.
 channels:
   - conda-forge
-  - nodefaults
 dependencies:
-  - python =3.11
+  - python =3.12
   - av >=17,<19
   - detectron2 =0.6
   - h5py >=3.11

@@ -2,7 +2,6 @@
 # in requirements-backends.txt; a test keeps the two in step.
 channels:
   - conda-forge
-  - nodefaults
 dependencies:
   - python =3.11
   - pip

@@ -5,13 +5,14 @@ import functools
 import inspect
 import logging
 import os
+import re
 from pathlib import Path
 from shlex import quote
 from time import time_ns
 
 from snakemake.exceptions import WorkflowError
 from snakemake.logging import logger
-from snakemake.settings.types import RerunTrigger
+from snakemake.settings.types import DeploymentMethod, RerunTrigger
 
 from cocon.commands.summary import say_results
 from cocon.config.defaults import keep_release, kept_keys, release_for
@@ -22,15 +23,17 @@ from cocon.errors import CoConError
 from cocon.files import check_folder
 from cocon.former_names import group_as_named, overwrite_as_named
 from cocon.machine.host import code_for_others, gpu_count, keep_to_ourselves, put_commands_on_path
+from cocon.machine.preloader import preload_jobs
 from cocon.machine.slurm import cancel_orphans
 from cocon.machine.storage import keep_bucket, why_no_room
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS
 from cocon.registry.protocols import FEATURES, FRAMES
+from cocon.registry.views import ENSEMBLES, SKELETON
 from cocon.text.terminal import printable
-from cocon.workflow import ablations, encoders, evaluation, extraction, tables
+from cocon.workflow import ablations, encoders, evaluation, extraction, model, tables
 from cocon.workflow import wildcards as values
 from cocon.workflow.former import take_over
-from cocon.workflow.jobs import Records, given
+from cocon.workflow.jobs import cli_options
 from cocon.workflow.project import Project
 from cocon.workflow.resources import Gpus
 
@@ -63,16 +66,19 @@ def on_cluster():
 # The lowest supported version of Snakemake lacks this option.
 ALONE = getattr(workflow.config_settings, "replace_workflow_config", False)
 FILES = config_files(workflow.configfiles, workflow.overwrite_configfiles, ALONE)
-CONFIG = checked(load_config)(*FILES, overrides=config)
-if workflow.is_main_process:
-    # What is said of tables and lists goes the way of Snakemake's own messages.
-    messages = logging.getLogger("cocon")
+CONFIG = checked(load_config)(*FILES, overrides=config, lenient=True)
+messages = logging.getLogger("cocon")
+if workflow.is_main_process and not messages.handlers:
+    # What is said of tables and lists goes the way of Snakemake's own messages, unless `cocon run` shows it.
     messages.parent, messages.propagate = logger, True
     messages.setLevel(logging.INFO)
 
 PROJECT = Project(CONFIG, look=workflow.is_main_process)
+extraction.set_aside_faulty_demos(PROJECT)
 JOBS, RESULTS, PATHS = CONFIG.jobs, str(CONFIG.results), PROJECT.paths
 GPUS = Gpus(CONFIG, gpu_count(), on_cluster)
+USES_CONDA = DeploymentMethod.CONDA in workflow.deployment_settings.deployment_method
+TRAINED_VIEWS = values.any_of(CONFIG.views)
 # A training of a data set's encoders and all that is made of them.
 RUN = PATHS.run()
 # Set, since Snakemake would otherwise add up the sizes of all inputs of every job while it plans.
@@ -87,7 +93,7 @@ if ON_ONE_MACHINE and "gpu" not in workflow.global_resources:
 
 # ---- What runs again: docs/reruns.md. Snakemake compares times; `settings_changed` is newer than all results,
 # and an input of the jobs whose records say other settings.
-RECORDS = Records(CONFIG.results)
+RECORDS = PROJECT.records
 CHANGED = Path(".snakemake/settings_changed")
 PLANNED = set()
 
@@ -100,7 +106,8 @@ if workflow.is_main_process:
             PROJECT.lists.restore_times(name)
         if keys := kept_keys(CONFIG, name):
             shown = ", ".join(f"{key}: {kept} (today {today})" for key, (kept, today) in keys.items())
-            logger.info(f"{name} keeps the defaults that it was made with: {shown}; see docs/reruns.md")
+            today = f"`cocon run eval_{name} --new-defaults` takes today's"
+            logger.info(f"{name} keeps the defaults that it was made with: {shown}; {today}")
 
 
 @functools.cache
@@ -135,6 +142,25 @@ def changed(job):
     return [str(CHANGED)]
 
 
+@functools.cache
+def training_is_forced():
+    """Whether the command line forces a pretraining, or a job before it."""
+    asked = workflow.dag_settings
+    names = map(str, [*asked.forcerun, *(asked.targets if asked.forcetargets else ())])
+    forced = r"initialise.*|pretrain_stage.*|extract|extract_persons|.*/pretrain/.*"
+    return asked.forceall or any(re.fullmatch(forced, name) for name in names)
+
+
+def announce_models():
+    """Stop at the start if a published model is out of reach; else say what is downloaded."""
+    jobs = [
+        (j.rule.name, j.wildcards.get("dataset"), j.wildcards.get("view"))
+        for j in workflow.dag.needrun_jobs()
+    ]
+    for line in checked(list)(extraction.announce_models(CONFIG, jobs)):
+        logger.warning(printable(line))
+
+
 def keep_defaults():
     """Note by which release's defaults the data sets of a run are made."""
     for name in PLANNED & set(CONFIG.datasets):
@@ -144,37 +170,42 @@ def keep_defaults():
 # ---- From wildcards to values.
 
 
-def of(function, **fixed):
-    """A function from wildcards to what a function returns; of them and the project it gets what it names."""
+def bind_wildcards(function, **fixed):
+    """Adapt a function to Snakemake: its parameters are filled by name from the wildcards, `project` and `config`."""
     names, call = inspect.signature(function).parameters, checked(function)
 
     def of_wildcards(wildcards):
         known = {"project": PROJECT, "config": CONFIG, **dict(wildcards.items()), **fixed}
+        for name in {"dataset", "ablation"} & known.keys():
+            checked(CONFIG.check)(f"{name}s.{known[name]}")
         return call(**{name: known[name] for name in names if name in known})
 
     return of_wildcards
 
 
 @functools.cache
-def jobs_of(function, **fixed):
-    """The same for a function that returns a job: inputs, options and record share one, which is built once."""
-    return of(functools.cache(function), **fixed)
+def bind_job(function, **fixed):
+    """Adapt a function that returns a job; the job is built once for its inputs, options and record."""
+    return bind_wildcards(functools.cache(function), **fixed)
 
 
 def inputs(function, **fixed):
     """The files that the job of a function of cocon.workflow reads, by name."""
-    job_of = jobs_of(function, **fixed)
+    job_of = bind_job(function, **fixed)
 
     def of_wildcards(wildcards):
         job = job_of(wildcards)
-        return {**job.inputs, "shards": stored(job.inputs.get("shards", [])), "changed": changed(job)}
+        files = {**job.inputs, "shards": stored(job.inputs.get("shards", [])), "changed": changed(job)}
+        if workflow.is_main_process and not workflow.touch and not training_is_forced():
+            files |= {name: [] for name in job.spare_inputs()}
+        return files
 
     return of_wildcards
 
 
 def parameters(function, **fixed):
     """That job's `options`, the folder of its `shards`, and the command that writes its `record`."""
-    job_of = jobs_of(function, **fixed)
+    job_of = bind_job(function, **fixed)
     return dict(
         options=lambda wildcards: job_of(wildcards).options,
         shards=folder_of_shards,
@@ -211,14 +242,14 @@ def run_beside_snakemake(own_rules):
 def resources_of_training(job):
     """What a pretraining asks for; it saves itself before its time is over."""
     return dict(
-        gpu=of(GPUS.of_job, count=job.processes),
+        gpu=bind_wildcards(GPUS.of_job, count=job.processes),
         nodes=job.nodes,
         tasks=job.nodes,
         tasks_per_gpu=0,
         mpi=CALLS_SRUN,
-        slurm_extra=of(GPUS.slurm_options, nodes=job.nodes, per_node=job.gpus),
+        slurm_extra=bind_wildcards(GPUS.slurm_options, nodes=job.nodes, per_node=job.gpus),
         disk_mb=DISK_MB,
-        **growing(mem_mb=of(GPUS.memory_mb, job=job, count=job.gpus)),
+        **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=job, count=job.gpus)),
         runtime=job.runtime_minutes,
     )
 

@@ -10,6 +10,8 @@ rule initialise:
         f"{RUN}logs/pretrain/random_{{view}}.log",
     benchmark:
         f"{RUN}benchmarks/pretrain/random_{{view}}.tsv"
+    wildcard_constraints:
+        view=TRAINED_VIEWS,
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
@@ -32,7 +34,9 @@ rule pretrain_stage1:
         f"{RUN}logs/pretrain/stage1_{{view}}.log",
     benchmark:
         f"{RUN}benchmarks/pretrain/stage1_{{view}}.tsv"
-    threads: of(GPUS.threads, job=JOBS.pretrain_stage1, count=JOBS.pretrain_stage1.gpus)
+    wildcard_constraints:
+        view=TRAINED_VIEWS,
+    threads: bind_wildcards(GPUS.threads, job=JOBS.pretrain_stage1, count=JOBS.pretrain_stage1.gpus)
     resources:
         **resources_of_training(JOBS.pretrain_stage1),
     params:
@@ -62,7 +66,7 @@ rule pretrain_stage2:
         f"{RUN}benchmarks/pretrain/{{pretraining}}.tsv"
     wildcard_constraints:
         pretraining=values.any_of(PRESETS),
-    threads: of(GPUS.threads, job=JOBS.pretrain_stage2, count=JOBS.pretrain_stage2.gpus)
+    threads: bind_wildcards(GPUS.threads, job=JOBS.pretrain_stage2, count=JOBS.pretrain_stage2.gpus)
     resources:
         **resources_of_training(JOBS.pretrain_stage2),
     params:
@@ -91,6 +95,7 @@ rule encoder:
         f"{RUN}benchmarks/pretrain/{{pretraining}}_{{view}}.tsv"
     wildcard_constraints:
         pretraining=values.any_of(PRESETS),
+        view=TRAINED_VIEWS,
     localrule: True
     resources:
         **growing(runtime=10),
@@ -116,7 +121,9 @@ rule export:
         **growing(mem_mb=4000, runtime=10),
     params:
         **parameters(encoders.export),
-        more=lambda wildcards, input: given(shards=folder_of_shards(wildcards, input), summary=input.summary),
+        more=lambda wildcards, input: cli_options(
+            shards=folder_of_shards(wildcards, input), summary=input.summary
+        ),
     message:
         "Exporting the encoders {wildcards.pretraining} of {wildcards.dataset}"
     shell:

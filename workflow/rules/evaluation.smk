@@ -12,19 +12,21 @@ rule features:
         f"{RUN}logs/features/{{pretraining}}_{{view}}.log",
     benchmark:
         f"{RUN}benchmarks/features/{{pretraining}}_{{view}}.tsv"
-    threads: of(GPUS.threads, job=JOBS.features)
+    threads: bind_wildcards(GPUS.threads_of_features)
     resources:
-        **growing(mem_mb=of(GPUS.memory_mb, job=JOBS.features), runtime=JOBS.features.runtime_minutes),
-        gpu=of(GPUS.of_job),
+        **growing(
+            mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.features), runtime=JOBS.features.runtime_minutes
+        ),
+        gpu=bind_wildcards(GPUS.of_features),
         disk_mb=DISK_MB,
     params:
         **parameters(evaluation.features),
     message:
-        "Features of {wildcards.dataset}: {wildcards.view} by the encoder {wildcards.pretraining}"
+        "Computing the features {wildcards.pretraining}/{wildcards.view} of {wildcards.dataset}"
     shell:
         "cocon lease --gpus {resources.gpu} -- cocon features --manifest {input.manifest:q}"
-        " --shards {params.shards:q} --view {wildcards.view} --checkpoint {input.encoder:q}"
-        " {params.options:q} --threads {threads} --output {output:q} > {log:q} 2>&1 && {params.record}"
+        " --shards {params.shards:q} --view {wildcards.view} {params.options:q}"
+        " --threads {threads} --output {output:q} > {log:q} 2>&1 && {params.record}"
 
 
 rule evaluate_features:
@@ -63,12 +65,13 @@ rule finetune:
         f"{RUN}benchmarks/evaluation/{{protocol}}_{{pretraining}}_{{view}}_split{{split}}.tsv"
     wildcard_constraints:
         protocol=values.any_of(values.protocols_that_read(CONFIG, FRAMES)),
-    threads: of(GPUS.threads, job=JOBS.finetune)
+        view=TRAINED_VIEWS,
+    threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
     resources:
-        **growing(mem_mb=of(GPUS.memory_mb, job=JOBS.finetune)),
-        gpu=of(GPUS.of_job),
+        **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.finetune)),
+        gpu=bind_wildcards(GPUS.of_job),
         mpi=CALLS_SRUN,
-        slurm_extra=of(GPUS.slurm_options, nodes=1, per_node=1),
+        slurm_extra=bind_wildcards(GPUS.slurm_options, nodes=1, per_node=1),
         disk_mb=DISK_MB,
         runtime=JOBS.finetune.runtime_minutes,
     params:
@@ -87,20 +90,19 @@ rule ensemble:
     input:
         unpack(inputs(evaluation.ensemble)),
     output:
-        metrics=f"{EVALUATION}/ensemble/{{protocol}}_split{{split}}.json",
-        scores=f"{EVALUATION}/ensemble/{{protocol}}_split{{split}}.npz",
+        metrics=f"{EVALUATION}/{{name}}/{{protocol}}_split{{split}}.json",
+        scores=f"{EVALUATION}/{{name}}/{{protocol}}_split{{split}}.npz",
     log:
-        f"{RUN}logs/evaluation/{{protocol}}_{{pretraining}}_ensemble_split{{split}}.log",
+        f"{RUN}logs/evaluation/{{protocol}}_{{pretraining}}_{{name}}_split{{split}}.log",
     benchmark:
-        f"{RUN}benchmarks/evaluation/{{protocol}}_{{pretraining}}_ensemble_split{{split}}.tsv"
+        f"{RUN}benchmarks/evaluation/{{protocol}}_{{pretraining}}_{{name}}_split{{split}}.tsv"
+    wildcard_constraints:
+        name=values.any_of(ENSEMBLES),
     resources:
         **growing(mem_mb=4000, runtime=60),
     params:
         **parameters(evaluation.ensemble),
-        inputs=by_view,
-        manifest=lambda wildcards, input: given(manifest=input.manifest),
     message:
-        "Fusing the views of {wildcards.pretraining}: {wildcards.protocol} on {wildcards.dataset}"
+        "{wildcards.protocol} of {wildcards.pretraining}/{wildcards.name} on {wildcards.dataset}, split {wildcards.split}"
     shell:
-        "cocon ensemble {params.options:q} --inputs {params.inputs:q} {params.manifest:q}"
-        " --output {output.metrics:q} > {log:q} 2>&1 && {params.record}"
+        "cocon ensemble {params.options:q} --output {output.metrics:q} > {log:q} 2>&1 && {params.record}"

@@ -114,6 +114,31 @@ rule index_for_pretraining:
         "cocon index {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"
 
 
+# Local, since the nodes of a cluster may have no network; they read the cache.
+rule download:
+    input:
+        unpack(inputs(extraction.download)),
+    output:
+        PATHS.download(),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/download_{{view}}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/download_{{view}}.tsv"
+    wildcard_constraints:
+        view=values.any_of(values.published_views(CONFIG)),
+    localrule: True
+    resources:
+        mem_mb=4000,
+    params:
+        **parameters(extraction.download),
+        source=bind_wildcards(extraction.source_of),
+    message:
+        "Getting the published model {wildcards.view}"
+    shell:
+        "cocon download {params.options:q} --output {output:q} -- {params.source:q} > {log:q} 2>&1"
+        " && {params.record}"
+
+
 # From videos to HDF5 shards, one job per view and shard.
 #
 # Each job lists the videos of its shard by itself, and refuses if they are not those of the plan.
@@ -121,7 +146,7 @@ rule index_for_pretraining:
 # PYTHONPATH for a Python without the project installed; a user's own entries stay behind it.
 EXTRACT = (
     f"PYTHONPATH={quote(code_for_others())}${{{{PYTHONPATH:+:$PYTHONPATH}}}}"
-    " cocon lease --gpus {resources.gpu} -- {params.python:q} -m view_extractors"
+    " cocon lease --gpus {resources.gpu} -- {params.python} -m view_extractors"
 )
 
 
@@ -134,22 +159,25 @@ rule extract:
         f"{RESULTS}/{{dataset}}/logs/extract/{{view}}_{{shard}}.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/extract/{{view}}_{{shard}}.tsv"
+    wildcard_constraints:
+        view=values.any_of([*CONFIG.views, *values.published_views(CONFIG)]),
     conda:
-        of(extraction.environment)
-    threads: of(GPUS.threads_of_extraction)
+        bind_wildcards(extraction.environment)
+    threads: bind_wildcards(GPUS.threads_of_extraction)
     resources:
-        **growing(mem_mb=of(GPUS.memory_mb_of_extraction), runtime=JOBS.extract.runtime_minutes),
-        gpu=of(GPUS.of_extraction),
+        **growing(mem_mb=bind_wildcards(GPUS.memory_mb_of_extraction), runtime=JOBS.extract.runtime_minutes),
+        gpu=bind_wildcards(GPUS.of_extraction),
     params:
         **parameters(extraction.extract),
-        listing=of(extraction.listing),
+        listing=bind_wildcards(extraction.listing),
         table=f"{RESULTS}/{{dataset}}/logs/extract/{{view}}_{{shard}}.videos.csv",
-        python=of(extraction.python),
+        command=bind_wildcards(extraction.command),
+        python=bind_wildcards(extraction.python, conda=USES_CONDA),
     message:
         "Extracting {wildcards.view} of {wildcards.dataset}, shard {wildcards.shard}"
     shell:
         "cocon index {params.listing:q} --output {params.table:q} > {log:q} 2>&1 && "
-        f"{EXTRACT} {{wildcards.view}} --manifest {{params.table:q}} --remember {{params.options:q}}"
+        f"{EXTRACT} {{params.command}} --manifest {{params.table:q}} --remember {{params.options:q}}"
         " --threads {threads} --output {output:q} >> {log:q} 2>&1 && {params.record}"
 
 
@@ -169,17 +197,17 @@ rule extract_persons:
     wildcard_constraints:
         dataset=values.any_of(values.extracting_persons_in_one_pass(CONFIG)),
     conda:
-        of(extraction.environment)
-    threads: of(GPUS.threads_of_extraction)
+        bind_wildcards(extraction.environment)
+    threads: bind_wildcards(GPUS.threads_of_extraction)
     resources:
-        **growing(mem_mb=of(GPUS.memory_mb_of_extraction), runtime=JOBS.extract.runtime_minutes),
-        gpu=of(GPUS.of_extraction),
+        **growing(mem_mb=bind_wildcards(GPUS.memory_mb_of_extraction), runtime=JOBS.extract.runtime_minutes),
+        gpu=bind_wildcards(GPUS.of_extraction),
     params:
         **parameters(extraction.extract),
-        listing=of(extraction.listing),
+        listing=bind_wildcards(extraction.listing),
         table=f"{RESULTS}/{{dataset}}/logs/extract/mask_pose_{{shard}}.videos.csv",
-        python=of(extraction.python),
-        mask=of(extraction.settings_of_extraction, view="mask"),
+        python=bind_wildcards(extraction.python, conda=USES_CONDA),
+        mask=bind_wildcards(extraction.settings_of_extraction, view="mask"),
     message:
         "Extracting mask and pose of {wildcards.dataset} in one pass, shard {wildcards.shard}"
     shell:
@@ -225,7 +253,7 @@ rule score_backends:
         dataset=values.any_of(values.rendered(CONFIG)),
     resources:
         **growing(mem_mb=8000, runtime=240),
-        gpu=of(GPUS.of_job),
+        gpu=bind_wildcards(GPUS.of_job),
     params:
         **parameters(extraction.score_backends),
     message:

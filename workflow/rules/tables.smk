@@ -1,4 +1,25 @@
-# From metrics to the summary, the paper's table (of the data sets under `paper`), and the report.
+# From metrics to the audit, the summary, the paper's table (of the data sets under `paper`), and the report.
+
+
+rule audit:
+    input:
+        unpack(inputs(tables.audit)),
+    output:
+        PATHS.audit(),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/audit.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/audit.tsv"
+    resources:
+        **growing(mem_mb=4000, runtime=120),
+        disk_mb=DISK_MB,
+    params:
+        **parameters(tables.audit),
+    message:
+        "Looking for duplicates and wrong labels in {wildcards.dataset}"
+    shell:
+        "cocon audit --manifest {input.manifest:q} --shards {params.shards:q} {params.options:q}"
+        " --output {output:q} > {log:q} 2>&1 && {params.record}"
 
 
 rule summary:
@@ -23,7 +44,7 @@ rule summary:
     message:
         "Summing up the results of {wildcards.dataset}"
     shell:
-        "cocon summary --metrics {input.metrics:q} {params.options:q} --output {output.json:q}"
+        "cocon summary --metrics {input.metrics:q} --audit {input.audit:q} {params.options:q} --output {output.json:q}"
         " --csv {output.table:q} > {log:q} 2>&1 && {params.record}"
 
 

@@ -1,6 +1,6 @@
 """Section ``clip`` of a recipe."""
 
-from typing import Annotated, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import Field, model_validator
 
@@ -26,6 +26,18 @@ class Clip(Section):
         _CROPS,
         description="side of the square that the network sees, px, by view; those not named keep these "
         "values (Rai et al. 2021)",
+    )
+    framing: Literal["centre", "whole", "persons"] = Field(
+        "centre",
+        description="the part of the frames that is scaled to the crop; centre: none is scaled, the crop is "
+        "cut out (Rai et al. 2021); whole: the whole picture; persons: a box around the persons of the clip, "
+        "and the whole picture if there is nobody or no view pose",
+    )
+    pooling: Literal["plain", "temporal"] = Field(
+        "plain",
+        description="how an encoder's blocks become the features of a clip; plain: mean, maximum and the "
+        "aggregator's state; temporal: also deviation and trend, and all averaged with those of the mirrored "
+        "clip unless pretraining.augmentation.pose_flip is 0",
     )
 
     @model_validator(mode="after")

@@ -1,10 +1,10 @@
 """The whole of ``config.yaml``: its top level, recipes and ablations, and what must fit together."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Literal, Self
+from typing import Any, Literal, NamedTuple, Self
 
-from pydantic import Field, PrivateAttr, field_validator, model_validator
+from pydantic import Field, PrivateAttr, ValidationInfo, field_validator, model_validator
 
 from cocon.config.schema.base import Name, Place, PositiveInt, Section, ViewName
 from cocon.config.schema.clip import Clip
@@ -16,7 +16,10 @@ from cocon.config.schema.network import Network
 from cocon.config.schema.pretraining import Pretraining
 from cocon.config.schema.protocols import Protocol
 from cocon.config.typed import expanded
+from cocon.errors import CoConError
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS, RANDOM, WITHOUT_STAGE1
+from cocon.registry.published_models import view_name
+from cocon.registry.views import SKELETON
 
 #: endings of the names of rules, which are those of targets with a data set's name: pretrain_stage1
 _NAMES_OF_RULES = {"stage1", "persons", "shards", "backends", "pairs"}
@@ -53,14 +56,14 @@ class Config(Section):
 
     include: tuple[str, ...] = Field(
         (),
-        description="files whose keys count where this one does not have them; their paths start from the "
+        description="files whose keys apply unless this one sets them; their paths start from the "
         "folder of this file, the working folder, or the program's",
     )
     results: Place = Field(Path("results"), description="folder for everything that is computed")
     shard_storage: str = Field(
         "",
         pattern=r"^(s3://[^/{}]+(/[^/{}]+)*)?$",
-        description="s3://bucket/folder for the shards; empty: among the results. See docs/large_data.md",
+        description="s3://bucket/folder for the shards; empty: among the results",
     )
     seed: int = Field(0, description="seed of initialisation, sampling and augmentation")
     device: Literal["auto", "cpu", "cuda"] = Field(
@@ -81,7 +84,7 @@ class Config(Section):
         # Snakemake puts it into a command without quotes
         pattern=r"^([A-Za-z0-9_./][A-Za-z0-9_./:@+=-]*)?$",
         description="image that jobs run in with --sdm apptainer: a file, or a place such as docker://...; "
-        "empty: none. See docs/cluster.md",
+        "empty: none",
     )
     jobs: Jobs = Jobs()
     datasets: dict[Name, Dataset] = Field(
@@ -93,6 +96,8 @@ class Config(Section):
     ablations: dict[Name, Ablation] = Field({}, description="by name; each gives the target ablation_<name>")
     paper: tuple[str, ...] = Field((), description="data sets that fill the paper's table of results")
     _kept: dict[str, Recipe] = PrivateAttr(default_factory=dict)
+    _listed: dict[str, Dataset] = PrivateAttr(default_factory=dict)
+    _faults: dict[str, CoConError] = PrivateAttr(default_factory=dict)
 
     @field_validator("container", "shard_storage", mode="before")
     @classmethod
@@ -100,21 +105,68 @@ class Config(Section):
         return expanded(value) if isinstance(value, str) else value
 
     @model_validator(mode="after")
-    def _fits_together(self) -> Self:
-        """Each check relies on those before it, so only the first fault is named; it begins with its key."""
-        for check in (_unknown_names, _faults_of_trainings, _faults_of_data_sets, _unlike_protocols):
-            for fault in check(self):
-                raise ValueError(fault)
+    def _fits_together(self, info: ValidationInfo) -> Self:
+        """Each check relies on those before it, so only the first fault is named; it begins with its key.
+
+        With a context, which makes an error of such a text, what a fault stops is set aside instead.
+        """
+        self._listed = dict(self.datasets)
+        for check in (_unknown_names, _faults_of_trainings, _faults_of_data_sets, _clashes):
+            for fault in list(check(self)):
+                if info.context is None or fault.stops is None:
+                    raise ValueError(fault.text)
+                for key in fault.stops:
+                    self.set_aside(key, info.context(fault.text))
         return self
+
+    def set_aside(self, key: str, error: CoConError) -> None:
+        """Remove ``datasets.NAME``, ``ablations.NAME`` or ``paper``, and all that needs it, for an error."""
+        if key in self._faults:
+            return
+        self._faults[key] = error
+        section, _, name = key.partition(".")
+        if section == "ablations":
+            del self.ablations[name]
+        elif section == "datasets":
+            del self.datasets[name]
+            for user, _, needed in list(_references(self)):
+                if needed == name:
+                    self.set_aside(user, error)
+
+    def check(self, key: str) -> None:
+        """Raise the error for which ``datasets.NAME``, ``ablations.NAME`` or ``paper`` was set aside."""
+        if key in self._faults:
+            raise self._faults[key]
+
+    def faulty(self, section: str) -> list[str]:
+        """The names of the ``datasets`` or ``ablations`` that were set aside."""
+        return [key.removeprefix(f"{section}.") for key in self._faults if key.startswith(f"{section}.")]
+
+    @property
+    def listed_datasets(self) -> dict[str, Dataset]:
+        """All data sets in the order of the files, also those that were set aside."""
+        return self._listed
 
     def views_of(self, dataset: str) -> list[str]:
         """The views of a data set: its own, as far as they are among all views; all if none is."""
         own = self.datasets[dataset].views
         return [view for view in self.views if view in own] or list(self.views)
 
+    def published_views_of(self, dataset: str) -> dict[str, str]:
+        """The published models of a data set, as it names them, by the name of their view."""
+        return {view_name(source): source for source in self.datasets[dataset].published_models}
+
+    def frozen_views_of(self, dataset: str) -> list[str]:
+        """The views of a data set that are evaluated and not trained: the skeleton and published models."""
+        skeleton = self.recipe_of(dataset).evaluation.skeleton and "pose" in self.views_of(dataset)
+        return [*([SKELETON] if skeleton else []), *self.published_views_of(dataset)]
+
     def recipe_of(self, dataset: str) -> Recipe:
-        """The recipe that a data set is processed with."""
-        return self._kept.get(dataset) or self.recipes[self.datasets[dataset].recipe]
+        """The recipe that a data set is processed with; without keypoints no crop follows the persons."""
+        recipe = self._kept.get(dataset) or self.recipes[self.datasets[dataset].recipe]
+        if recipe.clip.framing == "persons" and "pose" not in self.views_of(dataset):
+            return recipe.model_copy(update={"clip": recipe.clip.model_copy(update={"framing": "whole"})})
+        return recipe
 
     def keep_recipe(self, dataset: str, recipe: Recipe) -> None:
         """Process a data set with the defaults that it was made with, see :mod:`cocon.config.defaults`."""
@@ -139,84 +191,126 @@ class Config(Section):
         return self.datasets[dataset].pretrain_on or dataset
 
 
-def _unknown_names(config: Config) -> Iterator[str]:
+class _Fault(NamedTuple):
+    """A sentence that begins with its key, and the keys of what it stops; None: everything."""
+
+    text: str
+    stops: list[str] | None
+
+
+def _references(config: Config) -> Iterator[tuple[str, str, str]]:
+    """Who refers to a data set, by which key, and the name of that data set."""
+    yield from (("paper", "paper", name) for name in config.paper)
+    for name, ablation in config.ablations.items():
+        yield f"ablations.{name}", f"ablations.{name}.dataset", ablation.dataset
+    for name in config.datasets:
+        yield f"datasets.{name}", f"datasets.{name}.pretrain_on", config.trained_on(name)
+        yield f"datasets.{name}", f"datasets.{name}.shards_of", config.owner_of_shards(name)
+
+
+def _unknown_names(config: Config) -> Iterator[_Fault]:
     """Recipes and data sets that are referred to, and do not exist."""
-    references = [("paper", name) for name in config.paper]
-    references += [(f"ablations.{name}.dataset", each.dataset) for name, each in config.ablations.items()]
     for name, dataset in config.datasets.items():
         if dataset.recipe not in config.recipes:
-            known = ", ".join(sorted(config.recipes))
-            yield f"datasets.{name}.recipe: no recipe '{dataset.recipe}' (there are: {known})"
-        references.append((f"datasets.{name}.pretrain_on", config.trained_on(name)))
-        references.append((f"datasets.{name}.shards_of", config.owner_of_shards(name)))
-    yield from (f"{key}: no data set '{name}'" for key, name in references if name not in config.datasets)
+            key, known = f"datasets.{name}", ", ".join(sorted(config.recipes))
+            yield _Fault(f"{key}.recipe: no recipe '{dataset.recipe}' (there are: {known})", [key])
+    for user, key, name in _references(config):
+        if name not in config.datasets:
+            yield _Fault(f"{key}: no data set '{name}'", [user])
 
 
-def _faults_of_data_sets(config: Config) -> Iterator[str]:
+def _faults_of_data_sets(config: Config) -> Iterator[_Fault]:
+    for name in config.datasets:
+        for text in (*_misfits(config, name), *_faults_of_published_models(config, name)):
+            yield _Fault(text, [f"datasets.{name}"])
+
+
+def _misfits(config: Config, name: str) -> Iterator[str]:
     """What a data set needs of the shards and the encoders that it reads, and they do not have."""
-    sources = {dataset.pretrain_on for dataset in config.datasets.values()}
-    for name, dataset in config.datasets.items():
-        key, views = f"datasets.{name}", config.views_of(name)
-        other, source = config.owner_of_shards(name), config.trained_on(name)
-        owner, recipe = config.datasets[other], config.recipes[dataset.recipe]
-        if name in _NAMES_OF_RULES or name.startswith(("stage2", "pairs_")):
-            yield f"{key}: a step of the workflow has this name; choose another one"
-        if owner.shards_of or owner.kind != dataset.kind:
-            yield f"{key}.shards_of: '{other}' must be of the kind {dataset.kind}, with its own shards"
-        if isinstance(owner, DemoDataset) and isinstance(dataset, DemoDataset):
-            mine, others = dataset.rendered_as(), owner.rendered_as()
-            if different := [each for each in mine if mine[each] != others[each]]:
-                yield f"{key}.shards_of: '{other}' has another {different[0]}, so other videos"
-        if lacking := set(views) - set(config.views_of(other)):
-            yield f"{key}.shards_of: '{other}' lacks the view {min(lacking)}"
-        if lacking := set(views) - set(config.views_of(source)):
-            yield f"{key}: its view {min(lacking)} is not pretrained on '{source}'"
-        for view in views:
-            crop = recipe.clip.crop[view]
-            stored = getattr(config.recipes[owner.recipe].extraction, view).short_side
-            if crop > stored and not (name in sources and recipe.pretraining.scales_all_crops_of(view)):
-                yield (
-                    f"recipes.{dataset.recipe}.clip.crop.{view}: {crop} px do not fit into the frames of "
-                    f"{name}, whose shorter side has {stored} px "
-                    f"(recipes.{owner.recipe}.extraction.{view}.short_side)"
-                )
+    dataset, key, views = config.datasets[name], f"datasets.{name}", config.views_of(name)
+    other, source = config.owner_of_shards(name), config.trained_on(name)
+    owner, recipe = config.datasets[other], config.recipes[dataset.recipe]
+    if owner.shards_of or owner.kind != dataset.kind:
+        yield f"{key}.shards_of: '{other}' must be of the kind {dataset.kind}, with its own shards"
+    if isinstance(owner, DemoDataset) and isinstance(dataset, DemoDataset):
+        mine, others = dataset.rendered_as(), owner.rendered_as()
+        if different := [each for each in mine if mine[each] != others[each]]:
+            yield f"{key}.shards_of: '{other}' has another {different[0]}, so other videos"
+    if lacking := set(views) - set(config.views_of(other)):
+        yield f"{key}.shards_of: '{other}' lacks the view {min(lacking)}"
+    if lacking := set(views) - set(config.views_of(source)):
+        yield f"{key}: its view {min(lacking)} is not pretrained on '{source}'"
+    is_source = any(each.pretrain_on == name for each in config.datasets.values())
+    for view in views if recipe.clip.framing == "centre" else ():  # other framings scale their crops
+        crop = recipe.clip.crop[view]
+        stored = getattr(config.recipes[owner.recipe].extraction, view).short_side
+        if crop > stored and not (is_source and recipe.pretraining.scales_all_crops_of(view)):
+            yield (
+                f"recipes.{dataset.recipe}.clip.crop.{view}: {crop} px do not fit into the frames of "
+                f"{name}, whose shorter side has {stored} px "
+                f"(recipes.{owner.recipe}.extraction.{view}.short_side)"
+            )
 
 
-def _trained(config: Config, ablations: Iterable[Ablation]) -> Iterator[tuple[str, str]]:
-    """Recipe and name of every pretraining that recipes and these ablations evaluate."""
-    for ablation in ablations:
-        yield from ((config.datasets[ablation.dataset].recipe, name) for name in ablation.pretrainings)
+def _faults_of_published_models(config: Config, name: str) -> Iterator[str]:
+    """Models whose views would have the same name, or no shards."""
+    key, other = f"datasets.{name}.published_models", config.owner_of_shards(name)
+    taken: dict[str, str] = {}
+    for source in config.datasets[name].published_models:
+        view = view_name(source)
+        if view in taken:
+            yield f"{key}: '{taken[view]}' and '{source}' would both be the view {view}; leave one out"
+        elif source not in config.datasets[other].published_models:
+            yield f"{key}: '{other}', whose shards it reads (shards_of), lacks the model '{source}'"
+        taken[view] = source
+
+
+def _trained(config: Config, *, unnamed: bool) -> Iterator[tuple[str, str, list[str]]]:
+    """Recipe and name of every pretraining that is evaluated, and the keys of who evaluates it.
+
+    ``unnamed`` includes the ablations that compare all pretrainings because they name none.
+    """
+    for key, ablation in config.ablations.items():
+        if unnamed or "pretrainings" in ablation.model_fields_set:
+            recipe = config.datasets[ablation.dataset].recipe
+            yield from ((recipe, name, [f"ablations.{key}"]) for name in ablation.pretrainings)
     for recipe, settings in config.recipes.items():
+        users = [f"datasets.{name}" for name, each in config.datasets.items() if each.recipe == recipe]
         for protocol in settings.evaluation.protocols:
-            yield from ((recipe, name) for name in settings.evaluation.evaluated_by(protocol))
+            yield from ((recipe, name, users) for name in settings.evaluation.evaluated_by(protocol))
 
 
-def _faults_of_trainings(config: Config) -> Iterator[str]:
+def _faults_of_trainings(config: Config) -> Iterator[_Fault]:
     """Batches that do not hold whole videos, and stages whose lengths do not add up."""
     # not what a later version has added to the pretrainings of all ablations
-    named = [own for own in config.ablations.values() if "pretrainings" in own.model_fields_set]
-    for recipe, name in _trained(config, named):
+    for recipe, name, users in _trained(config, unnamed=False):
         batch, clips = config.recipes[recipe].pretraining.stage2.batch_size, PRETRAININGS[name].clips
         if batch % clips:
-            yield (
+            text = (
                 f"recipes.{recipe}.pretraining.stage2.batch_size: {name} compares {clips} clips of each "
                 f"video, which do not fill a batch of {batch}"
             )
-    for recipe, name in _trained(config, config.ablations.values()):
+            yield _Fault(text, users)
+    for recipe, name, users in _trained(config, unnamed=True):
         if name in WITHOUT_STAGE1 and config.recipes[recipe].pretraining.mixes_lengths:
-            yield (
+            text = (
                 f"recipes.{recipe}.pretraining: {name} trains for as long as both stages, of which one "
                 "has epochs and the other steps; give both stages epochs, or both steps"
             )
+            yield _Fault(text, users)
 
 
-def _unlike_protocols(config: Config) -> Iterator[str]:
-    """Own protocols of one name that are like different ones."""
+def _clashes(config: Config) -> Iterator[_Fault]:
+    """Names that the rules of all data sets share: those of targets, and of own protocols."""
+    for name in config.listed_datasets:
+        if name in _NAMES_OF_RULES or name.startswith(("stage2", "pairs_")):
+            yield _Fault(f"datasets.{name}: a step of the workflow has this name; choose another one", None)
     kinds: dict[str, str] = {}
     for name, recipe in config.recipes.items():
         for protocol, own in recipe.evaluation.own.items():
             if kinds.setdefault(protocol, own.like) != own.like:
-                yield (
+                text = (
                     f"recipes.{name}.evaluation.own.{protocol} is like {own.like}, that of another "
                     f"recipe like {kinds[protocol]}; give them different names"
                 )
+                yield _Fault(text, None)

@@ -51,6 +51,11 @@ class _Dataset(Section):
     views: tuple[ViewName, ...] = Field(
         (), description="those of the views of the top level that this data set has; empty: all"
     )
+    published_models: tuple[str, ...] = Field(
+        (),
+        description="frozen models that are further views: xclip, dinov2, or any image encoder of "
+        "transformers by its name on the model hub or its folder; see docs/published_models.md",
+    )
     shards_of: str = Field(
         "", description="data set of the same videos whose shards are used; empty: its own"
     )
@@ -100,7 +105,9 @@ class DemoDataset(_Dataset):
     rendered: ClassVar[bool] = True
 
     kind: Literal["demo"] = Field(description="rendered people doing ten actions")
-    root: Place = Field(Path("data/demo"), description="where the videos and their truth are rendered to")
+    root: Place = Field(
+        Path("data/demo"), description="where the videos and their ground truth are rendered to"
+    )
     train_subjects: PositiveInt = Field(8, description="people in the training split")
     test_subjects: PositiveInt = Field(4, description="other people, in the test split")
     validation_subjects: int = Field(
@@ -112,7 +119,8 @@ class DemoDataset(_Dataset):
     seed: int = Field(0, description="seed of people, clothes, rooms and motion")
     truth_flow_every: PositiveInt = Field(6, description="frames from one with a true flow to the next")
     compare_backends: bool = Field(
-        False, description="the report compares every installed backend with the truth, as score_<name> does"
+        False,
+        description="the report compares every installed backend with the ground truth, as score_<name> does",
     )
 
     @model_validator(mode="after")
@@ -199,6 +207,21 @@ class FolderDataset(_Dataset):
     folds: Folds | None = Field(
         None,
         description="cross-validation instead of the column split: a number of folds, or leave_one_group_out",
+    )
+    ranges: bool = Field(
+        True,
+        description="read the table's columns start and end, so that a row is a range of its file; false for "
+        "results made before 0.5.0",
+    )
+    all_formats: bool = Field(
+        True,
+        description="without a table: all that can be decoded is a video, also a folder of numbered "
+        "pictures; false, as for results made before 0.5.0: only .mp4, .avi and other usual suffixes",
+    )
+    literal_labels: bool = Field(
+        False,
+        description="every text in the column label is a class, also 'talk;walk' and 'nan'; true for results "
+        "made before 0.5.0",
     )
 
 

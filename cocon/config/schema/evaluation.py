@@ -24,10 +24,10 @@ else:
     )
 
 _NAMES = ", ".join(PROTOCOLS)
-EnsembleViews = Literal["all", "best"]
+EnsembleViews = Literal["all", "best", "weighted"]
 CHOICE_OF_VIEWS = (
-    "views in the late fusion; best: those that classify training videos best together, for protocols that "
-    "read features"
+    "views in the ensemble of protocols that read features; all: with the weights of ensemble; best: the "
+    "subset that is best on folds of the training videos; weighted: all, with weights learned on such folds"
 )
 _WEIGHTS = {view.name: view.weight for view in VIEWS.values()}
 
@@ -75,6 +75,9 @@ class Evaluation(BuiltIn):
         "these values",
     )
     ensemble_views: EnsembleViews = Field("all", description=CHOICE_OF_VIEWS)
+    skeleton: bool = Field(
+        False, description="statistics of the keypoints of the view pose are a further view, skeleton"
+    )
     bootstrap: PositiveInt = Field(1000, description="resamples of the bootstrap for the 95 % interval")
 
     @model_validator(mode="after")
@@ -91,6 +94,12 @@ class Evaluation(BuiltIn):
     def chosen(self) -> str:
         """What pretrain_<name> trains and export_<name> exports: cocon if it is listed, else the last."""
         return main_of([name for name in self.pretrainings if name in PRESETS])
+
+    @property
+    def delivered(self) -> str:
+        """The encoders of the model: the same, but never others than those that are evaluated."""
+        presets = [name for name in self.pretrainings if name in PRESETS]
+        return main_of(presets or sorted(self.pretrainings))  # stage1 rather than random
 
     def kind(self, protocol: str) -> str:
         """The built-in protocol that a protocol is, or is like."""

@@ -8,6 +8,7 @@ from pydantic import Field
 from cocon.config.schema.base import Fraction, PositiveInt, Section, ViewExtraction
 from cocon.config.schema.flow import FlowExtraction
 from cocon.config.schema.persons import MaskExtraction, PoseExtraction
+from cocon.config.schema.published import PublishedExtraction
 from cocon.registry.backends import BACKENDS
 
 #: backends that can live in an environment of their own: those that need more than OpenCV
@@ -15,6 +16,8 @@ _OWN = tuple(
     name for of in BACKENDS.values() for name, entry in of.items() if entry.package or entry.gpu != "never"
 )
 MAX_FAILED_FRACTION = 0.05
+#: the keys for all views; also keywords of the extractors' ``extract`` and, unless off, parameters of a shard
+DECODING = ("fps", "brighten", "as_displayed")
 
 if TYPE_CHECKING:
     BackendName = str
@@ -42,16 +45,22 @@ class Extraction(Section):
     brighten: bool = Field(
         False, description="amplify dark frames, up to 16 times, before any view is made of them"
     )
+    as_displayed: bool = Field(
+        False,
+        description="pictures as a player shows them: HDR is tone-mapped, pixels that are not square are "
+        "stretched, and grey of more than 8 bit is scaled to the range that it uses",
+    )
     fps: float = Field(
         0.0,
         ge=0,
-        description="frames per second that are stored, the same ones in every view; flow is that to the "
-        "next frame of the video. 0: all",
+        description="frames per second that are stored, the same ones in every view; flow is computed "
+        "from all frames of the video. 0: all",
     )
     rgb: RgbExtraction = RgbExtraction()
     flow: FlowExtraction = FlowExtraction()
     mask: MaskExtraction = MaskExtraction()
     pose: PoseExtraction = PoseExtraction()
+    published: PublishedExtraction = PublishedExtraction()
     max_failed_fraction: Fraction = Field(
         MAX_FAILED_FRACTION,
         description="fraction of a shard's videos; now under jobs.extract, which counts if both are given",
@@ -60,4 +69,4 @@ class Extraction(Section):
     def in_use(self, views: Iterable[str]) -> dict[str, Any]:
         """What the shards of these views depend on, as a JSON document."""
         of_views = {view: getattr(self, view).in_use() for view in views}
-        return {"fps": self.fps, "brighten": self.brighten, **of_views}
+        return {key: getattr(self, key) for key in DECODING} | of_views

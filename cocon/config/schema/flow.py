@@ -1,6 +1,6 @@
 """Section ``extraction.flow``, and one per method that computes optical flow."""
 
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import ConfigDict, Field
 
@@ -92,7 +92,7 @@ class RaftParameters(Section):
 
 
 class FlowExtraction(ViewExtraction):
-    """Optical flow from frame i to frame i + 1, 2 channels, 8 bit, zero = 128."""
+    """Optical flow from a frame to a later one, 2 channels, 8 bit, zero = 128."""
 
     backend: FlowBackend = Field(
         "tvl1", description="the method, see docs/backends.md; each has a section of its name"
@@ -104,8 +104,21 @@ class FlowExtraction(ViewExtraction):
     bound: PositiveFloat = Field(
         20.0, description="flow is clipped to +-bound px per frame, at stored size; 20: Rai et al. 2021"
     )
+    reference_fps: float = Field(
+        0.0,
+        ge=0,
+        description="flow is the displacement in 1 / this s, whatever a video's frame rate and repeated "
+        "frames; 0: the displacement to the next frame",
+    )
     tvl1: Tvl1PresetParameters = Tvl1PresetParameters()
     tvl1_opencv: Tvl1Parameters = Tvl1Parameters()
     dis: DisParameters = DisParameters()
     farneback: FarnebackParameters = FarnebackParameters()
     raft: RaftParameters = RaftParameters()
+
+    def in_use(self) -> dict[str, Any]:
+        """As for every view; a ``reference_fps`` of 0 is left out, as in the shards of earlier releases."""
+        document = super().in_use()
+        if not self.reference_fps:
+            del document["reference_fps"]
+        return document

@@ -88,7 +88,7 @@ class PretrainingJob(GpuJob, Running, Probing):
 class TogetherJob(PretrainingJob):
     """What pretraining all views together asks for."""
 
-    without_gpu: ClassVar[int] = 2
+    without_gpu: ClassVar[int] = 4
     per_gpu: ClassVar[int] = 8
     memory: ClassVar[int] = 8000
 

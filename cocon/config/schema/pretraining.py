@@ -29,8 +29,8 @@ class Loss(Section):
     earned: float = Field(
         0.0,
         ge=0,
-        description="cmc_sync: a further weight of L_sync, of which each pair of views gets as much as its "
-        "contrast has learned; 0: plain L_sync",
+        description="cmc_sync: adaptive loss weight of L_sync; for each pair of views it grows from 0 at "
+        "chance to this value as their contrastive loss falls; 0: plain L_sync",
     )
     sim: Literal["hinge", "infonce"] = Field(
         "hinge",
@@ -175,8 +175,12 @@ class Pretraining(Probing, Training):
     augmentation: Augmentation = Augmentation()
     optimiser: Literal["adam", "muon"] = Field(
         "adam",
-        description="adam, as in the paper; muon (Jordan et al. 2024) learns more in few steps, see "
-        "docs/results.md",
+        description="adam, as in the paper; muon (Jordan et al. 2024) learns more in few steps",
+    )
+    decoupled_weight_decay: bool = Field(
+        False,
+        description="of optimiser muon: each step multiplies the weights by 1 - learning rate * weight_decay "
+        "(Jordan et al. 2024); false: weight_decay is an L2 penalty, added to the gradient",
     )
     schedule: Literal["plateau", "step", "cosine", "constant"] = Field(
         "plateau",
@@ -216,8 +220,10 @@ class Pretraining(Probing, Training):
 
     @property
     def idle(self) -> dict[str, str]:
-        """The keys of other schedules, and of other ways to choose the epoch."""
+        """The keys of other optimisers and schedules, and of other ways to choose the epoch."""
         found = {}
+        if self.optimiser != "muon":
+            found["decoupled_weight_decay"] = f"optimiser is {self.optimiser}"
         reason = f"schedule is {self.schedule}"
         if self.schedule != "step":
             found["milestones"] = reason

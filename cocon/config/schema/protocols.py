@@ -83,7 +83,7 @@ class Finetune(Length, Training):
     @property
     def idle(self) -> dict[str, str]:
         """The keys of other schedules and optimisers."""
-        found = {}
+        found = super().idle
         if self.schedule != "step":
             found["milestones"] = f"schedule is {self.schedule}"
         if self.optimiser != "sgd":

@@ -71,7 +71,7 @@ Epochs = Annotated[
 ]
 LearningRate = Annotated[PositiveFloat, Field(description="learning rate at its highest, per step")]
 WeightDecay = Annotated[
-    float, Field(ge=0, description="part of a weight that is added to its gradient; 1e-5: Rai et al. 2021")
+    float, Field(ge=0, description="strength of the L2 penalty on the weights; 1e-5: Rai et al. 2021")
 ]
 
 
@@ -84,6 +84,17 @@ class Length(Section):
         description="in place of epochs: steps of the optimiser, at least, in whole epochs, so that few "
         "videos are trained on as long as many",
     )
+
+    min_epochs: int = Field(
+        0,
+        ge=0,
+        description="with steps: at least this many epochs, so that many videos are trained on longer",
+    )
+
+    @property
+    def idle(self) -> dict[str, str]:
+        """What only counts beside ``steps``."""
+        return {} if self.epochs is None else {"min_epochs": "epochs is given"}
 
     @model_validator(mode="before")
     @classmethod
@@ -114,7 +125,7 @@ class Length(Section):
         if self.epochs is not None:
             return self.epochs
         assert self.steps is not None
-        return -(-self.steps // steps)
+        return max(-(-self.steps // steps), self.min_epochs)
 
 
 class Training(Running):

@@ -2,13 +2,12 @@
 
 import numpy as np
 
-from cocon.evaluation.summary import grouped
+from cocon.evaluation.accuracy_table import grouped
 from cocon.report.charts import element, shades, svg
 from cocon.report.inputs import Inputs, Missing, Values
-from cocon.report.pictures import shown_by, spaced, thumbnail
+from cocon.report.pictures import filmstrip, spaced
 
 _STRIP = 9  # frames above the heatmaps: one of every second block
-_HEIGHT = 96
 _CELL = 12.0
 
 
@@ -19,14 +18,14 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         missing.append("No class has two test videos with frames, so there is nothing to align.")
         return {}
     from cocon.evaluation.alignment import BLOCKS, block_features
-    from cocon.training.network_file import load_encoder
+    from cocon.training.network_file import load_network
 
     ids = list(dict.fromkeys(video for pair in chosen for video in pair))
     heatmaps: dict[tuple[str, str], list[Values]] = {}
     for view, shards in inputs.shards.items():
         path = inputs.encoders / inputs.pretraining / f"{view}.safetensors"
         with missing.on_failure(f"Blocks cannot be encoded by {inputs.pretraining}, {view}"):
-            network, info = load_encoder(path, view=view)
+            network, info = load_network(path, view=view)
             h = {video: block_features(network, shards, video, info.clip) for video in ids}
             for first, second in chosen:
                 heatmap = _heatmap(h[first] @ h[second].T, view, first, second)
@@ -34,11 +33,9 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     if not heatmaps:
         return {}
     films = {}
-    if (shown := shown_by(inputs.shards)) is not None:
-        for video in ids:
-            with missing.on_failure(f"The video {video} cannot be shown"):
-                frames = spaced(range(shown.videos[video].frames), _STRIP)
-                films[video] = [thumbnail(frame, _HEIGHT) for frame in shown.read(video, frames)]
+    for video in ids:
+        with missing.on_failure(f"The video {video} cannot be shown"):
+            films[video] = filmstrip(inputs.shards, video, _STRIP)
     return {"blocks": BLOCKS, "pairs": heatmaps, "films": films}
 
 

@@ -7,8 +7,9 @@ from markupsafe import Markup
 
 from cocon.errors import CoConError
 from cocon.registry.pretrainings import RANDOM
+from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED, VIEWS
 from cocon.report.charts import element, shades, svg
-from cocon.report.inputs import ENSEMBLE, Inputs, Missing, Values
+from cocon.report.inputs import Inputs, Missing, Values
 
 _LABELLED = 32
 """Up to this many classes, the matrix names its rows and columns and writes counts into its cells."""
@@ -17,7 +18,7 @@ _LABELLED = 32
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Read the linear probes' scores of the ensemble and of every view, and of the untrained encoder."""
     matrices = {}
-    for view in (ENSEMBLE, *inputs.views):
+    for view in (*inputs.ensembles, *inputs.evaluated):
         with missing.on_failure(f"The linear probe of {inputs.pretraining}, {view}, has no scores to show"):
             split, counts_CC, names = _counts(inputs, inputs.pretraining, view)
             matrices[view] = {
@@ -45,8 +46,10 @@ def _accuracies(counts_CC: np.ndarray) -> dict[int, float]:
 
 def _untrained(inputs: Inputs, view: str, names: list[str]) -> dict[int, float]:
     """The accuracies of the untrained encoder on the same classes, if they are known."""
+    if view == ENSEMBLE and not VIEWS.keys() >= set(inputs.evaluated):
+        return {}  # its gain would include that of views which were not trained here
     with suppress(CoConError, KeyError):
-        _, counts_CC, other_names = _counts(inputs, RANDOM, view)
+        _, counts_CC, other_names = _counts(inputs, RANDOM, ENSEMBLE if view == ENSEMBLE_TRAINED else view)
         if inputs.pretraining != RANDOM and other_names == names:
             return _accuracies(counts_CC)
     return {}

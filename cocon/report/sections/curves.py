@@ -2,29 +2,30 @@
 
 from pathlib import Path
 
+from cocon.evaluation.accuracy_table import ordered
 from cocon.evaluation.summary import read_lines
 from cocon.registry.pretrainings import PAIRS, RANDOM, STAGE1, TERMS, WITHOUT_STAGE1
 from cocon.report.charts import HUGE, Scale, Series, line_chart
-from cocon.report.inputs import Inputs, Missing, Values, order_pretrainings
+from cocon.report.inputs import Inputs, Missing, Values
 
 _TITLES: dict[str, tuple[str, Scale, str]] = {
     **{name: (term.title, "number", term.note) for name, term in TERMS.items() if term.of != PAIRS},
-    "accuracy": ("Accuracy", "percent", "a right one among all candidates scores highest, per view"),
+    "accuracy": ("Accuracy", "percent", "how often a positive ranks first among all candidates, per view"),
     **{name: (term.title, "number", term.note) for name, term in TERMS.items() if term.of == PAIRS},
     "loss": ("Total loss", "number", "weighted sum of all terms"),
     "learning_rate": ("Learning rate", "log", "after each epoch, logarithmic"),
-    "linear": ("Probe: linear", "percent", "ridge classifier, tested on other training videos"),
-    "knn": ("Probe: nearest neighbours", "percent", "vote of 5, tested on other training videos"),
+    "linear": ("Probe: linear", "percent", "ridge classifier, on held-out training videos"),
+    "knn": ("Probe: nearest neighbours", "percent", "5-NN, on held-out training videos"),
     "group_knn": (
         "Probe: nearest neighbours of other groups",
         "percent",
-        "vote of 5 among labelled training videos; the mean of the views chooses the epoch",
+        "5-NN on labelled training videos; the mean over the views selects the epoch",
     ),
     "neighbours": ("Probe: same class among the 5 nearest", "percent", "share of the videos of other groups"),
     "cosine_same": (
         "Probe: cosines, same class",
         "number",
-        "mean over pairs; all near 1 in a view: collapsed",
+        "mean over pairs; values near 1 mean representation collapse",
     ),
     "cosine_other": ("Probe: cosines, other classes", "number", "mean over pairs of different classes"),
 }
@@ -64,7 +65,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         missing.append(f"There is no stage-1 log ({folder / 'stage1'}/<view>.log.jsonl).")
     if not logs and trained - {STAGE1}:
         missing.append(f"There is no stage-2 log ({folder}/<pretraining>/log.jsonl).")
-    for name in sorted(order_pretrainings(logs), key=lambda name: name != inputs.pretraining):
+    for name in sorted(ordered("pretraining", logs), key=lambda name: name != inputs.pretraining):
         log: dict[str, Lines] = {}
         with missing.on_failure(f"The log {logs[name]} cannot be read"):
             _read_log(logs[name], log)
@@ -74,7 +75,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
             else:
                 missing.append(f"The log {logs[name]} has no epoch yet.")
     if not runs and not missing:
-        missing.append("There is no log of a pretraining: none was trained.")
+        missing.append("No encoder was trained, so there are no training curves.")
     return {"runs": runs}
 
 

@@ -10,8 +10,9 @@ from markupsafe import Markup
 from cocon.errors import CoConError
 from cocon.evaluation.features import Features
 from cocon.registry.pretrainings import RANDOM
+from cocon.registry.views import ENSEMBLE, VIEWS
 from cocon.report.charts import element, svg
-from cocon.report.inputs import ENSEMBLE, Inputs, Missing, Values
+from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.pictures import spaced
 from cocon.training.class_similarity import unit_rows
 
@@ -21,7 +22,7 @@ _VIDEOS = 2000
 
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Embed and compare the test videos of the first split that all views have features of."""
-    tables, features, untrained = inputs.shown_features(missing), {}, {}
+    tables, features, untrained = inputs.shown_features(inputs.evaluated, missing), {}, {}
     if tables:
         with missing.on_failure(f"The features of {inputs.pretraining} cannot be shown"):
             ids, labels_N, names, total = _test_videos(inputs, tables.values())
@@ -30,18 +31,21 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         return {}
     if inputs.pretraining != RANDOM:
         with suppress(CoConError, KeyError):  # without the baseline, or one that lacks some of these videos
-            untrained = unit_features(inputs, inputs.features(RANDOM, tables), ids)
+            trained = [view for view in tables if view in VIEWS]
+            untrained = unit_features(inputs, inputs.features(RANDOM, trained), ids)
+            if len(trained) < len(tables):
+                untrained.pop(ENSEMBLE, None)
     styles = dict(zip(names, colours(len(names)), strict=True))
     views: dict[str, Values] = {}
     for view, x_ND in features.items():
-        cosines = {RANDOM: compare(untrained[view], labels_N)} if untrained else {}
+        cosines = {RANDOM: compare(untrained[view], labels_N)} if view in untrained else {}
         cosines[inputs.pretraining] = compare(x_ND, labels_N)
-        style = "view-all" if view == ENSEMBLE else f"view-{view}"
+        style = f"view-{view}" if view in VIEWS else "view-all"
         views[view] = {
             "map": draw_map(embed(x_ND), labels_N, styles, f"t-SNE of {view}"),
             "histograms": draw_cosines(cosines, style, f"Cosines of {view}"),
             "separation": cosines[inputs.pretraining].separation,
-            "untrained": cosines[RANDOM].separation if untrained else None,
+            "untrained": cosines[RANDOM].separation if view in untrained else None,
         }
         if collapsed(x_ND):
             missing.append(
@@ -68,7 +72,7 @@ def _test_videos(
 
 
 def unit_features(inputs: Inputs, tables: Mapping[str, Features], ids: list[str]) -> dict[str, np.ndarray]:
-    """Unit rows (N, D) by view; side by side, weighted as in the late fusion, for all views together.
+    """Unit rows (N, D) by view; side by side, weighted as in the ensemble, for all views together.
 
     Raises:
         DatasetError: when features are missing or not finite.
@@ -160,8 +164,8 @@ class Cosines:
     """Shares of pairs per bin of [-1, 1], of one class and of different classes.
 
     ``separation`` is the probability that a pair of one class is more alike than a pair of different
-    classes: .5 is chance, 1 is perfect separation (the area under the ROC curve). It is None if all pairs are
-    of one kind.
+    classes: 0.5 is chance, 1 is perfect separation (the area under the ROC curve). It is None if all pairs
+    are of one kind.
     """
 
     same: np.ndarray

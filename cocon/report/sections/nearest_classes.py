@@ -8,11 +8,12 @@ from markupsafe import Markup
 
 from cocon.config.schema import Network
 from cocon.errors import CoConError
+from cocon.evaluation.accuracy_table import ordered
 from cocon.evaluation.paper import AGREEING_CLASSES
 from cocon.evaluation.relations import ClassRelations, relate
 from cocon.registry.views import VIEWS
 from cocon.report.charts import element, svg, ticks
-from cocon.report.inputs import Inputs, Missing, Values, order_pretrainings
+from cocon.report.inputs import Inputs, Missing, Values
 
 _WIDTH, _LEAF, _TOP = 560.0, 17.0, 8.0
 _SHORTEST = 1e-6  # of the axis: below that, distances are rounding errors
@@ -21,7 +22,7 @@ _SHORTEST = 1e-6  # of the axis: below that, distances are rounding errors
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Relate the classes of the test videos by every encoder whose features there are."""
     settings = inputs.settings.recipe.evaluation.relations
-    features, related = inputs.shown_features(missing), {}
+    features, related = inputs.shown_features(inputs.views, missing), {}
     if features:
         with missing.on_failure(f"The relations between classes by {inputs.pretraining} are not known"):
             related[inputs.pretraining] = relate(inputs.split(), features, settings)
@@ -40,7 +41,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     return {
         "settings": settings,
         "shown": shown,
-        "related": {name: related[name] for name in order_pretrainings(related)},
+        "related": {name: related[name] for name in ordered("pretraining", related)},
         "published": {
             name: n for name, n in AGREEING_CLASSES.items() if name in related and _as_paper(inputs)
         },

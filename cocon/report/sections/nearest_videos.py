@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from functools import cache
 
-from cocon.report.inputs import ENSEMBLE, Inputs, Missing, Values
+from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.pictures import first_of_classes, shown_by, thumbnail
 
 _QUERIES = 8
@@ -25,7 +25,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         return len(thumbnails) - 1
 
     views = {}
-    for view in (*inputs.views, ENSEMBLE):
+    for view in (*inputs.ensembles[:1], *inputs.evaluated):
         with missing.on_failure(f"The retrieval of {inputs.pretraining}, {view}, has no neighbours to show"):
             views[view] = _view(inputs, view, place)
     if views and not thumbnails:

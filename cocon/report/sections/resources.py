@@ -6,13 +6,16 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
+from cocon.machine.preloader import PEAK_MEMORY
 from cocon.registry.pretrainings import PRETRAININGS
-from cocon.registry.views import VIEWS
-from cocon.report.inputs import ENSEMBLE, Inputs, Missing, Values
+from cocon.registry.views import ENSEMBLES, SKELETON, VIEWS
+from cocon.report.inputs import Inputs, Missing, Values
 
-_EVALUATED = "|".join([*VIEWS, ENSEMBLE])
-#: the benchmark file of what an evaluation makes of one pretraining, with its view if it has one
-_EVALUATION = re.compile(rf"(.+?)_(?:{'|'.join(PRETRAININGS)})(?:_(?:{_EVALUATED}))?_split\w+")
+#: the benchmark file of what an evaluation makes of one pretraining: of a known view or none, or of any view
+_EVALUATIONS = [
+    re.compile(rf"(.+?)_(?:{'|'.join(PRETRAININGS)})(?:_(?:{views}))?_split\w+")
+    for views in ("|".join([*VIEWS, SKELETON, *ENSEMBLES]), r"\w+")
+]
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:
@@ -33,12 +36,22 @@ def read_stages(results: Path) -> list[Values]:
     for folder in (folder / "benchmarks" for folder in _folders(results)):
         for path in sorted(folder.rglob("[!.]*.tsv")):
             if cost := _read_benchmark(path):
-                costs.setdefault(stage_of(path.relative_to(folder).with_suffix("").parts), []).append(cost)
+                job = path.relative_to(folder)
+                memory = max(cost[1], _logged_memory(folder.parent / "logs" / job.with_suffix(".log")))
+                costs.setdefault(stage_of(job.with_suffix("").parts), []).append((cost[0], memory))
     stages: list[Values] = []
     for name, jobs in costs.items():
         times, peaks = zip(*jobs, strict=True)
         stages.append({"name": name, "seconds": sum(times), "times": times, "memory": max(peaks)})
     return sorted(stages, key=lambda stage: -stage["seconds"])
+
+
+def _logged_memory(log: Path) -> float:
+    """Peak MiB of a job that was forked from a server, where Snakemake measures only the client; else 0."""
+    with suppress(OSError):
+        peaks = PEAK_MEMORY.findall(log.read_text(encoding="utf-8", errors="replace"))
+        return max(map(float, peaks), default=0.0)
+    return 0.0
 
 
 def _folders(results: Path) -> list[Path]:
@@ -71,7 +84,7 @@ def stage_of(parts: tuple[str, ...]) -> str:
     if folder == "extract":
         return f"extract {name.rpartition('_')[0].replace('_', ' + ')}"
     if folder == "evaluation":
-        found = _EVALUATION.fullmatch(name)
+        found = next(filter(None, (pattern.fullmatch(name) for pattern in _EVALUATIONS)), None)
         return found[1] if found else name.partition("_split")[0]
     if folder == "pretrain":
         return f"pretrain {name.replace('stage1_', 'stage1, ')}"
@@ -89,7 +102,7 @@ def _number(text: str | None) -> float:
 def _storage(inputs: Inputs) -> list[Values]:
     """Of each kind of file their number and ``size`` in all; of shards also the size per video."""
     entries: list[Values] = []
-    for view, shards in inputs.shards.items():
+    for view, shards in (inputs.shards | inputs.published).items():
         sizes = [shard.path.stat().st_size for shard in shards.shards]
         per_video = sum(sizes) / max(1, sum(row.usable for row in shards.videos.values()))
         entries.append(

@@ -39,13 +39,14 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     if not headers:
         missing.append(f"There are no checkpoints in {inputs.encoders}: settings are not known.")
     shown = {path: header for path, header in headers.items() if path.parent.name == inputs.pretraining}
-    stored = {f"extraction of {view}": shards.shards[0].parameters for view, shards in inputs.shards.items()}
+    extracted = inputs.shards | inputs.published
+    stored = {f"extraction of {view}": shards.shards[0].parameters for view, shards in extracted.items()}
     stored |= {f"checkpoint {inputs.pretraining}/{path.stem}": header for path, header in shown.items()}
     return {
         "facts": {
             "Data": _data(inputs),
-            "Learning": _learning(inputs, headers) | _encoders(inputs, shown),
-            "Machine of this report": _machine(inputs),
+            "Training": _learning(inputs, headers) | _encoders(inputs, shown),
+            "Hardware": _machine(inputs),
             "Software": _software(),
         },
         "splits": {
@@ -118,6 +119,7 @@ def _encoders(inputs: Inputs, shown: Headers) -> Facts:
     return {
         "Clip": f"{clip.blocks} blocks of {clip.frames_per_block} frames, stride {clip.stride}",
         "Crop": ", ".join(f"{view} {crops[view]} px" for view in inputs.views if view in crops),
+        "Framing": clip.framing,
         "Network": _networks(shown),
         "Epochs": f"{header.get('epoch', '')}{chosen}",
         "Trained on": header.get("hardware", ""),

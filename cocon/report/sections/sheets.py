@@ -51,6 +51,7 @@ def _sheet(inputs: Inputs, video_id: str) -> Values:
     length = min(row.frames for row in rows)
     frames = pictures.spaced(range(length), _FRAMES)
     sheet: Values = {"first": rows[0], "length": length, "frames": frames, "pictures": {}, "rims": {}}
+    sheet["times"] = next(iter(inputs.shards.values())).times(video_id)[frames]
     rgb = _fitted(inputs.shards[PHOTOGRAPH].read(video_id, frames)) if PHOTOGRAPH in inputs.shards else []
     for (view, shards), row in zip(inputs.shards.items(), rows, strict=True):
         if view == PHOTOGRAPH:

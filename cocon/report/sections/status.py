@@ -1,4 +1,4 @@
-"""Every video that is not ok, with view and reason."""
+"""Every video that was repaired or skipped, with view and reason."""
 
 from collections import Counter
 
@@ -13,7 +13,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     if not inputs.shards:
         missing.append("There are no shards, so the state of the videos is not known.")
         return {}
-    tables = {view: shards.videos for view, shards in inputs.shards.items()}
+    tables = {view: shards.videos for view, shards in (inputs.shards | inputs.published).items()}
     troubles = [(view, row) for view, table in tables.items() for row in table.values() if row.status != "ok"]
     troubles.sort(key=lambda found: (found[1].usable, found[1].id, found[0]))
     shares = {view: nobody.share(table.values()) for view, table in tables.items()}

@@ -15,37 +15,42 @@ from tests.report.page import ROW, shown, summarised
 
 def test_splits_are_averaged_and_their_intervals_combined(tmp_path: Path) -> None:
     second = {"split": "2", "top1": 0.7, "ci95": [0.6, 0.8], "n": 70}
-    page = shown(accuracy, summarised(tmp_path, [{}, second, {"pretraining": "random", "top1": 0.2}]))
-    assert page.rows() == [
-        ["random", "20.0±10.0", "80", "100.0"],
-        ["cocon", "60.0±7.1 sd 14.1", "150", "100.0"],
-    ]
-    assert [float(cell.get("data-value")) for cell in page.all(".best")] == [pytest.approx(0.6)]
+    untrained = {"pretraining": "random", "top1": 0.2, "ci95": [0.1, 0.3]}
+    page = shown(accuracy, summarised(tmp_path, [{}, second, untrained]))
+    assert page.rows()[0][:3] == ["rgb", "20.0 10.0\N{EN DASH}30.0", "60.0 52.9\N{EN DASH}67.1 sd 14.1"]
     assert page.texts(".figure") == [
-        "60.0 %±7.1 Linear probe, rgb alone random initialisation 20.0 %, chance 10 %"
+        "60.0 % Linear probe, top-1, rgb, pretraining cocon "
+        "95 % interval 52.9 to 67.1, 150 test videos in splits 1, 2"
     ]
+    assert page.texts(".baselines") == ["Baselines untrained encoders 20.0chance 10.0"]
     (plot,) = page.all(".intervals")
-    zero, *_, one = (float(tick.get("x")) for tick in plot.all(".tick"))
+    zero, *_, one = (float(line.get("x1")) for line in plot.all(".grid"))
     _, interval, mark = plot.all(".dot-random")[0]
     places = [interval.get("x1"), mark.get("transform").split("(")[1].split()[0], interval.get("x2")]
     places.append(plot.all(".chance")[0].get("x1"))
-    assert [(float(x) - zero) / (one - zero) for x in places] == pytest.approx([0.1, 0.2, 0.3, 0.1])
+    assert [(float(x) - zero) / (one - zero) for x in places] == pytest.approx([0.1, 0.2, 0.3, 0.1], abs=1e-3)
 
 
-def test_what_pretraining_has_seen_is_said(tmp_path: Path) -> None:
+def test_test_videos_in_pretraining_are_named(tmp_path: Path) -> None:
     (one_split,) = shown(accuracy, summarised(tmp_path, [{}])).texts(".prose")
-    assert "Mean over the splits" not in one_split
+    assert "means over the splits" not in one_split
     rows = [ROW | {"split": str(split)} for split in range(1, 11)]
     write_json(tmp_path / "summary.json", {"rows": rows, "seen": {"2": [30, 60]}})
-    splits, seen = shown(accuracy, Inputs(tmp_path)).texts(".prose")
-    assert "Mean over the splits 1 to 10;" in splits
-    assert seen.endswith("without their labels: 30 of 60 of split 2.")
+    page = shown(accuracy, Inputs(tmp_path))
+    assert "means over the splits 1 to 10," in page.texts(".prose")[0]
+    assert page.texts(".origin")[0].endswith("without their labels (transductive): 30 of 60 of split 2.")
 
 
-def test_the_best_figure_stands_in_for_the_usual_ones(tmp_path: Path) -> None:
-    rows = [{"protocol": "finetune", "top1": 0.9}, {}, {"view": "flow", "top1": 0.6}]
+def test_the_delivered_result_stands_in_for_an_unknown_pretraining(tmp_path: Path) -> None:
+    rows = [{"protocol": "finetune", "top1": 0.9}, {}, {"view": "ensemble", "top1": 0.6}]
     page = shown(accuracy, summarised(tmp_path, rows, pretraining="other"))
-    assert page.texts(".figure") == ["60.0 %±10.0 Linear probe, flow, cocon chance 10 %"]
+    assert page.texts(".figure")[0].startswith("60.0 % Linear probe, top-1, all views, pretraining cocon")
+
+
+def test_notes_of_an_earlier_release_are_warnings_without_the_bookkeeping(tmp_path: Path) -> None:
+    notes = ["cocon: L_cmc ends at 4.00", "random, linear: the ensemble is of flow, mask"]
+    write_json(tmp_path / "summary.json", {"rows": [ROW], "notes": notes})
+    assert shown(accuracy, Inputs(tmp_path)).texts(".warning") == [f"Warning: {notes[0]}"]
 
 
 def test_published_figures_stand_beside_those_of_the_same_protocol(tmp_path: Path) -> None:
@@ -73,17 +78,16 @@ def test_standardised_retrieval_says_so(
     rows = [{"protocol": protocol, "view": "ensemble"}]
     page = shown(accuracy, summarised(tmp_path, rows, settings=ReportSettings(recipe=recipe)))
     assert page.texts("h3") == [heading]
-    assert page.texts(".label")[0].startswith(f"{heading.removesuffix(': R@1')}, ensemble")
     assert ("compare the plain mean" in page.texts(".prose")[-1]) == ("standardised" in heading)
 
 
 def test_every_pretraining_has_a_mark_and_a_name_from_the_least_to_the_most_trained(tmp_path: Path) -> None:
     names = [*PRETRAININGS, "another"]
     inputs = summarised(tmp_path, [{"pretraining": name} for name in sorted(names)])
-    (legend,) = shown(accuracy, inputs).all(".legend")
-    assert legend.texts("span") == [*names, "chance"]
+    legend = shown(accuracy, inputs).all("thead")[0]
+    assert legend.texts(".pretraining") == ["random (untrained)", *names[1:]]
     titles = [f"{known.title}: {known.description}" for known in PRETRAININGS.values()]
-    assert [entry.get("title") for entry in legend] == [*titles, None, None]
+    assert [entry.get("title") for entry in legend.all(".pretraining")] == [*titles, None]
     marks = [(dot.get("class"), dot[0].get("d")) for dot in legend.all(".dot")]
     assert len(set(marks)) == len(names)
     looks = [("hollow" in style, path) for style, path in marks[2:-1]]

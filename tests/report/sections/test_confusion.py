@@ -20,15 +20,14 @@ def test_counts_and_gains_by_hand(tmp_path: Path) -> None:
         ["a", "2", "50.0", "100.0", "−50.0", "b (1)"],
     ]
     del predicted["random"]
-    assert shown(confusion, inputs).rows()[1] == ["a", "2", "50.0", "–", "–", "b (1)"]
+    assert shown(confusion, inputs).rows()[1] == ["a", "2", "50.0", "b (1)"]
 
 
 def test_every_view_has_the_accuracy_of_the_summary(inputs: Inputs) -> None:
     results = inputs.summary.results
     top1 = {r.task.view: r.top1 for r in results if r.task.pretraining == "cocon" and not r.recall}
     assert shown(confusion, inputs).texts(".note") == [
-        f"{view}, split 1: {100 * top1[view]:.1f} % of the videos are right."
-        for view in ("ensemble", *inputs.views)
+        f"{view}, split 1: top-1 accuracy {100 * top1[view]:.1f} %." for view in ("ensemble", *inputs.views)
     ]
 
 

@@ -27,7 +27,7 @@ def test_both_stages_are_shown_despite_an_unfinished_line(inputs: Inputs) -> Non
 @pytest.mark.parametrize(
     ("names", "missing"),
     [
-        (["random"], ["no log of a pretraining"]),
+        (["random"], ["No encoder was trained"]),
         (["random", "cmc"], ["no stage-2 log"]),
         (["random", "stage1"], ["no stage-1 log"]),
         (["random", "cocon"], ["no stage-1 log", "no stage-2 log"]),

@@ -5,7 +5,7 @@ from tests.report.page import shown
 
 def test_neighbours_are_marked_right_or_wrong(inputs: Inputs) -> None:
     page = shown(nearest_videos, inputs)
-    assert page.all(".tabs")[0].texts("button") == ["rgb", "flow", "mask", "pose", "ensemble"]
+    assert page.all(".tabs")[0].texts("button") == ["ensemble", "rgb", "flow", "mask", "pose"]
     assert [query.texts("bdi")[0] for query in page.all(".query")] == ["box", "jump", "walk", "wave"] * 5
     for asked, *nearest in page.all(".query"):
         videos = [inputs.videos[near.all("small")[0].get("title")] for near in nearest]

@@ -13,5 +13,5 @@ def test_what_is_not_ok_and_what_no_shard_has(inputs: Inputs) -> None:
     ]
     assert page.texts(".note") == ["pose: nobody found in 0 % of the frames."], "masks in JPEG do not tell"
     assert page.texts(".missing") == [
-        f"1 video of the table has no row in the shards of {v}." for v in inputs.views
+        f"1 video of the manifest has no row in the shards of {v}." for v in inputs.views
     ]

@@ -5,6 +5,7 @@ pytest.importorskip("torchvision", reason="needs torchvision: make test-backends
 import torch
 
 from cocon.shards.codecs import decode
+from cocon.video import Instant
 from tests.view_extractors.flow.frames import prepared, results_of, stored_by
 from tests.view_extractors.networks.helpers import needs_gpu
 from view_extractors.base import Resources
@@ -95,6 +96,19 @@ def test_a_gpu_stores_what_a_cpu_stores(moving):
     assert stored[0].shape == (4, 65, 75, 2)
     assert stored[0].std() > 1
     assert np.abs(stored[1] - stored[0]).max() <= 1
+
+
+@pytest.mark.filterwarnings("ignore:.*CUDA is not available")
+def test_a_gpu_scales_the_flow_as_a_cpu_does(moving):
+    pair, stored = tuple(moving(2, 130, 150, step=2)), {}
+    for on_gpu, scale in ((False, 1.0), (False, 3.0), (True, 3.0)):
+        extractor = seeded(short_side=65)
+        extractor._on_gpu = on_gpu
+        extractor.start(130, 150)
+        (result,) = extractor.process_instants([Instant(pair[0], pair, scale)])
+        stored[on_gpu, scale] = decode(extractor.store(result), 2).astype(int)
+    assert np.abs(stored[False, 3.0] - stored[False, 1.0]).max() > 2
+    assert np.abs(stored[True, 3.0] - stored[False, 3.0]).max() <= 1
 
 
 def test_memory_grows_with_the_square_of_the_pixels():

@@ -201,9 +201,11 @@ def test_no_more_pairs_at_once_than_keep_a_gpu_busy_and_fit_it(monkeypatch):
     assert in_torch(device="cuda").at_once(20, 30) == 2
 
 
-@pytest.mark.parametrize("side", [0, 24])
+@pytest.mark.parametrize(("side", "reference_fps"), [(0, 0), (24, 0), (0, 7)])
 @pytest.mark.parametrize("pending", [1, 1 << 28])
-def test_a_run_on_a_gpu_writes_the_cpus_flow(moving, write_video, tmp_path, monkeypatch, pending, side):
+def test_a_run_on_a_gpu_writes_the_cpus_flow(
+    moving, write_video, tmp_path, monkeypatch, pending, side, reference_fps
+):
     """Batch by batch, and with batches of several videos; one of a single frame, one of another size."""
     monkeypatch.setattr(stages, "_PENDING_BYTES", pending)
     monkeypatch.setattr(stages, "on_gpu", lambda extractor, resources: extractor._queue is not None)
@@ -211,7 +213,11 @@ def test_a_run_on_a_gpu_writes_the_cpus_flow(moving, write_video, tmp_path, monk
     videos = {str(n): write_video(tmp_path / f"{n}.mp4", moving(n, *shapes[n])) for n in shapes}
     stored = {}
     for kind in (Tvl1, AsOnGpu):
-        extractor = kind(FlowExtraction(short_side=16, compute_short_side=side, bound=4, tvl1=FEW))
+        extractor = kind(
+            FlowExtraction(
+                short_side=16, compute_short_side=side, bound=4, reference_fps=reference_fps, tvl1=FEW
+            )
+        )
         path = tmp_path / f"{kind.__name__}.h5"
         extract(videos, [Output(extractor, path)], resources=CPU, batch_size=3)
         stored[kind] = np.concatenate([Shard(path).read(name, range(int(name))) for name in videos])
@@ -261,7 +267,8 @@ def test_what_does_not_fit_the_gpu_is_computed_in_smaller_parts(moving, monkeypa
 
     gpu = Tvl1OnGpu(SCHEME, torch.device("cpu"), refine)
     np.testing.assert_allclose(gpu.flows(pictures), in_torch().flows(pictures), atol=1e-4)
-    np.testing.assert_array_equal(*(each.stored(pictures, (10, 15), 2.0) for each in (gpu, in_torch())))
+    for bound in (2.0, np.arange(1.0, 6.0)):
+        np.testing.assert_array_equal(*(each.stored(pictures, (10, 15), bound) for each in (gpu, in_torch())))
     assert sizes[0] == 5
     assert set(sizes[1:]) == {2, 1}
     assert gpu.at_once(20, 30) == 2

@@ -20,17 +20,19 @@ class Gpu:
     def __init__(self) -> None:
         self.batches: list[list[int]] = []
         self.begun, self.go_on = threading.Semaphore(0), threading.Semaphore(0)
+        self.bounds: list[list[float]] = []
         self.most = 100
         self.error: Exception | None = None
 
     def at_once(self, height: int, width: int) -> int:
         return self.most
 
-    def stored(self, pictures: Sequence[np.ndarray], size: tuple[int, int], bound: float) -> np.ndarray:
+    def stored(self, pictures: Sequence[np.ndarray], size: tuple[int, int], bound: np.ndarray) -> np.ndarray:
         self.begun.release()
         assert self.go_on.acquire(timeout=10)
         numbers = [int(picture[0, 0]) for picture in pictures]
         self.batches.append(numbers)
+        self.bounds.append(bound.tolist())
         if self.error:
             raise self.error
         return np.stack([np.full((*size, 2), a + b, np.uint8) for a, b in pairwise(numbers)])
@@ -70,6 +72,15 @@ def test_requests_collect_while_the_gpu_is_busy(gpu: Gpu) -> None:
     gpu.go_on.release(2)
     assert [values(result) for result in results] == [[3], [5, 7], [24]]
     assert gpu.batches == [[0, 0], [1, 2, 3, 4, 4, 20]], "an equal picture is not the same one"
+
+
+def test_every_pair_of_a_batch_has_the_scale_of_its_request(gpu: Gpu) -> None:
+    queue, video = busy(gpu), pictures(1, 2, 3, 4)
+    requests = [(video[:2], 2.0), (video[1:], 0.5), (pictures(4, 20), 1.0)]
+    results = [queue.submit(request, SIZE, BOUND, scale) for request, scale in requests]
+    gpu.go_on.release(2)
+    assert [values(result) for result in results] == [[3], [5, 7], [24]]
+    assert gpu.bounds[1] == [2.5, 10, 10, 10, 5]
 
 
 @pytest.mark.parametrize(

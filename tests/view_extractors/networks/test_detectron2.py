@@ -1,5 +1,6 @@
-"""Our part of the backend detectron2, on a stand-in for the package (see fake_detectron2.py)."""
+"""The backend detectron2. Tests with the mark `conda` compare it with the package, on random weights."""
 
+import copy
 import importlib.util
 import sys
 
@@ -8,8 +9,9 @@ import pytest
 import torch
 
 from cocon.errors import CoConError
+from cocon.files.weights import WEIGHTS, resolve
 from cocon.registry.backends import BACKENDS
-from tests.view_extractors.networks.fake_detectron2 import BALL_RGB, OTHER_PERSON_RGB, PERSON_RGB, modules
+from tests.conda import random_weights
 from tests.view_extractors.networks.helpers import CPU, needs_gpu, stored
 from view_extractors.base import Resources
 from view_extractors.mask.detectron2 import Detectron2Mask
@@ -19,130 +21,135 @@ from view_extractors.networks.devices import half_precision
 from view_extractors.pose.detectron2 import Detectron2Pose
 from view_extractors.registry import to_install
 
-#: x1, y1, x2, y2 px of the frame
-PERSON = (40, 20, 80, 100)
-BALL = (120, 60, 150, 90)
-
-
-@pytest.fixture
-def built(monkeypatch) -> list:
-    """The networks that the stand-in has built."""
-    networks = []
-    for name, module in modules(networks).items():
-        monkeypatch.setitem(sys.modules, name, module)
-    monkeypatch.setattr(detectron2, "load_published", lambda network, name: None)
-    return networks
-
-
-def frame(*things) -> np.ndarray:
-    """A grey frame with coloured rectangles."""
-    picture = np.full((120, 200, 3), 128, np.uint8)
-    for (x1, y1, x2, y2), colour in things:
-        picture[y1:y2, x1:x2] = colour
-    return picture
-
-
-BOTH = frame((PERSON, PERSON_RGB), (BALL, BALL_RGB))
-THREE = frame((PERSON, PERSON_RGB), ((10, 50, 30, 110), OTHER_PERSON_RGB), (BALL, BALL_RGB))
 KINDS = (Detectron2Pose, Detectron2Mask)
+#: of the frames; the networks see them at 72 x 120 px, which is no multiple of their stride
+SIZE, SIDE = (120, 200), 72
+PERSONS = 3
 
 
-def network_of(kind, side=800, resources=CPU, **options):
+def network_of(kind, side=SIDE, resources=CPU, **options):
     """The network of an extractor; frames are scaled to this shorter side."""
     extractor = kind(kind.section(backend="detectron2", detectron2={"frame_short_side": side, **options}))
     return extractor.network(extractor.options, resources)
 
 
-def test_keypoints_land_where_they_are_planted(built):
-    results = network_of(Detectron2Pose, 240).infer([BOTH, frame((BALL, BALL_RGB))])
-    found, nobody = stored(Detectron2Pose, results, (120, 200))
-    assert nobody.shape == (0, 17, 3)
-    assert found.shape == (1, 17, 3)
-    part = np.arange(1, 18) / 18
-    x1, y1, x2, y2 = PERSON
-    np.testing.assert_allclose(found[0, :, 0], (x1 + part * (x2 - x1)) / 200, atol=0.5 / 200)
-    np.testing.assert_allclose(found[0, :, 1], (y1 + part * (y2 - y1)) / 120, atol=0.5 / 120)
-    # The score is the person's times the keypoint's certainty, not Detectron2's third number.
-    assert found[0, :, 2].min() > 0.8
-    assert found[0, :, 2].max() <= 0.9
+@pytest.fixture(scope="module")
+def networks(tmp_path_factory):
+    """Ours, by kind."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("COCON_CACHE", str(tmp_path_factory.mktemp("cache")))
+        random_weights.use(patch)
+        yield {kind: network_of(kind, persons=PERSONS) for kind in KINDS}
 
 
-def test_mask_of_persons_lies_in_their_boxes(built):
-    (mask,) = stored(Detectron2Mask, network_of(Detectron2Mask).infer([BOTH]), (120, 200), short_side=60)
-    assert mask.shape == (60, 100)
-    sure, doubtful, ball = mask[12:48, 21:29], mask[12:48, 31:39], mask[30:45, 60:75]
-    assert abs(sure - 0.9 * 255).max() < 12
-    assert abs(doubtful - 0.9 * 0.25 * 255).max() < 12
-    assert ball.max() < 12, "only persons count"
+@pytest.fixture(scope="module")
+def frames(moving) -> list[np.ndarray]:
+    return moving(3, *SIZE, step=7)
 
 
-@pytest.mark.parametrize("on_a_gpu", [False, True])
-def test_probability_of_things_is_the_semantic_branch(built, as_on_a_gpu, on_a_gpu):
-    if on_a_gpu:
-        as_on_a_gpu("bfloat16")
-    results = network_of(Detectron2Mask, 100, confidence="things").infer([frame(), BOTH])
-    assert (results[1].shape, results[1].dtype) == ((100, 167), np.float32), "without the input's padding"
-    assert built[0].second_head == [0, 1], "it reads little"
-    nothing, mask = stored(Detectron2Mask, results, (120, 200), short_side=60)
-    assert nothing.max() == 0
-    expected = np.zeros((60, 100))
-    expected[10:50, 20:40] = expected[30:45, 60:75] = 255
-    assert np.abs(mask - expected).mean() < 4
+@pytest.fixture(scope="module")
+def predicted(networks, frames) -> dict:
+    """What Detectron2's DefaultPredictor, which reads the same files, finds in the first frame."""
+    from detectron2 import model_zoo
+    from detectron2.engine import DefaultPredictor
+
+    found = {}
+    for kind, network in networks.items():
+        settings = model_zoo.get_config(f"{network.config}.yaml")
+        settings.MODEL.DEVICE, settings.MODEL.WEIGHTS = "cpu", str(resolve(network.name))
+        settings.INPUT.MIN_SIZE_TEST = SIDE
+        settings.MODEL.ROI_HEADS.SCORE_THRESH_TEST = network.options.score
+        settings.TEST.DETECTIONS_PER_IMAGE = PERSONS
+        found[kind] = DefaultPredictor(settings)(frames[0][:, :, ::-1])
+    return found
 
 
+def changed(network, **options):
+    """The same network, with other options for reading its results."""
+    other = copy.copy(network)
+    other.options = network.options.model_copy(update=options)
+    return other
+
+
+@pytest.mark.conda
+def test_the_addresses_are_those_of_the_model_zoo():
+    from detectron2 import model_zoo
+
+    for network in (kind.network for kind in KINDS):
+        assert model_zoo.get_checkpoint_url(f"{network.config}.yaml") == WEIGHTS[network.name].url
+
+
+@pytest.mark.conda
 @pytest.mark.parametrize("kind", KINDS)
-def test_settings_reach_the_network(built, kind):
-    (found,) = network_of(kind, 64, score=0.93).infer([BOTH])
-    assert built[0].settings.MODEL.DEVICE == "cpu"
-    assert len(found.scores_P) == 0, "the person's .9 is below the threshold"
+def test_persons_are_those_of_the_default_predictor(networks, frames, predicted, kind):
+    (ours,), theirs = networks[kind].infer(frames[:1]), predicted[kind]["instances"]
+    assert len(theirs) == PERSONS
+    np.testing.assert_allclose(ours.scores_P, theirs.scores, atol=1e-6)
+    np.testing.assert_allclose(ours.boxes_P4, theirs.pred_boxes.tensor, atol=1e-3)
+    if kind is Detectron2Pose:
+        (pose,) = stored(kind, [ours], SIZE)
+        np.testing.assert_allclose(pose[..., :2] * SIZE[::-1], theirs.pred_keypoints[..., :2], atol=1e-3)
+        assert 0 < pose[..., 2].min() <= pose[..., 2].max() <= ours.scores_P.max()
+    else:
+        from detectron2.layers import paste_masks_in_image
+
+        masks = paste_masks_in_image(torch.tensor(np.stack(ours.masks_P)), torch.tensor(ours.boxes_P4), SIZE)
+        assert theirs.pred_masks.any()
+        assert torch.equal(masks, theirs.pred_masks)
 
 
-def test_the_second_head_reads_no_more_persons_than_are_wanted(built):
-    (best,) = network_of(Detectron2Pose, 120, persons=1).infer([THREE])
-    (both,) = network_of(Detectron2Pose, 120).infer([THREE])
-    assert [network.second_head for network in built] == [[1], [2]]
-    assert len(both.scores_P) == 2
-    np.testing.assert_array_equal(best.keypoints_PJ3, both.keypoints_PJ3[:1])
-    np.testing.assert_array_equal(best.boxes_P4, [PERSON])
+@pytest.mark.conda
+def test_probability_of_things_is_the_semantic_branch(networks, frames, predicted):
+    (things,) = changed(networks[Detectron2Mask], confidence="things").infer(frames[:1])
+    assert (things.shape, things.dtype) == ((72, 120), np.float32), "without the input's padding"
+    # They scale the logits to the frame; scaled back, they are ours but for the smoothing.
+    logits_BCHW = torch.nn.functional.interpolate(
+        predicted[Detectron2Mask]["sem_seg"][None], (72, 120), mode="bilinear"
+    )
+    theirs = logits_BCHW.softmax(1)[0, 0].numpy()
+    assert np.abs(things - theirs).mean() < 0.1 * theirs.std()
 
 
-def test_a_better_detection_of_another_class_takes_no_persons_place(built):
-    (found,) = network_of(Detectron2Mask, 120, persons=1).infer([THREE])
-    assert built[0].settings.TEST.DETECTIONS_PER_IMAGE == 100
-    np.testing.assert_array_equal(found.boxes_P4, [PERSON])
+@pytest.mark.conda
+def test_the_second_head_reads_what_is_needed(networks):
+    """All detections where other classes compete with persons, which would otherwise take their places."""
+    predictors = {kind: network._network.roi_heads.box_predictor for kind, network in networks.items()}
+    assert [each.test_topk_per_image for each in predictors.values()] == [PERSONS, 100]
+    assert [each.test_score_thresh for each in predictors.values()] == [0.8, 0.8]
+    assert changed(networks[Detectron2Mask], confidence="things").detections(100) == 1
 
 
-def test_frames_shrink_through_pillows_filter(built):
-    """Which is a triangle twice as wide as the pixels that it makes: for halves (1 3 3 1) / 8."""
-    picture = np.zeros((40, 60, 3), np.uint8)
-    picture[20, 30] = (0, 160, 240)
-    network_of(Detectron2Pose, 20).infer([picture])
-    expected = np.zeros((20, 30))
-    expected[9:11, 14:16] = np.outer([1, 3], [1, 3]) / 64
-    (seen,) = built[0].pictures
-    for channel, height in zip(seen.numpy(), (0, 160, 240), strict=True):
-        np.testing.assert_allclose(channel, height * expected, atol=1)
-
-
-@pytest.mark.parametrize("half", ["float16", "bfloat16"])
+@pytest.mark.conda
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_gpus_path_agrees_with_the_cpus(built, as_on_a_gpu, kind, half):
-    """On the CPU: frames scaled by torch, casts, and one copy of the results of several frames."""
-    frames = [THREE, frame((BALL, BALL_RGB)), frame((PERSON, PERSON_RGB))]
-    expected = network_of(kind, 240).infer(frames)
-    assert set(built[0].dtypes.values()) == {torch.float32}
-    as_on_a_gpu(half)
-    found = network_of(kind, 240).infer(frames)
-    assert built[1].batches == [2, 1]
-    assert [len(persons.scores_P) for persons in found] == [2, 0, 1]
-    for there, here in zip(found, expected, strict=True):
-        np.testing.assert_array_equal(there.boxes_P4, here.boxes_P4)
-        np.testing.assert_array_equal(there.scores_P, here.scores_P)
-        np.testing.assert_array_equal(there.masks_P, here.masks_P)
-        if kind is Detectron2Pose:
-            np.testing.assert_allclose(there.keypoints_PJ3, here.keypoints_PJ3, atol=1e-4)
-    halves = {"backbone": getattr(torch, half), "box_head": getattr(torch, half)}
-    assert built[1].dtypes == {**halves, "box_pooler": torch.float32, "box_predictor": torch.float32}
+def test_other_classes_and_the_background_are_no_persons(networks, frames, monkeypatch, kind):
+    scores = networks[kind]._network.roi_heads.box_predictor.cls_score
+    bias = torch.zeros_like(scores.bias)
+    bias[1] = 30  # a bicycle; for Keypoint R-CNN, the background
+    monkeypatch.setitem(scores._parameters, "bias", torch.nn.Parameter(bias))
+    (nobody,) = stored(kind, changed(networks[kind]).infer(frames[:1]), SIZE)
+    assert not nobody.any()
+    assert kind is Detectron2Mask or nobody.shape == (0, 17, 3)
+
+
+@pytest.mark.conda
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_gpus_path_agrees_with_the_cpus(networks, frames, as_on_a_gpu, kind):
+    """On the CPU: frames scaled by torch, two at once, bfloat16 but for the last layers and the poolers."""
+    (expected,) = networks[kind].infer(frames[:1])
+    as_on_a_gpu("bfloat16")
+    network, dtypes = network_of(kind, persons=PERSONS), set()
+    heads = network._network.roi_heads
+    for name in ("box_pooler", "box_head", "box_predictor"):
+        getattr(heads, name).register_forward_hook(lambda _, __, y, name=name: dtypes.add((name, y[0].dtype)))
+    found = network.infer(frames[:2])
+    assert dict(dtypes) == {
+        "box_pooler": torch.float32,
+        "box_head": torch.bfloat16,
+        "box_predictor": torch.float32,
+    }
+    assert [len(persons.scores_P) for persons in found] == [PERSONS] * 2
+    np.testing.assert_allclose(found[0].scores_P, expected.scores_P, atol=0.02)
+    assert all(np.isfinite(view).all() and view.any() for view in stored(kind, found, SIZE))
 
 
 @needs_gpu

@@ -1,3 +1,5 @@
+import os
+import subprocess
 import sys
 import threading
 from pathlib import Path
@@ -7,7 +9,7 @@ import pytest
 
 from cocon.errors import AssetError
 from cocon.files import assets
-from view_extractors.networks.litert import LiteRt, on_cpu
+from view_extractors.networks.litert import LiteRt, _without_info, on_cpu
 
 
 def test_missing_interpreter_is_named(forget, monkeypatch):
@@ -39,3 +41,20 @@ def test_threads_keep_the_order_never_share_a_network_and_give_it_back_after_an_
         run([0, 0, 0])
     assert run(range(1, 7)) == [60, 30, 20, 15, 12, 10]
     assert [len(set(lent[first : first + 3])) for first in (0, 3, 6)] == [3, 3, 3]
+
+
+def test_it_prints_nothing(movenet_weights):
+    """In a new process: LiteRT announces its delegate once."""
+    program = (
+        "import sys, pathlib, numpy; from view_extractors.networks.litert import LiteRt; "
+        "LiteRt(pathlib.Path(sys.argv[1]))(numpy.zeros((64, 64, 3), 'uint8'))"
+    )
+    done = subprocess.run([sys.executable, "-c", program, assets.fetch("movenet")], capture_output=True)
+    assert (done.returncode, done.stdout, done.stderr) == (0, b"", b"")
+
+
+def test_other_messages_are_kept(capfd):
+    with _without_info():
+        os.write(2, b"INFO: Created a delegate.\nERROR: no memory\n")
+    os.write(2, b"later\n")
+    assert capfd.readouterr().err == "ERROR: no memory\nlater\n"

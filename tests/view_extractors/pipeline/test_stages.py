@@ -71,10 +71,10 @@ def test_next_video_is_decoded_and_inferred_while_the_last_is_written(tmp_path, 
     decoded_d, inferred_d = threading.Event(), threading.Event()
     open_video = stages.open_video
 
-    def watched_open(path):
+    def watched_open(path, *span, **options):
         if path.stem == "d":
             decoded_d.set()
-        return open_video(path)
+        return open_video(path, *span, **options)
 
     def on_process(batch):
         if len(batch[0]) == 50:  # d
@@ -163,10 +163,10 @@ def test_bug_names_its_video_and_keeps_what_is_finished(tmp_path, videos, monkey
         if len(frame) == 220:
             raise ZeroDivisionError("a bug")
 
-    def open_with_bug(path):
+    def open_with_bug(path, *span, **options):
         if path.stem == "c":
             raise ZeroDivisionError("a bug")
-        return open_video(path)
+        return open_video(path, *span, **options)
 
     open_video = stages.open_video
     on_process = (lambda batch: bug(batch[0])) if stage == "inference" else None

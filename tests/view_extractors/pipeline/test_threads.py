@@ -3,7 +3,7 @@ import time
 
 import pytest
 
-from view_extractors.pipeline.stages import prefetched, written_behind
+from view_extractors.pipeline.overlap import prefetched, written_behind
 
 pytestmark = pytest.mark.usefixtures("no_thread_is_left")
 

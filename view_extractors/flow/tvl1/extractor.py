@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from cocon.video import Instant
 from view_extractors.base import Resources
 from view_extractors.flow.base import FlowExtractor
 from view_extractors.flow.tvl1 import cpu
@@ -45,18 +46,18 @@ class Tvl1(FlowExtractor):
 
             self._queue = FlowQueue(Tvl1OnGpu(self._scheme, torch_device(resources)))
 
-    def process_pairs(self, pairs: Sequence[Sequence[np.ndarray]]) -> list[Any]:
+    def process_instants(self, instants: Sequence[Instant]) -> list[Any]:
         """The result of each pair; the threads of a CPU share them."""
         if self._queue or self.resources.threads == 1:
-            return super().process_pairs(pairs)
+            return super().process_instants(instants)
         with ThreadPoolExecutor(self.resources.threads) as pool:
-            return list(pool.map(lambda pair: self.between(self.pictures(pair))[0], pairs))
+            return list(pool.map(self._of_instant, instants))
 
-    def between(self, pictures: list[np.ndarray]) -> list[Any]:
+    def between(self, pictures: list[np.ndarray], scale: float = 1.0) -> list[Any]:
         """Flow from a CPU; from a GPU pending bytes, see the base class."""
         if self._queue:
-            return self._queue.submit(pictures, self.stored_size, self.settings.bound)
-        return super().between(pictures)
+            return self._queue.submit(pictures, self.stored_size, self.settings.bound, scale)
+        return super().between(pictures, scale)
 
     def flows(self, pictures: np.ndarray) -> np.ndarray:
         """Motion between neighbours on a CPU, see the base class."""

@@ -56,16 +56,19 @@ class Tvl1OnGpu:
         parts = [flow.permute(0, 2, 3, 1).contiguous() for flow in self._parts(pictures)]
         return np.concatenate([part.cpu().numpy() for part in parts])
 
-    def stored(self, pictures: Sequence[np.ndarray], size: tuple[int, int], bound: float) -> np.ndarray:
+    def stored(
+        self, pictures: Sequence[np.ndarray], size: tuple[int, int], bound: float | np.ndarray
+    ) -> np.ndarray:
         """The same, scaled to ``size`` and as bytes, ``uint8`` (T - 1, h, w, 2).
 
         The bytes are those of :func:`~view_extractors.flow.base.rescale_flow` and
-        :func:`~view_extractors.flow.base.flow_to_bytes`.
+        :func:`~view_extractors.flow.base.flow_to_bytes`; ``bound`` is one for all pairs, or one for each.
         """
         kept = host_bytes((len(pictures) - 1, *size, 2), self._device)
-        done = 0
+        bounds, done = np.full(len(pictures) - 1, bound, np.float32), 0
         for flow in self._parts(pictures):
-            kept[done : done + len(flow)].copy_(stored_bytes(flow, size, bound), non_blocking=True)
+            part = slice(done, done + len(flow))
+            kept[part].copy_(stored_bytes(flow, size, bounds[part]), non_blocking=True)
             done += len(flow)
         if self._device.type == "cuda":
             torch.cuda.current_stream(self._device).synchronize()
@@ -105,12 +108,14 @@ class Request:
         pictures: ``uint8`` (H, W), at least two.
         size: height and width of the stored flow.
         bound: px of the stored size that the largest byte stands for.
+        scale: the flow is multiplied by this.
         stored: the result, ``uint8`` (T - 1, h, w, 2).
     """
 
     pictures: Sequence[np.ndarray]
     size: tuple[int, int]
     bound: float
+    scale: float = 1.0
     stored: Future[np.ndarray] = field(default_factory=Future)
 
     def fits(self, other: "Request") -> bool:
@@ -133,9 +138,11 @@ class FlowQueue:
         self._waiting: deque[Request] = deque()
         self._thread = ThreadPoolExecutor(1, "flow")
 
-    def submit(self, pictures: Sequence[np.ndarray], size: tuple[int, int], bound: float) -> list[Pending]:
+    def submit(
+        self, pictures: Sequence[np.ndarray], size: tuple[int, int], bound: float, scale: float = 1.0
+    ) -> list[Pending]:
         """The stored flow ``uint8`` (h, w, 2) of each pair of neighbours, pending; see :class:`Request`."""
-        request = Request(pictures, size, bound)
+        request = Request(pictures, size, bound, scale)
         self._waiting.append(request)
         self._thread.submit(self._work)
         return [Pending(request.stored, index) for index in range(len(pictures) - 1)]
@@ -153,7 +160,8 @@ class FlowQueue:
                 room -= len(waiting[0].pictures)
                 batch.append(waiting.popleft())
             pictures, begins = joined(batch)
-            stored = self._gpu.stored(pictures, first.size, first.bound)
+            scales = np.repeat([each.scale for each in batch], np.diff([*begins, len(pictures) - 1]))
+            stored = self._gpu.stored(pictures, first.size, first.bound / scales)
         except BaseException as error:
             for request in batch:
                 request.stored.set_exception(error)

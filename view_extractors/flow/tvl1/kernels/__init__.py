@@ -13,7 +13,7 @@ computing is the limit: by prediction .4 and .2 ms. More iterations per launch w
 than the 178 in use; a tile in shared memory would compute 1.5 times as much, not 1.3 times. A batch needs
 at most 734 launches (``fast``: 462).
 
-What float16 changes (``python -m benchmarks.tvl1_float16``): at most .009 px on average, the photometric
+What float16 changes: at most .009 px on average, the photometric
 error by at most .7 %, the error against the true flow by at most .3 %.
 
 Importing the modules imports Triton.

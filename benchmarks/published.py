@@ -1,0 +1,83 @@
+"""Published models as they are extracted, against transformers in float32, on one thread; and the ranking.
+
+``ratio`` is the CPU time of transformers over ours, for both models together. ``--smoke`` needs no download.
+"""
+
+import argparse
+import json
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import cv2
+import numpy as np
+
+from cocon.files.hub import model_files
+from cocon.model.search_index import Index
+from cocon.registry.published_models import PINNED
+from cocon.training.class_similarity import unit_rows
+from view_extractors.published.inputs import Inputs
+from view_extractors.published.int8 import int8_encoder
+
+
+def _best(function: Callable[[], Any], repeats: int) -> tuple[float, Any]:
+    seconds = []
+    for _ in range(repeats):
+        began = time.process_time()
+        result = function()
+        seconds.append(time.process_time() - began)
+    return min(seconds), result
+
+
+def _model(source: str, repeats: int) -> dict[str, float]:
+    """CPU seconds per forward pass, and the mean cosine of the vectors, on a pan across a photograph."""
+    import torch
+    from sklearn.datasets import load_sample_image
+
+    from view_extractors.published.networks import load_model
+
+    torch.set_num_threads(1)
+    files = model_files(source)
+    inputs, model, photo = Inputs.of(files), load_model(files), load_sample_image("china.jpg")
+    frames = [cv2.resize(photo[:, 20 * step :][:, :480], inputs.size) for step in range(inputs.frames)]
+    x_TCHW = inputs.normalised(frames)
+
+    def plain() -> np.ndarray:
+        if source == "xclip":
+            return model.visual_projection(model.vision_model(torch.from_numpy(x_TCHW)).pooler_output).numpy()
+        hidden = model(torch.from_numpy(x_TCHW)).last_hidden_state
+        return torch.cat([hidden[:, 0], hidden[:, 1:].mean(1)], 1).numpy()
+
+    theirs, expected = _best(plain, repeats)
+    ours, found = _best(partial(int8_encoder(files, 1), x_TCHW), repeats)
+    cosine = float((unit_rows(found) * unit_rows(expected)).sum(1).mean())
+    return {"transformers": theirs, "ours": ours, "ratio": theirs / ours, "cosine": cosine}
+
+
+def _ranking(windows: int, width: int) -> float:
+    """CPU seconds to find the best 10 of so many windows."""
+    vectors = np.random.default_rng(0).random((windows, width), np.float32)
+    times = np.arange(windows)[:, None] * 1.2 + [0, 2.4]
+    index = Index(["video"], np.zeros(windows, int), times, np.zeros(windows, bool), vectors)
+    return _best(partial(index.nearest, vectors[0], 10, whole=False, file_of=str), 3)[0]
+
+
+def main() -> None:
+    """Print one JSON object."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--quick", action="store_true", help="best of 3 passes instead of 20")
+    parser.add_argument("--smoke", action="store_true", help="only a small ranking")
+    args = parser.parse_args()
+    figures: dict[str, Any] = {
+        "ranking_seconds": _ranking(10_000, 256) if args.smoke else _ranking(100_000, 4096)
+    }
+    if not args.smoke:
+        models = {source: _model(source, 3 if args.quick else 20) for source in PINNED}
+        theirs, ours = (sum(model[key] for model in models.values()) for key in ("transformers", "ours"))
+        figures |= {**models, "ratio": theirs / ours}
+    print(json.dumps(figures))
+
+
+if __name__ == "__main__":
+    main()

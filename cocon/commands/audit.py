@@ -1,0 +1,56 @@
+"""``cocon audit``: duplicates between training and test videos, likely label errors, and a learning curve.
+
+Duplicates are found in the stored frames. The other two need ``--features``, and use the first split.
+`cocon summary --audit` and `cocon report` show the findings.
+"""
+
+import argparse
+from pathlib import Path
+
+from cocon.commands.arguments import add_shards
+from cocon.commands.ensemble import parse_inputs
+from cocon.config.load import parse_settings
+from cocon.datasets.manifest import read_manifest
+from cocon.evaluation.audit import Audit, write_audit
+from cocon.evaluation.duplicates import find_duplicates
+from cocon.evaluation.features import read_views
+from cocon.evaluation.label_quality import check_labels
+from cocon.evaluation.settings import EnsembleSettings
+from cocon.evaluation.splits import labelled_split
+from cocon.files import output_file
+from cocon.registry.views import PHOTOGRAPH, VIEWS
+from cocon.shards import ShardSet
+from cocon.text.terminal import say
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    add = parser.add_argument
+    add("--manifest", type=Path, required=True, help="table of the videos")
+    add_shards(parser)
+    add("--view", choices=list(VIEWS), default=PHOTOGRAPH, help="whose frames are compared; default: rgb")
+    add("--splits", nargs="+", default=["1"], metavar="SPLIT", help="names of the splits; default: 1")
+    add("--features", nargs="+", default=[], metavar="VIEW=FILE", help="features of the ensemble's views")
+    add("--settings", default="{}", help="JSON or a file: ensemble, ensemble_views, linear")
+    add("--output", type=output_file, required=True, help="the .json file to write")
+
+
+def run(args: argparse.Namespace) -> None:
+    """Write the findings, and print their numbers."""
+    settings, files = (
+        parse_settings(args.settings, EnsembleSettings),
+        parse_inputs(args.features, "--features"),
+    )
+    videos = read_manifest(args.manifest)
+    shards = ShardSet.of_folder(args.shards / args.view, args.shard_count)
+    shards.check_videos(videos)
+    audit = Audit(find_duplicates(shards, [labelled_split(videos, name) for name in args.splits]))
+    for name, found in audit.duplicates.items():
+        counts = f"{len(found.copies):,} are copies, {len(found.same_scene):,} more show the same scene"
+        say(f"split {name}, test videos that match a training video: {counts}")
+    if files:
+        features, split = read_views(files, args.manifest, args.splits[0])
+        issues, curve, used = check_labels(split, {v.id: v.group for v in videos}, features, settings)
+        audit = Audit(audit.duplicates, issues, curve, (used, len(split.train)))
+        say(f"possible label errors: {len(issues):,}")
+    write_audit(audit, args.output)

@@ -1,0 +1,30 @@
+"""How published models are run on videos."""
+
+from typing import Literal
+
+from pydantic import Field
+
+from cocon.config.schema.base import PositiveInt, ViewExtraction
+
+
+class PublishedExtraction(ViewExtraction):
+    """Embeddings of a published model: X-CLIP, DINOv2, or another image encoder of transformers."""
+
+    frames: PositiveInt = Field(
+        2, description="frames that an image encoder sees of every 2.4 s; X-CLIP always sees 8"
+    )
+    precision: Literal["auto", "int8", "float32"] = Field(
+        "auto",
+        description="int8: ONNX Runtime on the CPU; float32: torch, on a GPU if there is one; auto: int8 for "
+        "xclip and dinov2, float32 for other models",
+    )
+
+
+class PublishedSettings(PublishedExtraction):
+    """Embeddings of a published model: X-CLIP, DINOv2, or another image encoder of transformers."""
+
+    model: str = Field(
+        "xclip",
+        min_length=1,
+        description="xclip, dinov2, owner/name or owner/name@revision on the Hugging Face Hub, or a folder",
+    )

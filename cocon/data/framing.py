@@ -1,0 +1,126 @@
+"""Which part of the frames an encoder sees: a box around the persons of a clip, or the whole picture.
+
+All views of a clip get the same box, and it stands still during the clip, so that movement stays visible.
+"""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+from weakref import WeakKeyDictionary
+
+import cv2
+import numpy as np
+
+from cocon.errors import ShardError
+from cocon.registry.views import VIEWS
+from cocon.shards import ShardSet
+from cocon.shards.codecs import render_heatmaps
+
+#: side of the box, as a multiple of the longer side of what the keypoints cover
+_MARGIN = 1.4
+#: smallest side of the box, as a fraction of the frame's shorter side
+_SMALLEST = 0.27
+#: a person who is less prominent than this fraction of a frame's main person is a bystander
+_BYSTANDER = 0.6
+#: with persons in fewer of a clip's frames, they are probably false detections
+_FOUND_IN = 0.25
+#: the shards of keypoints that belong to those of other views: their tables are read once
+_POSE: WeakKeyDictionary[ShardSet, ShardSet] = WeakKeyDictionary()
+
+
+class Box(NamedTuple):
+    """A rectangle, in fractions of the frame's width and height; by default the whole frame."""
+
+    left: float = 0.0
+    top: float = 0.0
+    width: float = 1.0
+    height: float = 1.0
+
+
+def prominence(points_PJ3: np.ndarray) -> np.ndarray:
+    """How large and how certain each person of a frame is, (P,); keypoints are x, y and score."""
+    size_P = np.linalg.norm(points_PJ3[:, :, :2].std(1), axis=1)
+    return np.asarray(points_PJ3[:, :, 2].mean(1) * np.sqrt(size_P))
+
+
+def box_around(keypoints: Sequence[np.ndarray], aspect: float, slack: float = 1.0) -> Box:
+    """A square around the main persons of a clip, cut to the frame; the whole frame if there is nobody.
+
+    Args:
+        keypoints: per frame (P, 17, 3): x and y as fractions of the frame, and the score.
+        aspect: width / height of the frames.
+        slack: factor by which the square is larger.
+    """
+    size_2, found = np.array([aspect, 1.0]), []
+    for points_PJ3 in keypoints:
+        if len(points_PJ3):
+            points_PJ3 = points_PJ3 * [aspect, 1, 1]
+            prominence_P = prominence(points_PJ3)
+            found.append(points_PJ3[prominence_P >= _BYSTANDER * prominence_P.max()].reshape(-1, 3))
+    if not found or len(found) < _FOUND_IN * len(keypoints):
+        return Box()
+    points_N3 = np.concatenate(found)
+    certain_N2 = points_N3[points_N3[:, 2] >= np.quantile(points_N3[:, 2], 0.25), :2]
+    low_2, high_2 = np.quantile(certain_N2, [0.02, 0.98], axis=0)
+    side = slack * max(_MARGIN * (high_2 - low_2).max(), _SMALLEST * size_2.min())
+    sides_2 = np.minimum(side, size_2)
+    corner_2 = np.clip((low_2 + high_2 - sides_2) / 2, 0, size_2 - sides_2)
+    return Box(*(corner_2 / size_2), *(sides_2 / size_2))
+
+
+def box_of_clip(shards: ShardSet, video_id: str, indices: np.ndarray, slack: float = 1.0) -> Box:
+    """The box around the persons in these frames of a video, see :func:`box_around`.
+
+    Args:
+        shards: of any view. The keypoints are those of the shards of the same names in the folder ``pose``
+            beside theirs.
+        video_id: the video.
+        indices: its frames.
+        slack: factor by which the box is larger.
+
+    Raises:
+        ShardError: the shards of the keypoints are missing.
+    """
+    pose = shards if shards.view == "pose" else _pose_beside(shards)
+    info = pose.videos.get(video_id)
+    if info is None or not info.usable:
+        return Box()
+    return box_around(pose.keypoints(video_id, indices), info.width / info.height, slack)
+
+
+def _pose_beside(shards: ShardSet) -> ShardSet:
+    if shards not in _POSE:
+        paths = [shard.path.absolute().parent.with_name("pose") / shard.path.name for shard in shards.shards]
+        if missing := [path for path in paths if not path.exists()]:
+            raise ShardError(
+                f"crops that follow the persons need their keypoints, and there is no shard {missing[0]}",
+                "extract the view pose as well, or set clip.framing to whole",
+            )
+        _POSE[shards] = ShardSet(paths)
+    return _POSE[shards]
+
+
+def cut_frames(frames_THWC: np.ndarray, view: str, box: Box, side: int) -> np.ndarray:
+    """The box of stored frames as ``uint8`` (T, side, side, C).
+
+    Flow grows with the zoom: a movement looks the same whether the person is near or far.
+    """
+    height, width, channels = frames_THWC.shape[1:]
+    rows, columns = max(1, round(box.height * height)), max(1, round(box.width * width))
+    top, left = min(round(box.top * height), height - rows), min(round(box.left * width), width - columns)
+    method = cv2.INTER_AREA if min(rows, columns) > side else cv2.INTER_LINEAR
+    part_THWC = frames_THWC[:, top : top + rows, left : left + columns]
+    squares = [cv2.resize(frame, (side, side), interpolation=method) for frame in part_THWC]
+    squares_THWC = np.stack(squares).reshape(-1, side, side, channels)
+    if VIEWS[view].content != "vectors":
+        return squares_THWC
+    zoom_2, zero = np.float32(min(height, width)) / np.array([columns, rows], np.float32), VIEWS[view].zero
+    vectors_THWC = (squares_THWC.astype(np.float32) - zero) * zoom_2 + zero
+    return np.asarray(vectors_THWC.round().clip(1, 255), np.uint8)
+
+
+def draw_keypoints(shards: ShardSet, video_id: str, indices: np.ndarray, box: Box, side: int) -> np.ndarray:
+    """The heatmaps of a box, ``uint8`` (T, side, side, 17): as sharp however small the box is."""
+    keypoints = shards.keypoints(video_id, indices)
+    points_NJ3 = (np.concatenate(keypoints) - [box.left, box.top, 0]) / [box.width, box.height, 1]
+    sigma = shards.of_video(video_id).parameters["sigma"]
+    return render_heatmaps(points_NJ3.astype(np.float32), list(map(len, keypoints)), side, side, sigma)

@@ -1,0 +1,113 @@
+"""Labels that are likely wrong, and what more labels would give; both from held-out predictions."""
+
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import replace
+from statistics import mean
+from typing import cast
+
+import numpy as np
+
+from cocon.config.schema import Linear
+from cocon.evaluation.audit import CurvePoint, LabelIssue
+from cocon.evaluation.ensemble import folds_of
+from cocon.evaluation.features import Features
+from cocon.evaluation.fusion import LinearEnsemble, fit_classifier
+from cocon.evaluation.ridge import PENALTY
+from cocon.evaluation.settings import EnsembleSettings
+from cocon.evaluation.splits import Split
+
+_MOST_VIDEOS = 5000  # that the classifier is fitted on
+_CONFIDENT = 0.7  # probability of the predicted class
+_DOUBTED = 0.2  # probability of the given label, as a share of what is usual in its class
+_PER_CLASS = (1, 2, 5, 10, 20, 50, 100, 200)
+_DRAWS = 4  # of the labelled videos, for each fold and number
+
+
+def check_labels(
+    split: Split, groups: Mapping[str, str], features: Mapping[str, Features], settings: EnsembleSettings
+) -> tuple[list[LabelIssue], list[CurvePoint], int]:
+    """Likely label errors, the learning curve, and the number of training videos that were examined.
+
+    Training videos are judged by fits without their group, test videos by the fit on the training videos.
+
+    Raises:
+        DatasetError: Too few videos or classes are in all views, or features are not finite.
+    """
+    train, test = split.available(set.intersection(*(set(table.rows) for table in features.values())))
+    kept = np.sort(np.random.default_rng(0).permutation(len(train))[:_MOST_VIDEOS])
+    split = replace(split, train={train[row]: split.train[train[row]] for row in kept})
+    classifier = fit_classifier(
+        features,
+        split.train,
+        len(split.classes),
+        groups,
+        settings.ensemble_views,
+        settings.ensemble,
+        cast(Linear, settings.of("linear")),
+    )
+    tested_NC = classifier.probabilities({view: features[view].vectors(test) for view in classifier.weights})
+    known = set(split.train.values())  # a class without training videos is never predicted
+    tested = {video: row for video, row in zip(test, tested_NC, strict=True) if split.test[video] in known}
+    issues = label_issues(split, {**classifier.held_out, **tested})
+    return issues, learning_curve(split, groups, features, classifier), len(classifier.held_out)
+
+
+def label_issues(split: Split, probabilities: Mapping[str, np.ndarray]) -> list[LabelIssue]:
+    """The videos whose held-out probabilities (C,) clearly favour another class, the clearest first.
+
+    As in confident learning (Northcutt et al. 2021, arXiv 1911.00068), a label's probability is compared with
+    the mean of its class: the labels of a class that is rare or hard to recognise are not all suspected.
+    """
+    labels = {**split.train, **split.test}
+    given = {video: float(row_C[labels[video]]) for video, row_C in probabilities.items()}
+    labels_N = np.array([labels[video] for video in given], int)
+    usual_C = np.bincount(labels_N, list(given.values())) / np.maximum(np.bincount(labels_N), 1)
+    issues = [
+        LabelIssue(
+            video,
+            split.classes[labels[video]],
+            given[video],
+            split.classes[row_C.argmax()],
+            float(row_C.max()),
+        )
+        for video, row_C in probabilities.items()
+        if row_C.max() >= _CONFIDENT and given[video] < _DOUBTED * usual_C[labels[video]]
+    ]
+    return sorted(issues, key=lambda issue: issue.given_score - issue.predicted_score)
+
+
+def learning_curve(
+    split: Split, groups: Mapping[str, str], features: Mapping[str, Features], classifier: LinearEnsemble
+) -> list[CurvePoint]:
+    """The mean accuracy per class on folds of the training videos, from 1, 2, 5, ... videos a class to all.
+
+    Each point is ridge regression on the views as ``classifier`` weights them. Empty if there are no folds.
+    """
+    folds = list(folds_of(split, groups, features))
+    if not folds:
+        return []
+    ids = [*folds[0].train, *folds[0].test]
+    row_of, labels_N = {video: row for row, video in enumerate(ids)}, np.array([split.train[v] for v in ids])
+    kernel_NN = np.ones((len(ids), len(ids)))
+    for view, probe in classifier.probes.items():
+        x_ND = probe.scaler.unit(features[view].vectors(ids))
+        kernel_NN += probe.share * (x_ND @ x_ND.T)
+    largest = max(count for fold in folds for count in Counter(fold.train.values()).values())
+    rng, points = np.random.default_rng(0), []
+    for per_class in (*(count for count in _PER_CLASS if 1.2 * count < largest), largest):
+        sizes, tested, hits = [], [], []
+        for fold in folds * (_DRAWS if per_class < largest else 1):
+            train_N, test_N = (np.array([row_of[v] for v in part]) for part in (fold.train, fold.test))
+            classes_K = np.unique(labels_N[train_N])
+            drawn = [rng.permutation(train_N[labels_N[train_N] == one])[:per_class] for one in classes_K]
+            train_N = np.concatenate(drawn)
+            gram_NN = kernel_NN[np.ix_(train_N, train_N)] + PENALTY * np.eye(len(train_N))
+            dual_NK = np.linalg.solve(gram_NN, (labels_N[train_N, None] == classes_K) - 1 / len(classes_K))
+            predicted_N = classes_K[(kernel_NN[np.ix_(test_N, train_N)] @ dual_NK).argmax(1)]
+            sizes.append(len(train_N))
+            tested += labels_N[test_N].tolist()
+            hits += (predicted_N == labels_N[test_N]).tolist()
+        accuracy = mean(np.bincount(tested, hits)[one] / count for one, count in Counter(tested).items())
+        points.append(CurvePoint(per_class, round(mean(sizes)), float(accuracy)))
+    return points

@@ -1,0 +1,66 @@
+"""Ridge regression on class indicators, with its exact leave-one-group-out predictions.
+
+The predictions need no further fit (Rifkin and Lippert 2007, "Notes on regularized least squares"), so every
+view and every ensemble can be cross-validated on all training videos in a moment.
+"""
+
+from typing import NamedTuple
+
+import numpy as np
+
+#: of rows of length 1
+PENALTY = 0.3
+_BATCH = 8192
+
+
+class Ridge(NamedTuple):
+    """A fitted regression: the scores of the C classes are ``x @ weight_DC + bias_C``.
+
+    ``held_out_NC`` has the scores of each training video by a fit without its group.
+    """
+
+    weight_DC: np.ndarray
+    bias_C: np.ndarray
+    held_out_NC: np.ndarray
+
+
+def fit_ridge(x_ND: np.ndarray, labels_N: np.ndarray, classes: int, groups_N: np.ndarray) -> Ridge:
+    """Fit on rows of length 1 or less, with the class number and the group number of each."""
+    y_NC = np.eye(classes)[labels_N] - 1 / classes
+    x_ND = np.hstack([x_ND, np.ones((len(x_ND), 1), x_ND.dtype)])
+    solve = _by_videos if len(x_ND) < x_ND.shape[1] else _by_features
+    members = np.split(np.argsort(groups_N, kind="stable"), np.cumsum(np.bincount(groups_N))[:-1])
+    weight_DC, held_out_NC = solve(x_ND, y_NC, [rows for rows in members if len(rows)])
+    return Ridge(weight_DC[:-1], weight_DC[-1], held_out_NC)
+
+
+def _by_videos(x_ND: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
+    """The dual form, for fewer videos than features."""
+    x_ND = x_ND.astype(float)
+    inverse_NN = np.linalg.inv(x_ND @ x_ND.T + PENALTY * np.eye(len(x_ND)))
+    dual_NC, held_out_NC = inverse_NN @ y_NC, y_NC.copy()
+    for rows in groups:
+        held_out_NC[rows] -= np.linalg.solve(inverse_NN[np.ix_(rows, rows)], dual_NC[rows])
+    return x_ND.T @ dual_NC, held_out_NC
+
+
+def _by_features(
+    x_ND: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]
+) -> tuple[np.ndarray, np.ndarray]:
+    """The primal form: beside the features, memory does not grow with the square of the videos."""
+    size = x_ND.shape[1]
+    gram_DD, moments_DC = PENALTY * np.eye(size), np.zeros((size, y_NC.shape[1]))
+    for first in range(0, len(x_ND), _BATCH):
+        x_BD = x_ND[first : first + _BATCH].astype(float)
+        gram_DD += x_BD.T @ x_BD
+        moments_DC += x_BD.T @ y_NC[first : first + _BATCH]
+    inverse_DD = np.linalg.inv(gram_DD)
+    weight_DC, held_out_NC = inverse_DD @ moments_DC, np.empty_like(y_NC)
+    for rows in groups:
+        x_GD, y_GC = x_ND[rows].astype(float), y_NC[rows]
+        if len(rows) > size:
+            held_out_NC[rows] = x_GD @ np.linalg.solve(gram_DD - x_GD.T @ x_GD, moments_DC - x_GD.T @ y_GC)
+        else:
+            rest_GG = np.eye(len(rows)) - x_GD @ inverse_DD @ x_GD.T
+            held_out_NC[rows] = y_GC - np.linalg.solve(rest_GG, y_GC - x_GD @ weight_DC)
+    return weight_DC, held_out_NC

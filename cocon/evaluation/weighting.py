@@ -1,0 +1,77 @@
+"""The weights of the views in an ensemble, from their cross-validated accuracy on training videos."""
+
+from collections.abc import Mapping
+
+import numpy as np
+
+from cocon.evaluation.ridge import fit_ridge
+from cocon.registry.views import PHOTOGRAPH, SKELETON, VIEWS
+
+#: A weight is this power of the accuracy above chance. One number per view cannot overfit as a search would.
+_POWER = 3
+#: a view with a smaller share is left out, so that a model need not extract it
+_LEAST_SHARE = 0.005
+#: videos that the weights are measured on, at most
+_VIDEOS = 2000
+#: mean cosine of standardised features of appearance above which videos count as filmed in one place
+_SAME_PLACE = 0.5
+
+
+def learned_weights(
+    z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N: np.ndarray
+) -> dict[str, float]:
+    """The share of each view that is worth having; the shares add up to 1.
+
+    Args:
+        z: by view the standardised features of N videos, rows of length 1.
+        labels_N: class numbers, of two classes or more.
+        groups_N: group numbers, see :func:`usable_groups`.
+    """
+    rows = np.sort(np.random.RandomState(0).permutation(len(labels_N))[:_VIDEOS])
+    z = {view: z_ND[rows] for view, z_ND in z.items()}
+    labels_N = np.unique(labels_N[rows], return_inverse=True)[1]
+    places_N, sizes_C = joined_by_place(z, labels_N, groups_N[rows]), np.bincount(labels_N)
+    weights = {}
+    for view, z_ND in z.items():
+        scores_NC = fit_ridge(z_ND, labels_N, len(sizes_C), places_N).held_out_NC
+        # Centred scores and the mean per class: a view gains nothing by predicting the largest class.
+        hits_N = (scores_NC - scores_NC.mean(0)).argmax(1) == labels_N
+        accuracy = np.mean(np.bincount(labels_N, hits_N) / sizes_C)
+        # The second term evens out what few videos cannot tell apart.
+        weights[view] = (max(accuracy - 1 / len(sizes_C), 0) + 0.25 / np.sqrt(len(rows))) ** _POWER
+    least = min(_LEAST_SHARE * sum(weights.values()), max(weights.values()))
+    kept = {view: weight for view, weight in weights.items() if weight >= least}
+    return {view: float(weight / sum(kept.values())) for view, weight in kept.items()}
+
+
+def usable_groups(labels_N: np.ndarray, groups_N: np.ndarray) -> np.ndarray:
+    """The same group numbers; a group per video if holding out a group mostly holds out its whole class."""
+    classes_P = np.unique(np.c_[labels_N, groups_N], axis=0)[:, 0]
+    alone_N = np.bincount(classes_P)[labels_N] == 1
+    return np.arange(len(labels_N)) if alone_N.mean() > 0.5 else groups_N
+
+
+def joined_by_place(z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N: np.ndarray) -> np.ndarray:
+    """Group numbers (N,) in which groups that look alike are one, up to half of the videos of any class.
+
+    Else a view that only recognises the place would seem to know the class. Appearance is what rgb and
+    published models see; without them the groups stay as they are.
+    """
+    from scipy.cluster.hierarchy import linkage  # not at the top: a model that predicts needs no scipy
+
+    looks = [z_ND for view, z_ND in z.items() if view == PHOTOGRAPH or view not in (*VIEWS, SKELETON)]
+    if not looks:
+        return groups_N
+    cosines_NN = sum(z_ND @ z_ND.T for z_ND in looks) / len(looks)
+    distances = (1 - np.asarray(cosines_NN, float)[np.triu_indices(len(labels_N), 1)]).clip(0)
+    places_N, sizes_C = groups_N.copy(), np.bincount(labels_N)
+    member = list(range(len(labels_N)))  # a video of each cluster, by the numbers that linkage gives them
+    for first, second, distance, _ in linkage(distances, "average"):
+        if distance > 1 - _SAME_PLACE:
+            break
+        member.append(member[int(first)])
+        place, other = places_N[member[int(first)]], places_N[member[int(second)]]
+        both_N = (places_N == place) | (places_N == other)
+        if (2 * np.bincount(labels_N[both_N], minlength=len(sizes_C)) <= sizes_C).all():
+            places_N[both_N] = place
+    return places_N

@@ -1,0 +1,89 @@
+"""A process of ``view_extractors.serve``: it extracts views on request and keeps its networks in between."""
+
+import contextlib
+import json
+import logging
+import subprocess
+import tempfile
+from collections.abc import Callable, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+from cocon import errors
+from cocon.errors import ShardError
+from cocon.machine.host import environment_for_others
+
+log = logging.getLogger(__name__)
+
+Listener = Callable[[int, str, bool], None]
+"""Gets a log record of the worker: its level, its text, and whether it reports progress."""
+
+
+class Worker:
+    """Starts the process. It ends with :meth:`close`, and with this process however that ends.
+
+    Args:
+        python: the interpreter.
+        scratch: a folder that lives as long as the worker.
+
+    Raises:
+        ShardError: the interpreter cannot be started.
+    """
+
+    def __init__(self, python: str, scratch: Path) -> None:
+        with contextlib.ExitStack() as stack:
+            # Native libraries write there whatever -q says; it is shown only if the process dies.
+            self._stderr = stack.enter_context(tempfile.TemporaryFile("w+", errors="replace", dir=scratch))
+            try:
+                self._process = subprocess.Popen(
+                    [python, "-P", "-m", "view_extractors.serve"],
+                    env=environment_for_others(scratch),
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    stderr=self._stderr,
+                    text=True,
+                    errors="replace",
+                )
+            except OSError as error:
+                raise ShardError(f"{python} cannot be started: {error.strerror}") from error
+            stack.pop_all()
+        log.debug("started the extraction with %s, process %d", python, self._process.pid)
+        self._thread = ThreadPoolExecutor(1)
+
+    @property
+    def alive(self) -> bool:
+        """Whether the process runs."""
+        return self._process.poll() is None
+
+    def submit(self, request: Mapping[str, Any], listener: Listener) -> Future[None]:
+        """Queue a request; the future raises a CoConError if the extraction fails as a whole."""
+        return self._thread.submit(self._ask, request, listener)
+
+    def close(self) -> None:
+        """End the process at once, and drop the requests that wait."""
+        self._process.kill()
+        self._thread.shutdown(cancel_futures=True)
+        with contextlib.suppress(BrokenPipeError), self._stderr, self._process:
+            pass  # closes the files, and waits for the process
+
+    def _ask(self, request: Mapping[str, Any], listener: Listener) -> None:
+        assert self._process.stdin
+        assert self._process.stdout
+        with contextlib.suppress(BrokenPipeError):
+            self._process.stdin.write(json.dumps(request) + "\n")
+            self._process.stdin.flush()
+        for line in self._process.stdout:
+            if not line.startswith('{"'):  # printed while the interpreter started
+                continue
+            reply = json.loads(line)
+            if "done" in reply:
+                return
+            if "error" in reply:
+                raise getattr(errors, reply["kind"], ShardError)(reply["error"], reply["hint"])
+            listener(reply["level"], reply["text"], reply["progress"])
+        status = self._process.wait()
+        self._stderr.seek(0)
+        views = ", ".join(view for view, _, _ in request["outputs"])
+        last = "".join(f"\n    {line}" for line in self._stderr.read().strip().splitlines()[-20:])
+        raise ShardError(f"the extraction of {views} ended with exit status {status}{last}")

@@ -1,0 +1,126 @@
+"""Finds the videos among the files of a folder."""
+
+import os
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from pathlib import Path, PurePath
+
+#: suffixes of videos, in lower case; releases before 0.5.0 knew no others
+VIDEO_SUFFIXES = (
+    *(".3gp", ".asf", ".avi", ".flv", ".m2ts", ".m4v", ".mkv", ".mov", ".mp4"),
+    *(".mpeg", ".mpg", ".mts", ".ogv", ".ts", ".vob", ".webm", ".wmv"),
+)
+#: files with these suffixes are taken, or left out, unopened; of any other the decoder is asked
+RARE_SUFFIXES = (".264", ".265", ".dav", ".dv", ".h264", ".h265", ".hevc", ".m2v", ".mjpeg", ".mxf", ".y4m")
+_NO_VIDEO = (
+    *(
+        ".txt",
+        ".csv",
+        ".tsv",
+        ".json",
+        ".xml",
+        ".yaml",
+        ".md",
+        ".xlsx",
+        ".pdf",
+        ".srt",
+        ".npy",
+        ".npz",
+        ".h5",
+    ),
+    *(
+        ".jpg",
+        ".jpeg",
+        ".png",
+        ".bmp",
+        ".tif",
+        ".tiff",
+        ".webp",
+        ".wav",
+        ".mp3",
+        ".zip",
+        ".tar",
+        ".part",
+        ".crdownload",
+        ".bak",
+    ),
+)
+
+
+def videos_below(
+    folder: Path,
+    above: frozenset[str] = frozenset(),
+    *,
+    all_formats: bool = True,
+    left_out: list[Path] | None = None,
+) -> Iterator[Path]:
+    """The videos of a folder and of those below it, in order; hidden ones are left out, links are followed.
+
+    A folder of numbered pictures is one video. Beside ``a.mp4``, ``a.h264``, ``a.gif`` and the pictures in
+    ``a/`` are other forms of it, and left out.
+
+    Args:
+        folder: where to look.
+        above: real paths of the folders that lead there: a link can lead back to one of them.
+        all_formats: whatever the decoder reads is a video; otherwise files with :data:`VIDEO_SUFFIXES`.
+        left_out: a list to which all else is appended that is not hidden.
+    """
+    above |= {os.path.realpath(folder)}
+    entries = sorted((e for e in os.scandir(folder) if not e.name.startswith(".")), key=lambda e: e.name)
+    usual = {e.name.rpartition(".")[0] for e in entries if e.name.lower().endswith(VIDEO_SUFFIXES)}
+    for entry in entries:
+        path = folder / entry.name
+        if not _is_folder(entry):
+            is_video = entry.name.lower().endswith(VIDEO_SUFFIXES) or (
+                all_formats and path.stem not in usual and _can_be_decoded(path)
+            )
+        elif entry.is_symlink() and os.path.realpath(entry) in above:
+            continue
+        elif all_formats and is_picture_folder(path):
+            is_video = entry.name not in usual
+        else:
+            yield from videos_below(path, above, all_formats=all_formats, left_out=left_out)
+            continue
+        if is_video:
+            yield path
+        elif left_out is not None:
+            left_out.append(path)
+
+
+def is_picture_folder(path: Path) -> bool:
+    """Whether a folder is one video: it has numbered pictures, and no videos whose previews they could be."""
+    from cocon.video import numbered_pictures  # PyAV takes time to load
+
+    suffixes = (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
+    return not any(name.lower().endswith(suffixes) for name in os.listdir(path)) and bool(
+        numbered_pictures(path)
+    )
+
+
+def _is_folder(entry: os.DirEntry[str]) -> bool:
+    try:
+        return entry.is_dir()
+    except OSError:  # a link that leads to itself
+        return False
+
+
+def _can_be_decoded(path: Path) -> bool:
+    if path.suffix.lower() in (*RARE_SUFFIXES, *_NO_VIDEO):
+        return path.suffix.lower() in RARE_SUFFIXES
+    from cocon.video import is_video  # PyAV takes time to load
+
+    return is_video(path)
+
+
+def video_id(name: PurePath, path: Path) -> str:
+    """The id of the video at ``path``: its name without the suffix, which a folder of pictures keeps."""
+    is_folder = name.suffix.lower() not in VIDEO_SUFFIXES and os.path.isdir(path)
+    return (name if is_folder else name.with_suffix("")).as_posix()
+
+
+def left_out_in_words(paths: Sequence[Path]) -> str:
+    """One line that counts the files that are not taken as videos, by suffix; empty if there are none."""
+    counts = Counter(path.suffix.lower() or "without a suffix" for path in paths)
+    kinds = [f"{count:,} {suffix}" for suffix, count in counts.most_common(5)] + ["..."] * (len(counts) > 5)
+    files = "1 file is" if len(paths) == 1 else f"{len(paths):,} files are"
+    return f"{files} left out, as no video or a second form of one: {', '.join(kinds)}" if paths else ""

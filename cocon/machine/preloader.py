@@ -1,0 +1,244 @@
+"""A fork server for the jobs of a workflow on one machine, so that torch is imported once and not by each.
+
+:func:`preload_jobs` starts the server and puts a ``cocon`` on the path that is its client, see
+:mod:`cocon.machine.preloader_client`. The socket is in a folder that only this user can enter. For a request
+the server imports what the command needs and forks a supervisor, which forks the job, passes the client's
+signals on and returns the exit status. A job is a process of its own, and ends if its client is killed.
+"""
+
+import atexit
+import contextlib
+import fcntl
+import gc
+import importlib
+import inspect
+import logging
+import marshal
+import os
+import re
+import resource
+import runpy
+import select
+import shlex
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any, NoReturn
+
+from cocon.machine import preloader_client
+from cocon.machine.gpu_lease import visible_devices
+from cocon.text.messages import report
+
+log = logging.getLogger(__name__)
+
+#: in the log of a job: Snakemake's benchmark file measures its client only
+PEAK_MEMORY = re.compile(r"\bused [\d.]+ CPU s and (\d+) MiB$", re.MULTILINE)
+#: slow imports that a command's own module does not name; the first optimiser imports torch._dynamo
+_INDIRECT = {
+    "pretrain": ["torch._dynamo", "numba", "cv2"],
+    "finetune": ["torch._dynamo", "numba", "cv2"],
+    "features": ["numba", "cv2"],
+    "evaluate": ["sklearn.linear_model"],
+}
+
+
+def preload_jobs() -> None:
+    """Until this process ends, fork the ``cocon`` commands that it starts; where that is unsafe, do nothing.
+
+    CUDA does not survive a fork, nor do the system libraries of macOS; SLURM signals and accounts for the
+    processes of a job itself. ``COCON_PRELOAD=0`` turns it off.
+    """
+    unsafe = sys.platform != "linux" or visible_devices() or "SLURM_JOB_ID" in os.environ
+    if unsafe or os.environ.get("COCON_PRELOAD") == "0":
+        return
+    stack = contextlib.ExitStack()
+    atexit.register(stack.close)
+    with contextlib.suppress(OSError):  # no temporary folder, or one whose name is too long for a socket
+        folder = stack.enter_context(server(["-m", __name__], {"cocon": "cocon"}))
+        os.environ["PATH"] = os.pathsep.join([str(folder), os.environ.get("PATH", os.defpath)])
+
+
+@contextlib.contextmanager
+def server(program: Sequence[str], clients: Mapping[str, str], **environment: str) -> Iterator[Path]:
+    """Run a server until the block or this process ends; jobs that have begun run to their end.
+
+    Args:
+        program: arguments of Python that call :func:`serve`.
+        clients: by the name of a command, the module that it runs.
+        **environment: further variables of the server.
+
+    Yields:
+        The folder of the commands.
+    """
+    with tempfile.TemporaryDirectory(prefix="cocon", ignore_cleanup_errors=True) as temporary:
+        folder, address = Path(temporary), f"{temporary}/socket"
+        for name, module in clients.items():
+            client = [sys.executable, "-IS", preloader_client.__file__, address, sys.executable, module]
+            (folder / name).write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(client)} "$@"\n'))
+            (folder / name).chmod(0o700)
+        one_thread = dict.fromkeys(("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS"), "1")
+        with socket.socket(socket.AF_UNIX) as listener:
+            listener.bind(address)
+            listener.listen()
+            process = subprocess.Popen(
+                [sys.executable, "-P", *program, str(listener.fileno())],
+                env=os.environ | one_thread | environment,
+                pass_fds=[listener.fileno()],
+                stdin=subprocess.PIPE,  # whose end is the end of the server
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.DEVNULL,
+                start_new_session=True,  # signals of a terminal reach a job once, through its client
+            )
+        try:
+            yield folder
+        finally:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.communicate(timeout=5)
+
+
+def import_command(command: Sequence[str]) -> None:
+    """Import the module of a command of ``cocon``, and the modules that its functions import."""
+    importlib.import_module("cocon.cli")
+    source = inspect.getsource(importlib.import_module(f"cocon.commands.{command[1]}"))
+    for name in re.findall(r"^ +from (cocon\S+) import", source, re.MULTILINE) + _INDIRECT.get(
+        command[1], []
+    ):
+        importlib.import_module(name)
+
+
+def serve(prepare: Callable[[Sequence[str]], None], *, log_usage: bool = False) -> NoReturn:
+    """Answer requests on the socket whose descriptor is the last argument, until standard input ends.
+
+    Args:
+        prepare: imports what a command needs; it gets the module and its arguments.
+        log_usage: a job that succeeds adds the line :data:`PEAK_MEMORY` to its log file.
+    """
+    status = [1]
+    atexit.register(_leave, status)  # before any library's, so that it runs after them
+    listener = socket.socket(fileno=int(sys.argv[-1]))
+    folder = os.path.dirname(listener.getsockname())
+    while 0 not in select.select([0, listener.fileno()], [], [])[0]:
+        with listener.accept()[0] as client:
+            size, files, *_ = socket.recv_fds(client, 8, 250)
+            with contextlib.suppress(EOFError):  # the client was killed
+                request = marshal.loads(client.recv(int.from_bytes(size), socket.MSG_WAITALL))
+                with contextlib.suppress(Exception):  # the job meets the same error, and reports it
+                    prepare(request[0])
+                if len(os.listdir("/proc/self/task")) > 1:  # a library has started a thread: no more forks
+                    break
+                gc.freeze()  # or a job's garbage collection would copy every page
+                if os.fork() == 0:
+                    listener.close()
+                    _supervise(client, files)
+                    status[0] = _run(files, *request)
+                    if log_usage and status[0] == 0 and os.path.isfile("/proc/self/fd/2"):
+                        _log_usage(" ".join(request[0][:2]))
+                    sys.exit()  # waits for its threads, and ends in _leave
+        for file in files:
+            os.close(file)
+        with contextlib.suppress(ChildProcessError):
+            while os.waitpid(-1, os.WNOHANG)[0]:
+                pass
+    else:
+        shutil.rmtree(folder, ignore_errors=True)  # the workflow cannot if it was killed
+    listener.close()
+    with contextlib.suppress(ChildProcessError):
+        while os.wait():  # so that their CPU time counts as the workflow's
+            pass
+    os._exit(0)
+
+
+def _supervise(client: socket.socket, files: Sequence[int]) -> None:
+    """Fork the job, and return in it; this process stands between it and the client."""
+    try:
+        client.sendall(b"\0")
+        if not client.recv(1):
+            os._exit(0)
+        job = os.fork()
+        with contextlib.suppress(OSError):
+            os.setpgid(job, 0)  # in both processes, so that it holds before either goes on
+        if job == 0:
+            client.close()
+            return
+        for file in files:
+            os.close(file)
+        threading.Thread(target=_forward_signals, args=(client, job), daemon=True).start()
+        client.sendall(b"%d\n" % os.waitstatus_to_exitcode(os.waitpid(job, 0)[1]))
+    except OSError:  # the client is gone
+        pass
+    os._exit(0)
+
+
+def _forward_signals(client: socket.socket, job: int) -> None:
+    """Signals of a terminal go to all processes of the job, others to the job; no client, no job."""
+    with contextlib.suppress(OSError):
+        while received := client.recv(1):
+            number = signal.SIGSTOP if received[0] == signal.SIGTSTP else received[0]
+            (os.kill if number in (signal.SIGTERM, signal.SIGUSR1) else os.killpg)(job, number)
+    with contextlib.suppress(OSError):
+        os.killpg(job, signal.SIGKILL)
+
+
+def _run(
+    files: list[int],
+    command: list[str],
+    folder: str,
+    environment: Any,
+    numbers: list[int],
+    ignored: list[int],
+) -> int:
+    """Take the client's files, environment and folder, and run the module; returns the exit status."""
+    for each in preloader_client.SIGNALS:
+        default = signal.default_int_handler if each == signal.SIGINT else signal.SIG_DFL
+        signal.signal(each, signal.SIG_IGN if each in ignored else default)
+    copies = [fcntl.fcntl(file, fcntl.F_DUPFD, max(*files, *numbers) + 1) for file in files]
+    for file in files:
+        os.close(file)
+    for number, copy in zip(numbers, copies, strict=True):
+        os.dup2(copy, number)
+        os.close(copy)
+    sys.stdin, sys.stdout = open(0, closefd=False), open(1, "w", closefd=False)  # noqa: SIM115
+    sys.stderr = open(2, "w", buffering=1, errors="backslashreplace", closefd=False)  # noqa: SIM115
+    os.environ.clear()
+    os.environ.update(environment)
+    sys.argv = command
+    try:
+        os.chdir(folder)
+        threads = environment.get("OMP_NUM_THREADS", "")
+        if threads.isdigit() and int(threads) > 1 and (torch := sys.modules.get("torch")):
+            torch.set_num_threads(int(threads))  # it read the server's variable when it was loaded
+        runpy.run_module(command[0], run_name="__main__", alter_sys=True)
+    except SystemExit as end:
+        if isinstance(end.code, int | None):
+            return end.code or 0
+        log.error("%s", end.code)
+        return 1
+    except BaseException as error:
+        sys.excepthook(type(error), error, error.__traceback__)
+        return 1
+    return 0
+
+
+def _log_usage(command: str) -> None:
+    used = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
+    seconds = sum(each.ru_utime + each.ru_stime for each in used)
+    memory = sum(each.ru_maxrss for each in used) // 1024
+    report(log, f"{command} used {seconds:.1f} CPU s and {memory} MiB")
+
+
+def _leave(status: Sequence[int]) -> None:
+    """Exit without freeing what was imported, which takes longer than most jobs."""
+    for stream in (sys.stdout, sys.stderr):
+        with contextlib.suppress(OSError, ValueError):
+            stream.flush()
+    os._exit(status[0])
+
+
+if __name__ == "__main__":
+    serve(import_command, log_usage=True)

@@ -1,0 +1,133 @@
+"""Divides work on a CPU among threads in large parts: a view, a weight matrix, the next batch.
+
+torch divides every single operation among its threads. The operations of a small network take about a
+millisecond, too short for that: threads that sleep between them wake too slowly, and threads that spin stall
+when another program takes a core. A part is computed in the same way by whichever thread takes it, so results
+do not depend on the number of threads as long as each operation has one.
+"""
+
+import contextlib
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextvars import ContextVar
+from typing import Any, TypeVar
+
+import torch
+from torch import Tensor
+from torch.autograd.function import once_differentiable
+
+ResultT = TypeVar("ResultT")
+#: pixels in a batch of one view for each thread of an operation: the recipe small has 0.7 times as many, the
+#: paper 20 times
+_PIXELS = 2**19
+_pool: ContextVar[ThreadPoolExecutor | None] = ContextVar("pool", default=None)  # None in its own threads
+
+
+@contextlib.contextmanager
+def divided_threads(device: torch.device, pixels: int, parts: int = 1) -> Iterator[None]:
+    """Within the block torch's threads take whole parts, see :func:`parallel_map`; no effect with a GPU.
+
+    Operations get several threads only if they are large, and if there are threads to spare for every part.
+
+    Args:
+        device: where the networks compute.
+        pixels: frames times height times width in a batch of the largest view.
+        parts: networks that compute side by side.
+    """
+    total = torch.get_num_threads()
+    each = max(1, min(total // parts, pixels // _PIXELS)) if device.type == "cpu" else total
+    with contextlib.ExitStack() as stack:
+        if each < total:
+            stack.callback(torch.set_num_threads, total)
+            torch.set_num_threads(each)
+        if total // each > 1:
+            # A new thread has the mode for denormal numbers of the one that starts it on Linux only.
+            pool = ThreadPoolExecutor(total // each, "cocon", _begin, (each, _flushes()))
+            stack.callback(_pool.reset, _pool.set(stack.enter_context(pool)))
+        yield
+
+
+@contextlib.contextmanager
+def flushed_denormals() -> Iterator[None]:
+    """Within the block numbers below 1e-38 are zero: a CPU computes with them far slower."""
+    before = _flushes()
+    torch.set_flush_denormal(True)
+    try:
+        yield
+    finally:
+        torch.set_flush_denormal(before)
+
+
+def _flushes() -> bool:
+    return torch.tensor(1e-38).mul(0.1).item() == 0
+
+
+def _begin(threads: int, flushes: bool) -> None:
+    torch.set_num_threads(threads)
+    torch.set_flush_denormal(flushes)
+
+
+def has_pool() -> bool:
+    """Whether :func:`parallel_map` has several threads here."""
+    return _pool.get() is not None
+
+
+def parallel_map(function: Callable[..., ResultT], *arguments: Iterable[Any]) -> list[ResultT]:
+    """As ``map``, side by side within :func:`divided_threads`, with the caller's grad mode and autocast.
+
+    The calls must not draw from torch's global generator, and must not write to the same tensor.
+    """
+    calls, pool = list(zip(*arguments, strict=True)), _pool.get()
+    if pool is None or len(calls) < 2:
+        return [function(*call) for call in calls]
+    grad = torch.is_grad_enabled()
+    autocast = torch.get_autocast_dtype("cpu"), torch.is_autocast_enabled("cpu")
+
+    def run(call: tuple[Any, ...]) -> ResultT:
+        with torch.set_grad_enabled(grad), torch.autocast("cpu", *autocast):
+            return function(*call)
+
+    futures = [pool.submit(run, call) for call in calls]
+    wait(futures)  # also after an error: none may still write when the caller goes on
+    return [future.result() for future in futures]
+
+
+def parallel_networks(
+    networks: Sequence[Callable[[Tensor], Tensor]], inputs: Sequence[Tensor]
+) -> list[Tensor]:
+    """Apply networks that share no weights to their inputs; forward and backward run side by side.
+
+    ``backward()`` reaches the weights; ``torch.autograd.grad`` and the hooks of DDP do not.
+    """
+    outputs = parallel_map(lambda network, x: network(x), networks, inputs)
+    if not has_pool() or not all(output.requires_grad for output in outputs):
+        return outputs
+    leaves = (output.detach().requires_grad_() for output in outputs)
+    return list(_ParallelBackward.apply(outputs, *leaves))  # type: ignore[no-untyped-call]
+
+
+class _ParallelBackward(torch.autograd.Function):
+    """Collects the gradients of all outputs, then gives each graph to a thread."""
+
+    @staticmethod
+    def forward(ctx: Any, outputs: list[Tensor], *leaves: Tensor) -> tuple[Tensor, ...]:
+        ctx.outputs = outputs
+        return tuple(leaf.detach() for leaf in leaves)
+
+    @staticmethod
+    @once_differentiable
+    def backward(ctx: Any, *gradients: Tensor) -> tuple[None, ...]:
+        parallel_map(Tensor.backward, ctx.outputs, gradients)
+        return (None,) * (1 + len(gradients))
+
+
+def prefetched(items: Iterator[ResultT]) -> Iterator[ResultT]:
+    """The same items, none of them None; within :func:`divided_threads` a thread fetches one ahead."""
+    pool = _pool.get()
+    if pool is None:
+        yield from items
+        return
+    coming = pool.submit(next, items, None)
+    while (item := coming.result()) is not None:
+        coming = pool.submit(next, items, None)
+        yield item

@@ -1,0 +1,187 @@
+"""The features of every window of videos, from their files or from shards, in any views."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Self
+
+import numpy as np
+
+from cocon.config.schema import Clip
+from cocon.datasets.manifest import SKIPPED, Video
+from cocon.evaluation.frozen import frozen_windows
+from cocon.export.embeddings import video_status
+from cocon.export.extraction import Extractor, Machine, Parameters
+from cocon.export.times import frame_times, window_times
+from cocon.registry.views import SKELETON, VIEWS
+from cocon.shards import ShardSet
+
+if TYPE_CHECKING:
+    from cocon.models.network import ViewNetwork
+
+#: videos whose views are extracted together; a stopped command loses at most two such batches
+AT_ONCE = 16
+
+
+@dataclass(frozen=True)
+class Windows:
+    """The windows of one video.
+
+    Attributes:
+        id: of the video.
+        status: ok, repaired or skipped; a skipped video has no windows.
+        reason: what is wrong with it.
+        frames: begin and end of its stored frames, (F, 2), seconds from the beginning of the file.
+        times: the same of its windows, (W, 2).
+        features: float32 (W, D) by view.
+    """
+
+    id: str
+    status: str
+    reason: str
+    frames: np.ndarray = field(default_factory=partial(np.zeros, (0, 2)))
+    times: np.ndarray = field(default_factory=partial(np.zeros, (0, 2)))
+    features: Mapping[str, np.ndarray] = field(default_factory=dict)
+
+    @property
+    def usable(self) -> bool:
+        """Whether it has windows."""
+        return self.status != SKIPPED
+
+    def mean(self) -> dict[str, np.ndarray]:
+        """The features of the whole video as ``cocon features`` computes them, (1, D) by view."""
+        return {
+            view: x_WD.mean(0, np.float64)[None].astype(np.float32) for view, x_WD in self.features.items()
+        }
+
+
+def stored_views(views: Collection[str], clip: Clip) -> list[str]:
+    """The views whose shards are read for the features of ``views``."""
+    follows_persons = clip.framing == "persons" and any(view in VIEWS for view in views)
+    return list(dict.fromkeys([*map(_shards_of, views), *["pose"] * follows_persons]))
+
+
+def _shards_of(view: str) -> str:
+    return "pose" if view == SKELETON else view
+
+
+class FeatureExtractor:
+    """Computes features as in training. Networks are loaded at their first use and stay until :meth:`close`.
+
+    Args:
+        clip: what a window is.
+        extraction: the parameters of the training shards, by view.
+        encoders: the checkpoints of the trained views.
+        mirror: whether the skeleton and temporal pooling ignore mirroring.
+        machine: device, threads and interpreters.
+        batch_size: windows per forward pass.
+    """
+
+    def __init__(
+        self,
+        clip: Clip,
+        extraction: Parameters,
+        encoders: Mapping[str, Path] | None = None,
+        mirror: bool = True,
+        machine: Machine | None = None,
+        batch_size: int = 16,
+    ) -> None:
+        self.clip, self.extraction, self.mirror, self.batch_size = clip, extraction, mirror, batch_size
+        self.machine = machine or Machine(quiet=True)
+        self._encoders = encoders or {}
+        self._networks: dict[str, ViewNetwork] = {}
+        self._extractor = Extractor(self.machine)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """End the processes of the extraction."""
+        self._extractor.close()
+
+    def of_videos(
+        self, videos: Sequence[Video], views: Collection[str], clip: Clip | None = None
+    ) -> Iterator[Windows]:
+        """The windows of every video, in order. Only what ``views`` need is extracted.
+
+        Args:
+            videos: with different ids.
+            views: whose features are wanted.
+            clip: other windows than those of training.
+
+        Raises:
+            CoConError: the extraction failed as a whole, or differs from that of training.
+        """
+        parameters = {view: self.extraction[view] for view in stored_views(views, self.clip)}
+        # Importing torch takes seconds, in which the first videos are extracted.
+        for part, shards in self._extractor.batches(videos, parameters, AT_ONCE, partial(self.load, views)):
+            yield from self._windows(shards, [video.id for video in part], views, clip or self.clip)
+
+    def of_shards(
+        self, folder: Path, ids: Sequence[str], views: Collection[str], shard_count: int | None = None
+    ) -> Iterator[Windows]:
+        """As :meth:`of_videos`, from a folder with a folder of shards per view."""
+        stored = stored_views(views, self.clip)
+        shards = {view: ShardSet.of_folder(folder / view, shard_count) for view in stored}
+        self.load(views)
+        return self._windows(shards, ids, views, self.clip)
+
+    def load(self, views: Collection[str]) -> None:
+        """Load the encoders of those views that have one, unless they are loaded."""
+        for view in views:
+            if view in VIEWS and view not in self._networks:
+                import torch
+
+                from cocon.training.devices import resolve_device
+                from cocon.training.network_file import load_network
+
+                with torch.random.fork_rng(devices=[]):  # weights are drawn, and then replaced
+                    device = resolve_device(self.machine.device)
+                    self._networks[view], _ = load_network(self._encoders[view], device, view=view)
+
+    def _windows(
+        self, shards: Mapping[str, ShardSet], ids: Sequence[str], views: Collection[str], clip: Clip
+    ) -> Iterator[Windows]:
+        read = {_shards_of(view): shards[_shards_of(view)] for view in views}
+        statuses = {video: video_status(read, video) for video in ids}
+        usable = [video for video in ids if statuses[video].status != SKIPPED]
+        streams = {view: self._features(view, read[_shards_of(view)], usable, clip) for view in views}
+        for video, status in statuses.items():
+            if status.status == SKIPPED:
+                yield Windows(video, *status)
+                continue
+            features = {view: next(stream) for view, stream in streams.items()}
+            if not all(np.isfinite(x_WD).all() for x_WD in features.values()):
+                yield Windows(video, SKIPPED, "its features are not finite numbers")
+                continue
+            frames_F2 = frame_times(next(iter(read.values())).times(video))
+            yield Windows(video, *status, frames_F2, window_times(frames_F2, clip), features)
+
+    def _features(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
+        if view not in VIEWS:
+            yield from (frozen_windows(view, shards, video, clip, self.mirror) for video in ids)
+            return
+        import torch
+
+        from cocon.evaluation.encode import window_features
+
+        network = self._networks[view]
+        device = next(network.parameters()).device
+        outputs = window_features(
+            view, shards, ids, clip, network=network, device=device, batch_size=self.batch_size
+        )
+        for _ in ids:
+            before = torch.get_num_threads()  # a library leaves its caller's setting as it was
+            torch.set_num_threads(self.machine.threads or before)
+            try:
+                with torch.random.fork_rng(devices=[]):  # a data loader draws a seed
+                    x_WD = next(outputs)
+            finally:
+                torch.set_num_threads(before)
+            yield x_WD

@@ -1,0 +1,96 @@
+"""Opens the folder of a model."""
+
+import os
+from collections.abc import Callable, Mapping
+from functools import cached_property
+from pathlib import Path
+from typing import Self, TypeVar
+
+import numpy as np
+
+from cocon.errors import CheckpointError, ConfigError
+from cocon.evaluation.fusion import LinearEnsemble, Similarity
+from cocon.export.extraction import Machine
+from cocon.files.checked import read_npz, reading
+from cocon.model.config import CLASSIFIER, COPY_AGAIN, SIMILARITY, encoder_file, read_config
+from cocon.model.features import FeatureExtractor
+from cocon.model.labeller import Labeller
+from cocon.registry.views import VIEWS
+
+T = TypeVar("T")
+
+
+class Model:
+    """A verified model. Its networks are loaded at their first use and stay until :meth:`close`.
+
+    Args:
+        folder: written by ``cocon model``.
+        device: ``auto``, ``cpu`` or ``cuda``.
+        threads: of the CPU; None: all.
+        interpreters: Python interpreter by name of a backend that is not installed in this one.
+        quiet: do not report the progress of the extraction.
+        batch_size: windows per forward pass.
+
+    Raises:
+        CheckpointError: the folder is no model, is of a later release, or is damaged.
+    """
+
+    def __init__(
+        self,
+        folder: str | os.PathLike[str],
+        device: str = "auto",
+        threads: int | None = None,
+        *,
+        interpreters: Mapping[str, Path] | None = None,
+        quiet: bool = True,
+        batch_size: int = 16,
+    ) -> None:
+        if device not in ("auto", "cpu", "cuda"):
+            raise ConfigError(f"there is no device '{device}'", "use auto, cpu or cuda")
+        self.config = config = read_config(Path(folder))
+        self.folder = Path(folder).absolute()
+        encoders = {view: self.folder / encoder_file(view) for view in config.views if view in VIEWS}
+        machine = Machine(device, threads, interpreters or {}, quiet)
+        self.features = FeatureExtractor(
+            config.clip, config.extraction, encoders, config.mirror, machine, batch_size
+        )
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """End the processes of the extraction."""
+        self.features.close()
+
+    def load(self) -> None:
+        """Read all files at once, so that the folder is not needed afterwards."""
+        labeller_views = self.labeller.views if self.config.classes else ()
+        self.features.load({*self.similarity.weights, *labeller_views})
+
+    @cached_property
+    def similarity(self) -> Similarity:
+        """What compares videos as the reported retrieval does."""
+        return self._read(SIMILARITY, Similarity.from_arrays)
+
+    @cached_property
+    def labeller(self) -> Labeller:
+        """The classifier; raises ConfigError if the training videos had no classes."""
+        config = self.config
+        if not config.classes:
+            raise ConfigError(
+                f"the model of {config.dataset} cannot predict: its videos had no classes",
+                "it embeds and searches; to predict, train on a folder per class, or use --labels",
+            )
+        classifier = self._read(CLASSIFIER, LinearEnsemble.from_arrays)
+        views, probabilities = list(classifier.weights), classifier.probabilities
+        return Labeller(
+            self.features, config.classes, views, probabilities, config.threshold, config.typical_frames
+        )
+
+    def _read(self, name: str, build: Callable[[Mapping[str, np.ndarray]], T]) -> T:
+        path = self.folder / name
+        with reading(path, "part of a model", CheckpointError, missing=COPY_AGAIN, damaged=COPY_AGAIN):
+            return build(read_npz(path))

@@ -1,0 +1,120 @@
+"""From the class probabilities of overlapping windows to segments: what happens when."""
+
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+
+NONE = "none of the classes"
+#: assumed share of a recording that shows none of the classes, when a threshold is chosen
+_UNKNOWN = 0.25
+
+
+class Segment(NamedTuple):
+    """A stretch of a video with one label.
+
+    Attributes:
+        start: seconds from the beginning of the file.
+        end: the same, exclusive.
+        label: the class; None: none of the classes.
+        score: the mean probability of the class; without one, 1 minus that of the likeliest class.
+    """
+
+    start: float
+    end: float
+    label: str | None
+    score: float
+
+
+def choose_threshold(p_NC: np.ndarray, labels_N: np.ndarray) -> float:
+    """The score below which a timeline says "none of the classes", from held-out probabilities.
+
+    A video whose own class is struck from its probabilities stands for a video of an unknown class. The
+    threshold is right most often: it accepts videos that are classified correctly, and rejects those.
+    """
+    candidates_T = np.arange(0, 100) / 100
+    if p_NC.shape[1] < 3 or not len(p_NC):  # with one class struck out, the other one would be certain
+        return 0.7
+    right_N = np.where(p_NC.argmax(1) == labels_N, p_NC.max(1), -1.0)
+    others_NC = np.maximum(p_NC, 1e-30, dtype=np.float64)
+    others_NC[np.arange(len(p_NC)), labels_N] = 0
+    unknown_N = others_NC.max(1) / others_NC.sum(1)
+    accepted_T = (right_N >= candidates_T[:, None]).mean(1)
+    rejected_T = (unknown_N < candidates_T[:, None]).mean(1)
+    share_T = (1 - _UNKNOWN) * accepted_T + _UNKNOWN * rejected_T
+    # Windows are less certain than whole videos, so the lowest of the nearly equal thresholds is taken.
+    return float(candidates_T[np.argmax(share_T >= share_T.max() - 0.01)])
+
+
+def segments_of(
+    frames_F2: np.ndarray,
+    windows_W2: np.ndarray,
+    p_WC: np.ndarray,
+    classes: Sequence[str],
+    threshold: float,
+    min_duration: float | None = None,
+) -> list[Segment]:
+    """Label every frame by the windows around it, and join equal neighbours.
+
+    Args:
+        frames_F2: begin and end of the frames, s. No segment covers a gap between them.
+        windows_W2: begin and end of the windows, s.
+        p_WC: the probabilities of the windows.
+        classes: the names of their columns.
+        threshold: frames whose likeliest class is less likely have none.
+        min_duration: shorter segments are divided between their neighbours, s; None: 0.6 windows, a
+            little more than a single one of them accounts for.
+    """
+    if min_duration is None:
+        min_duration = 0.6 * float(np.median(np.diff(windows_W2)))
+    segments = []
+    for run_F2 in np.split(frames_F2, np.flatnonzero(frames_F2[1:, 0] > frames_F2[:-1, 1]) + 1):
+        edges = np.append(run_F2[:, 0], run_F2[-1, 1])
+        scores_FC = _scores(edges, windows_W2, p_WC, threshold)
+        cuts, labels = _without_short(edges, scores_FC, min_duration)
+        for (first, last), label in zip(pairwise(cuts), labels, strict=True):
+            means_C, known = scores_FC[first:last].mean(0), label < len(classes)
+            score = means_C[label] if known else 1 - means_C[:-1].max()
+            name = classes[label] if known else None
+            segments.append(Segment(float(edges[first]), float(edges[last]), name, float(score)))
+    return segments
+
+
+def _scores(edges: np.ndarray, windows_W2: np.ndarray, p_WC: np.ndarray, threshold: float) -> np.ndarray:
+    """The probabilities of consecutive frames, interpolated between the windows' centres, and the threshold
+    as a last column."""
+    used_W = (windows_W2[:, 0] >= edges[0]) & (windows_W2[:, 1] <= edges[-1])
+    if not used_W.any():  # less than a window between two gaps
+        used_W = (windows_W2[:, 0] <= edges[-1]) & (windows_W2[:, 1] >= edges[0])
+    scores_FC = np.full((len(edges) - 1, p_WC.shape[1] + 1), threshold, np.float32)
+    if used_W.any():
+        middles_F, centres_W = (edges[:-1] + edges[1:]) / 2, windows_W2[used_W].mean(1)
+        for column, p_W in enumerate(p_WC[used_W].T):
+            scores_FC[:, column] = np.interp(middles_F, centres_W, p_W)
+    else:  # frames after the last window, which a stride leaves out
+        scores_FC[:, :-1] = p_WC[-1]
+    return scores_FC
+
+
+def _without_short(edges: np.ndarray, scores_FC: np.ndarray, shortest: float) -> tuple[np.ndarray, list[int]]:
+    """The first frame of every segment and the end, and the segments' columns. The shortest goes first."""
+    labels_F = scores_FC.argmax(1)
+    cuts = np.concatenate([[0], np.flatnonzero(np.diff(labels_F)) + 1, [len(labels_F)]])
+    labels: list[int] = labels_F[cuts[:-1]].tolist()
+    while len(labels) > 1:
+        durations = np.diff(edges[cuts])
+        if durations[at := int(durations.argmin())] >= shortest - 1e-6:
+            break
+        if at in (0, len(labels) - 1):
+            cuts = np.delete(cuts, max(at, 1))
+        elif labels[at - 1] == labels[at + 1]:
+            cuts = np.delete(cuts, [at, at + 1])
+            del labels[at + 1]
+        else:  # the neighbours meet where their scores add up to most
+            part_FC = scores_FC[cuts[at] : cuts[at + 1]]
+            lead = np.cumsum(np.append(0, part_FC[:, labels[at - 1]] - part_FC[:, labels[at + 1]]))
+            cuts[at] += lead.argmax()
+            cuts = np.delete(cuts, at + 1)
+        del labels[at]
+    return cuts, labels

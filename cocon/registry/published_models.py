@@ -1,0 +1,106 @@
+"""The published models that can be views: two that are pinned here, and any image encoder of transformers.
+
+A *source* names a model: a key of :data:`PINNED`, ``owner/name`` or ``owner/name@revision`` on the Hugging
+Face Hub, or a folder.
+"""
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from cocon.registry.views import ENSEMBLES, SKELETON, VIEWS
+
+PUBLISHED = "published"
+"""The command of ``view-extractors`` that extracts any of them."""
+
+
+@dataclass(frozen=True)
+class PublishedModel:
+    """What is known about a model without reading it.
+
+    Attributes:
+        view: name of its view.
+        title: for tables and reports.
+        licence: of its weights.
+        trained_on: a sentence on its training data.
+        size: of the download, bytes; 0: not known.
+        text: whether it is known to have a text encoder.
+        repository: on the hub; empty unless it is pinned.
+        revision: the pinned commit.
+        files: sha256 of the files that are read, by name.
+    """
+
+    view: str
+    title: str
+    licence: str
+    trained_on: str
+    size: int = 0
+    text: bool = False
+    repository: str = ""
+    revision: str = ""
+    files: Mapping[str, str] = field(default_factory=dict)
+
+
+PINNED = {
+    "xclip": PublishedModel(
+        "xclip",
+        "X-CLIP B/32",
+        "MIT",
+        "X-CLIP was trained on CLIP's image captions and then on the labels of Kinetics-400, whose classes "
+        "overlap those of HMDB51 and UCF101.",
+        size=788_645_277,
+        text=True,
+        repository="microsoft/xclip-base-patch32",
+        revision="a2e27a78a2b5d802e894b8a1ef14f3a8ce490963",
+        files={
+            "config.json": "13bb919d1ef16f3b80b03cdf5c575d688dfafd21d12566849cc557b00e058ce3",
+            "model.safetensors": "abf286e8cdd0612761c3e42d3a55eca998382dfa67a04a0f3fdcdfa4f150cdbb",
+            "preprocessor_config.json": "c14b2b5c8f26a754df62235ba79d1ca63cfdd9b3de76ee688e4a30ea1e5c6986",
+            "special_tokens_map.json": "c4864a9376a8401918425bed71fc14fc0e81f9b59ec45c1cf96cccb2df508eac",
+            "tokenizer.json": "a75dc79c6ec004a7e2d346c20e0af8d29aa2b251ea356964718aef8b8f052e80",
+            "tokenizer_config.json": "7e28810d55aafb02f6b216f05fa1208a4aac62abf794796288a70314eed5ddf3",
+        },
+    ),
+    "dinov2": PublishedModel(
+        "dinov2",
+        "DINOv2 S/14",
+        "Apache-2.0",
+        "DINOv2 was trained on images without labels.",
+        size=88_250_943,
+        repository="facebook/dinov2-small",
+        revision="ed25f3a31f01632728cabb09d1542f84ab7b0056",
+        files={
+            "config.json": "1809f83e3bdb1609a501a610ad4a742f4fd8ae44d72ca4aa0df52d1f2ac8628d",
+            "model.safetensors": "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1",
+            "preprocessor_config.json": "14e780d86fa1861f8751f868d7f45425b5feb55c38ca26f152ca5097ab30f828",
+        },
+    ),
+}
+"""By short name, which is also the name of the view."""
+
+DEFAULT_TEXT_MODEL = "xclip"
+
+_RESERVED = {"", PUBLISHED, SKELETON, *VIEWS, *ENSEMBLES, *PINNED}
+
+
+def published_model(source: str) -> PublishedModel:
+    """The description of a model, by its source or by the name of its view."""
+    for model in PINNED.values():
+        if source in (model.view, model.repository):
+            return model
+    path = source if source.startswith(("/", ".", "~")) else source.partition("@")[0]
+    name = path.rstrip("/").rpartition("/")[2]
+    view = re.sub(r"[^a-z0-9]+", "_", name.lower()).strip("_")
+    if view in _RESERVED:
+        view = f"model_{view}".rstrip("_")
+    return PublishedModel(
+        view,
+        name,
+        "see its model card",
+        f"{name} was trained elsewhere, perhaps with labels; see its model card.",
+    )
+
+
+def view_name(source: str) -> str:
+    """The name of the view of a model that is given by a short name, a name on the hub or a folder."""
+    return published_model(source).view

@@ -1,0 +1,31 @@
+"""What to do next about the labels: those that are likely wrong, and what more of them would give."""
+
+from cocon.report.inputs import Inputs, Missing, Values
+from cocon.report.pictures import filmstrip
+
+_PICTURED = 12
+_LISTED = 500
+_WORTHWHILE = 0.02  # gain in accuracy from half of the labelled videos, or fewer, to all
+
+
+def section(inputs: Inputs, missing: Missing) -> Values:
+    """The label issues and the learning curve of ``audit.json``; nothing for results without these."""
+    audit = inputs.audit()
+    if audit is None or not audit.training_videos[1]:
+        return {}
+    films = {}
+    for issue in audit.label_issues[:_PICTURED]:
+        with missing.on_failure(f"The video {issue.video} cannot be shown"):
+            films[issue.video] = filmstrip(inputs.shards, issue.video)
+    curve = audit.learning_curve
+    half = next((point for point in reversed(curve) if 2 * point.videos <= curve[-1].videos), None)
+    if not curve:
+        missing.append("The training videos belong to too few groups for cross-validation.")
+    return {
+        "audit": audit,
+        "films": films,
+        "pictured": _PICTURED,
+        "listed": _LISTED,
+        "half": half,
+        "rising": half is not None and curve[-1].accuracy - half.accuracy >= _WORTHWHILE,
+    }

@@ -1,0 +1,60 @@
+"""The job that writes the model of a data set."""
+
+from cocon.config.keys_read import clip_settings, mirror_settings, protocol_settings
+from cocon.datasets.manifest import TEST, TRAIN
+from cocon.versions import STAGES
+from cocon.workflow.encoders import check_training
+from cocon.workflow.evaluated import joined_views
+from cocon.workflow.jobs import Job, changed_keys
+from cocon.workflow.project import Project
+
+
+def model(project: Project, dataset: str) -> Job:
+    """The ensemble of the chosen pretraining, with the encoders that the first split is evaluated with."""
+    config, paths, recipe = project.config, project.paths, project.config.recipe_of(dataset)
+    evaluation, split = recipe.evaluation, project.lists.splits(dataset)[0]
+    pretraining, trained = evaluation.delivered, config.views_of(dataset)
+    run, views = paths.run_for(dataset, pretraining, split), joined_views(config, dataset, pretraining)
+    roles = {role for video in project.lists.videos(dataset) if video.label for role in video.splits.values()}
+    features = {view: paths.features(dataset, run, pretraining, view) for view in views if TRAIN in roles}
+    summary = [paths.summary(dataset)] if TEST in roles else []
+    fusion = {
+        "ensemble": {view: weight for view, weight in evaluation.ensemble.items() if view in views},
+        "ensemble_views": evaluation.ensemble_views,
+    }
+    mirror = mirror_settings(recipe, views)
+    protocols = {name: evaluation.section(name) for name in ("linear", "retrieval")}
+    return project.job(
+        f"{paths.dataset(dataset)}/model",
+        f"model of {dataset}",
+        {
+            "manifest": paths.manifest(dataset),
+            "shards": paths.shards_read(dataset, views),
+            "encoders": paths.encoders(config.trained_on(dataset), run, pretraining, trained),
+            "features": list(features.values()),
+            "summary": summary,
+        },
+        {
+            "version": STAGES["model"],
+            "encoders": pretraining,
+            "split": split,
+            "views": sorted(views),
+            "evaluation": fusion | {name: protocol_settings(section) for name, section in protocols.items()},
+            **clip_settings(recipe.clip, trained, without={"predicted_blocks"}),
+            **mirror,
+        },
+        frozen=[view for view in views if view not in trained],
+        features=[f"{view}={file}" for view, file in features.items()],
+        split=split,
+        summary=summary,
+        settings={"clip": changed_keys(recipe.clip), **fusion, **mirror}
+        | {name: changed_keys(section) for name, section in protocols.items()},
+        device=config.device,
+        shard_count=config.shard_count(dataset),
+    )
+
+
+def target(project: Project, dataset: str) -> list[str]:
+    """What ``model_<dataset>`` is for."""
+    check_training(project, dataset, [project.config.recipe_of(dataset).evaluation.delivered])
+    return [f"{project.paths.dataset(dataset)}/model"]

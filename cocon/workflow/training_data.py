@@ -1,0 +1,117 @@
+"""The data that a pretraining depends on: its training videos and their frames, and no other videos.
+
+The table and the shards that it reads hold the test videos too, so one more test video writes them anew. From
+then on the record of the training alone decides whether it runs again: while it is up to date, they are left
+out of its inputs. (Snakemake's ``ancient`` would hide the reasons of all later jobs.)
+"""
+
+import os
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from cocon.config import merged
+from cocon.config.keys_read import Document
+from cocon.workflow import extraction
+from cocon.workflow.jobs import Job
+from cocon.workflow.lists import identity_of_training
+from cocon.workflow.project import Project
+
+#: in the record of a training: its table and shards were written anew for other test videos
+_RELISTED = "relisted"
+
+
+@dataclass(frozen=True)
+class TrainingData:
+    """The data of one pretraining.
+
+    Attributes:
+        project: that it belongs to.
+        dataset: its name.
+        split: whose training videos are read, or ``common`` or ``all``.
+        views: whose shards are read.
+        result: a file that the training writes at its end.
+    """
+
+    project: Project
+    dataset: str
+    split: str
+    views: list[str]
+    result: str
+
+    @property
+    def table(self) -> str:
+        """The table that the training reads."""
+        return self.project.paths.training_videos(self.dataset, self._suffix)
+
+    def depends(self) -> Document:
+        """The part of the training's record that identifies its data."""
+        config, lists = self.project.config, self.project.lists
+        owner = config.owner_of_shards(self.dataset)
+        found = {
+            "videos": lists.training(self.dataset, self.split),
+            "extraction": config.recipe_of(owner).extraction.in_use(self.views),
+            "shards": config.shard_count(self.dataset),
+        }
+        if config.recipe_of(self.dataset).pretraining.reads_labels:
+            found["labels"] = self._table_job().depends["labels"]
+        return found
+
+    def outlives_its_inputs(self, training: Job, outputs: Iterable[str]) -> bool:
+        """Whether a training is finished and up to date, though other videos of the list have changed."""
+        records, start = self.project.records, training.inputs["start"]
+        if not all(map(os.path.exists, [*outputs, *start])) or any(map(self._newer, start)):
+            return False
+        if records.reasons(training):
+            return False
+        noted = records.settings(training)
+        if _RELISTED in noted or self._newer(self.table):
+            return True
+        if not any(map(records.reasons, self._listing_jobs())):
+            return False
+        records.write(training.results, noted | {_RELISTED: True})  # the list may be changed back
+        return True
+
+    def read_provenance(self, training: Job) -> Document:
+        """:meth:`depends` of a training whose record lacks it, from the table and the shards that it read."""
+        records, owner = self.project.records, self.project.config.owner_of_shards(self.dataset)
+        found = {} if records.settings(training) else training.depends
+        shards = [self.project.paths.among_results(owner, view, "00000") for view in self.views]
+        if any(map(self._newer, [self.table, *shards])):
+            return merged(found, self.depends(), {"videos": {"rows": "unknown"}})
+        extracted: list[Document] = []
+        for view in self.views:
+            job = extraction.extract(self.project, owner, "00000", view)
+            records.reasons(job)  # completes its record, too
+            extracted.append({**job.depends, **records.settings(job)}["extraction"])
+        table = records.settings(self._table_job())
+        # 0.1.0 trained from the manifest.
+        read = self.table if os.path.exists(self.table) else self.project.paths.manifest(self.dataset)
+        return {
+            **found,
+            **self.depends(),
+            **({"labels": table["labels"]} if "labels" in table else {}),
+            "videos": identity_of_training(read, self.split) or self.depends()["videos"],
+            "extraction": merged(*extracted),
+        }
+
+    @property
+    def _suffix(self) -> str:
+        return self.project.table_suffix(self.dataset, self.split)
+
+    def _table_job(self) -> Job:
+        return extraction.index_for_pretraining(self.project, self.dataset, self._suffix)
+
+    def _listing_jobs(self) -> list[Job]:
+        """Jobs whose records show a change of the list: of the table or, without one, of the shards."""
+        if os.path.exists(self.table):
+            return [self._table_job()]
+        config = self.project.config
+        owner, numbers = config.owner_of_shards(self.dataset), range(config.shard_count(self.dataset))
+        return [extraction.extract(self.project, owner, f"{n:05d}", self.views[0]) for n in numbers]
+
+    def _newer(self, path: str) -> bool:
+        """Whether a file was written after the training."""
+        try:
+            return os.path.getmtime(path) > os.path.getmtime(self.result)
+        except OSError:
+            return False

@@ -1,0 +1,65 @@
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from cocon.config.schema import Clip
+from cocon.data.clips import read_windows
+from cocon.data.framing import Box, box_around, cut_frames
+from cocon.errors import ShardError
+from cocon.shards import ShardSet, ShardWriter, VideoRecord
+from cocon.shards.codecs import encode
+
+NOBODY = np.zeros((0, 17, 3), np.float32)
+
+
+def person(x: float, height: float) -> np.ndarray:
+    """An upright line of keypoints, (1, 17, 3)."""
+    return np.c_[np.full(17, x), 0.5 + height * np.linspace(-0.5, 0.5, 17), np.ones(17)][None].astype("f4")
+
+
+def write(root: Path, view: str, **content: list) -> ShardSet:
+    path, codec = root / view / "00000.h5", "keypoints" if view == "pose" else "jpeg"
+    with ShardWriter(path, view=view, video_ids=["a"], parameters={"sigma": 1.0}, codec=codec) as writer:
+        writer.add(VideoRecord("a", 48, 144, 48, 144, 10.0, **content))
+        writer.finish(0)
+    return ShardSet([path])
+
+
+def test_the_box_is_a_square_around_the_main_persons_inside_the_frame() -> None:
+    assert box_around([person(0.25, 0.5)], 2) == pytest.approx((0.082, 0.164, 0.336, 0.672))
+    assert box_around([person(0.0, 0.5)], 2).left == 0
+    with_bystander = np.concatenate([person(0.25, 0.5), person(0.9, 0.1)])
+    assert box_around([with_bystander], 2) == box_around([person(0.25, 0.5)], 2)
+    pair = box_around([np.concatenate([person(0.25, 0.5), person(0.75, 0.5)])], 2)
+    assert pair == pytest.approx((0.15, 0, 0.7, 1))
+    assert box_around([NOBODY] * 9 + [person(0.25, 0.5)], 2) == Box()
+
+
+def test_flow_grows_with_the_zoom() -> None:
+    flow_THWC = np.full((1, 40, 80, 2), 138, np.uint8)
+    assert (cut_frames(flow_THWC, "flow", Box(0, 0, 0.25, 0.5), 8) == 148).all()
+    assert (cut_frames(flow_THWC, "flow", Box(), 8) == (133, 138)).all()
+
+
+@pytest.mark.parametrize(
+    ("framing", "found", "share"),
+    [
+        ("centre", True, 0),
+        ("whole", True, 0.037),
+        ("persons", False, 0.037),
+        ("persons", True, (16 / 34) ** 2),
+    ],
+)
+def test_what_happens_at_the_side_of_a_wide_video_is_seen(tmp_path: Path, framing, found, share) -> None:
+    picture_HWC = np.zeros((48, 144, 1), np.uint8)
+    picture_HWC[16:32, 8:24] = 255
+    masks = write(tmp_path, "mask", frames=[encode(picture_HWC, 95)] * 4)
+    clip = Clip(
+        blocks=2, frames_per_block=2, stride=1, predicted_blocks=1, crop={"mask": 16}, framing=framing
+    )
+    if framing == "persons":
+        with pytest.raises(ShardError, match="need their keypoints"):
+            read_windows(masks, "a", clip, "mask")
+    write(tmp_path, "pose", keypoints=[person(16 / 144, 0.5) if found else NOBODY] * 4)
+    assert read_windows(masks, "a", clip, "mask").mean() / 255 == pytest.approx(share, abs=0.01)

@@ -1,0 +1,129 @@
+import os
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from cocon.machine import preloader
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="jobs are forked on Linux only")
+
+#: runs its argument; the server imports it, and what it is asked to with a second argument
+JOB = """import os, signal, sys, time
+if __name__ == "__main__":
+    exec(sys.argv[1])
+"""
+SERVER = """from cocon.machine.preloader import serve
+serve(lambda command: [exec(code) for code in ("import colorsys", *command[2:])], log_usage=True)
+"""
+IS_FORKED = "print('colorsys' in sys.modules)"
+WAITS = "print(os.getpid(), flush=True); time.sleep(60)"
+
+
+@pytest.fixture
+def job(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+    """A client."""
+    (tmp_path / "job.py").write_text(JOB)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
+    with preloader.server(["-c", SERVER], {"job": "job"}) as folder:
+        yield folder / "job"
+    assert not folder.exists()
+
+
+def output(*command: object) -> str:
+    return subprocess.run(list(map(str, command)), capture_output=True, text=True, check=True).stdout.strip()
+
+
+def started(job: Path, code: str = WAITS) -> tuple[subprocess.Popen[bytes], int]:
+    """The client, and the process of its job."""
+    client = subprocess.Popen([job, code], stdout=subprocess.PIPE)
+    assert client.stdout
+    with client.stdout:
+        return client, int(client.stdout.readline())
+
+
+def state(process: int) -> str:
+    try:
+        return Path(f"/proc/{process}/stat").read_text().rpartition(") ")[2][0]
+    except OSError:
+        return "gone"
+
+
+def eventually(holds: Callable[[], bool]) -> bool:
+    return any(holds() or time.sleep(0.05) for _ in range(600))
+
+
+def test_a_job_has_the_folder_environment_and_files_of_its_client(job: Path, tmp_path: Path) -> None:
+    assert job.parent.stat().st_mode & 0o077 == 0
+    with (tmp_path / "open").open("w") as file:
+        code = f"{IS_FORKED}; print(os.getcwd(), os.environ['A'], input()); os.write({file.fileno()}, b'x')"
+        done = subprocess.run(
+            [job, code], cwd=tmp_path, env=os.environ | {"A": "ä b"}, pass_fds=[file.fileno()],
+            input="in\n", capture_output=True, text=True,
+        )  # fmt: skip
+    assert (done.returncode, done.stdout, done.stderr) == (0, f"True\n{tmp_path} ä b in\n", "")
+    assert (tmp_path / "open").read_text() == "x"
+
+
+@pytest.mark.parametrize(
+    ("code", "status", "said"),
+    [("sys.exit(75)", 75, ""), ("sys.exit('no')", 1, "no"), ("1 / 0", 1, "Zero"), ("os.abort()", -6, "")],
+)
+def test_the_client_ends_as_the_job_does(
+    job: Path, tmp_path: Path, code: str, status: int, said: str
+) -> None:
+    done = subprocess.run([job, code], cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode == status
+    assert said in done.stderr
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGUSR1])
+def test_a_signal_reaches_the_job(job: Path, number: int) -> None:
+    client, _ = started(job, f"signal.signal({number}, lambda number, _: sys.exit(number)); {WAITS}")
+    client.send_signal(number)
+    assert client.wait() == number
+
+
+def test_a_job_stops_continues_and_dies_with_its_client(job: Path) -> None:
+    client, process = started(job)
+    for number, expected in {signal.SIGTSTP: "T", signal.SIGCONT: "S", signal.SIGKILL: "gone"}.items():
+        client.send_signal(number)
+        assert eventually(lambda: state(process) == expected and state(client.pid) in (expected, "Z"))  # noqa: B023
+    client.wait()
+
+
+def test_the_log_of_a_job_has_its_peak_memory(job: Path, tmp_path: Path) -> None:
+    with (tmp_path / "log").open("w") as log:
+        subprocess.run([job, "b'x' * 200 * 2**20"], stderr=log, check=True)
+    (found,) = preloader.PEAK_MEMORY.findall((tmp_path / "log").read_text())
+    assert 200 <= int(found) < 300
+
+
+def test_a_failed_import_in_the_server_is_left_to_the_job(job: Path) -> None:
+    assert output(job, IS_FORKED, "import no_such_module") == "True"
+
+
+def test_once_the_server_has_a_thread_jobs_start_by_themselves(job: Path) -> None:
+    thread = "import threading, time; threading.Thread(target=time.sleep, args=(60,)).start()"
+    assert [output(job, IS_FORKED, thread), output(job, IS_FORKED)] == ["False", "False"]
+
+
+@pytest.mark.parametrize(
+    "setting", [{}, {"COCON_PRELOAD": "0"}, {"CUDA_VISIBLE_DEVICES": "0"}, {"SLURM_JOB_ID": "1"}]
+)
+def test_cocon_is_forked_unless_that_is_unsafe(tmp_path: Path, setting: dict[str, str]) -> None:
+    code = (
+        "import os; from cocon.machine import host, preloader; host.put_commands_on_path(); "
+        "preloader.preload_jobs(); os.system('cocon lease --help 2> log')"
+    )
+    usual = {"COCON_PRELOAD": "", "CUDA_VISIBLE_DEVICES": ""}
+    environment = {name: value for name, value in os.environ.items() if name != "SLURM_JOB_ID"}
+    done = subprocess.run(
+        [sys.executable, "-c", code], cwd=tmp_path, env=environment | usual | setting, capture_output=True
+    )
+    assert b"usage: cocon lease" in done.stdout
+    assert bool(preloader.PEAK_MEMORY.search((tmp_path / "log").read_text())) == (not setting)

@@ -1,0 +1,24 @@
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from cocon.model.model import Model
+from tests.model.project import Project
+
+
+@pytest.fixture(scope="session")
+def project(tmp_path_factory: pytest.TempPathFactory) -> Project:
+    return Project.made_in(tmp_path_factory.mktemp("colours"))
+
+
+@pytest.fixture(scope="session")
+def folder(project: Project, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A model of the view rgb."""
+    return project.model(tmp_path_factory.mktemp("model") / "model", ["rgb"])
+
+
+@pytest.fixture(scope="session")
+def model(folder: Path) -> Iterator[Model]:
+    with Model(folder, "cpu", 1) as opened:
+        yield opened

@@ -1,0 +1,188 @@
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from cocon.datasets.inputs import videos_from
+from cocon.datasets.manifest import TEST, TRAIN
+from cocon.errors import CheckpointError, ConfigError
+from cocon.evaluation.scores import ClassScores
+from cocon.files import fingerprint, read_json
+from cocon.model.model import Model
+from cocon.video import Span
+from tests.model.project import CLASSES, Project, cocon, write_video
+
+VIEWS = ["rgb", "flow", "skeleton", "tiny"]
+
+
+def evaluated(project: Project, folder: Path, protocol: str, method: str, views: list[str]) -> Path:
+    """The scores of the ensemble, made as the workflow makes them."""
+    common = ["--protocol", protocol, "--manifest", project.folder / "manifest.csv", "--split", "1"]
+    inputs = project.features(views)
+    if method == "all" and protocol == "linear":
+        inputs = [f"{view}={folder / view}.npz" for view in views]
+        for view in views:
+            files = ["--features", project.folder / f"{view}.h5", "--output", folder / f"{view}.json"]
+            assert cocon("evaluate", *common, *files) == 0
+    settings = json.dumps({"ensemble_views": method, "ensemble": {"rgb": 1, "flow": 1}})
+    output = folder / f"{protocol}.json"
+    assert cocon("ensemble", *common, "--inputs", *inputs, "--settings", settings, "--output", output) == 0
+    return output.with_suffix(".npz")
+
+
+@pytest.mark.parametrize(("method", "views"), [("all", VIEWS), ("weighted", VIEWS[:3]), ("best", VIEWS[:2])])
+def test_a_copy_gives_from_the_files_what_the_evaluation_stored(
+    project: Project, tmp_path: Path, method: str, views: list[str]
+) -> None:
+    stored = ClassScores.load(evaluated(project, tmp_path, "linear", method, views))
+    settings = ["--settings", json.dumps({"ensemble_views": method}), "--features", *project.features(views)]
+    copy = shutil.move(project.model(tmp_path / "model", views, *settings), tmp_path / "elsewhere")
+    tested = [video for video in project.videos if video.splits["1"] == TEST]
+    with Model(copy, "cpu", 2) as model:
+        assert model.config.classes == stored.classes == CLASSES
+        found = {video.id: p_C for video, p_C in model.labeller.predict(tested)}
+        np.testing.assert_allclose([found[video] for video in stored.ids], stored.probabilities, atol=1e-4)
+
+        ranked = np.load(evaluated(project, tmp_path, "retrieval", method, views))
+        queries, gallery = (
+            np.concatenate([model.similarity.embed(video.mean()) for video in windows])
+            for ids in (ranked["ids"], ranked["gallery_ids"])
+            for windows in [model.features.of_shards(project.folder / "shards", ids.tolist(), views)]
+        )
+    best = np.take_along_axis(queries @ gallery.T, ranked["neighbours"].astype(int), 1)
+    np.testing.assert_allclose(best, ranked["similarity"], atol=1e-4)
+
+
+def test_the_delivered_model_learns_from_all_labels_and_its_card_has_the_held_out_accuracy(
+    project: Project, tmp_path: Path
+) -> None:
+    evaluated(project, tmp_path, "linear", "all", ["rgb", "tiny"])
+    metrics, summary = sorted(tmp_path.glob("*.json")), tmp_path / "summary.json"
+    assert cocon("summary", "--metrics", *metrics, "--output", summary, "--csv", tmp_path / "s.csv") == 0
+    folder = project.model(tmp_path / "model", ["rgb", "tiny"], "--summary", summary, without=())
+    assert {path.suffix for path in folder.iterdir()} == {".json", ".md", ".npz", ".safetensors"}
+    card = (folder / "README.md").read_text()
+    assert "fitted on all 18 labelled videos" in card
+    assert "fitted without the 6 test videos" in card
+    assert r"\<b\>\&red" in card
+    top1 = {row["view"]: f"{100 * row['top1']:.1f} %" for row in map(read_json, metrics)}
+    assert f"| encoders not trained here | {top1['rgb']} |" in card
+    assert f"| published models alone | {top1['tiny']} |" in card
+    assert f"| **this model**: all views joined | {top1['ensemble']} |" in card
+    assert read_json(folder / "model.json")["extraction"]["tiny"]["weights"]
+
+
+def test_without_classes_it_embeds_and_refuses_to_predict(project: Project, tmp_path: Path) -> None:
+    model = Model(project.model(tmp_path / "model", ["rgb", "flow"], without=(TRAIN, TEST)))
+    windows = model.features.of_shards(project.folder / "shards", ["0_0", "0_1", "2_0"], ["rgb", "flow"])
+    red, other_red, blue = (model.similarity.embed(video.mean())[0] for video in windows)
+    assert red @ other_red > red @ blue
+    with pytest.raises(ConfigError, match="cannot predict: its videos had no classes"):
+        _ = model.labeller
+
+
+def workers(model: Model) -> list[int]:
+    return [worker._process.pid for worker in model.features._extractor._workers.values()]
+
+
+def test_a_worker_stays_between_calls_and_is_replaced_if_it_died(model: Model, project: Project) -> None:
+    ((_, first_C),) = model.labeller.predict(project.videos[:1])
+    (worker,) = workers(model)
+    assert len(list(model.labeller.predict(project.videos))) == 18, "two batches"
+    assert workers(model) == [worker]
+    os.kill(worker, signal.SIGKILL)
+    os.waitid(os.P_PID, worker, os.WEXITED | os.WNOWAIT)
+    ((_, again_C),) = model.labeller.predict(project.videos[:1])
+    np.testing.assert_array_equal(first_C, again_C)
+
+
+def test_only_the_needed_views_are_extracted(project: Project, tmp_path: Path) -> None:
+    settings = json.dumps({"ensemble_views": "all", "ensemble": {"flow": 0}})
+    folder = project.model(tmp_path / "model", ["rgb", "flow"], "--settings", settings)
+    with Model(folder, threads=1, interpreters={"farneback": Path("no/python")}) as model:
+        ((_, p_C),) = model.labeller.predict(project.videos[:1])
+    assert p_C.argmax() == 0
+
+
+KILLED = """
+import os, sys
+from pathlib import Path
+from cocon.export.worker import Worker
+print(Worker(sys.executable, Path(sys.argv[1]))._process.pid, flush=True)
+os.kill(os.getpid(), 9)
+"""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+def test_a_worker_ends_with_its_parent(tmp_path: Path) -> None:
+    done = subprocess.run([sys.executable, "-c", KILLED, tmp_path], capture_output=True, text=True)
+    status, deadline = Path(f"/proc/{int(done.stdout)}/status"), time.monotonic() + 120
+    while time.monotonic() < deadline:
+        try:
+            if "zombie" in status.read_text():
+                return
+        except OSError:
+            return
+        time.sleep(0.1)
+    pytest.fail("the worker still runs")
+
+
+def test_a_timeline_has_true_times_across_a_pause_and_in_a_range(model: Model, tmp_path: Path) -> None:
+    path = write_video(tmp_path / "a.mkv", [0] * 30 + [1] * 30 + [2] * 30, pause=(60, 54))
+    (video,) = videos_from([path])
+    part = replace(video, id="part", span=Span(4.0, 6.0))
+    (windows, whole), (_, in_range) = model.labeller.timelines([video, part], threshold=0)
+    assert [segment.label for segment in whole] == list(CLASSES)
+    np.testing.assert_allclose([s[:2] for s in whole], [(0, 3), (3, 6), (60, 63)], atol=0.21)
+    assert (whole[1].end, whole[2].start) == pytest.approx((6, 60))
+    assert not ((windows.times > 6.001) & (windows.times < 59.999)).any()
+    assert [segment[:3] for segment in in_range] == [(pytest.approx(4), pytest.approx(6), CLASSES[1])]
+
+
+def test_windows_of_a_timeline_are_as_short_as_the_training_clips(model: Model, tmp_path: Path) -> None:
+    longer = model.config.clip.model_copy(update={"frames_per_block": 10})
+    labeller = replace(model.labeller, typical_frames=10)
+    videos = videos_from([write_video(tmp_path / "a.mp4", [0] * 40)])
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(labeller.features, "clip", longer)
+        ((windows, _),) = labeller.timelines(videos)
+    assert np.diff(windows.times).max() <= 1.0
+
+
+def edited(folder: Path, checksum: bool, **changes: object) -> None:
+    document = read_json(folder / "model.json") | changes
+    if checksum:
+        document["checksum"] = fingerprint({k: v for k, v in document.items() if k != "checksum"})
+    (folder / "model.json").write_text(json.dumps(document))
+
+
+@pytest.mark.parametrize(
+    ("damage", "message"),
+    [
+        (lambda f: edited(f, False, version=2), r"later release of cocon \(format 2, this one reads 1\)"),
+        (lambda f: edited(f, True, sound=True), "later release of cocon .*sound"),
+        (lambda f: edited(f, False, classes=CLASSES[::-1]), "model.json is damaged or was edited"),
+        (lambda f: edited(f, False, format="other"), "is not a model of cocon"),
+        (lambda f: (f / "model.json").write_text("{"), "model.json is not a readable model"),
+        (lambda f: (f / "model.json").unlink(), "is not a model: it has no model.json"),
+        (lambda f: (f / "classifier.npz").unlink(), "classifier.npz is missing"),
+        (lambda f: os.truncate(f / "rgb.safetensors", 99), "rgb.safetensors is damaged"),
+        (shutil.rmtree, "there is no such folder"),
+    ],
+)
+def test_a_model_that_cannot_be_used_gets_a_sentence_and_a_hint(
+    folder: Path, tmp_path: Path, damage: Callable[[Path], object], message: str
+) -> None:
+    damage(copy := shutil.copytree(folder, tmp_path / "model"))
+    with pytest.raises(CheckpointError, match=message) as caught:
+        Model(copy)
+    assert caught.value.hint

@@ -1,0 +1,170 @@
+import csv
+import math
+import re
+import shutil
+from operator import itemgetter
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from cocon.errors import ConfigError
+from cocon.evaluation.features import read_features
+from cocon.export.published import embed_texts
+from cocon.model.features import Windows
+from cocon.model.model import Model
+from cocon.model.search import parse_query
+from cocon.model.search_index import Hit, Index, kept_index
+from cocon.model.search_page import write_page
+from cocon.training.class_similarity import unit_rows
+from tests.model.project import Project, cocon, write_video
+
+VIEWS = ["rgb", "tiny"]
+
+
+@pytest.fixture(scope="module")
+def results(project: Project, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The results of a data set whose test videos have no labels."""
+    folder = tmp_path_factory.mktemp("results")
+    project.model(folder / "model", VIEWS)
+    shutil.copy(folder / "colours" / "manifest.csv", folder)
+    shutil.copytree(project.folder / "shards", folder / "shards")
+    return folder
+
+
+def found(output: Path, *arguments: object) -> list[Hit]:
+    assert cocon("search", *arguments, "--output", output / "found.csv", "--threads", 1) == 0
+    with (output / "found.csv").open() as file:
+        header, *rows = csv.reader(file)
+    assert header == ["video", "start", "end", "score"]
+    return [Hit(video, float(start), float(end), float(score)) for video, start, end, score in rows]
+
+
+def test_an_example_ranks_all_videos_as_retrieval_does(
+    project: Project, results: Path, tmp_path: Path
+) -> None:
+    videos = project.videos
+    with Model(results / "model") as model:
+        tables = {view: read_features(project.folder / f"{view}.h5") for view in VIEWS}
+        rows = model.similarity.embed({v: t.vectors([x.id for x in videos]) for v, t in tables.items()})
+    scores = rows @ rows[5]
+    hits = found(tmp_path, videos[5].path, "--in", results, "-k", 99)
+    assert [hit.video for hit in hits] == [str(videos[row].path) for row in np.argsort(-scores)]
+    assert [hit.score for hit in hits] == pytest.approx(sorted(scores, reverse=True), abs=2e-4)
+    assert hits[0][1:] == pytest.approx((0, 1.3, 1))
+
+
+def test_a_range_finds_windows(project: Project, results: Path, tmp_path: Path) -> None:
+    hits = found(tmp_path, f"{project.videos[17].path}@0.3-0.9", "--in", results, "-k", 3)
+    assert [(Path(hit.video).name[0], round(hit.end - hit.start, 1)) for hit in hits] == [("2", 0.6)] * 3
+
+
+def test_the_index_is_kept_until_it_is_outdated_or_damaged(tmp_path: Path) -> None:
+    times, calls = np.array([[0.0, 1], [1, 2]]), []
+
+    def videos() -> list[Windows]:
+        calls.append(1)
+        return [Windows("a", "ok", "", times, times, {"v": np.eye(2)}), Windows("b", "skipped", "empty")]
+
+    def calls_after(key: str) -> int:
+        index = kept_index(tmp_path / "index.npz", key, 2, videos, itemgetter("v"))
+        assert index.vectors.tolist() == [[0.5, 0.5], [1, 0], [0, 1]]
+        assert index.nearest(np.ones(2), 5, whole=True, file_of=str) == [("a", 0, 2, 1)]
+        return len(calls)
+
+    assert [calls_after(key) for key in ("one", "one", "two")] == [1, 1, 2]
+    (tmp_path / "index.f32").write_bytes(b"cut")
+    assert calls_after("two") == 3
+
+
+def test_a_text_ranks_by_its_cosine(project: Project, results: Path, tmp_path: Path) -> None:
+    ids = [video.id for video in project.videos]
+    text = embed_texts(["a red thing"], str(project.folder / "tiny"))[0]
+    cosines = unit_rows(read_features(project.folder / "tiny.h5").vectors(ids)) @ text
+    hits = found(tmp_path, "a red thing", "--in", results, "--rank", "videos", "-k", 99)
+    assert {Path(hit.video).stem: hit.score for hit in hits} == pytest.approx(
+        dict(zip(ids, cosines, strict=True)), abs=2e-4
+    )
+
+
+def test_videos_without_classes_are_searched_but_not_by_text_without_a_text_model(
+    project: Project, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    project.model(tmp_path / "model", ["rgb"], without=("train", "test"))
+    place = "--in", tmp_path, "--shards", project.folder / "shards"
+    assert found(tmp_path, project.videos[0].path, *place)[0].video == "0_0"
+    assert cocon("search", "red", *place) == 2
+    assert "a text needs a published model with a text encoder" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("suffix", [".h5", ".npz"])
+def test_a_file_of_embeddings(
+    project: Project, tmp_path: Path, suffix: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    encoder, file = tmp_path / "encoder", tmp_path / f"embeddings{suffix}"
+    inputs = "--encoders", project.folder / "rgb.safetensors", "--shards", project.folder / "shards"
+    assert cocon("export", *inputs, "--output", encoder) == 0
+    paths = [video.path for video in project.videos[::6]]
+    assert cocon("embed", *paths, "--encoder", encoder, "--output", file) == 0
+    hits = found(tmp_path, paths[1], "--in", file)
+    assert (len(hits), hits[0].video, hits[0].score) == (3, str(paths[1]), 1)
+    copy = shutil.copy(paths[1], tmp_path / "copy.mp4")
+    assert found(tmp_path, copy, "--in", file, "--encoder", encoder) == hits
+    assert cocon("search", copy, "--in", file) == cocon("search", "red", "--in", file) == 2
+    assert re.search("give the --encoder.*to search by text", capsys.readouterr().err, re.DOTALL)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "sentence"),
+    [
+        (["gone.mp4", "--in", "."], "there is no video gone.mp4"),
+        (["manifest.csv", "--in", "."], "manifest.csv cannot be read"),
+        ([" ", "--in", "."], "a text is empty"),
+        (["red", "--in", "model"], "model has no model to search with\n  hint: use --in ."),
+        (["red", "--in", "gone"], "gone does not exist"),
+        (["red", "--in", "manifest.csv"], "manifest.csv is not a file of embeddings"),
+        (["red", "--in", ".", "-k", "0"], "must be at least 1"),
+        (["red", "--in", ".", "--output", "x.pdf"], "unknown format"),
+    ],
+)
+def test_bad_input_gets_a_sentence(
+    results: Path,
+    arguments: list[str],
+    sentence: str,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    monkeypatch.chdir(results)
+    assert cocon("search", *arguments) == 2
+    assert sentence in capsys.readouterr().err
+
+
+def test_queries() -> None:
+    spans = {"a@b.mp4": None, "a.mp4@1:02-65.5": (62, 65.5), "a.mp4@3-": (3, math.inf)}
+    for text, span in spans.items():
+        query = parse_query(text)
+        assert not isinstance(query, str)
+        assert query.span == span
+    assert parse_query("running @ 5-6 km/h") == "running @ 5-6 km/h"
+    for text in ("a.mp4@5-3", "a.mp4@soon"):
+        with pytest.raises(ConfigError, match="is not a range of"):
+            parse_query(text)
+
+
+def test_a_window_that_overlaps_a_better_one_is_left_out() -> None:
+    times = np.array([[0, 2], [1, 3], [2, 4], [3, 5], [1, 3]], float)
+    scores = np.array([[3], [5], [4], [1], [2]], np.float32)
+    index = Index(["a", "b"], np.array([0, 0, 0, 0, 1]), times, np.zeros(5, bool), scores)
+    hits = index.nearest(np.ones(1), 9, whole=False, file_of=str)
+    assert hits == [("a", 1, 3, 5), ("b", 1, 3, 2), ("a", 3, 5, 1)]
+
+
+def test_the_page_has_thumbnails_and_keeps_names_as_text(tmp_path: Path) -> None:
+    video = write_video(tmp_path / "<i>a #1.mp4", [0] * 20)
+    write_page(tmp_path / "p.html", "<b>x", [Hit(str(video), 0.5, 1.5, 0.9), Hit("gone.mp4", 0, 1, 0.1)])
+    page = (tmp_path / "p.html").read_text()
+    assert page.count("data:image/jpeg") == 3
+    assert 'href="./%3Ci%3Ea%20%231.mp4#t=0.500,1.500"' in page
+    assert "Search: &lt;b&gt;x" in page
+    assert "<i>" not in page
+    assert "No thumbnails" in page

@@ -1,0 +1,105 @@
+import shutil
+from itertools import pairwise
+from pathlib import Path
+
+import av
+import numpy as np
+import pytest
+
+from cocon.export.times import frame_times
+from cocon.model.timeline import Segment, choose_threshold, segments_of
+from cocon.model.timeline_files import write_page, write_subtitles
+from tests.model.project import CLASSES, write_video
+
+A, B, C, UNSURE = (0.9, 0.05, 0.05), (0.05, 0.9, 0.05), (0.05, 0.05, 0.9), (0.4, 0.3, 0.3)
+
+
+def timeline(p_WC: object, min_duration: float | None = None) -> list[Segment]:
+    """Of windows of 2 s that begin every second, at 10 frames a second."""
+    p_WC = np.array(p_WC)
+    windows_W2 = np.arange(len(p_WC))[:, None] + [0.0, 2.0]
+    frames_F2 = frame_times(np.arange(10 * len(p_WC) + 11) / 10)
+    return segments_of(frames_F2, windows_W2, p_WC, "abc", 0.6, min_duration)
+
+
+def test_classes_meet_between_their_windows() -> None:
+    assert [segment[:3] for segment in timeline([A] * 4 + [B] * 3)] == [(0, 4.5, "a"), (4.5, 8, "b")]
+
+
+def test_where_it_is_unsure_there_is_no_class() -> None:
+    first, unsure, last = timeline([A] * 3 + [UNSURE] * 4 + [A] * 3)
+    assert (first.label, unsure.label, last.label) == ("a", None, "a")
+    assert (unsure.start, unsure.end, unsure.score) == pytest.approx((3.6, 7.4, 0.58), abs=0.01)
+
+
+def test_a_short_bout_is_smoothed_away() -> None:
+    windows = [A] * 4 + [C] + [A] * 4
+    assert [segment[:3] for segment in timeline(windows)] == [(0, 10, "a")]
+    assert [segment.label for segment in timeline(windows, 0)] == ["a", None, "c", None, "a"]
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_segments_cover_the_video_and_none_is_short(seed: int) -> None:
+    segments = timeline(np.random.default_rng(seed).dirichlet([0.3] * 3, 200), 2.5)
+    assert (segments[0].start, segments[-1].end) == (0, 201)
+    assert all(one.end == other.start and one.label != other.label for one, other in pairwise(segments))
+    assert min(segment.end - segment.start for segment in segments) > 2.499
+
+
+def test_a_single_frame_between_two_gaps_has_its_own_segment() -> None:
+    frames_F2 = frame_times(np.array([0, 0.1, 0.2, 30, 60, 60.1, 60.2]))
+    segments = segments_of(frames_F2, np.array([[0, 60.2]]), np.array([B]), "abc", 0.6)
+    np.testing.assert_allclose([segment[:2] for segment in segments], [(0, 0.3), (30, 30.1), (60, 60.2)])
+
+
+def test_the_threshold_lies_between_known_and_unknown_classes() -> None:
+    """Right answers have 0.8; without the right class the next one would have 0.12 / 0.2."""
+    p_NC = np.array([np.roll([0.8, 0.12, 0.08], shift) for shift in range(3)])
+    assert 0.6 <= choose_threshold(p_NC, np.arange(3)) <= 0.62
+
+
+SEGMENTS = [Segment(0, 2, CLASSES[0], 0.9), Segment(2, 3, None, 0.6), Segment(3, 6, "</script>\n\nb", 0.7)]
+
+
+def test_a_player_reads_the_subtitles_as_text(tmp_path: Path) -> None:
+    write_subtitles(tmp_path / "a.vtt", [*SEGMENTS, Segment(3599.9996, 3725.25, "late", 1.0)])
+    with av.open(str(tmp_path / "a.vtt")) as container:
+        stream = container.streams.subtitles[0]
+        packets = [packet for packet in container.demux(stream) if packet.size]
+        texts = [stream.decode(packet)[0].dialogue.decode() for packet in packets]  # type: ignore[attr-defined]
+    assert [(packet.pts, packet.duration) for packet in packets] == [
+        (0, 2000),
+        (3000, 3000),
+        (3600000, 125250),
+    ]
+    assert texts[0] == CLASSES[0]
+    assert texts[1].startswith("</script>")
+
+
+@pytest.mark.browser
+@pytest.mark.skipif(not shutil.which("chromium"), reason="needs Chromium")
+def test_a_click_on_a_bar_seeks(tmp_path: Path) -> None:
+    from playwright.sync_api import expect, sync_playwright
+
+    video = write_video(tmp_path / "my videos" / '<a> #1?%20"ü.webm', [0] * 30 + [2] * 30)
+    write_page(tmp_path / "pages" / "a.html", video, SEGMENTS)
+    with sync_playwright() as driver:
+        page = driver.chromium.launch(executable_path=shutil.which("chromium")).new_page()
+        page.goto((tmp_path / "pages" / "a.html").as_uri())
+        page.wait_for_function("document.querySelector('video').duration > 5")
+        expect(page.locator("h1")).to_have_text(f"Timeline of {video.name}")
+        expect(page.locator(".name").nth(1)).to_have_text(CLASSES[0])
+        expect(page.locator("#fault")).to_be_hidden()
+        page.locator("[data-start='3.000']").click()
+        expect(page.locator("video")).to_have_js_property("currentTime", 3)
+        expect(page.locator("#now")).to_contain_text("</script>")
+        lane = page.locator(".lane").last
+        box = lane.bounding_box()
+        assert box
+        lane.click(position={"x": box["width"] / 6, "y": 5})
+        assert page.evaluate("document.querySelector('video').currentTime") == pytest.approx(1, abs=0.02)
+        page.evaluate("document.querySelector('video').play()")
+        expect(page.locator("#now")).to_contain_text("none of the classes", timeout=30_000)
+        video.unlink()
+        page.reload()
+        expect(page.locator("#fault")).to_be_visible()

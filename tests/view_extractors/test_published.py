@@ -1,0 +1,159 @@
+import json
+from pathlib import Path
+from typing import Any
+
+import cv2
+import numpy as np
+import pytest
+import torch
+
+from benchmarks.video_files import moving, write
+from cocon.errors import AssetError
+from cocon.export.published import zero_shot
+from cocon.files.hub import model_files
+from cocon.shards import Shard
+from cocon.training.class_similarity import unit_rows
+from cocon.video import decode
+from tests.tiny_published import DIMENSIONS, SIZE, tiny_model
+from view_extractors.base import Resources
+from view_extractors.cli import main
+from view_extractors.published import int8
+from view_extractors.registry import extractor_of
+
+pytestmark = pytest.mark.usefixtures("torch_threads")
+
+
+@pytest.fixture
+def torch_threads() -> Any:
+    threads = torch.get_num_threads()
+    yield
+    torch.set_num_threads(threads)
+
+
+@pytest.fixture(scope="module")
+def models(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    folder = tmp_path_factory.mktemp("models")
+    return {kind: str(tiny_model(folder / f"tiny_{kind}", kind)) for kind in DIMENSIONS}
+
+
+def vectors(
+    frames: Any, /, batch: int = 16, threads: int = 1, fps: float = 10, **settings: object
+) -> np.ndarray:
+    extractor = extractor_of("published", json.dumps(settings))
+    extractor.prepare(Resources(threads, "cpu"))
+    extractor.fps = fps
+    extractor.start(*frames[0].shape[:2])
+    parts = [extractor.process(frames[first : first + batch]) for first in range(0, len(frames), batch)]
+    return np.array([vector for part in (*parts, extractor.finish()) for vector in part])
+
+
+def reference(source: str, frames: Any, side: int) -> np.ndarray:
+    """What transformers gives for these frames."""
+    from transformers import AutoModel
+
+    files = model_files(source)
+    model, processor = AutoModel.from_pretrained(files.folder), files.document("preprocessor_config.json")
+    squeezed = np.array([cv2.resize(frame, (side, side), interpolation=cv2.INTER_AREA) for frame in frames])
+    normalised = (squeezed / 255 - processor["image_mean"]) / processor["image_std"]
+    x = torch.tensor(normalised, dtype=torch.float32).permute(0, 3, 1, 2)
+    with torch.no_grad():
+        if model.config.model_type == "xclip":
+            return model.visual_projection(model.vision_model(x).pooler_output).numpy()
+        output = model(x)
+        if model.config.model_type == "resnet":
+            return output.pooler_output.flatten(1).numpy()
+        return torch.cat([output.pooler_output, output.last_hidden_state[:, 1:].mean(1)], 1).numpy()
+
+
+def cosines(a: np.ndarray, b: np.ndarray) -> np.ndarray:
+    return (unit_rows(a) * unit_rows(b)).sum(1)
+
+
+@pytest.mark.parametrize("kind", DIMENSIONS)
+def test_each_frame_has_the_vector_of_the_nearest_seen_one(models: dict[str, str], kind: str) -> None:
+    frames = moving(56, 40, 48)  # a segment of 24 frames, and one that the tail of 8 has joined
+    ours = vectors(frames, model=models[kind])
+    assert ours.shape == (56, DIMENSIONS[kind])
+    seen = [range(1, 24, 3), range(26, 56, 4)] if kind == "xclip" else [(6, 18), (32, 48)]
+    for segment, picks in zip((range(24), range(24, 56)), seen, strict=True):
+        theirs = reference(models[kind], [frames[pick] for pick in picks], SIZE)
+        nearest = [np.abs(np.array(picks) - frame).argmin() for frame in segment]
+        np.testing.assert_allclose(ours[segment], theirs[nearest], atol=1e-4)
+
+
+@pytest.mark.parametrize(("count", "fps"), [(1, 10), (3, 0.1), (36, 10), (70, 0), (900, 240)])
+def test_any_length_and_rate_in_any_batches(models: dict[str, str], count: int, fps: float) -> None:
+    frames = moving(count, 8, 8)
+    one, other = (vectors(frames, batch, fps=fps, model=models["xclip"]) for batch in (1, 50))
+    assert len(one) == count
+    np.testing.assert_array_equal(one, other)
+
+
+def test_int8_is_close_independent_of_threads_and_converted_again_when_damaged(
+    models: dict[str, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COCON_CACHE", str(tmp_path))
+    frames, settings = moving(30, 40, 48), dict[str, Any](model=models["xclip"], precision="int8")
+    ours, exact = vectors(frames, **settings), vectors(frames, model=models["xclip"])
+    assert cosines(ours, exact).min() > 0.999
+    assert not np.allclose(ours, exact, atol=1e-4)
+    np.testing.assert_array_equal(vectors(frames, 7, threads=3, **settings), ours)
+    [cached] = tmp_path.glob("published/*.int8-*")
+    whole = cached.read_bytes()
+    cached.write_bytes(whole[:-1])
+    assert whole.endswith(int8.converted(model_files(models["xclip"])))
+    assert cached.read_bytes() == whole
+
+
+def test_one_pass_writes_several_models(models: dict[str, str], tmp_path: Path) -> None:
+    video, first, second = write(tmp_path / "a.mp4"), tmp_path / "x.h5", tmp_path / "d.h5"
+    command = ["published", video, "--settings", json.dumps({"model": models["xclip"]}), "--output", first]
+    command += ["--also", "tiny_dinov2", second, "--also-settings", "tiny_dinov2"]
+    assert main([*map(str, command), json.dumps({"model": models["dinov2"], "frames": 3})]) == 0
+    shard = Shard(second)
+    assert (Shard(first).view, shard.view, shard.parameters["precision"]) == (
+        "tiny_xclip",
+        "tiny_dinov2",
+        "float32",
+    )
+    expected = vectors(list(decode(video)), fps=25, model=models["dinov2"], frames=3)
+    np.testing.assert_allclose(shard.embeddings("a"), expected, atol=2e-3)
+
+
+@pytest.mark.parametrize(
+    ("change", "sentence"),
+    [
+        ({"num_hidden_layers": 3}, "lacks weights"),
+        ({"model_type": "unheard_of", "auto_map": {"AutoConfig": "code.Config"}}, "cannot load"),
+    ],
+)
+def test_a_model_that_does_not_load_whole_is_refused(tmp_path: Path, change: dict, sentence: str) -> None:
+    config = tiny_model(tmp_path / "odd", "dinov2") / "config.json"
+    config.write_text(json.dumps(json.loads(config.read_text()) | change))
+    with pytest.raises(AssetError, match=sentence):
+        vectors(moving(1), model=str(config.parent))
+
+
+@pytest.mark.hub
+@pytest.mark.parametrize(("source", "picks"), [("xclip", range(1, 16, 2)), ("dinov2", (4, 12))])
+def test_the_real_models_agree_with_transformers(source: str, picks: Any) -> None:
+    from sklearn.datasets import load_sample_images
+
+    for photo in load_sample_images().images:
+        frames = [np.ascontiguousarray(photo[60:360, 10 * step : 10 * step + 400]) for step in range(16)]
+        theirs = reference(source, [frames[pick] for pick in picks], 224)
+        exact = vectors(frames, model=source, precision="float32")
+        np.testing.assert_allclose(exact[list(picks)], theirs, atol=2e-3)
+        ours = vectors(frames, model=source)
+        assert cosines(ours[list(picks)], theirs).min() > 0.97
+    np.testing.assert_array_equal(vectors(frames, 5, threads=2, model=source), ours)
+
+
+@pytest.mark.hub
+def test_class_names_alone_tell_a_temple_from_a_flower() -> None:
+    from sklearn.datasets import load_sample_images
+
+    x_ND = np.array([vectors([photo], model="xclip")[0] for photo in load_sample_images().images])
+    p_NC = zero_shot(["playing_golf", "a chinese temple", "a flower"])(x_ND)
+    assert p_NC.argmax(1).tolist() == [1, 2]
+    np.testing.assert_allclose(p_NC.sum(1), 1, rtol=1e-5)

@@ -1,0 +1,34 @@
+"""What ``cocon`` asks of a published model, in a process of its own.
+
+``prepare SETTINGS`` converts the model if the settings need that. ``text SOURCE OUTPUT.npy`` embeds the texts
+of a JSON list on the standard input.
+"""
+
+import json
+import sys
+
+import numpy as np
+
+from cocon.config.load import parse_settings
+from cocon.config.schema.published import PublishedSettings
+from cocon.files.hub import model_files
+from cocon.machine.exit_status import run
+from view_extractors.base import Resources
+from view_extractors.published.extractor import Published
+
+
+def _command() -> None:
+    match sys.argv[1:]:
+        case ["prepare", settings]:
+            extractor = Published(parse_settings(settings, PublishedSettings))
+            extractor.prepare(Resources(device="cpu"))
+        case ["text", source, output]:
+            from view_extractors.published.networks import embed_texts
+
+            np.save(output, embed_texts(model_files(source), json.load(sys.stdin)))
+        case _:
+            sys.exit(__doc__)
+
+
+if __name__ == "__main__":
+    sys.exit(run(_command, "error"))

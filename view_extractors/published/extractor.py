@@ -1,0 +1,121 @@
+"""The extractor of a published model's view: an embedding per stored frame."""
+
+import logging
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import cv2
+import numpy as np
+
+from cocon.config.schema.published import PublishedSettings
+from cocon.files.hub import ModelFiles, model_files
+from cocon.registry.published_models import PINNED, PUBLISHED, view_name
+from cocon.shards.format import frame_seconds
+from view_extractors.base import Extractor, Resources
+from view_extractors.published.inputs import Inputs
+from view_extractors.published.int8 import int8_encoder
+
+log = logging.getLogger(__name__)
+
+SEGMENT_SECONDS = 2.4
+#: the most frames of a segment that are kept to choose from: bounds the memory at high frame rates
+_CANDIDATES = 80
+
+Encoder = Callable[[np.ndarray], np.ndarray]
+
+#: a process that extracts several times, as the one behind a loaded model does, loads each network once
+_encoders: dict[tuple[str, str, Resources], Encoder] = {}
+
+
+def _encoder(files: ModelFiles, precision: str, resources: Resources) -> Encoder:
+    key = (files.checksum, precision, resources)
+    if key not in _encoders and precision == "int8":
+        _encoders[key] = int8_encoder(files, resources.threads)
+    elif key not in _encoders:
+        from view_extractors.published.networks import float32_encoder
+
+        _encoders[key] = float32_encoder(files, resources)
+    return _encoders[key]
+
+
+class Published(Extractor):
+    """Cuts a video into segments of 2.4 s, and shows the model a few evenly spaced frames of each.
+
+    A tail of less than half a segment joins the one before. Each stored frame gets the vector of the nearest
+    frame of its segment that the model saw.
+
+    Raises:
+        AssetError: see :func:`cocon.files.hub.model_files`.
+    """
+
+    backend = PUBLISHED
+    section = PublishedSettings
+    codec = "embedding"
+
+    def __init__(self, settings: PublishedSettings) -> None:
+        super().__init__(settings)
+        self.view = view_name(settings.model)  # type: ignore[misc]
+        self.files = model_files(settings.model)
+        self.inputs = Inputs.of(self.files)
+        usual = "int8" if self.files.source in PINNED else "float32"
+        self.precision = usual if settings.precision == "auto" else settings.precision
+        self.frames = self.inputs.frames if self.inputs.frames > 1 else settings.frames
+
+    @property
+    def parameters(self) -> dict[str, Any]:
+        """The settings as they were resolved, and the checksum of the model."""
+        return {
+            "model": self.files.source,
+            "frames": self.frames,
+            "precision": self.precision,
+            "weights": self.files.checksum,
+            "backend": self.backend,
+            "opencv": cv2.__version__,
+        }
+
+    def prepare(self, resources: Resources) -> None:
+        """Load the network."""
+        super().prepare(resources)
+        if self.precision == "int8" and resources.device == "cuda":
+            log.warning("%s runs on the CPU in int8; with precision float32 it uses the GPU", self.view)
+        self._encode = _encoder(self.files, self.precision, resources)
+
+    def start(self, height: int, width: int) -> None:
+        """Start a video."""
+        self.frame_size, self.stored_size = (height, width), (1, 1)
+        length = max(1, round(SEGMENT_SECONDS / frame_seconds(self.fps)))
+        self._step = -(-length // _CANDIDATES)
+        self._length = length - length % self._step
+        self._waiting: list[np.ndarray] = []
+
+    def process(self, batch: Sequence[np.ndarray]) -> list[np.ndarray]:
+        """The vectors of the segments that can no longer be joined by a tail."""
+        waiting, vectors = list(self._waiting), []
+        for frame in batch:
+            waiting.append(waiting[-1] if len(waiting) % self._step else self._squeezed(frame))
+            if len(waiting) >= 1.5 * self._length:
+                vectors += self._embedded(waiting[: self._length])
+                waiting = waiting[self._length :]
+        self._waiting = waiting
+        return vectors
+
+    def finish(self) -> list[np.ndarray]:
+        """The vectors of the last segment."""
+        return self._embedded(self._waiting) if self._waiting else []
+
+    def _squeezed(self, frame_HWC: np.ndarray) -> np.ndarray:
+        height, width = self.inputs.size
+        shrinks = frame_HWC.shape[0] > height or frame_HWC.shape[1] > width
+        return cv2.resize(
+            frame_HWC, (width, height), interpolation=cv2.INTER_AREA if shrinks else cv2.INTER_LINEAR
+        )
+
+    def _embedded(self, segment: Sequence[np.ndarray]) -> list[np.ndarray]:
+        count = self.frames if self.inputs.frames > 1 else min(self.frames, len(segment))
+        seen_T = ((np.arange(count) + 0.5) * len(segment) / count).astype(int)
+        groups = seen_T.reshape(-1, self.inputs.frames)
+        vectors_TD = np.concatenate(
+            [self._encode(self.inputs.normalised([segment[index] for index in group])) for group in groups]
+        )
+        nearest_F = np.abs(np.arange(len(segment))[:, None] - seen_T).argmin(1)
+        return [vectors_TD[index] for index in nearest_F]

@@ -1,0 +1,127 @@
+"""Published models with int8 matrix products, run by ONNX Runtime on the CPU.
+
+A model is converted once into the cache; afterwards it loads without torch and transformers.
+"""
+
+import io
+import logging
+import warnings
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from xxhash import xxh64_digest
+
+from cocon.errors import AssetError
+from cocon.files import atomic_path
+from cocon.files.assets import cache_folder, cache_lock
+from cocon.files.hub import ModelFiles
+from view_extractors.published.inputs import Inputs
+
+log = logging.getLogger(__name__)
+
+#: part of the cached file's name: raise it when the conversion changes
+_CONVERSION = 1
+#: AVX2 adds two products of uint8 and int8 in 16 bits: 2 * 255 * 64 is the most that does not saturate
+_LARGEST_WEIGHT = 64
+_CHECKSUM_BYTES = 8
+
+
+def int8_encoder(files: ModelFiles, threads: int) -> Callable[[np.ndarray], np.ndarray]:
+    """A function from :attr:`Inputs.frames` normalised frames (T, 3, H, W) to their vectors (T, D)."""
+    import onnxruntime
+
+    onnxruntime.disable_telemetry_events()
+    options = onnxruntime.SessionOptions()
+    options.intra_op_num_threads = threads
+    options.log_severity_level = 3
+    options.add_session_config_entry("session.intra_op.allow_spinning", "0")  # other jobs share the cores
+    session = onnxruntime.InferenceSession(converted(files), options, providers=["CPUExecutionProvider"])
+    return lambda frames_TCHW: session.run(None, {"frames": frames_TCHW})[0]
+
+
+def converted(files: ModelFiles) -> bytes:
+    """The int8 network in ONNX format, from the cache; a missing or damaged one is converted first."""
+    path = cache_folder() / "published" / f"{files.checksum}.int8-{_CONVERSION}"
+    if network := _read(path):
+        return network
+    with cache_lock(path.name):
+        if network := _read(path):
+            return network
+        log.info("converting %s to int8; this happens once", files.source)
+        model = _exported(files)
+        quantise(model)
+        network = bytes(model.SerializeToString())
+        with atomic_path(path) as temporary:
+            temporary.write_bytes(xxh64_digest(network) + network)
+        return network
+
+
+def _read(path: Path) -> bytes:
+    if not path.exists():
+        return b""
+    with path.open("rb", buffering=0) as file:
+        checksum, network = file.read(_CHECKSUM_BYTES), file.readall()
+    return network if xxh64_digest(network) == checksum else b""
+
+
+def _exported(files: ModelFiles) -> Any:
+    import onnx
+    import torch
+
+    from view_extractors.published.networks import FrameEncoder
+
+    inputs, encoder, file = Inputs.of(files), FrameEncoder(files).eval(), io.BytesIO()
+    example = (torch.zeros(inputs.frames, 3, *inputs.size),)
+    try:
+        with warnings.catch_warnings(action="ignore"):  # of the tracer; all shapes are fixed
+            torch.onnx.export(encoder, example, file, input_names=["frames"], opset_version=20, dynamo=False)  # type: ignore[arg-type]
+    except (RuntimeError, ValueError) as error:
+        reason = str(error).partition("\n")[0]
+        raise AssetError(
+            f"the model {files.source} cannot be converted to int8: {reason}", "set precision to float32"
+        ) from error
+    return onnx.load_from_string(file.getvalue())
+
+
+def quantise(model: Any) -> None:
+    """Replace the products with constant matrices in an ONNX model by int8 ones, in place.
+
+    Weights get a scale per output channel. ONNX Runtime has one scale for all activations, which the few
+    tokens with outliers in a vision transformer would set for all others. So each token is divided by its
+    largest magnitude before the product, and multiplied by it afterwards.
+    """
+    from onnx import helper, numpy_helper
+
+    graph, node = model.graph, helper.make_node
+    constants = {tensor.name: tensor for tensor in graph.initializer}
+    added = {"int8/axis": np.array([-1]), "int8/tiny": np.array(1e-12, np.float32)}
+    nodes, scaled = [], set()
+    for old in graph.node:
+        if old.op_type != "MatMul" or len(getattr(constants.get(old.input[1]), "dims", ())) != 2:
+            nodes.append(old)
+            continue
+        (x, w), y = old.input, old.output[0]
+        weight_IO = numpy_helper.to_array(constants[w])
+        scale_O = np.maximum(np.abs(weight_IO).max(0), 1e-12) / _LARGEST_WEIGHT
+        added |= {f"{w}/int8": np.rint(weight_IO / scale_O).astype(np.int8), f"{w}/scale": scale_O}
+        if x not in scaled:  # query, key and value share their input
+            scaled.add(x)
+            nodes += [
+                node("ReduceMax", [x, "int8/axis"], [f"{x}/max"]),
+                node("ReduceMin", [x, "int8/axis"], [f"{x}/min"]),
+                node("Neg", [f"{x}/min"], [f"{x}/-min"]),
+                node("Max", [f"{x}/max", f"{x}/-min", "int8/tiny"], [f"{x}/magnitude"]),
+                node("Div", [x, f"{x}/magnitude"], [f"{x}/unit"]),
+            ]
+        factors = [f"{x}/unit", f"{w}/int8", f"{w}/scale"]
+        nodes += [
+            node("DynamicQuantizeMatMul", factors, [f"{y}/unit_product"], domain="com.microsoft"),
+            node("Mul", [f"{y}/unit_product", f"{x}/magnitude"], [y]),
+        ]
+    tensors = [*graph.initializer, *(numpy_helper.from_array(array, name) for name, array in added.items())]
+    used = {name for each in nodes for name in each.input}
+    kept = [tensor for tensor in tensors if tensor.name in used]
+    graph.CopyFrom(helper.make_graph(nodes, graph.name, graph.input, graph.output, kept))
+    model.opset_import.append(helper.make_opsetid("com.microsoft", 1))

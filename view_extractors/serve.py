@@ -1,0 +1,85 @@
+"""``python -m view_extractors.serve``: extracts one batch of videos after another, and keeps its networks.
+
+:mod:`cocon.export.extraction` starts it. Every line of standard input is a request in JSON. Standard output
+has JSON lines as well: any number of log records, then ``{"done": true}`` or an error. The process ends with
+its standard input, so it never outlives its parent.
+"""
+
+import json
+import logging
+import os
+import signal
+import sys
+import threading
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from queue import SimpleQueue
+from typing import Any
+
+from cocon.machine.exit_status import explain
+from cocon.text.messages import set_up
+from cocon.video import Span
+from view_extractors.base import Output, Resources
+from view_extractors.pipeline.progress import ConsoleProgress
+from view_extractors.pipeline.run import extract
+from view_extractors.registry import extractor_of
+
+
+class _Forwarder(logging.Handler):
+    """Sends log records to the parent, which decides what to show."""
+
+    def __init__(self, send: Callable[..., None]) -> None:
+        super().__init__()
+        self._send = send
+
+    def emit(self, record: logging.LogRecord) -> None:
+        progress = record.name == ConsoleProgress.__module__
+        self._send(level=record.levelno, text=record.getMessage(), progress=progress)
+
+
+def main() -> None:
+    """Answer requests until standard input is closed."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the whole process group; the parent decides
+    replies = os.fdopen(os.dup(1), "w")
+    os.dup2(2, 1)  # what libraries print must not get between the replies
+
+    def send(**message: Any) -> None:
+        replies.write(json.dumps(message) + "\n")
+        replies.flush()
+
+    set_up(logging.DEBUG, _Forwarder(send))
+    requests: SimpleQueue[str] = SimpleQueue()
+    threading.Thread(target=_read, args=(requests,), daemon=True).start()
+    networks: dict[Any, Any] = {}
+    while True:
+        try:
+            _extract(json.loads(requests.get()), networks)
+        except Exception as error:
+            if (explained := explain(error)) is None:
+                raise
+            send(error=explained.message, hint=explained.hint, kind=type(explained).__name__)
+        else:
+            send(done=True)
+
+
+def _read(requests: SimpleQueue[str]) -> None:
+    for line in sys.stdin:
+        requests.put(line)
+    os._exit(0)  # also in the middle of a video: nobody waits for it
+
+
+def _extract(request: Mapping[str, Any], networks: dict[Any, Any]) -> None:
+    extract(
+        {video: Path(path) for video, path in request["videos"].items()},
+        [Output(extractor_of(view, settings), Path(path)) for view, settings, path in request["outputs"]],
+        spans={video: Span(*span) for video, span in request["spans"].items()},
+        max_failed_fraction=1.0,
+        resources=Resources(request["threads"], request["device"]),
+        progress=ConsoleProgress(),
+        networks=networks,
+        **request["decoding"],
+    )
+
+
+if __name__ == "__main__":
+    main()
