@@ -7,6 +7,7 @@ those of both videos to their nearest neighbours (local scaling, Zelnik-Manor an
 import math
 from collections import Counter, defaultdict
 from collections.abc import Sequence
+from itertools import pairwise
 
 import numpy as np
 
@@ -22,6 +23,10 @@ _SAME = 0.75
 _OTHER_CLASS = 1.5
 #: the weight of a pair is exp(-_FALL * distance)
 _FALL = 4.0
+#: standard deviations by which neighbours by name must look more alike than other videos
+_SIGNIFICANT = 3
+#: share of those neighbours that are then taken for one recording
+_IN_RUNS = 0.7
 _ROWS_AT_ONCE = 512
 
 Pairs = dict[tuple[int, int], float]
@@ -82,6 +87,8 @@ def split_by_scenes(
 
     Clusters grow by single linkage, up to half of a class. Tested are, in each class, those that are tied
     least to other videos, per video: a recording with many clips as readily as a video that stands alone.
+    Where the names count the clips as they were cut, neighbours come from one recording even if the colours
+    do not show it: then the last runs of neighbours are tested.
 
     Args:
         looks_ND: :func:`look_of` of the videos, in the order of their names.
@@ -99,8 +106,13 @@ def split_by_scenes(
     for pair in (pair for pair in closest if pairs[pair] < _SAME):
         clusters.join(*pair)
     scenes = list(clusters.root)
-    candidates = [clusters.candidate(root) for root in clusters.members]
-    candidates += [clusters.candidate(clusters.root[a]) for a, b in closest if clusters.join(a, b)]
+    if _cut_in_order(looks_ND, labels):
+        for pair in _runs(looks_ND, labels):
+            clusters.join(*pair)
+        candidates = [(-float(min(c[1])), *c[1:]) for c in map(clusters.candidate, clusters.members)]
+    else:
+        candidates = [clusters.candidate(root) for root in clusters.members]
+        candidates += [clusters.candidate(clusters.root[a]) for a, b in closest if clusters.join(a, b)]
     # Nothing is known of a video that cannot be decoded. Among equals, the last names are tested.
     candidates.sort(key=lambda c: (not looks_ND[c[1][0]].any(), round(c[0], 6), -c[1][0]))
     wanted = {label: max(1, round(size * share)) for label, size in sizes.items()}
@@ -121,6 +133,23 @@ def split_by_scenes(
                 tested.update(new)
                 counts += after
     return scenes, tested
+
+
+def _cut_in_order(looks_ND: np.ndarray, labels: Sequence[str]) -> bool:
+    """Whether videos that follow each other in a class look more alike than distant ones (a sign test)."""
+    signs, classes_N = [], np.array(labels)
+    for label in set(labels):
+        x_MD = looks_ND[classes_N == label]
+        following, distant = ((x_MD * np.roll(x_MD, -step, 0)).sum(1) for step in (1, len(x_MD) // 2))
+        signs += np.sign(following - distant)[:-1].tolist() if len(x_MD) > 3 else []
+    return sum(signs) > _SIGNIFICANT * math.sqrt(len(signs))
+
+
+def _runs(looks_ND: np.ndarray, labels: Sequence[str]) -> list[tuple[int, int]]:
+    """The pairs of consecutive videos of a class that look most alike, closest first."""
+    pairs = [(a, b) for a, b in pairwise(range(len(labels))) if labels[a] == labels[b]]
+    pairs.sort(key=lambda pair: -float(looks_ND[pair[0]] @ looks_ND[pair[1]]))
+    return pairs[: int(_IN_RUNS * len(pairs))]
 
 
 class _Clusters:
