@@ -102,14 +102,15 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         root, rows = _table(videos, labels, groups)
         own = workdir / "config.yaml"
         own = own if own.exists() else PROGRAM / own.name
-        config = load_config(own, overrides=merged(as_snakemake_reads(own), self.settings or {}))
+        overrides = merged({"device": self.device}, self.settings or {})
+        config = load_config(own, overrides=merged(as_snakemake_reads(own), overrides))
         if (workdir / config.results / _NAME).exists() and not (workdir / _SETTINGS).exists():
             raise ConfigError(f"{workdir} has results of another run", "choose another workdir")
         sources = [self.published_models] if isinstance(self.published_models, str) else self.published_models
         sources = [os.path.abspath(source) if os.path.isdir(source) else source for source in sources]
         training = sum(row["split"] == TRAIN for row in rows)
         document = settings_for(config, _NAME, root, _TABLE, self.recipe, len(rows), training, sources)
-        document = merged(document, {"device": self.device}, self.settings or {})
+        document = merged(document, overrides)
         write_csv(workdir / _TABLE, rows, list(rows[0]))
         prepare_for_spreadsheets(workdir / _TABLE)
         write_text(workdir / _SETTINGS, yaml.safe_dump(document, sort_keys=False, allow_unicode=True))

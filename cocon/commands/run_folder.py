@@ -87,8 +87,10 @@ def describe_folder(
         document = settings_for(config, name, folder, table, recipe, len(listed), training, models)
         text = yaml.safe_dump(document, sort_keys=False, allow_unicode=True)
         example = f"# recipes: {{{recipe}: {{pretraining: {{stage2: {{learning_rate: 0.003}}}}}}}}"
-        if "recipes" in document:  # a section may stand only once, and this one ends with a stage
-            example = "        # learning_rate: 0.003"
+        if "recipes" in document:  # a section may stand only once
+            ends_with_stage = "pretraining" in document["recipes"][recipe]
+            example = "    # pretraining: {stage2: {learning_rate: 0.003}}"
+            example = "        # learning_rate: 0.003" if ends_with_stage else example
         write_text(settings, f"{_HEADER.format(folder=folder)}{text}{example}\n")
         published = f" and the published models {', '.join(models)}" if models else ""
         say(f"{settings}: new, with the recipe '{recipe}'{published}")

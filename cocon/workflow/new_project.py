@@ -6,6 +6,7 @@ from typing import Any
 
 from cocon.config.schema import Config
 from cocon.errors import ConfigError
+from cocon.machine.host import gpu_count
 
 RECIPE = "small"
 PUBLISHED_MODELS = ("xclip", "dinov2")
@@ -31,7 +32,7 @@ def settings_for(
         recipe: its name.
         rows: number of videos.
         training: number of videos to pretrain on; batches shrink to it.
-        published_models: that are further views.
+        published_models: that are further views; on a machine with a GPU they get the precision that uses it.
 
     Raises:
         ConfigError: there is no such recipe.
@@ -49,9 +50,12 @@ def settings_for(
     pretraining = config.recipes[recipe].pretraining
     batches = {"stage1": pretraining.stage1.batch_size, "stage2": pretraining.stage2.batch_size}
     smaller = {stage: {"batch_size": training} for stage, size in batches.items() if size > training > 0}
-    return {"datasets": {name: section}} | (
-        {"recipes": {recipe: {"pretraining": smaller}}} if smaller else {}
-    )
+    changes: dict[str, Any] = {}
+    if published_models and config.device != "cpu" and gpu_count():  # int8 runs on the CPU only
+        changes["extraction"] = {"published": {"precision": "float32"}}
+    if smaller:
+        changes["pretraining"] = smaller
+    return {"datasets": {name: section}} | ({"recipes": {recipe: changes}} if changes else {})
 
 
 def check_recipe(config: Config, recipe: str) -> None:

@@ -91,14 +91,20 @@ def test_a_folder_that_is_evaluated_on_validation_videos(clips: Path) -> None:
     assert described(clips)[0] == TARGETS
 
 
+@pytest.mark.parametrize("gpus", [0, 1])
 @pytest.mark.parametrize("count", [4, 100])
-def test_the_example_in_the_settings_is_one(clips: Path, count: int) -> None:
+def test_the_example_in_the_settings_is_one_and_published_models_use_a_gpu(
+    clips: Path, count: int, gpus: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("cocon.workflow.new_project.gpu_count", lambda: gpus)
     put(clips, [f"{label}/v{i}.mp4" for label in ("walking", "running") for i in range(count)])
     described(clips)
     settings = Path("my_clips.yaml")
     *others, last = settings.read_text().splitlines()
     settings.write_text("\n".join([*others, last.replace("# ", "")]))
-    assert load_config(CONFIG, settings).recipes["small"].pretraining.stage2.learning_rate == 0.003
+    recipe = load_config(CONFIG, settings).recipes["small"]
+    assert recipe.pretraining.stage2.learning_rate == 0.003
+    assert recipe.extraction.published.precision == ["auto", "float32"][gpus]
 
 
 def test_few_videos_get_small_batches(clips: Path) -> None:
