@@ -99,6 +99,14 @@ def add_views_of_split(parser: argparse.ArgumentParser) -> None:
     add("--output", required=True, type=output_file, help=".json")
 
 
+def model_names(text: str) -> list[str]:
+    """The value of ``--published-models``: names that are separated by commas, or none."""
+    names = [name.strip() for name in text.split(",")]
+    if not all(names) or ("none" in names and len(names) > 1):
+        raise argparse.ArgumentTypeError("give none, or names that are separated by commas")
+    return [] if names == ["none"] else names
+
+
 def _positive(text: str) -> int:
     number = int(text)
     if number < 1:

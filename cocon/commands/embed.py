@@ -1,18 +1,26 @@
-"""``cocon embed``: embeddings of any videos from an exported encoder.
+"""``cocon embed``: embeddings of any videos from an exported encoder, or from published models.
 
 The command decodes the videos, extracts their views with the settings of the encoder's training, and encodes
 them. It writes one row per video, or per window; with several views also their concatenation. Videos that
 cannot be decoded are listed and have no row; the exit status is then 3.
 """
 
+from __future__ import annotations
+
 import argparse
 import logging
+from collections.abc import Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
-from cocon.commands.arguments import add_batch_size, add_device
+from cocon.commands.arguments import add_batch_size, add_device, model_names
 from cocon.errors import CoConError, ConfigError, DatasetError
 from cocon.files import output_file
 from cocon.registry.views import VIEWS
+
+if TYPE_CHECKING:
+    from cocon.datasets.manifest import Video
+    from cocon.export.embeddings import Embeddings
 
 log = logging.getLogger(__name__)
 
@@ -32,7 +40,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=Path,
         help="table with the columns id, path and perhaps start, end, instead of VIDEO ...",
     )
-    add("--encoder", type=Path, required=True, help="folder written by `cocon export`")
+    source = parser.add_mutually_exclusive_group(required=True).add_argument
+    source("--encoder", type=Path, help="folder written by `cocon export`")
+    about = "instead of an encoder: xclip, dinov2, names on the Hugging Face Hub or folders, with commas"
+    source("--published-models", type=model_names, metavar="NAMES", help=about)
     add("--output", type=output_file, required=True, help=".h5, .npz or .csv")
     add("--views", nargs="+", choices=tuple(VIEWS), help="some of the encoder's views; default: all")
     add(
@@ -68,8 +79,6 @@ def run(args: argparse.Namespace) -> None:
     from cocon.datasets.inputs import videos_from
     from cocon.datasets.manifest import read_manifest
     from cocon.export.embeddings import check_output, write_embeddings
-    from cocon.export.encoder import load_encoder
-    from cocon.training.devices import world
 
     if bool(args.videos) == bool(args.manifest):
         raise ConfigError("give either videos or --manifest")
@@ -77,6 +86,23 @@ def run(args: argparse.Namespace) -> None:
     videos = read_manifest(args.manifest) if args.manifest else videos_from(args.videos)
     if len({video.id for video in videos}) < len(videos):
         raise DatasetError(f"{args.manifest} has an id twice")
+    embeddings, metadata = (_by_encoder if args.encoder else _by_published_models)(args, videos)
+    listed = "".join(f"\n    {video}: {reason}" for video, reason in embeddings.skipped.items())
+    if not embeddings.ids:
+        raise DatasetError(f"no video can be decoded:{listed}")
+    write_embeddings(args.output, embeddings, metadata)
+    sizes = ", ".join(f"{view} {x_ND.shape[1]}" for view, x_ND in embeddings.views.items())
+    log.info("%s: %d rows; %s", args.output, len(embeddings.ids), sizes)
+    if embeddings.skipped:
+        raise IncompleteError(
+            f"{len(embeddings.skipped)} of {len(embeddings.videos)} videos left out:{listed}"
+        )
+
+
+def _by_encoder(args: argparse.Namespace, videos: Sequence[Video]) -> tuple[Embeddings, dict[str, Any]]:
+    from cocon.export.encoder import load_encoder
+    from cocon.training.devices import world
+
     with world(args.device, args.threads) as process:
         encoder = load_encoder(args.encoder, process.device.type)
         embeddings = encoder.embed(
@@ -89,13 +115,18 @@ def run(args: argparse.Namespace) -> None:
             interpreters=interpreters_of(args),
             quiet=False,
         )
-    listed = "".join(f"\n    {video}: {reason}" for video, reason in embeddings.skipped.items())
-    if not embeddings.ids:
-        raise DatasetError(f"no video can be decoded:{listed}")
-    write_embeddings(args.output, embeddings, encoder.config.model_dump(mode="json", by_alias=True))
-    sizes = ", ".join(f"{view} {x_ND.shape[1]}" for view, x_ND in embeddings.views.items())
-    log.info("%s: %d rows; %s", args.output, len(embeddings.ids), sizes)
-    if embeddings.skipped:
-        raise IncompleteError(
-            f"{len(embeddings.skipped)} of {len(embeddings.videos)} videos left out:{listed}"
-        )
+    return embeddings, encoder.config.model_dump(mode="json", by_alias=True)
+
+
+def _by_published_models(
+    args: argparse.Namespace, videos: Sequence[Video]
+) -> tuple[Embeddings, dict[str, Any]]:
+    from cocon.export.extraction import Machine
+    from cocon.model.published import describe_models, embed_published
+
+    if args.views:
+        raise ConfigError("--views chooses among the views of an --encoder", "leave it out")
+    models = describe_models(args.published_models)
+    sources = {view: known["model"] for view, known in models.items()}
+    machine = Machine(args.device, args.threads)
+    return embed_published(videos, sources, machine, per_window=args.per_window), {"views": models}

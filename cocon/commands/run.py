@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.commands.arguments import CONFIG, first_file
+from cocon.commands.arguments import CONFIG, first_file, model_names
 from cocon.commands.run_folder import Choices, describe_folder
 from cocon.commands.run_progress import Progress, register
 from cocon.commands.summary import say_results
@@ -61,7 +61,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--published-models",
-        type=_models,
+        type=model_names,
         metavar="NAMES",
         help="frozen models that are further views, separated by commas: xclip, dinov2, a name on the "
         "Hugging Face Hub or a folder; none: run without them. A new folder of videos gets "
@@ -74,13 +74,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "depends on them is computed again",
     )
     parser.set_defaults(others=[])
-
-
-def _models(text: str) -> list[str]:
-    names = [name.strip() for name in text.split(",")]
-    if not all(names) or ("none" in names and len(names) > 1):
-        raise argparse.ArgumentTypeError("give none, or names that are separated by commas")
-    return [] if names == ["none"] else names
 
 
 def run(args: argparse.Namespace) -> None:

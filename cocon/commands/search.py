@@ -18,7 +18,8 @@ _EXAMPLES = """examples:
   cocon search clip.mp4 --in results/videos -k 10
   cocon search match.mp4@1:02-1:05 --in results/videos --output found.html
   cocon search "somebody draws a bow" --in results/videos --output found.csv
-  cocon search clip.mp4 --in embeddings.h5 --encoder exported/"""
+  cocon search clip.mp4 --in embeddings.h5 --encoder exported/
+  cocon search "a dog" --in index.h5   # a file of `cocon embed --published-models xclip`"""
 _COLUMNS = ["video", "start", "end", "score"]
 
 

@@ -51,6 +51,11 @@ class Windows:
         """Whether it has windows."""
         return self.status != SKIPPED
 
+    @property
+    def span(self) -> np.ndarray:
+        """Begin and end of the whole video, (2,), s."""
+        return np.array([self.frames[0, 0], self.frames[-1, 1]])
+
     def mean(self) -> dict[str, np.ndarray]:
         """The features of the whole video as ``cocon features`` computes them, (1, D) by view."""
         return {

@@ -5,14 +5,14 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from cocon.config.schema import Clip
 from cocon.data.windows import stride_of
 from cocon.datasets.manifest import SKIPPED, Video
 from cocon.errors import ConfigError
-from cocon.export.extraction import Machine, Parameters
+from cocon.export.extraction import Machine
 from cocon.export.published import zero_shot
 from cocon.model.config import ModelConfig
 from cocon.model.features import FeatureExtractor, Windows
+from cocon.model.published import published_features
 from cocon.model.timeline import Segment, segments_of
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL, published_model, view_name
 
@@ -91,15 +91,13 @@ def by_names(labels: Sequence[str], machine: Machine, model: ModelConfig | None 
         raise ConfigError(
             "--labels needs two or more different names", 'for instance --labels waving "sitting down"'
         )
-    clip, view = Clip(blocks=8, frames_per_block=3, stride=1), view_name(DEFAULT_TEXT_MODEL)
-    extraction: Parameters = {
-        view: {"model": DEFAULT_TEXT_MODEL, "fps": 10.0, "brighten": True, "as_displayed": True}
-    }
-    if model:
-        if not model.published:
-            raise ConfigError("the model has no published model that reads texts", "leave out --model")
-        clip, extraction = model.clip, model.extraction
+    if model is None:
+        view = view_name(DEFAULT_TEXT_MODEL)
+        features = published_features({view: DEFAULT_TEXT_MODEL}, machine)
+    elif model.published:
         view = max(model.published, key=lambda view: published_model(view).text)
-    classify = zero_shot(labels, str(extraction[view]["model"]))
-    features = FeatureExtractor(clip, extraction, machine=machine)
+        features = FeatureExtractor(model.clip, model.extraction, machine=machine)
+    else:
+        raise ConfigError("the model has no published model that reads texts", "leave out --model")
+    classify = zero_shot(labels, str(features.extraction[view]["model"]))
     return Labeller(features, tuple(labels), [view], lambda x: classify(x[view]), threshold=0.5)

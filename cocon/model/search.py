@@ -12,6 +12,7 @@ import numpy as np
 
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import ConfigError, DatasetError
+from cocon.export.extraction import Machine
 from cocon.export.published import embed_texts
 from cocon.files import VIDEO_SUFFIXES, fingerprint
 from cocon.files.checked import read_npz, reading
@@ -19,6 +20,7 @@ from cocon.files.hub import model_files
 from cocon.model.config import NAME
 from cocon.model.features import stored_views
 from cocon.model.model import Model
+from cocon.model.published import describe_models, embed_published
 from cocon.model.search_index import Embed, Hit, Index, kept_index
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.shards import ShardSet
@@ -98,7 +100,8 @@ def search_project(
     project, config = model.folder.parent, model.config
     embed: Embed
     if isinstance(query, str):
-        kind, views = "text", [text_view(config.published)]
+        hint = f"add {DEFAULT_TEXT_MODEL} to the data set's published_models and run it again"
+        kind, views = "text", [text_view(config.published, "this project", hint)]
         query_E = embed_texts([query], config.published[views[0]])[0]
 
         def embed(x: Mapping[str, np.ndarray]) -> np.ndarray:
@@ -140,15 +143,12 @@ def search_project(
     )
 
 
-def text_view(published: Mapping[str, str]) -> str:
+def text_view(published: Mapping[str, str], where: str, hint: str) -> str:
     """The first of these views whose model has a text encoder; raises ConfigError if none has."""
     for view, source in published.items():
         if model_files(source).has_text:
             return view
-    raise ConfigError(
-        "a text needs a published model with a text encoder, and this project has none",
-        f"add {DEFAULT_TEXT_MODEL} to the data set's published_models and run it again",
-    )
+    raise ConfigError(f"a text needs a published model with a text encoder, and {where} has none", hint)
 
 
 def _shown(path: Path | str) -> str:
@@ -166,7 +166,8 @@ def search_file(
 ) -> list[Hit]:
     """Rank the rows of a file of ``cocon embed`` by the mean of the views' cosines with an example.
 
-    An example that is in the file needs no ``encoder``, the folder that the file was made with.
+    A text that is no id in the file is compared with the view of a published model that has a text encoder.
+    ``encoder``, the folder that a file was made with, is needed for an example that is not in the file.
 
     Raises:
         CoConError: the file is none of ``cocon embed``, or the example cannot be embedded.
@@ -174,10 +175,7 @@ def search_file(
     index, views = _read_embeddings(path)
     if isinstance(query, str):
         if query not in index.ids:
-            raise ConfigError(
-                f"{path} has no video '{query}', and no embeddings of a model with a text encoder",
-                "to search by text, give a project: --in results/<name>",
-            )
+            return index.nearest(_embedded_text(query, path, views), k, whole=False, file_of=_file_of)
         query = Video(query, query, "", "", {})
     same = np.array(
         [key == query.id or os.path.abspath(key) == os.path.abspath(query.path) for key in index.ids]
@@ -201,30 +199,50 @@ def _file_of(key: str) -> str:
     return name if _names_video(name) and not _names_video(key) else key
 
 
+def _published_in(path: Path, views: Mapping[str, Any]) -> dict[str, str]:
+    """The sources of the published models of a file, by view; they must be what they were."""
+    sources = {name: view["model"] for name, view in views.items() if view["model"]}
+    for name, model in describe_models(list(sources.values())).items() if sources else ():
+        if model["sha256"] != views[name]["sha256"]:
+            raise ConfigError(f"{path} was made with other weights of {model['model']}", "embed again")
+    return sources
+
+
+def _embedded_text(text: str, path: Path, views: Mapping[str, Any]) -> np.ndarray:
+    sources = _published_in(path, views)
+    hint = f"to search by text, use `cocon embed --published-models {DEFAULT_TEXT_MODEL}`, or a project"
+    chosen = text_view(sources, str(path), hint)
+    parts = {name: np.zeros(view["width"]) for name, view in views.items()}
+    return np.concatenate(list((parts | {chosen: embed_texts([text], sources[chosen])[0]}).values()))
+
+
 def _embedded(
     query: Video, path: Path, views: Mapping[str, Any], folder: Path | None, device: str, threads: int | None
 ) -> list[np.ndarray]:
     _check_exists(query, f"name a video file, or an id of {path}")
-    if folder is None:
+    if sources := _published_in(path, views):
+        example = embed_published([query], sources, Machine(device, threads, quiet=True))
+    elif folder is None:
         raise ConfigError(
             f"{path} has no embedding of {query.id}", "give the --encoder that it was made with"
         )
-    from cocon.export.encoder import load_encoder
+    else:
+        from cocon.export.encoder import load_encoder
 
-    encoder = load_encoder(folder, device)
-    theirs = {name: view.sha256 for name, view in encoder.config.views.items()}
-    if any(theirs.get(name) != view["sha256"] for name, view in views.items()):
-        raise ConfigError(
-            f"{path} was not made with the encoder {folder}", "give the one that it was made with"
-        )
-    example = encoder.embed([query], views=list(views), threads=threads)
+        encoder = load_encoder(folder, device)
+        theirs = {name: view.sha256 for name, view in encoder.config.views.items()}
+        if any(theirs.get(name) != view["sha256"] for name, view in views.items()):
+            raise ConfigError(
+                f"{path} was not made with the encoder {folder}", "give the one that it was made with"
+            )
+        example = encoder.embed([query], views=list(views), threads=threads)
     if example.skipped:
         raise DatasetError(f"{query.id} cannot be read: {example.skipped[query.id]}")
     return [example.views[name][0] for name in views]
 
 
 def _read_embeddings(path: Path) -> tuple[Index, dict[str, dict[str, Any]]]:
-    """The rows, and ``width`` and ``sha256`` of the weights by view."""
+    """The rows, and by view ``width``, ``sha256`` of the weights, and ``model`` if it is a published one."""
     hint = "give a .h5 or .npz file of `cocon embed`, or results/<name>"
     with reading(path, "file of embeddings", DatasetError, missing=hint, damaged=hint):
         if path.suffix == ".npz":
@@ -235,7 +253,7 @@ def _read_embeddings(path: Path) -> tuple[Index, dict[str, dict[str, Any]]]:
             for name in ("ids", "encoder"):
                 arrays[name] = np.char.decode(arrays[name], "utf-8", "surrogateescape")
         views = {
-            name: {"sha256": view["sha256"], "width": arrays[name].shape[1]}
+            name: {"sha256": view["sha256"], "model": view.get("model"), "width": arrays[name].shape[1]}
             for name, view in json.loads(str(arrays["encoder"]))["views"].items()
             if name in arrays
         }

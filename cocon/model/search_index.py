@@ -125,7 +125,7 @@ def _write(path: Path, key: str, videos: Iterable[Windows], embed: Embed) -> Non
                 rows_RE = np.concatenate([embed(video.mean()), embed(video.features)])
                 file.write(rows_RE.astype("<f4").tobytes())
                 ids.append(video.id)
-                times.append(np.vstack([[video.frames[0, 0], video.frames[-1, 1]], video.times]))
+                times.append(np.vstack([video.span, video.times]))
                 width = rows_RE.shape[1]
         if not ids:
             raise DatasetError("no video has frames in all views", "see `cocon shards show --status`")

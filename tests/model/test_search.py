@@ -10,14 +10,18 @@ import pytest
 
 from cocon.errors import ConfigError
 from cocon.evaluation.features import read_features
+from cocon.evaluation.frozen import frozen_features
 from cocon.export.published import embed_texts
 from cocon.model.features import Windows
 from cocon.model.model import Model
+from cocon.model.published import CLIP
 from cocon.model.search import parse_query
 from cocon.model.search_index import Hit, Index, kept_index
 from cocon.model.search_page import write_page
+from cocon.shards import ShardSet
 from cocon.training.class_similarity import unit_rows
 from tests.model.project import Project, cocon, write_video
+from tests.tiny_published import tiny_model
 
 VIEWS = ["rgb", "tiny"]
 
@@ -112,6 +116,35 @@ def test_a_file_of_embeddings(
     assert found(tmp_path, copy, "--in", file, "--encoder", encoder) == hits
     assert cocon("search", copy, "--in", file) == cocon("search", "red", "--in", file) == 2
     assert re.search("give the --encoder.*to search by text", capsys.readouterr().err, re.DOTALL)
+
+
+def test_a_folder_is_searched_by_text_and_example_without_training(project: Project, tmp_path: Path) -> None:
+    file, source = tmp_path / "index.h5", tiny_model(tmp_path / "tiny")
+    options = "--published-models", f"{tiny_model(tmp_path / 'other', 'resnet')},{source}", "--threads", 1
+    assert cocon("embed", project.folder / "videos", *options, "--output", file) == 0
+    ids = [video.id for video in project.videos]
+    stored = ShardSet.of_folder(project.folder / "shards" / "tiny")
+    x_ND = unit_rows(frozen_features("tiny", stored, ids, CLIP, pretraining="").vectors(ids))
+    cosines = x_ND @ embed_texts(["a red thing"], str(source))[0]
+    hits = found(tmp_path, "a red thing", "--in", file, "-k", 99)
+    assert {Path(hit.video).stem: hit.score for hit in hits} == pytest.approx(
+        dict(zip(ids, cosines, strict=True)), abs=2e-4
+    )
+    copy = shutil.copy(project.videos[7].path, tmp_path / "copy.mp4")
+    assert found(tmp_path, copy, "--in", file)[0] == (str(project.videos[7].path), 0, 0.9, 1)
+    tiny_model(source, seed=1)
+    assert cocon("search", "a red thing", "--in", file) == 2, "other weights under the same name"
+
+
+def test_ranges_of_a_manifest_are_embedded_with_their_times(project: Project, tmp_path: Path) -> None:
+    video = write_video(tmp_path / "long.mp4", [0] * 30 + [2] * 50)
+    (tmp_path / "rows.csv").write_text(f"id,path,start,end\nred,{video},0,2.4\nblue,{video},0:03,7.8\n")
+    options = "--published-models", project.folder / "tiny", "--per-window", "--threads", 1
+    assert cocon("embed", "--manifest", tmp_path / "rows.csv", *options, "--output", tmp_path / "e.npz") == 0
+    with np.load(tmp_path / "e.npz") as rows:
+        assert rows["ids"].tolist() == ["red", "blue", "blue", "blue"]
+        assert rows["start"] == pytest.approx([0, 3, 4.2, 5.4])
+        assert rows["end"] == pytest.approx([2.4, 5.4, 6.6, 7.8])
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,62 @@
+"""Embeddings of videos from published models alone, without any training."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import numpy as np
+
+from cocon.config.schema import Clip
+from cocon.datasets.manifest import Video
+from cocon.errors import ConfigError
+from cocon.export.embeddings import Embeddings, VideoStatus
+from cocon.export.extraction import Machine
+from cocon.files.hub import check_available, model_files
+from cocon.model.features import FeatureExtractor
+from cocon.registry.published_models import view_name
+from cocon.training.class_similarity import unit_rows
+
+#: windows of 2.4 s, as long as what a published model sees at once
+CLIP = Clip(blocks=8, frames_per_block=3, stride=1)
+_DECODING = {"fps": 10.0, "brighten": True, "as_displayed": True}
+
+
+def describe_models(sources: Sequence[str]) -> dict[str, dict[str, Any]]:
+    """By view, ``model`` (its source) and ``sha256`` (its checksum); models are downloaded if necessary.
+
+    Raises:
+        CoConError: there is no model, two would be the same view, or one is neither cached nor reachable.
+    """
+    if not sources or len({view_name(source) for source in sources}) < len(sources):
+        raise ConfigError("--published-models needs one or more models of different names")
+    check_available(sources)
+    files = {view_name(source): model_files(source) for source in sources}
+    return {view: {"model": each.source, "sha256": each.checksum} for view, each in files.items()}
+
+
+def published_features(sources: Mapping[str, str], machine: Machine) -> FeatureExtractor:
+    """The extractor of the features of published models, which are given by the names of their views."""
+    extraction = {view: {"model": source, **_DECODING} for view, source in sources.items()}
+    return FeatureExtractor(CLIP, extraction, machine=machine)
+
+
+def embed_published(
+    videos: Sequence[Video], sources: Mapping[str, str], machine: Machine, *, per_window: bool = False
+) -> Embeddings:
+    """A unit vector per model and video, or window; a video that cannot be decoded has no row.
+
+    Raises:
+        CoConError: the extraction failed as a whole.
+    """
+    ids: list[str] = []
+    times, statuses = [np.zeros((0, 2))], {}
+    rows: dict[str, list[np.ndarray]] = {}
+    with published_features(sources, machine) as features:
+        for video in features.of_videos(videos, sources):
+            statuses[video.id] = VideoStatus(video.status, video.reason)
+            if video.usable:
+                times.append(video.times if per_window else video.span[None])
+                ids += [video.id] * len(times[-1])
+                for view, x_WD in (video.features if per_window else video.mean()).items():
+                    rows.setdefault(view, []).append(unit_rows(x_WD))
+    start_N, end_N = np.concatenate(times).T
+    return Embeddings(ids, start_N, end_N, {view: np.concatenate(x) for view, x in rows.items()}, statuses)
