@@ -12,8 +12,8 @@ shard_storage: ''  # s3://bucket/folder for the shards; empty: among the results
 seed: 0  # seed of initialisation, sampling and augmentation [whole number]
 device: auto  # where networks run; auto: on a GPU if the machine has one [auto, cpu or cuda]
 views: [rgb, flow, mask, pose]  # what is extracted, pretrained and evaluated [list, each rgb, flow, mask or pose]
-# by backend, the Python of the environment that it is installed in; default: this one. See docs/backends.md [for tvl1,
-# raft, selfie, blazepose, torchvision, detectron2, movenet or mmpose: path]
+# by backend, the Python of the environment that it is installed in; default: this one [for tvl1, raft, selfie,
+# blazepose, torchvision, detectron2, movenet or mmpose: path]
 interpreters: {}
 # image that jobs run in with --sdm apptainer: a file, or a place such as docker://...; empty: none [text]
 container: ''
@@ -84,7 +84,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # those of the views of the top level that this data set has; empty: all [list, each rgb, flow, mask or pose]
     views: []
     # frozen models that are further views: xclip, dinov2, or any image encoder of transformers by its name on the model
-    # hub or its folder; see docs/published_models.md [list, each text]
+    # hub or its folder [list, each text]
     published_models: []
     shards_of: ''  # data set of the same videos whose shards are used; empty: its own [text]
     pretrain_on: ''  # data set whose encoders are evaluated; empty: this one [text]
@@ -147,8 +147,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     pretrain_split: each
     kind: folder  # your own videos and their table [folder]
     videos: /path/to/videos  # folder that the paths of the table start from [path]
-    # CSV or Excel with the columns video, label, split (or split_1, ...), group; null: the folders are the classes;
-    # docs/datasets.md [path or null]
+    # CSV or Excel with the columns video, label, split (or split_1, ...), group; null: the folders are the classes
+    # [path or null]
     table: null
     # cross-validation instead of the column split: a number of folds, or leave_one_group_out [whole number or
     # leave_one_group_out or null]
@@ -180,8 +180,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         codec: jpeg
         jpeg_quality: 90  # quality of stored frames, on JPEG's scale [whole number 1 to 100]
       flow:  # Optical flow from a frame to a later one, 2 channels, 8 bit, zero = 128.
-        # the method, see docs/backends.md; each has a section of its name [tvl1, tvl1_opencv, dis, farneback or raft]
-        backend: tvl1
+        backend: tvl1  # the method; each has a section of its name [tvl1, tvl1_opencv, dis, farneback or raft]
         short_side: 150
         # frames are scaled to this before the flow is computed, px; 0: full size [whole number ≥ 0]
         compute_short_side: 0
@@ -189,7 +188,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # flow is the displacement in 1 / this s, whatever a video's frame rate and repeated frames; 0: the displacement
         # to the next frame [number ≥ 0]
         reference_fps: 0.0
-        tvl1:  # Our TV-L1 (Zach, Pock and Bischof 2007); null is the value of the preset, see docs/flow.md.
+        tvl1:  # Our TV-L1 (Zach, Pock and Bischof 2007); null is the value of the preset.
           # exact: a little more accurate than OpenCV's; fast: as accurate, twice as fast [exact or fast]
           preset: exact
           lambda: 0.15  # weight of the data term, relative to the total variation [number > 0, ≤ 100]
@@ -228,8 +227,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           model: large  # small: four times faster on a CPU, errors on Sintel a third larger [large or small]
           updates: 12  # updates (iterations) of the recurrent network [whole number ≥ 1]
       mask:  # Confidence that a pixel shows a person, 1 channel.
-        # the network, see docs/backends.md; each with options has a section of its name [selfie, blazepose, torchvision
-        # or detectron2]
+        # the network; each with options has a section of its name [selfie, blazepose, torchvision or detectron2]
         backend: selfie
         short_side: 75
         selfie:  # MediaPipe's selfie segmentation, in a square around every person.
@@ -253,12 +251,12 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           # semantic branch's probability of anything countable, persons or not, whatever the score [persons or things]
           confidence: persons
       pose:  # Persons x 17 COCO keypoints; the reader renders them as 17 heatmaps.
-        # the network, see docs/backends.md; each with options has a section of its name [movenet, blazepose,
-        # torchvision, detectron2 or mmpose]
+        # the network; each with options has a section of its name [movenet, blazepose, torchvision, detectron2 or
+        # mmpose]
         backend: movenet
         short_side: 75  # size of the heatmaps' shorter side, px [whole number ≥ 1]
         sigma: 1.5  # width of a keypoint's Gaussian, px of the heatmap [number > 0]
-        smoothing: none  # one_euro: keypoints are filtered along time, see docs/backends.md [none or one_euro]
+        smoothing: none  # one_euro: keypoints are filtered along time [none or one_euro]
         movenet: {}  # MoveNet MultiPose Lightning (Google 2021).
           # as in selfie.movenet: all keys
         torchvision: {}  # Mask R-CNN or Keypoint R-CNN (He et al. 2017).
@@ -302,7 +300,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       pooling: plain
     network:  # An encoder, a one-layer ConvGRU and a predictor.
       # resnet2d3d: 2D3D-ResNet (Han et al. 2019); r2plus1d_18: R(2+1)D-18 (Tran et al. 2018); s3d: S3D (Xie et al.
-      # 2018); see docs/method.md [resnet2d3d, r2plus1d_18 or s3d]
+      # 2018) [resnet2d3d, r2plus1d_18 or s3d]
       encoder: resnet2d3d
       # residual blocks per stage, of resnet2d3d only: 2 2 2 2 is ResNet-18, 3 4 6 3 ResNet-34 [list of 4, each whole
       # number ≥ 1]
@@ -348,7 +346,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       validation_fraction: 0.1
       result: last  # encoders that are kept: of the last epoch, or of the one that is best by best_by [last or best]
       # of result best: the epoch with the lowest loss on videos held out, or with the highest accuracy of k-NN on
-      # labelled training videos, see docs/training.md [validation_loss or probe]
+      # labelled training videos [validation_loss or probe]
       best_by: validation_loss
       # of best_by probe: epochs between measurements; null: a twentieth of the training [whole number ≥ 1 or null]
       best_every: null
@@ -369,7 +367,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       stage2:  # All views together, with all terms; 60 epochs on UCF101, 40 on Kinetics-400 (Rai et al. 2021).
         # as in pretraining.stage1: every key that is not given below
         epochs: 60
-      loss:  # Kinds, weights and temperatures of the terms of the loss; see docs/method.md.
+      loss:  # Kinds, weights and temperatures of the terms of the loss.
         temperature: 0.005  # tau of L_cpc, by which cosines are divided (Rai et al. 2021) [number > 0]
         cooperation: 10.0  # lambda, weight of L_sync + alpha L_sim (Rai et al. 2021) [number ≥ 0]
         similarity: 1.0  # alpha, weight of L_sim relative to L_sync (Rai et al. 2021) [number ≥ 0]
@@ -410,11 +408,11 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         crop_candidates: 3
         shared_crop: false  # one crop for all views of a clip, drawn once [true or false]
     evaluation:  # Which encoders are evaluated, how, and with what weights the views are fused.
-      # encoders that are evaluated, see docs/method.md [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc,
-      # nce, cmc_sync, cocon_nce or coclr]
+      # encoders that are evaluated [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
+      # cocon_nce or coclr]
       pretrainings: [random, stage1, cocon]
-      # ways to evaluate, see docs/evaluation.md: linear, linear_sgd, retrieval, finetune, finetune_dpc,
-      # finetune_memdpc, finetune_coclr, and the names under own [list, each text]
+      # ways to evaluate: linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc, finetune_coclr, and
+      # the names under own [list, each text]
       protocols: [linear, retrieval, finetune]
       # encoders that the protocols which train on frames (linear_sgd, finetune...) evaluate; they take long [list, each
       # random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce or coclr]
@@ -501,11 +499,11 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
 ablations:  # by name; each gives the target ablation_<name>
   example:  # What the terms of the loss are worth: several pretrainings by one budget, over several seeds.
     dataset: demo  # name of the data set, under datasets [text]
-    # encoders that are compared, see docs/method.md [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc,
-    # nce, cmc_sync, cocon_nce or coclr]
+    # encoders that are compared [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
+    # cocon_nce or coclr]
     pretrainings: [random, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce, coclr]
     seeds: 3  # number of repetitions, with the seeds seed, seed + 1, ... [whole number ≥ 1]
-    # ways to evaluate them, see docs/evaluation.md [list, each linear, linear_sgd, retrieval, finetune, finetune_dpc,
-    # finetune_memdpc or finetune_coclr]
+    # ways to evaluate them [list, each linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc or
+    # finetune_coclr]
     protocols: [linear, retrieval]
     splits: []  # splits of the data set; empty: all that it is evaluated on [list, each text]

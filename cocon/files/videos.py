@@ -13,37 +13,9 @@ VIDEO_SUFFIXES = (
 #: files with these suffixes are taken, or left out, unopened; of any other the decoder is asked
 RARE_SUFFIXES = (".264", ".265", ".dav", ".dv", ".h264", ".h265", ".hevc", ".m2v", ".mjpeg", ".mxf", ".y4m")
 _NO_VIDEO = (
-    *(
-        ".txt",
-        ".csv",
-        ".tsv",
-        ".json",
-        ".xml",
-        ".yaml",
-        ".md",
-        ".xlsx",
-        ".pdf",
-        ".srt",
-        ".npy",
-        ".npz",
-        ".h5",
-    ),
-    *(
-        ".jpg",
-        ".jpeg",
-        ".png",
-        ".bmp",
-        ".tif",
-        ".tiff",
-        ".webp",
-        ".wav",
-        ".mp3",
-        ".zip",
-        ".tar",
-        ".part",
-        ".crdownload",
-        ".bak",
-    ),
+    *(".txt", ".csv", ".tsv", ".json", ".xml", ".yaml", ".md", ".xlsx", ".pdf", ".srt"),
+    *(".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp", ".wav", ".mp3"),
+    *(".npy", ".npz", ".h5", ".zip", ".tar", ".part", ".crdownload", ".bak"),
 )
 
 

@@ -114,8 +114,8 @@ def _accuracy(config: ModelConfig, summary: Summary | None, own: str) -> str:
             lines.append(f"| {title} | {100 * mean(row['top1'] for row in found):.1f} % | {spread} |")
     sentences = [
         f"These figures are of classifiers that were fitted without the {rows[0]['n']:,} test videos; "
-        f"chance is {100 * rows[0]['chance']:.1f} %. This model has seen their labels too, so do not test it "
-        "on them.",
+        f"the most frequent class has {100 * rows[0]['chance']:.1f} % of these. This model has seen their "
+        "labels too, so do not test it on them.",
         seen_sentence(summary.seen),
         *summary.warnings,
     ]

@@ -40,12 +40,10 @@ class Ablation(Section):
 
     dataset: str = Field(examples=["demo"], description="name of the data set, under datasets")
     pretrainings: tuple[PretrainingName, ...] = Field(
-        (RANDOM, *PRESETS), description="encoders that are compared, see docs/method.md"
+        (RANDOM, *PRESETS), description="encoders that are compared"
     )
     seeds: PositiveInt = Field(3, description="number of repetitions, with the seeds seed, seed + 1, ...")
-    protocols: tuple[Protocol, ...] = Field(
-        ("linear", "retrieval"), description="ways to evaluate them, see docs/evaluation.md"
-    )
+    protocols: tuple[Protocol, ...] = Field(("linear", "retrieval"), description="ways to evaluate them")
     splits: tuple[Name, ...] = Field(
         (), description="splits of the data set; empty: all that it is evaluated on"
     )
@@ -76,8 +74,7 @@ class Config(Section):
     )
     interpreters: dict[BackendName, Path] = Field(
         {},
-        description="by backend, the Python of the environment that it is installed in; default: this "
-        "one. See docs/backends.md",
+        description="by backend, the Python of the environment that it is installed in; default: this one",
     )
     container: str = Field(
         "",

@@ -54,7 +54,7 @@ class _Dataset(Section):
     published_models: tuple[str, ...] = Field(
         (),
         description="frozen models that are further views: xclip, dinov2, or any image encoder of "
-        "transformers by its name on the model hub or its folder; see docs/published_models.md",
+        "transformers by its name on the model hub or its folder",
     )
     shards_of: str = Field(
         "", description="data set of the same videos whose shards are used; empty: its own"
@@ -196,7 +196,7 @@ class FolderDataset(_Dataset):
         None,
         examples=["/path/to/table.csv"],
         description="CSV or Excel with the columns video, label, split (or split_1, ...), group; null: the "
-        "folders are the classes; docs/datasets.md",
+        "folders are the classes",
     )
     splits: tuple[Name, ...] = Field((), description="those to evaluate on; empty: all of the table")
     pretrain_split: str = Field(

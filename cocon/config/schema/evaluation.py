@@ -53,11 +53,11 @@ class Evaluation(BuiltIn):
     """Which encoders are evaluated, how, and with what weights the views are fused."""
 
     pretrainings: tuple[PretrainingName, ...] = Field(
-        ("random", "stage1", "cocon"), description="encoders that are evaluated, see docs/method.md"
+        ("random", "stage1", "cocon"), description="encoders that are evaluated"
     )
     protocols: tuple[str, ...] = Field(
         ("linear", "retrieval", "finetune"),
-        description=f"ways to evaluate, see docs/evaluation.md: {_NAMES}, and the names under own",
+        description=f"ways to evaluate: {_NAMES}, and the names under own",
     )
     finetune_pretrainings: tuple[PretrainingName, ...] = Field(
         ("random", "cocon"),

@@ -40,7 +40,7 @@ class Tvl1Parameters(Section):
 
 
 class Tvl1PresetParameters(Section):
-    """Our TV-L1 (Zach, Pock and Bischof 2007); null is the value of the preset, see docs/flow.md."""
+    """Our TV-L1 (Zach, Pock and Bischof 2007); null is the value of the preset."""
 
     preset: Literal["exact", "fast"] = Field(
         "exact", description="exact: a little more accurate than OpenCV's; fast: as accurate, twice as fast"
@@ -94,9 +94,7 @@ class RaftParameters(Section):
 class FlowExtraction(ViewExtraction):
     """Optical flow from a frame to a later one, 2 channels, 8 bit, zero = 128."""
 
-    backend: FlowBackend = Field(
-        "tvl1", description="the method, see docs/backends.md; each has a section of its name"
-    )
+    backend: FlowBackend = Field("tvl1", description="the method; each has a section of its name")
     short_side: PositiveInt = Field(150, description="stored size of the shorter side, px")
     compute_short_side: int = Field(
         0, ge=0, description="frames are scaled to this before the flow is computed, px; 0: full size"

@@ -31,8 +31,7 @@ class Network(Section):
         "resnet2d3d",
         description="; ".join(
             f"{name}: {entry.title} ({entry.source.partition(',')[0]})" for name, entry in ENCODERS.items()
-        )
-        + "; see docs/method.md",
+        ),
     )
     layers: Layers = Field(
         (2, 2, 2, 2),

@@ -14,7 +14,7 @@ else:
     MaskBackend = Literal[tuple(BACKENDS["mask"])]
     PoseBackend = Literal[tuple(BACKENDS["pose"])]
 
-_BACKEND = "the network, see docs/backends.md; each with options has a section of its name"
+_BACKEND = "the network; each with options has a section of its name"
 
 
 class RcnnParameters(Section):
@@ -117,7 +117,7 @@ class PoseExtraction(ViewExtraction):
     short_side: PositiveInt = Field(75, description="size of the heatmaps' shorter side, px")
     sigma: PositiveFloat = Field(1.5, description="width of a keypoint's Gaussian, px of the heatmap")
     smoothing: Literal["none", "one_euro"] = Field(
-        "none", description="one_euro: keypoints are filtered along time, see docs/backends.md"
+        "none", description="one_euro: keypoints are filtered along time"
     )
     movenet: MovenetParameters = MovenetParameters()
     torchvision: RcnnParameters = RcnnParameters()

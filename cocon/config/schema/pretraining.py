@@ -11,7 +11,7 @@ from cocon.registry.views import VIEWS, View
 
 
 class Loss(Section):
-    """Kinds, weights and temperatures of the terms of the loss; see docs/method.md."""
+    """Kinds, weights and temperatures of the terms of the loss."""
 
     temperature: PositiveFloat = Field(
         0.005, description="tau of L_cpc, by which cosines are divided (Rai et al. 2021)"
@@ -206,7 +206,7 @@ class Pretraining(Probing, Training):
     best_by: Literal["validation_loss", "probe"] = Field(
         "validation_loss",
         description="of result best: the epoch with the lowest loss on videos held out, or with the highest "
-        "accuracy of k-NN on labelled training videos, see docs/training.md",
+        "accuracy of k-NN on labelled training videos",
     )
     best_every: PositiveInt | None = Field(
         None, description="of best_by probe: epochs between measurements; null: a twentieth of the training"
