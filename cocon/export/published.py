@@ -18,6 +18,8 @@ from cocon.training.class_similarity import unit_rows
 
 #: CLIP's factor from cosines to logits
 _LOGIT_SCALE = 100.0
+#: of ten, the best on the training clips of JHMDB, UT-Interaction and hockey fights together
+_PROMPT = "a video of a person doing {}"
 
 
 def prepare(settings: str) -> None:
@@ -44,12 +46,19 @@ def embed_texts(texts: Sequence[str], source: str = DEFAULT_TEXT_MODEL) -> np.nd
         return unit_rows(np.load(output))
 
 
+def prompt_of(label: str) -> str:
+    """The text that stands for a class; a label that begins with an article is a description already."""
+    words = label.replace("_", " ").split()
+    described = len(words) > 1 and words[0].lower() in ("a", "an", "the")
+    return " ".join(words) if described else _PROMPT.format(" ".join(words))
+
+
 def zero_shot(labels: Sequence[str], source: str = DEFAULT_TEXT_MODEL) -> Callable[[np.ndarray], np.ndarray]:
     """A classifier from class names alone: from features of the model's view (N, D) to probabilities (N, C).
 
     They are a softmax of cosines, and not calibrated. Errors are those of :func:`embed_texts`.
     """
-    classes_CD = embed_texts([label.replace("_", " ") for label in labels], source)
+    classes_CD = embed_texts(list(map(prompt_of, labels)), source)
 
     def probabilities(x_ND: np.ndarray) -> np.ndarray:
         logits_NC = _LOGIT_SCALE * unit_rows(x_ND) @ classes_CD.T

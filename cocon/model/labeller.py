@@ -80,7 +80,7 @@ def by_names(labels: Sequence[str], machine: Machine, model: ModelConfig | None 
     """Zero-shot classification: a published model compares the videos with the names of the classes.
 
     Args:
-        labels: the names, as the text encoder gets them.
+        labels: their names, see :func:`~cocon.export.published.prompt_of`.
         machine: device, threads and interpreters.
         model: whose published model, windows and extraction are used; None: X-CLIP on windows of 2.4 s.
 

@@ -9,7 +9,7 @@ import torch
 
 from benchmarks.video_files import moving, write
 from cocon.errors import AssetError
-from cocon.export.published import zero_shot
+from cocon.export.published import prompt_of, zero_shot
 from cocon.files.hub import model_files
 from cocon.shards import Shard
 from cocon.training.class_similarity import unit_rows
@@ -157,3 +157,11 @@ def test_class_names_alone_tell_a_temple_from_a_flower() -> None:
     p_NC = zero_shot(["playing_golf", "a chinese temple", "a flower"])(x_ND)
     assert p_NC.argmax(1).tolist() == [1, 2]
     np.testing.assert_allclose(p_NC.sum(1), 1, rtol=1e-5)
+
+
+def test_a_label_is_put_into_a_prompt_unless_it_is_a_description() -> None:
+    assert prompt_of("brush_hair") == "a video of a person doing brush hair"
+    assert [prompt_of(label) for label in ("A  mouse grooming", "a")] == [
+        "A mouse grooming",
+        "a video of a person doing a",
+    ]
