@@ -9,8 +9,8 @@ from cocon.registry.views import PHOTOGRAPH, SKELETON, VIEWS
 
 #: A weight is this power of the accuracy above chance. One number per view cannot overfit as a search would.
 _POWER = 3
-#: a view with a smaller share is left out, so that a model need not extract it
-_LEAST_SHARE = 0.005
+#: a view with less than this fraction of the largest weight adds nothing, and a model need not extract it
+_LEAST = 0.2
 #: videos that the weights are measured on, at most
 _VIDEOS = 2000
 #: mean cosine of standardised features of appearance above which videos count as filmed in one place
@@ -39,8 +39,7 @@ def learned_weights(
         accuracy = np.mean(np.bincount(labels_N, hits_N) / sizes_C)
         # The second term evens out what few videos cannot tell apart.
         weights[view] = (max(accuracy - 1 / len(sizes_C), 0) + 0.25 / np.sqrt(len(rows))) ** _POWER
-    least = min(_LEAST_SHARE * sum(weights.values()), max(weights.values()))
-    kept = {view: weight for view, weight in weights.items() if weight >= least}
+    kept = {view: weight for view, weight in weights.items() if weight >= _LEAST * max(weights.values())}
     return {view: float(weight / sum(kept.values())) for view, weight in kept.items()}
 
 
