@@ -88,7 +88,13 @@ recipes:
       crop: {rgb: 44, flow: 44, mask: 32, pose: 32}           # px
       framing: persons            # default since 0.5.0; crops follow the persons
       pooling: temporal           # default since 0.5.0; features say how a clip changes, too
-    network: {layers: [1, 1, 1, 1], width: 16, features: 128, dropout: 0.1, views: {rgb: {width: 24}}}
+    network:
+      layers: [1, 1, 1, 1]
+      width: 16
+      features: 128
+      dropout: 0.1
+      keypoint_encoder: true      # default since 0.5.0; pose is encoded from coordinates, not from pixels
+      views: {rgb: {width: 24}}
     pretraining:
       # Few videos train for this many steps, many for min_epochs.
       stage1: {steps: 100, batch_size: 8, learning_rate: 5.0e-3}

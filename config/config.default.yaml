@@ -300,7 +300,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       pooling: plain
     network:  # An encoder, a one-layer ConvGRU and a predictor.
       # resnet2d3d: 2D3D-ResNet (Han et al. 2019); r2plus1d_18: R(2+1)D-18 (Tran et al. 2018); s3d: S3D (Xie et al.
-      # 2018) [resnet2d3d, r2plus1d_18 or s3d]
+      # 2018); keypoint_mlp: Keypoint MLP (after Yang et al. 2019) [resnet2d3d, r2plus1d_18, s3d or keypoint_mlp]
       encoder: resnet2d3d
       # residual blocks per stage, of resnet2d3d only: 2 2 2 2 is ResNet-18, 3 4 6 3 ResNet-34 [list of 4, each whole
       # number ≥ 1]
@@ -311,9 +311,11 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # or s3d (64, 1024), trained with labels [random or kinetics400]
       weights: random
       dropout: 0.1  # probability of dropout on the state of the ConvGRU (Han et al. 2019) [number 0 to 1]
+      # pose has the encoder keypoint_mlp, unless views.pose names an encoder or layers [true or false]
+      keypoint_encoder: false
       views:  # encoder, layers and width of single views, where they differ
         rgb:  # What the network of one view has instead; D is common to all views, since L_sim compares them.
-          encoder: null  # null: as all views have it [resnet2d3d, r2plus1d_18 or s3d or null]
+          encoder: null  # null: as all views have it [resnet2d3d, r2plus1d_18, s3d or keypoint_mlp or null]
           # residual blocks per stage, of resnet2d3d only; null: as all views have it [list of 4, each whole number ≥ 1
           # or null]
           layers: null

@@ -75,6 +75,7 @@ FORMER: tuple[Former, ...] = (
     Former("0.4.0", "extraction.mask.short_side", 36, now=72),
     Former("0.4.0", "clip.framing", "centre", now="persons"),
     Former("0.4.0", "clip.pooling", "plain", now="temporal"),
+    Former("0.4.0", "network.keypoint_encoder", False, now=True),
     Former("0.4.0", "pretraining.stage2.min_epochs", 0, now=8),
     Former("0.4.0", "pretraining.decoupled_weight_decay", False, now=True),
     Former("0.4.0", "evaluation.skeleton", False, now=True),

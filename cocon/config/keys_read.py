@@ -79,7 +79,7 @@ def network_settings(network: Network, views: Sequence[str]) -> Document:
         return {"network": values_of(network.of(views[0]), {"views"})}
     own = {"encoder", *SHAPE}
     shapes = {view: values_of(network.of(view), Network.model_fields.keys() - own) for view in views}
-    return {"network": values_of(network, {*own, "views"}) | {"views": shapes}}
+    return {"network": values_of(network, {*own, "views", "keypoint_encoder"}) | {"views": shapes}}
 
 
 def loss_settings(loss: Loss, preset: str, views: Sequence[str]) -> Document:

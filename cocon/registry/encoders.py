@@ -18,8 +18,8 @@ A new encoder is a class in ``cocon/models``, an entry here, and tests. The clas
   channel.
 * **No random numbers** in ``forward``, so no dropout: the encoders of several views run in threads that share
   torch's generator.
-* **Initialisation.** :func:`cocon.models.layers.initialise` (He et al. 2015, fan out) from torch's global
-  generator.
+* **Initialisation.** Of convolutions: :func:`cocon.models.layers.initialise` (He et al. 2015, fan out) from
+  torch's global generator.
 * **Size.** ``fewest_weights`` is a lower bound of the number of weights, from the settings, without building
   anything: a damaged file must not cause an allocation larger than the file.
 * **CPU.** No 1x1 convolution of torch's with stride 2, but :class:`cocon.models.layers.StridedPointwise`,
@@ -31,6 +31,8 @@ from dataclasses import dataclass, field
 
 #: keys of the section ``network`` that give an encoder its shape, where it reads them
 SHAPE = ("layers", "width")
+#: the encoder that reads its channels as heatmaps of joints
+KEYPOINT_MLP = "keypoint_mlp"
 
 
 @dataclass(frozen=True)
@@ -94,5 +96,12 @@ ENCODERS: dict[str, EncoderEntry] = {
         reads=("width",),
         least_features=4,
         published_features=1024,
+    ),
+    KEYPOINT_MLP: EncoderEntry(
+        "cocon.models.keypoint_mlp:KeypointMlp",
+        "Keypoint MLP",
+        "after Yang et al. 2019, arXiv 1907.09658",
+        stride=2**16,  # one location, whatever the crop
+        reads=("width",),
     ),
 }

@@ -16,6 +16,7 @@ SMALL = {
     "resnet2d3d": Network(layers=(1, 1, 1, 1), width=4, features=8),
     "r2plus1d_18": Network(encoder="r2plus1d_18", width=4, features=8),
     "s3d": Network(encoder="s3d", width=8, features=8),
+    "keypoint_mlp": Network(encoder="keypoint_mlp", width=1, features=8),
 }
 every_encoder = pytest.mark.parametrize("name", ENCODERS)
 
@@ -32,7 +33,7 @@ def test_the_schema_knows_every_encoder() -> None:
 )
 def test_any_number_and_size_of_frames(name: str, frames: int, pixels: int) -> None:
     size = ENCODERS[name].locations(pixels)
-    assert size == math.ceil(pixels / (16 if name == "r2plus1d_18" else 32))
+    assert size == math.ceil(pixels / {"r2plus1d_18": 16, "keypoint_mlp": pixels}.get(name, 32))
     assert build_encoder(1, SMALL[name])(torch.randn(2, 1, frames, pixels, pixels)).shape == (
         2,
         8,
@@ -127,7 +128,7 @@ def test_runs_under_autocast(name: str) -> None:
     assert all(torch.isfinite(q.grad).all() for q in network.parameters() if q.grad is not None)
 
 
-@every_encoder
+@pytest.mark.parametrize("name", [name for name in ENCODERS if name != "keypoint_mlp"])
 def test_no_pointwise_convolution_is_torchs(name: str) -> None:
     """Its weight gradient with stride 2 writes outside its memory: see StridedPointwise."""
     encoder = build_encoder(3, SMALL[name])

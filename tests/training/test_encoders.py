@@ -18,6 +18,7 @@ SHAPES: dict[str, dict[str, Any]] = {
     "resnet2d3d": {"layers": [1, 1, 1, 1], "width": 8},
     "r2plus1d_18": {"width": 2},
     "s3d": {"width": 4},
+    "keypoint_mlp": {"width": 2},
 }
 OTHERS = [name for name in ENCODERS if name != "resnet2d3d"]
 

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 from pydantic import Field, SerializerFunctionWrapHandler, model_serializer, model_validator
 
 from cocon.config.schema.base import Fraction, PositiveInt, Section, ViewName
-from cocon.registry.encoders import ENCODERS, SHAPE, EncoderEntry
+from cocon.registry.encoders import ENCODERS, KEYPOINT_MLP, SHAPE, EncoderEntry
 
 if TYPE_CHECKING:
     EncoderName = str
@@ -51,6 +51,10 @@ class Network(Section):
     dropout: Fraction = Field(
         0.1, description="probability of dropout on the state of the ConvGRU (Han et al. 2019)"
     )
+    keypoint_encoder: bool = Field(
+        False,
+        description=f"pose has the encoder {KEYPOINT_MLP}, unless views.pose names an encoder or layers",
+    )
     views: dict[ViewName, NetworkOfView] = Field(
         {}, description="encoder, layers and width of single views, where they differ"
     )
@@ -92,6 +96,7 @@ class Network(Section):
         document: dict[str, Any] = handler(self)
         unread = {key for key in SHAPE if key not in self.entry.reads}
         unread |= {"weights"} if self.weights == "random" else set()
+        unread |= set() if self.keypoint_encoder else {"keypoint_encoder"}
         return {key: value for key, value in document.items() if key not in unread}
 
     @property
@@ -107,6 +112,9 @@ class Network(Section):
     def of(self, view: str) -> "Network":
         """The network of one view, by itself; what its encoder does not read has its default."""
         own = self.views[view].model_dump(exclude_none=True) if view in self.views else {}
+        if view == "pose" and self.keypoint_encoder and "layers" not in own:
+            own.setdefault("encoder", KEYPOINT_MLP)
         read = ENCODERS[own.get("encoder", self.encoder)].reads
-        settings = {**dict(self), **own, "views": {}} | ({} if view == "rgb" else {"weights": "random"})
+        settings = {**dict(self), **own, "views": {}, "keypoint_encoder": False}
+        settings |= {} if view == "rgb" else {"weights": "random"}
         return Network(**{key: value for key, value in settings.items() if key not in SHAPE or key in read})
