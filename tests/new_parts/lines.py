@@ -42,7 +42,7 @@ PRESET = {
     ],
     "cocon/config/schema/pretraining.py": [
         (
-            '"""Kinds, weights and temperatures of the terms of the loss; see docs/method.md."""\n',
+            '"""Kinds, weights and temperatures of the terms of the loss."""\n',
             '\n    evenness: float = Field(1.0, ge=0, description="weight of L_spread")\n',
         )
     ],
