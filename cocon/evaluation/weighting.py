@@ -9,8 +9,8 @@ from cocon.registry.views import PHOTOGRAPH, SKELETON, VIEWS
 
 #: A weight is this power of the accuracy above chance. One number per view cannot overfit as a search would.
 _POWER = 3
-#: a view with less than this fraction of the largest weight adds nothing, and a model need not extract it
-_LEAST = 0.2
+#: views below this fraction of the largest weight are left out if they add nothing: a model extracts less
+_WEAK = 0.2
 #: videos that the weights are measured on, at most
 _VIDEOS = 2000
 #: mean cosine of standardised features of appearance above which videos count as filmed in one place
@@ -31,16 +31,28 @@ def learned_weights(
     z = {view: z_ND[rows] for view, z_ND in z.items()}
     labels_N = np.unique(labels_N[rows], return_inverse=True)[1]
     places_N, sizes_C = joined_by_place(z, labels_N, groups_N[rows]), np.bincount(labels_N)
-    weights = {}
-    for view, z_ND in z.items():
-        scores_NC = fit_ridge(z_ND, labels_N, len(sizes_C), places_N).held_out_NC
+
+    def accuracy(x_ND: np.ndarray) -> float:
+        scores_NC = fit_ridge(x_ND, labels_N, len(sizes_C), places_N).held_out_NC
         # Centred scores and the mean per class: a view gains nothing by predicting the largest class.
         hits_N = (scores_NC - scores_NC.mean(0)).argmax(1) == labels_N
-        accuracy = np.mean(np.bincount(labels_N, hits_N) / sizes_C)
-        # The second term evens out what few videos cannot tell apart.
-        weights[view] = (max(accuracy - 1 / len(sizes_C), 0) + 0.25 / np.sqrt(len(rows))) ** _POWER
-    kept = {view: weight for view, weight in weights.items() if weight >= _LEAST * max(weights.values())}
-    return {view: float(weight / sum(kept.values())) for view, weight in kept.items()}
+        return float(np.mean(np.bincount(labels_N, hits_N) / sizes_C))
+
+    def joined(shares: Mapping[str, float]) -> np.ndarray:
+        return np.hstack([z[view] * share**0.5 for view, share in shares.items()])
+
+    noise = 0.25 / np.sqrt(len(rows))  # evens out what few videos cannot tell apart
+    weights = {view: (max(accuracy(z[view]) - 1 / len(sizes_C), 0) + noise) ** _POWER for view in z}
+    every = _shares(weights)
+    strong = _shares({view: w for view, w in weights.items() if w >= _WEAK * max(weights.values())})
+    # A weak view may be the only one that tells two classes apart.
+    if len(strong) < len(every) and accuracy(joined(every)) > accuracy(joined(strong)) + noise:
+        return every
+    return strong
+
+
+def _shares(weights: Mapping[str, float]) -> dict[str, float]:
+    return {view: float(weight / sum(weights.values())) for view, weight in weights.items()}
 
 
 def usable_groups(labels_N: np.ndarray, groups_N: np.ndarray) -> np.ndarray:

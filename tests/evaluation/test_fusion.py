@@ -74,6 +74,11 @@ def test_views_that_know_different_things_add_up(settings: Linear | Retrieval) -
     assert accuracy(settings, *halves)[0] > 0.75
 
 
+def test_a_weak_view_that_adds_nothing_is_left_out() -> None:
+    views = view_of("flow", LABELS, 1.0), view_of("rgb", LABELS % 2, 1.0)
+    assert accuracy(Linear(), *views)[1] == {"flow": 1}
+
+
 def test_scores_are_as_often_right_as_they_say_also_after_loading() -> None:
     view = view_of("flow", LABELS, 3.0)
     fitted = fit_classifier({"flow": view}, SPLIT.train, CLASSES + 1, {}, "weighted", {}, Linear())
