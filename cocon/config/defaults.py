@@ -192,8 +192,9 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
     """The keys of a data set's recipe that keep a former default: that one, and the one of today."""
     recipe, own = config.recipes[config.datasets[dataset].recipe], config.recipe_of(dataset)
     kept, today = defaults_of(own), defaults_of(recipe)
-    keys = (former.key for former in FORMER)
-    return {key: (kept[key], today[key]) for key in keys if kept.get(key) != today.get(key)}
+    # A switch that is off may be left out of a document.
+    values = {former.key: (kept.get(former.key, False), today.get(former.key, False)) for former in FORMER}
+    return {key: pair for key, pair in values.items() if pair[0] != pair[1]}
 
 
 def _number(release: str) -> tuple[int, ...]:

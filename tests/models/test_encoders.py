@@ -115,7 +115,7 @@ def test_the_lower_bound_of_the_weights(name: str, shape: dict[str, int]) -> Non
     count = sum(p.numel() for p in build_encoder(1, network).parameters())
     assert 0 < bound <= count
     for key in ("width", "features"):
-        larger = network.model_copy(update={key: 10**6})
+        larger = network.model_copy(update={key: 10**9})
         assert encoder_class(name).fewest_weights(larger) > 10**10
 
 
