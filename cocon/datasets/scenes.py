@@ -137,7 +137,8 @@ def split_by_scenes(
 
 def _cut_in_order(looks_ND: np.ndarray, labels: Sequence[str]) -> bool:
     """Whether videos that follow each other in a class look more alike than distant ones (a sign test)."""
-    signs, classes_N = [], np.array(labels)
+    signs: list[float] = []
+    classes_N = np.array(labels)
     for label in set(labels):
         x_MD = looks_ND[classes_N == label]
         following, distant = ((x_MD * np.roll(x_MD, -step, 0)).sum(1) for step in (1, len(x_MD) // 2))
