@@ -115,7 +115,8 @@ def main() -> None:
     parser.add_argument("--quick", action="store_true", help="without other numbers of shards, under 50 s")
     parser.add_argument("--smoke", action="store_true", help="the smallest size, to see that it runs")
     options = parser.parse_args()
-    usual = 2 if options.smoke else shipped()["datasets"][NAME]["shards"]
+    usual = int(shipped()["datasets"][NAME]["shards"])  # values are read as text
+    usual = min(usual, 2) if options.smoke else usual
     quick = options.quick or options.smoke
     numbers = [usual] if quick else sorted({usual, *OTHER_SHARDS})
     curve = {}
