@@ -13,7 +13,7 @@ from cocon.evaluation.linear import IMPOSSIBLE, fit_logistic, softmax
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.retrieval import fit_scaler, ranked
 from cocon.evaluation.ridge import fit_ridge
-from cocon.evaluation.scaling import Scaler
+from cocon.evaluation.scaling import Scaler, concatenate_weighted
 from cocon.evaluation.scores import ClassScores, Scores
 from cocon.evaluation.splits import Split
 from cocon.evaluation.weighting import learned_weights, usable_groups
@@ -238,7 +238,7 @@ def _fit_joint(
     features: Mapping[str, Features], labels: Mapping[str, int], classes: int, groups: Mapping[str, str]
 ) -> LinearEnsemble:
     ids, scalers, z, labels_N, groups_N, shares = _training_set(features, labels, groups)
-    x_ND = np.hstack([z[view] * share**0.5 for view, share in shares.items()])
+    x_ND = concatenate_weighted(z, shares)
     ridge = fit_ridge(x_ND, labels_N, classes, groups_N)
     absent_C = np.where(np.bincount(labels_N, minlength=classes), 0, IMPOSSIBLE)
     sharpness = _calibrated(ridge.held_out_NC + absent_C, labels_N)

@@ -1,5 +1,6 @@
 """Standardisation of features, fitted on training videos."""
 
+from collections.abc import Mapping
 from typing import NamedTuple, Self
 
 import numpy as np
@@ -34,3 +35,8 @@ class Scaler(NamedTuple):
     def unit(self, x_ND: np.ndarray) -> np.ndarray:
         """The same as rows of length 1, or 0."""
         return unit_rows(self.standard(x_ND))
+
+
+def concatenate_weighted(z: Mapping[str, np.ndarray], shares: Mapping[str, float]) -> np.ndarray:
+    """The views of ``shares`` side by side, (N, sum of D): dot products are weighted sums of the views'."""
+    return np.hstack([z[view] * share**0.5 for view, share in shares.items()])

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 import numpy as np
 
 from cocon.evaluation.ridge import fit_ridge
+from cocon.evaluation.scaling import concatenate_weighted
 from cocon.registry.views import PHOTOGRAPH, SKELETON, VIEWS
 
 #: A weight is this power of the accuracy above chance. One number per view cannot overfit as a search would.
@@ -38,17 +39,15 @@ def learned_weights(
         hits_N = (scores_NC - scores_NC.mean(0)).argmax(1) == labels_N
         return float(np.mean(np.bincount(labels_N, hits_N) / sizes_C))
 
-    def joined(shares: Mapping[str, float]) -> np.ndarray:
-        return np.hstack([z[view] * share**0.5 for view, share in shares.items()])
-
     noise = 0.25 / np.sqrt(len(rows))  # evens out what few videos cannot tell apart
     weights = {view: (max(accuracy(z[view]) - 1 / len(sizes_C), 0) + noise) ** _POWER for view in z}
     every = _shares(weights)
     strong = _shares({view: w for view, w in weights.items() if w >= _WEAK * max(weights.values())})
-    # A weak view may be the only one that tells two classes apart.
-    if len(strong) < len(every) and accuracy(joined(every)) > accuracy(joined(strong)) + noise:
+    if len(strong) == len(every):
         return every
-    return strong
+    # A weak view may be the only one that tells two classes apart.
+    with_weak, without = (accuracy(concatenate_weighted(z, shares)) for shares in (every, strong))
+    return every if with_weak > without + noise else strong
 
 
 def _shares(weights: Mapping[str, float]) -> dict[str, float]:

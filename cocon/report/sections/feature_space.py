@@ -9,6 +9,7 @@ from markupsafe import Markup
 
 from cocon.errors import CoConError
 from cocon.evaluation.features import Features
+from cocon.evaluation.scaling import concatenate_weighted
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import ENSEMBLE, VIEWS
 from cocon.report.charts import element, svg
@@ -82,7 +83,7 @@ def unit_features(inputs: Inputs, tables: Mapping[str, Features], ids: list[str]
     }
     if len(found) > 1:
         shares = inputs.fusion_shares(found)
-        found[ENSEMBLE] = np.hstack([found[view] * share**0.5 for view, share in shares.items()])
+        found[ENSEMBLE] = concatenate_weighted(found, shares)
     return found
 
 
