@@ -185,7 +185,7 @@ def test_settings_are_understood(tmp_path: Path) -> None:
             document = {"recipes": {"small": document}}
         file = tmp_path / "mine.yaml"
         file.write_text(yaml.safe_dump(document))
-        config = load_config(REPOSITORY / "config.yaml", file, lenient=True)  # as the workflow reads it
+        config = load_config(REPOSITORY / "config.yaml", file, lenient=name == "results.md")
         # With another recipe for hmdb51, the data set that shares its shards is set aside.
         assert set(config.faulty("datasets")) <= {"hmdb51_by_kinetics"}, name
         assert set(config.faulty("ablations")) <= {"jhmdb"}, "its data set is in the benchmark's own file"

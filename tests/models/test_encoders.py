@@ -115,7 +115,9 @@ def test_the_lower_bound_of_the_weights(name: str, shape: dict[str, int]) -> Non
     count = sum(p.numel() for p in build_encoder(1, network).parameters())
     assert 0 < bound <= count
     for key in ("width", "features"):
-        larger = network.model_copy(update={key: 10**9})
+        # The weights of an MLP grow with its features, those of a convolution with their square.
+        size = 10**9 if (name, key) == ("keypoint_mlp", "features") else 10**6
+        larger = network.model_copy(update={key: size})
         assert encoder_class(name).fewest_weights(larger) > 10**10
 
 
