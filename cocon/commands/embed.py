@@ -52,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="write a row per window, with its time, instead of a row per video",
     )
     add_batch_size(parser)
-    add("--at-once", type=int, default=32, help="videos whose views are on the disk ($TMPDIR) at a time")
+    add("--at-once", type=int, default=32, help="with --encoder: videos in $TMPDIR at a time")
     add_device(parser, threads="threads of this process and of the extraction")
     add_interpreters(parser)
 
