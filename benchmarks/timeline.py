@@ -23,7 +23,7 @@ from cocon.datasets.inputs import videos_from
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, splits_of, write_manifest
 from cocon.model.config import encoder_file, read_config
 from cocon.model.model import Model
-from cocon.model.timeline import Segment, segments_of
+from cocon.model.timeline import Segment
 from cocon.model.write import ModelSettings, write_model
 from cocon.registry.views import VIEWS
 from cocon.video import open_video
@@ -142,8 +142,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
             ((windows, found),) = labeller.timelines(videos_from([folder / "long.mp4"]))
             seconds = time.perf_counter() - began
             figures = calibration(model, args.results / "shards", [clip for clip in clips if clip.label])
-    p_WC = labeller.probabilities(windows.features)
-    never_none = segments_of(windows.frames, windows.times, p_WC, labeller.classes, 0.0)
+    never_none = labeller.segments(windows, threshold=0)
     figures |= {
         "threshold": labeller.threshold,
         "right_seconds": right_seconds(found, truth),

@@ -102,7 +102,8 @@ class Extractor:
     """Extracts views into temporary shards, in processes that stay until :meth:`close`.
 
     The views of one interpreter share a process, which decodes every video once. With several threads the
-    published models have a process of their own, so that one video keeps two cores busy.
+    published models have a process of their own. Each process may use all threads: which of them has more to
+    do depends on the model and the video, and it takes over the cores when the others are done.
     """
 
     def __init__(self, machine: Machine) -> None:
@@ -191,7 +192,7 @@ class Extractor:
                 "spans": {video.id: video.span for video in videos if video.span},
                 "outputs": [(view, settings[view], str(folder / view / "00000.h5")) for view in views],
                 "decoding": {name: value for name, value in parameters[views[0]].items() if name in DECODING},
-                "threads": max(1, threads // len(groups)),
+                "threads": threads,
                 "device": self.machine.device,
             }
             with_progress = not self.machine.quiet and not futures  # all workers have the same videos

@@ -56,11 +56,10 @@ class Windows:
         """Begin and end of the whole video, (2,), s."""
         return np.array([self.frames[0, 0], self.frames[-1, 1]])
 
-    def mean(self) -> dict[str, np.ndarray]:
-        """The features of the whole video as ``cocon features`` computes them, (1, D) by view."""
-        return {
-            view: x_WD.mean(0, np.float64)[None].astype(np.float32) for view, x_WD in self.features.items()
-        }
+    def mean(self, windows: slice = slice(None)) -> dict[str, np.ndarray]:
+        """The mean features of some windows, (1, D) by view; of all, those of ``cocon features``."""
+        means = {view: x_WD[windows].mean(0, np.float64) for view, x_WD in self.features.items()}
+        return {view: mean_D[None].astype(np.float32) for view, mean_D in means.items()}
 
 
 def stored_views(views: Collection[str], clip: Clip) -> list[str]:

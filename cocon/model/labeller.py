@@ -18,6 +18,8 @@ from cocon.registry.published_models import DEFAULT_TEXT_MODEL, published_model,
 
 #: stored frames; a timeline's windows are never shorter
 _FEWEST_FRAMES = 6
+#: a frame of a timeline is labelled from this multiple of a training video's length; chosen on training folds
+_CONTEXT = 1.5
 
 
 @dataclass(frozen=True)
@@ -69,11 +71,18 @@ class Labeller:
             elif np.isnan(video.frames).any():
                 yield replace(video, status=SKIPPED, reason="it has neither timestamps nor a frame rate"), []
             else:
-                p_WC = self.probabilities(video.features)
-                yield (
-                    video,
-                    segments_of(video.frames, video.times, p_WC, self.classes, threshold, min_duration),
-                )
+                yield video, self.segments(video, threshold, min_duration)
+
+    def segments(self, video: Windows, threshold: float, min_duration: float | None = None) -> list[Segment]:
+        """The timeline of a video whose windows are those of :meth:`timelines`."""
+
+        def classify(first: int, last: int) -> np.ndarray:
+            return np.asarray(self.probabilities(video.mean(slice(first, last)))[0])
+
+        # Windows overlap by half, and are no longer than a training video.
+        clip = self.features.clip
+        pooled = round(2 * _CONTEXT * max(1, self.typical_frames / (clip.frames * clip.stride)))
+        return segments_of(video.frames, video.times, classify, self.classes, threshold, min_duration, pooled)
 
 
 def by_names(labels: Sequence[str], machine: Machine, model: ModelConfig | None = None) -> Labeller:

@@ -1,6 +1,6 @@
 """From the class probabilities of overlapping windows to segments: what happens when."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -9,6 +9,9 @@ import numpy as np
 NONE = "none of the classes"
 #: assumed share of a recording that shows none of the classes, when a threshold is chosen
 _UNKNOWN = 0.25
+
+Classify = Callable[[int, int], np.ndarray]
+"""From a start and a stop among the windows to the probabilities (C,) of these windows' mean features."""
 
 
 class Segment(NamedTuple):
@@ -43,35 +46,46 @@ def choose_threshold(p_NC: np.ndarray, labels_N: np.ndarray) -> float:
     accepted_T = (right_N >= candidates_T[:, None]).mean(1)
     rejected_T = (unknown_N < candidates_T[:, None]).mean(1)
     share_T = (1 - _UNKNOWN) * accepted_T + _UNKNOWN * rejected_T
-    # Windows are less certain than whole videos, so the lowest of the nearly equal thresholds is taken.
+    # A recording is less certain than cut clips, so the lowest of the nearly equal thresholds is taken.
     return float(candidates_T[np.argmax(share_T >= share_T.max() - 0.01)])
 
 
 def segments_of(
     frames_F2: np.ndarray,
     windows_W2: np.ndarray,
-    p_WC: np.ndarray,
+    classify: Classify,
     classes: Sequence[str],
     threshold: float,
     min_duration: float | None = None,
+    pooled: int = 1,
 ) -> list[Segment]:
     """Label every frame by the windows around it, and join equal neighbours.
+
+    Single windows place the boundaries. They show only a part of an action, and would often miss a threshold
+    that was chosen on whole clips. So labels and scores come from several windows of one segment together.
 
     Args:
         frames_F2: begin and end of the frames, s. No segment covers a gap between them.
         windows_W2: begin and end of the windows, s.
-        p_WC: the probabilities of the windows.
-        classes: the names of their columns.
+        classify: scores windows.
+        classes: the names of its columns.
         threshold: frames whose likeliest class is less likely have none.
         min_duration: shorter segments are divided between their neighbours, s; None: 0.6 windows, a
             little more than a single one of them accounts for.
+        pooled: windows that are scored together, at most.
     """
     if min_duration is None:
         min_duration = 0.6 * float(np.median(np.diff(windows_W2)))
-    segments = []
+    segments, centres_W = [], windows_W2.mean(1)
     for run_F2 in np.split(frames_F2, np.flatnonzero(frames_F2[1:, 0] > frames_F2[:-1, 1]) + 1):
         edges = np.append(run_F2[:, 0], run_F2[-1, 1])
-        scores_FC = _scores(edges, windows_W2, p_WC, threshold)
+        windows = _windows_between(edges[0], edges[-1], windows_W2)
+        cuts, _ = _without_short(edges, _scores(edges, centres_W, windows, classify, 1), min_duration)
+        parts = []
+        for first, last in pairwise(cuts):
+            part = edges[first : last + 1]
+            parts.append(_scores(part, centres_W, _centred_in(part, centres_W, windows), classify, pooled))
+        scores_FC = np.pad(np.concatenate(parts), ((0, 0), (0, 1)), constant_values=threshold)
         cuts, labels = _without_short(edges, scores_FC, min_duration)
         for (first, last), label in zip(pairwise(cuts), labels, strict=True):
             means_C, known = scores_FC[first:last].mean(0), label < len(classes)
@@ -81,20 +95,35 @@ def segments_of(
     return segments
 
 
-def _scores(edges: np.ndarray, windows_W2: np.ndarray, p_WC: np.ndarray, threshold: float) -> np.ndarray:
-    """The probabilities of consecutive frames, interpolated between the windows' centres, and the threshold
-    as a last column."""
-    used_W = (windows_W2[:, 0] >= edges[0]) & (windows_W2[:, 1] <= edges[-1])
-    if not used_W.any():  # less than a window between two gaps
-        used_W = (windows_W2[:, 0] <= edges[-1]) & (windows_W2[:, 1] >= edges[0])
-    scores_FC = np.full((len(edges) - 1, p_WC.shape[1] + 1), threshold, np.float32)
-    if used_W.any():
-        middles_F, centres_W = (edges[:-1] + edges[1:]) / 2, windows_W2[used_W].mean(1)
-        for column, p_W in enumerate(p_WC[used_W].T):
-            scores_FC[:, column] = np.interp(middles_F, centres_W, p_W)
-    else:  # frames after the last window, which a stride leaves out
-        scores_FC[:, :-1] = p_WC[-1]
-    return scores_FC
+def _windows_between(start: float, end: float, windows_W2: np.ndarray) -> np.ndarray:
+    """The numbers of the windows between two gaps of a recording; at least one."""
+    used_W = (windows_W2[:, 0] >= start) & (windows_W2[:, 1] <= end)
+    if not used_W.any():  # less than a window between them
+        used_W = (windows_W2[:, 0] <= end) & (windows_W2[:, 1] >= start)
+    # A stride may leave out the frames after the last window.
+    return np.flatnonzero(used_W) if used_W.any() else np.array([len(windows_W2) - 1])
+
+
+def _centred_in(edges: np.ndarray, centres_W: np.ndarray, windows: np.ndarray) -> np.ndarray:
+    """Those of the windows whose centres lie among these frames; else the nearest one."""
+    distances = np.abs(centres_W[windows] - (edges[0] + edges[-1]) / 2)
+    return np.asarray(windows[distances <= max((edges[-1] - edges[0]) / 2, distances.min())])
+
+
+def _scores(
+    edges: np.ndarray, centres_W: np.ndarray, windows: np.ndarray, classify: Classify, pooled: int
+) -> np.ndarray:
+    """The probabilities of consecutive frames, (F, C), interpolated between the centres of ``windows``.
+
+    Each window is scored together with its nearest neighbours among them, ``pooled`` in all.
+    """
+    pooled = min(pooled, len(windows))
+    firsts = (windows - pooled // 2).clip(windows[0], windows[-1] + 1 - pooled)
+    p_WC, middles_F = (
+        np.array([classify(first, first + pooled) for first in firsts]),
+        edges[:-1] + np.diff(edges) / 2,
+    )
+    return np.stack([np.interp(middles_F, centres_W[windows], p_W) for p_W in p_WC.T], 1, dtype=np.float32)
 
 
 def _without_short(edges: np.ndarray, scores_FC: np.ndarray, shortest: float) -> tuple[np.ndarray, list[int]]:

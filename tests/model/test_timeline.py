@@ -14,12 +14,14 @@ from tests.model.project import CLASSES, write_video
 A, B, C, UNSURE = (0.9, 0.05, 0.05), (0.05, 0.9, 0.05), (0.05, 0.05, 0.9), (0.4, 0.3, 0.3)
 
 
-def timeline(p_WC: object, min_duration: float | None = None) -> list[Segment]:
+def timeline(p_WC: object, min_duration: float | None = None, pooled: int = 1) -> list[Segment]:
     """Of windows of 2 s that begin every second, at 10 frames a second."""
     p_WC = np.array(p_WC)
     windows_W2 = np.arange(len(p_WC))[:, None] + [0.0, 2.0]
     frames_F2 = frame_times(np.arange(10 * len(p_WC) + 11) / 10)
-    return segments_of(frames_F2, windows_W2, p_WC, "abc", 0.6, min_duration)
+    return segments_of(
+        frames_F2, windows_W2, lambda a, b: p_WC[a:b].mean(0), "abc", 0.6, min_duration, pooled
+    )
 
 
 def test_classes_meet_between_their_windows() -> None:
@@ -35,12 +37,27 @@ def test_where_it_is_unsure_there_is_no_class() -> None:
 def test_a_short_bout_is_smoothed_away() -> None:
     windows = [A] * 4 + [C] + [A] * 4
     assert [segment[:3] for segment in timeline(windows)] == [(0, 10, "a")]
-    assert [segment.label for segment in timeline(windows, 0)] == ["a", None, "c", None, "a"]
+    assert [segment.label for segment in timeline(windows, 0)] == ["a", "c", "a"]
+
+
+def test_an_action_is_judged_as_a_whole() -> None:
+    """Its beginning and its end are uncertain alone, and its neighbours do not dilute it."""
+    windows = [B] * 4 + [UNSURE] * 2 + [A] * 4 + [UNSURE] * 2 + [C] * 4
+    assert [segment.label for segment in timeline(windows)] == ["b", None, "a", None, "c"]
+    before, action, after = timeline(windows, pooled=8)
+    assert (before.label, action.label, after.label) == ("b", "a", "c")
+    assert (before.score, action.score, after.score) == pytest.approx((0.9, 0.65, 0.9))
+
+
+def test_a_long_pause_does_not_swallow_an_action_of_its_likeliest_class() -> None:
+    _, action, _ = segments = timeline([UNSURE] * 50 + [A] * 4 + [UNSURE] * 50, pooled=3)
+    assert [segment.label for segment in segments] == [None, "a", None]
+    assert (action.start, action.end) == pytest.approx((50.5, 54.5), abs=0.35)
 
 
 @pytest.mark.parametrize("seed", range(5))
 def test_segments_cover_the_video_and_none_is_short(seed: int) -> None:
-    segments = timeline(np.random.default_rng(seed).dirichlet([0.3] * 3, 200), 2.5)
+    segments = timeline(np.random.default_rng(seed).dirichlet([0.3] * 3, 200), 2.5, pooled=3)
     assert (segments[0].start, segments[-1].end) == (0, 201)
     assert all(one.end == other.start and one.label != other.label for one, other in pairwise(segments))
     assert min(segment.end - segment.start for segment in segments) > 2.499
@@ -48,7 +65,7 @@ def test_segments_cover_the_video_and_none_is_short(seed: int) -> None:
 
 def test_a_single_frame_between_two_gaps_has_its_own_segment() -> None:
     frames_F2 = frame_times(np.array([0, 0.1, 0.2, 30, 60, 60.1, 60.2]))
-    segments = segments_of(frames_F2, np.array([[0, 60.2]]), np.array([B]), "abc", 0.6)
+    segments = segments_of(frames_F2, np.array([[0, 60.2]]), lambda *_: np.array(B), "abc", 0.6)
     np.testing.assert_allclose([segment[:2] for segment in segments], [(0, 0.3), (30, 30.1), (60, 60.2)])
 
 
