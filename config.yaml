@@ -38,7 +38,7 @@ datasets:
     size: 160           # px
 
   # The demo's training videos and its encoders, and more people: 20 to be tested on (400 clips) and 10 to choose settings
-  # with (200 clips). For ablations; `make demo` needs none of it. Rendering takes about 0.25 s a clip on one core.
+  # with (200 clips). For ablations; `make demo` needs none of it.
   demo_large: &demo_large {kind: demo, recipe: demo, pretrain_on: demo, shards: 8, root: data/demo_large,
     train_subjects: 8, test_subjects: 20, validation_subjects: 10, takes: 2, frames: 40, size: 160}
   # The same videos, shards and encoders, tested on the validation people. Choose settings here, and look at the
@@ -60,7 +60,7 @@ ablations:
 recipes:
   # ---- For a few dozen to a few hundred videos, small enough for two cores: a pretraining takes about three minutes. How
   # it was chosen: docs/method.md. Contrast and cooperation between views.
-  # Command:   snakemake --cores all eval_demo; or eval_<name> of your own data set, with `recipe: small`
+  # Command:   cocon run eval_demo; or eval_<name> of your own data set, with `recipe: small`
   # Expected:  see the table in README.md
   small: &small
     extraction:
@@ -80,7 +80,7 @@ recipes:
       mask:
         short_side: 72            # default since 0.5.0
       pose: {short_side: 36, sigma: 1.0}
-    clip:
+    clip: &small_clip
       blocks: 8
       frames_per_block: 3         # 24 frames: 2.4 s. Of a shorter video, some are repeated
       stride: 1                   # default since 0.3.0
@@ -95,10 +95,10 @@ recipes:
       dropout: 0.1
       keypoint_encoder: true      # default since 0.5.0; pose is encoded from coordinates, not from pixels
       views: {rgb: {width: 24}}
-    pretraining:
+    pretraining: &small_pretraining
       # Few videos train for this many steps, many for min_epochs.
       stage1: {steps: 100, batch_size: 8, learning_rate: 5.0e-3}
-      stage2:
+      stage2: &small_stage2
         steps: 350                # default since 0.4.0
         min_epochs: 8             # default since 0.5.0
         batch_size: 8
@@ -129,7 +129,7 @@ recipes:
       relations: {neighbours: 3, shared: 2}
 
   # ---- Contrast between views, at the paper's size of network and frames, for a thousand videos or more.
-  # Command:   snakemake --cores all eval_<name> of your own data set, with `recipe: large`
+  # Command:   cocon run eval_<name> of your own data set, with `recipe: large`
   # Hardware:  one GPU; no run of ours
   large:
     extraction:
@@ -153,14 +153,22 @@ recipes:
       skeleton: true              # default since 0.5.0
       ensemble_views: weighted    # default since 0.5.0
 
-  # ---- The embedded demo: the same, with a smaller input of the person networks. Videos of 160 px need no more.
+  # ---- The embedded demo: `small` with half the frames, fewer steps and a smaller input of the person networks.
   demo:
     <<: *small
     extraction:
-      fps: 10                     # default since 0.3.0
+      fps: 5                      # default since 0.5.0
       rgb: *small_rgb
       flow: *small_flow
       mask:
         short_side: 72            # default since 0.5.0
         selfie: {movenet: &movenet {frame_long_side: 192}}
       pose: {short_side: 36, sigma: 1.0, movenet: *movenet}
+    clip:
+      <<: *small_clip
+      blocks: 4                   # default since 0.5.0; 12 frames: 2.4 s
+    pretraining:
+      <<: *small_pretraining
+      stage2:
+        <<: *small_stage2
+        steps: 200                # default since 0.5.0

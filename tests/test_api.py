@@ -19,9 +19,9 @@ import cocon
 from cocon import api
 from cocon.api import _table
 from cocon.errors import CoConError, ConfigError, DatasetError
-from cocon.files import read_csv
 from tests import warm
 from tests.model.project import write_video
+from tests.tables import read_csv
 
 RECIPE = {
     "extraction": {"rgb": {"short_side": 28}},

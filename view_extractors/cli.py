@@ -84,7 +84,7 @@ def _parser() -> argparse.ArgumentParser:
     comparing = add("compare", help=comparison.HELP, description=comparison.__doc__)
     comparison.add_arguments(comparing)
     _add_device(comparing.add_argument_group("machine").add_argument)
-    _add_score(add("score", help="score shards against the truth of the demo"))
+    _add_score(add("score", help="score shards against the demo's ground truth"))
     return parser
 
 

@@ -285,7 +285,7 @@ def captured(
 
 
 def check(task: Task) -> Row:
-    """Loss and gradient of the first step against the CPU's: float32 within .1 and 1 %, default 5 %."""
+    """Loss and gradient of the first step against the CPU's: float32 within 0.1 and 1 %, default 5 %."""
     clip, network = (SMALL_CLIP, SMALL) if task.quick else (clip_of(True), NETWORK)
     exact = {"amp": "off", "tf32": False}
 

@@ -12,7 +12,7 @@ there is none, a rendered texture that moves. A row per size and preset:
 - mean, max: distance of the flow from the CPU's, px; photometric: mean difference of the first picture and
   the second one moved back, grey levels, the GPU's less the CPU's; bytes: share of the stored bytes that
   differ by more than 1;
-- agrees: whether mean is below .05 px and photometric within .01.
+- agrees: whether mean is below 0.05 px and photometric within 0.01.
 """
 
 import itertools

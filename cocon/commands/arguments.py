@@ -37,7 +37,7 @@ def add_device(parser: argparse.ArgumentParser, *, threads: str = "threads of th
 
 def add_batch_size(parser: argparse.ArgumentParser) -> None:
     """``--batch-size``, of commands that only run networks."""
-    parser.add_argument("--batch-size", type=int, default=16, help="windows per forward pass")
+    parser.add_argument("--batch-size", type=int, default=16, help="windows per forward pass of our encoders")
 
 
 def add_inference(parser: argparse.ArgumentParser) -> None:

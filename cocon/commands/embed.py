@@ -1,4 +1,4 @@
-"""``cocon embed``: embeddings of any videos from an exported encoder, or from published models.
+"""``cocon embed``: compute embeddings of videos with an exported encoder or with published models.
 
 The command decodes the videos, extracts their views with the settings of the encoder's training, and encodes
 them. It writes one row per video, or per window; with several views also their concatenation. Videos that
@@ -52,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="write a row per window, with its time, instead of a row per video",
     )
     add_batch_size(parser)
-    add("--at-once", type=int, default=32, help="with --encoder: videos in $TMPDIR at a time")
+    add("--at-once", type=int, default=32, help="videos in $TMPDIR at a time")
     add_device(parser, threads="threads of this process and of the extraction")
     add_interpreters(parser)
 
@@ -128,5 +128,6 @@ def _by_published_models(
         raise ConfigError("--views chooses among the views of an --encoder", "leave it out")
     models = describe_models(args.published_models)
     sources = {view: known["model"] for view, known in models.items()}
-    machine = Machine(args.device, args.threads)
-    return embed_published(videos, sources, machine, per_window=args.per_window), {"views": models}
+    machine = Machine(args.device, args.threads, interpreters_of(args))
+    embeddings = embed_published(videos, sources, machine, per_window=args.per_window, at_once=args.at_once)
+    return embeddings, {"views": models}

@@ -70,7 +70,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--new-defaults",
         action="store_true",
-        help="take today's defaults for results that were made with those of an earlier release; what "
+        help="take the current defaults for results that were made with those of an earlier release; what "
         "depends on them is computed again",
     )
     parser.set_defaults(others=[])

@@ -99,7 +99,7 @@ def describe_folder(
     config = load_config(*files, settings, lenient=True)
     if _data_set_of(folder, config) != name:
         raise ConfigError(
-            f"{settings} is not about {folder}",
+            f"{settings} has no data set for the folder {folder}",
             "rename it, or work in another folder: it is never overwritten",
         )
     return _targets(name, config), [settings]

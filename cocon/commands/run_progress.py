@@ -1,6 +1,6 @@
 """What ``cocon run`` shows of Snakemake's jobs.
 
-On a terminal the stages and the jobs at work are drawn again every second; elsewhere every finished job is a
+On a terminal the stages and the running jobs are redrawn every second; elsewhere every finished job is a
 line. A failed job is shown with the end of its log.
 """
 
@@ -51,7 +51,7 @@ _AFTER = re.compile(r"\n(?:Wildcards:|Traceback:|  File \").*", re.S)
 
 @dataclass
 class Job:
-    """A job at work.
+    """A running job.
 
     Attributes:
         text: what it does.

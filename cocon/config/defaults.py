@@ -5,7 +5,8 @@ set, as a lock file does for packages. A new data set gets the defaults of today
 old one. Results of 0.1.0 and 0.2.0 have no such file: their table of videos tells.
 """
 
-from collections.abc import Collection, Sequence
+import re
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -33,7 +34,7 @@ class Former:
         until: the last release that had it.
         key: of a recipe.
         value: that it had.
-        now: of a key that the recipes of config.yaml set, its value there; None: it is the default of all.
+        now: if recipes of config.yaml set the key, its next value there; None: it is a default of all.
     """
 
     until: str
@@ -51,7 +52,6 @@ FORMER: tuple[Former, ...] = (
     Former("0.2.0", "extraction.rgb.codec", "dct", now="jpeg"),
     Former("0.2.0", "clip.stride", 3, now=1),
     Former("0.2.0", "evaluation.ensemble_views", "all", now="best"),
-    Former("0.2.0", "evaluation.ensemble_views", "all", now="weighted"),
     Former("0.2.0", "evaluation.retrieval.standardise", False, now=True),
     Former("0.2.0", "evaluation.pretrainings", ["random", "cmc_sync"], now=["random", "cmc"]),
     Former("0.2.0", "evaluation.finetune_pretrainings", ["random", "cmc_sync"], now=["random", "cmc"]),
@@ -61,7 +61,6 @@ FORMER: tuple[Former, ...] = (
     Former("0.2.0", "pretraining.augmentation.pose_flip", 0.0, now=0.5),
     Former("0.2.0", "extraction.mask.selfie.movenet.score", 0.2),
     Former("0.2.0", "extraction.pose.movenet.score", 0.2),
-    Former("0.2.0", "evaluation.pretrainings", ["random", "cmc_sync"], now=["random", "cmc_sync"]),
     Former("0.3.0", "evaluation.pretrainings", ["random", "cmc"], now=["random", "cmc_sync"]),
     Former("0.3.0", "extraction.brighten", False, now=True),
     Former("0.3.0", "pretraining.loss.earned", 0.0, now=20.0),
@@ -80,6 +79,9 @@ FORMER: tuple[Former, ...] = (
     Former("0.4.0", "pretraining.decoupled_weight_decay", False, now=True),
     Former("0.4.0", "evaluation.skeleton", False, now=True),
     Former("0.4.0", "evaluation.ensemble_views", "best", now="weighted"),
+    Former("0.4.0", "extraction.fps", 10.0, now=5.0),
+    Former("0.4.0", "clip.blocks", 8, now=4),
+    Former("0.4.0", "pretraining.stage2.steps", 350, now=200),
 )
 #: keys of a data set of own videos, with the values that list videos as releases up to 0.4.0 do
 FORMER_LISTING = {"ranges": False, "all_formats": False, "literal_labels": True}
@@ -143,10 +145,10 @@ def with_kept_defaults(config: Config, files: Sequence[Path] = ()) -> Config:
         files: that it was read from, the last one on top.
     """
     older = {name: found for name in config.datasets if (found := release_for(config, name)) != __version__}
-    marked = _marked(files) if older else []
+    marked = _marked(files) if older else {}
     for name, release in older.items():
         recipe = config.datasets[name].recipe
-        keys = {key.removeprefix(f"recipes.{recipe}.") for key in marked}
+        keys = {key.removeprefix(f"recipes.{recipe}."): since for key, since in marked.items()}
         config.keep_recipe(name, _as_of(release, config.recipes[recipe], keys))
         section = config.datasets[name]
         if isinstance(section, FolderDataset) and _number(release) <= _number("0.4.0"):
@@ -155,23 +157,26 @@ def with_kept_defaults(config: Config, files: Sequence[Path] = ()) -> Config:
     return config
 
 
-def _marked(files: Sequence[Path]) -> list[str]:
-    """The dotted keys whose value comes from a line with :data:`MARK`, directly or by an alias."""
+def _marked(files: Sequence[Path]) -> dict[str, str]:
+    """By dotted key, the release after :data:`MARK` in the line that gives its value, also by an alias."""
     lines: dict[str, str] = {}
     for file in files:
         text = dict(enumerate(read_text(file, ConfigError).splitlines(), 1))
         lines |= {key: text.get(number, "") for key, number in read_file(file, str(file))[1].items()}
-    return [key for key, line in lines.items() if MARK in line]
+    return {
+        key: found[1] for key, line in lines.items() if (found := re.search(rf"{MARK}(\d+(\.\d+)*)", line))
+    }
 
 
-def _as_of(release: str, recipe: Recipe, marked: Collection[str] = ()) -> Recipe:
+def _as_of(release: str, recipe: Recipe, marked: Mapping[str, str] | None = None) -> Recipe:
     """A recipe with the former defaults of a release, where nobody but the program has set a key."""
     document = recipe.model_dump(mode="json", by_alias=True, exclude_unset=True)
     given = flat(document)
-    for former in reversed(FORMER):  # where a default changed twice, the earlier one counts
-        key, change = former.key, former.value
-        ours = key not in given if former.now is None else key in marked and given.get(key) == former.now
-        if ours and _number(release) <= _number(former.until):
+    for former in reversed(FORMER):  # a default that changed twice is taken back step by step
+        key, change, until = former.key, former.value, _number(former.until)
+        # A value behind an older mark is the user's, even if it equals a later default.
+        is_default = _number((marked or {}).get(key, "0")) > until and flat(document).get(key) == former.now
+        if (key not in given if former.now is None else is_default) and _number(release) <= until:
             for name in reversed(key.split(".")):
                 change = {name: change}
             document = merged(document, change)

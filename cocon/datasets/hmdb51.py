@@ -53,7 +53,7 @@ def _list_files(settings: Hmdb51Dataset) -> list[Path]:
         raise DatasetError(
             f"there are no split lists in {settings.lists}",
             "run `cocon data get` for this data set, or unpack test_train_splits.rar of HMDB51 "
-            "so that files like wave_test_split1.txt lie there",
+            "so that files like wave_test_split1.txt are there",
         )
     for path in sorted(found):
         for other in (path.with_stem(path.stem[:-1] + split) for split in SPLITS):

@@ -71,7 +71,7 @@ def list_videos(settings: Ucf101Dataset) -> list[Video]:
             raise DatasetError(
                 f"the split list {path} is missing",
                 f"run `cocon data get` for this data set, or unpack {_ZIP} "
-                f"(https://www.crcv.ucf.edu/data/UCF101.php) so that its files lie in {path.parent}",
+                f"(https://www.crcv.ucf.edu/data/UCF101.php) so that its files are in {path.parent}",
             )
         # Lines are "Class/name.avi 1" (train) or "Class/name.avi" (test), with CRLF.
         for line, name, _ in read_list(path):

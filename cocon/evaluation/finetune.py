@@ -188,7 +188,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         ShardError: The shards are missing or damaged, or hold other videos than the manifest.
         TrainingInterruptedError: After a signal, with the state saved.
         TrainingDivergedError: The loss is not finite.
-        CoConError: Another process is at work on the same run.
+        CoConError: Another process is training the same run.
     """
     settings = job.section
     for suffix in (".json", ".npz", ".log.jsonl", ".safetensors"):

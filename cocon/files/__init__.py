@@ -281,12 +281,6 @@ def prepare_for_spreadsheets(path: Path) -> None:
         csv.writer(handle).writerows(rows)
 
 
-def read_csv(path: Path) -> list[dict[str, str]]:
-    """Read a CSV file with a header line; a byte order mark is ignored."""
-    with Path(path).open(newline="", encoding="utf-8-sig", errors="surrogateescape") as handle:
-        return list(csv.DictReader(handle))
-
-
 def fingerprint(value: Any) -> str:
     """16 hexadecimal digits that identify a JSON-like value (sha256 of its canonical JSON)."""
     canonical = json.dumps(value, sort_keys=True, separators=(",", ":"), default=str)

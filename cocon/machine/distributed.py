@@ -34,24 +34,12 @@ def rank_and_world_size() -> tuple[int, int]:
     return 0, 1
 
 
-def gather_with_gradient(x: Tensor) -> Tensor:
-    """The rows of all processes in rank order, (world size * M, ...); gradients flow back to each process.
+def gather_together(parts: Mapping[KeyT, Tensor]) -> dict[KeyT, Tensor]:
+    """The rows of all processes in rank order, in one call; gradients flow back to each process.
 
     The gradient of a row is the sum of the gradients that all processes' losses send to it. After the
     averaging of DistributedDataParallel, a loss on gathered rows therefore has the gradient of a single
     process with the whole batch, whether every process computes all of the loss or the mean of its part.
-
-    Args:
-        x: (M, ...), the same shape on every process.
-
-    Returns:
-        ``x`` itself when torch.distributed is not initialised or there is one process.
-    """
-    return gather_together({"x": x})["x"]
-
-
-def gather_together(parts: Mapping[KeyT, Tensor]) -> dict[KeyT, Tensor]:
-    """:func:`gather_with_gradient` of several tensors: one call to all processes, and one for the gradients.
 
     Args:
         parts: (M, ...) each, which may differ in shape and type; names, their order and shapes are the same

@@ -63,4 +63,4 @@ def keep_to_ourselves(folder: Path) -> None:
     path = folder / ".snakemake" / "cocon.lock"
     path.parent.mkdir(exist_ok=True)
     if hold(path, wait=False) is None:  # its file is closed, and thereby released, by the end of the process
-        raise ConfigError(f"another run works in {folder.resolve()}", "wait until it is done, or stop it")
+        raise ConfigError(f"another run is using {folder.resolve()}", "wait until it is done, or stop it")

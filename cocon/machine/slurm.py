@@ -116,6 +116,8 @@ def cancel_orphans(folder: Path) -> list[str]:
     deadline = time.monotonic() + 300
     while orphans and left():
         if time.monotonic() > deadline:
-            raise CoConError(f"jobs of an earlier run do not end: {' '.join(orphans)}", "see squeue --me")
+            raise CoConError(
+                f"jobs of an earlier run are still running: {' '.join(orphans)}", "see squeue --me"
+            )
         time.sleep(1)
     return orphans

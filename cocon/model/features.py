@@ -110,7 +110,11 @@ class FeatureExtractor:
         self._extractor.close()
 
     def of_videos(
-        self, videos: Sequence[Video], views: Collection[str], clip: Clip | None = None
+        self,
+        videos: Sequence[Video],
+        views: Collection[str],
+        clip: Clip | None = None,
+        at_once: int = AT_ONCE,
     ) -> Iterator[Windows]:
         """The windows of every video, in order. Only what ``views`` need is extracted.
 
@@ -118,13 +122,14 @@ class FeatureExtractor:
             videos: with different ids.
             views: whose features are wanted.
             clip: other windows than those of training.
+            at_once: videos that are extracted together.
 
         Raises:
             CoConError: the extraction failed as a whole, or differs from that of training.
         """
         parameters = {view: self.extraction[view] for view in stored_views(views, self.clip)}
         # Importing torch takes seconds, in which the first videos are extracted.
-        for part, shards in self._extractor.batches(videos, parameters, AT_ONCE, partial(self.load, views)):
+        for part, shards in self._extractor.batches(videos, parameters, at_once, partial(self.load, views)):
             yield from self._windows(shards, [video.id for video in part], views, clip or self.clip)
 
     def of_shards(

@@ -107,6 +107,6 @@ def by_names(labels: Sequence[str], machine: Machine, model: ModelConfig | None 
         view = max(model.published, key=lambda view: published_model(view).text)
         features = FeatureExtractor(model.clip, model.extraction, machine=machine)
     else:
-        raise ConfigError("the model has no published model that reads texts", "leave out --model")
+        raise ConfigError("the model has no published model with a text encoder", "leave out --model")
     classify = zero_shot(labels, str(features.extraction[view]["model"]))
     return Labeller(features, tuple(labels), [view], lambda x: classify(x[view]), threshold=0.5)

@@ -11,7 +11,7 @@ from cocon.errors import ConfigError
 from cocon.export.embeddings import Embeddings, VideoStatus
 from cocon.export.extraction import Machine
 from cocon.files.hub import check_available, model_files
-from cocon.model.features import FeatureExtractor
+from cocon.model.features import AT_ONCE, FeatureExtractor
 from cocon.registry.published_models import view_name
 from cocon.training.class_similarity import unit_rows
 
@@ -40,7 +40,12 @@ def published_features(sources: Mapping[str, str], machine: Machine) -> FeatureE
 
 
 def embed_published(
-    videos: Sequence[Video], sources: Mapping[str, str], machine: Machine, *, per_window: bool = False
+    videos: Sequence[Video],
+    sources: Mapping[str, str],
+    machine: Machine,
+    *,
+    per_window: bool = False,
+    at_once: int = AT_ONCE,
 ) -> Embeddings:
     """A unit vector per model and video, or window; a video that cannot be decoded has no row.
 
@@ -51,7 +56,7 @@ def embed_published(
     times, statuses = [np.zeros((0, 2))], {}
     rows: dict[str, list[np.ndarray]] = {}
     with published_features(sources, machine) as features:
-        for video in features.of_videos(videos, sources):
+        for video in features.of_videos(videos, sources, at_once=at_once):
             statuses[video.id] = VideoStatus(video.status, video.reason)
             if video.usable:
                 times.append(video.times if per_window else video.span[None])

@@ -124,7 +124,7 @@ def _steps_before(log: TrainingLog, view: str, stage1: Mapping[Path, int]) -> in
     path = log.path.parent.parent / STAGE1 / f"{view}.log.jsonl"
     if path not in stage1:
         raise ConfigError(
-            f"{log.path} goes on from stage 1, whose steps are not known", f"give {path} as well"
+            f"{log.path} continues from stage 1, whose number of steps is unknown", f"give {path} as well"
         )
     return stage1[path]
 

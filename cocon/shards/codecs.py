@@ -187,7 +187,7 @@ def _draw_gaussians(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, o
     """Draw persons ``first_T[t]`` to ``first_T[t + 1]`` into frame t."""
     frames, height, width, joints = out_THWJ.shape
     scale = np.float32(-0.5 / (sigma * sigma))
-    radius = math.ceil(sigma * math.sqrt(2 * math.log(510.0)))  # 255 exp(-r^2 / 2 sigma^2) = .5
+    radius = math.ceil(sigma * math.sqrt(2 * math.log(510.0)))  # 255 exp(-r^2 / 2 sigma^2) = 0.5
     across = np.empty(2 * radius + 1, np.float32)
     for t in range(frames):
         for n in range(first_T[t], first_T[t + 1]):

@@ -314,8 +314,8 @@ class ShardSet:
             dataset = name if shards == "shards" and name else "<data set>"
             raise ShardError(
                 f"the shards in {folder} do not match the list of {len(listed)} videos: {', '.join(counts)}",
-                f"run the extraction again: snakemake extract_{dataset}; "
-                "with --forceall where it finds nothing to do",
+                f"run the extraction again: cocon run extract_{dataset}; "
+                "add --forceall if it finds nothing to do",
             )
 
     def of_video(self, video_id: str) -> Shard:

@@ -197,7 +197,7 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
     if found != kind:
         raise CheckpointError(
             f"{path} is {_with_article(str(found)[:40])} ({document.get('view')}), not {_with_article(kind)}",
-            "encoders lie in pretrain/<pretraining>/, classifiers in evaluation/<pretraining>/<view>/",
+            "encoders are in pretrain/<pretraining>/, classifiers in evaluation/<pretraining>/<view>/",
         )
     if not isinstance(version, int) or version > _FORMAT:
         raise CheckpointError(

@@ -174,7 +174,7 @@ class RunState:
                 except BlockingIOError:
                     if time.monotonic() >= deadline:
                         raise CoConError(
-                            f"another process is at work on this run: it has locked {self.folder}",
+                            f"another process is training this run: it has locked {self.folder}",
                             "wait until it is done, or stop it; this one then resumes from its checkpoint",
                         ) from None
                 time.sleep(_LOOK)

@@ -148,7 +148,7 @@ def test_settings_of_another_folder_are_kept(clips: Path) -> None:
     other = Path("other", clips.name)
     other.mkdir(parents=True)
     put(other, [*WALKING, *RUNNING])
-    with pytest.raises(ConfigError, match=r"my_clips.yaml is not about other/my clips"):
+    with pytest.raises(ConfigError, match=r"my_clips.yaml has no data set for the folder other/my clips"):
         described(other)
 
 

@@ -13,7 +13,7 @@ MINE = {"kind": "folder", "recipe": "small", "shards": 1, "videos": "videos", "t
 SCORES = ("extraction.mask.selfie.movenet.score", "extraction.pose.movenet.score")
 COOPERATION = "pretraining.loss.cooperation"
 SYNC, CMC = ["random", "cmc_sync"], ["random", "cmc"]
-#: of the recipes small and demo, in 0.2.0, 0.3.0, 0.4.0 and 0.5.0
+#: of the recipe small, in 0.2.0, 0.3.0, 0.4.0 and 0.5.0
 SMALL = {
     "extraction.fps": (0, 10, 10, 10),
     "extraction.rgb.codec": ("dct", "jpeg", "jpeg", "jpeg"),
@@ -25,6 +25,11 @@ SMALL = {
     "evaluation.ensemble_views": ("all", "best", "best", "weighted"),
     "evaluation.pretrainings": (SYNC, CMC, SYNC, SYNC),
     **dict.fromkeys(SCORES, (0.2, 0.08, 0.08, 0.08)),
+}
+DEMO = SMALL | {
+    "extraction.fps": (0, 10, 10, 5),
+    "clip.blocks": (8, 8, 8, 4),
+    "pretraining.stage2.steps": (500, 500, 350, 200),
 }
 LARGE = {key: SMALL[key] for key in (COOPERATION, "evaluation.ensemble_views", *SCORES)}
 LARGE["evaluation.pretrainings"] = (SYNC, CMC, CMC, CMC)
@@ -42,7 +47,7 @@ def kept(dataset: str, *texts: str, **keys: str) -> dict[str, Any]:
     return defaults_of(load(*texts, datasets).recipe_of(dataset))
 
 
-@pytest.mark.parametrize(("recipe", "expected"), [("small", SMALL), ("demo", SMALL), ("large", LARGE)])
+@pytest.mark.parametrize(("recipe", "expected"), [("small", SMALL), ("demo", DEMO), ("large", LARGE)])
 def test_projects_keep_their_recipe(shipped: str, recipe: str, expected: dict) -> None:
     keep_release(Path("results/later"), "0.3.0")
     keep_release(Path("results/later"))  # as every run does
@@ -68,6 +73,13 @@ def test_former_defaults_stand_in_the_order_of_their_releases() -> None:
 def test_what_a_user_set_counts_though_it_is_the_default_of_today(shipped: str) -> None:
     own = "recipes: {small: {pretraining: {loss: {cooperation: 1}}}}"
     assert kept("old", shipped, own)[COOPERATION] == kept("old", own)[COOPERATION] == 1
+
+
+def test_a_value_behind_an_older_mark_is_the_users(shipped: str) -> None:
+    """Also where it equals a later default, here that of the recipe demo."""
+    keep_release(Path("results/recent"), "0.4.0")
+    edited = shipped.replace("fps: 10 ", "fps: 5 ")
+    assert kept("old", edited)["extraction.fps"] == kept("recent", edited)["extraction.fps"] == 5
 
 
 def test_a_recipe_that_is_made_of_ours_keeps_its_values(shipped: str) -> None:

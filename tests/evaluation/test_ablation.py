@@ -10,8 +10,9 @@ from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.ablation import AGREEMENT, COSINE, NEAR, AblationCell, read_ablation
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, write_result
-from cocon.files import read_csv, read_json, write_json
+from cocon.files import read_json, write_json
 from tests.evaluation.conftest import run
+from tests.tables import read_csv
 
 VIDEOS = [f"{label}/{n}" for label in ("jump", "run") for n in range(20)]
 #: how many of each class are right

@@ -11,13 +11,13 @@ from safetensors.torch import load_file, save_file
 from cocon.errors import CheckpointError, DatasetError
 from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, load_classifier, save_classifier
 from cocon.evaluation.metrics import Task
-from cocon.files import read_csv
 from cocon.models.classifier import Classifier
 from cocon.shards import ShardSet, ShardWriter
 from cocon.training.initialise import initial_network
 from cocon.training.network_file import load_network
 from tests.damage import flips, mutants, refused
 from tests.evaluation.conftest import CLASSES, CPU, TINY_CLIP, TINY_NETWORK, run
+from tests.tables import read_csv
 
 TASK = Task("demo", "random", "mask", "finetune_dpc", "2", 5)
 INFO = ClassifierInfo(TASK, CLASSES, "encoder", TINY_NETWORK, TINY_CLIP)

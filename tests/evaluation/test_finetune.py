@@ -222,7 +222,7 @@ def test_two_at_once_are_refused(striped: Path, monkeypatch: pytest.MonkeyPatch)
     job = _job(striped)
 
     def meanwhile(*_: object, **__: object) -> None:
-        with pytest.raises(CoConError, match="another process is at work on this run"):
+        with pytest.raises(CoConError, match="another process is training this run"):
             finetune(job, CPU)
         raise KeyboardInterrupt
 

@@ -6,8 +6,9 @@ from safetensors.numpy import save_file
 
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.summary import format_tables, means_over_splits, read_summary, seen_sentence
-from cocon.files import read_csv, read_json, write_text
+from cocon.files import read_json, write_text
 from tests.evaluation.conftest import run, write_rows
+from tests.tables import read_csv
 
 
 def _result(pretraining: str, view: str, protocol: str, top1: float, split: str = "1") -> Result:

@@ -12,12 +12,12 @@ from cocon.files import (
     fingerprint,
     no_room,
     prepare_for_spreadsheets,
-    read_csv,
     read_json,
     write_csv,
     write_json,
     write_text,
 )
+from tests.tables import read_csv
 
 
 def test_a_failed_write_leaves_nothing(tmp_path: Path) -> None:

@@ -74,7 +74,7 @@ def test_without_flock_the_machine_keeps_its_processes_apart(
 
 def test_without_flock_a_workflow_runs(lustre: Path) -> None:
     keep_to_ourselves(lustre)
-    with pytest.raises(ConfigError, match="another run works in"):
+    with pytest.raises(ConfigError, match="another run is using"):
         keep_to_ourselves(lustre)
 
 

@@ -11,7 +11,6 @@ import torch.multiprocessing as mp
 from cocon.machine.distributed import (
     alone,
     gather_together,
-    gather_with_gradient,
     rank_and_world_size,
     sum_with_gradient,
 )
@@ -26,10 +25,10 @@ def worker(rank: int, folder: str) -> None:
         "gloo", init_method=f"file://{folder}/rendezvous", rank=rank, world_size=WORLD_SIZE
     )
     x = torch.arange(6.0).view(2, 3).t().add(10 * rank).requires_grad_()
-    gathered = gather_with_gradient(x)
+    gathered = gather_together({"x": x})["x"]
     (gathered * torch.arange(12.0).view(6, 2) * (rank + 1)).sum().backward()
     with alone():
-        own = gather_with_gradient(x), sum_with_gradient(x)
+        own = gather_together({"x": x})["x"], sum_with_gradient(x)
         assert own[0] is own[1] is x
         assert rank_and_world_size() == (0, 1)
     result = {"gathered": gathered.detach(), "grad": x.grad, "rank": rank_and_world_size()}
@@ -102,6 +101,6 @@ def test_several_tensors_are_gathered_in_one_call_and_their_gradients_in_another
 
 def test_without_processes_it_is_the_tensor_itself() -> None:
     x = torch.randn(3, 2)
-    assert gather_with_gradient(x) is x
+    assert gather_together({"x": x})["x"] is x
     assert gather_together({"x": x})["x"] is x
     assert rank_and_world_size() == (0, 1)

@@ -13,11 +13,11 @@ import pytest
 
 from cocon.datasets.manifest import Video
 from cocon.export.extraction import Extractor
-from cocon.files import read_csv
 from cocon.model import labeller
 from cocon.model.labeller import Labeller
 from cocon.model.model import Model
 from tests.model.project import CLASSES, Project, cocon, write_video
+from tests.tables import read_csv
 
 
 @pytest.fixture(autouse=True)
@@ -144,7 +144,7 @@ def test_labels_are_compared_with_the_features_of_the_published_model(
         ("new --model model --top-k 0", "--top-k must be at least 1"),
         ("x.csv --model model --output x.csv", "is one of the inputs"),
         ("new --labels one", "two or more different names"),
-        ("new --model model --labels one two", "no published model that reads texts"),
+        ("new --model model --labels one two", "no published model with a text encoder"),
         ("new --classifiers rgb=x", "--classifiers needs --shards"),
     ],
 )

@@ -15,11 +15,12 @@ import pytest
 from cocon.config.schema import DemoDataset
 from cocon.datasets.demo import ACTIONS, list_videos, truth_path
 from cocon.errors import DatasetError
-from cocon.files import read_csv, sha256_of
+from cocon.files import sha256_of
 from cocon.renderer import demo as dataset
 from cocon.renderer.clip import ClipKey, make_clip, person_of
 from cocon.renderer.demo import render
 from cocon.renderer.truth import Truth
+from tests.tables import read_csv
 
 
 def settings(root: Path, **changes) -> DemoDataset:

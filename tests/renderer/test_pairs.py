@@ -4,10 +4,10 @@ import numpy as np
 import pytest
 
 from cocon.cli import main
-from cocon.files import read_csv
 from cocon.renderer import pairs
 from cocon.renderer.pairs import PAIRS, make_pair
 from cocon.renderer.truth import Truth
+from tests.tables import read_csv
 
 
 @pytest.fixture(scope="module")

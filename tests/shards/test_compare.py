@@ -59,5 +59,5 @@ def test_other_videos(tmp_path: Path) -> None:
         "1 extracted from another state of the file (first: 'a')"
     )
     assert error.value.hint == (
-        "run the extraction again: snakemake extract_mine; with --forceall where it finds nothing to do"
+        "run the extraction again: cocon run extract_mine; add --forceall if it finds nothing to do"
     )

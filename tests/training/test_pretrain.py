@@ -370,7 +370,7 @@ def test_random_initialisation_is_where_stage1_starts(job: Job) -> None:
 def test_two_at_once_are_refused_but_not_two_runs(job: Job, monkeypatch: pytest.MonkeyPatch) -> None:
     def meanwhile(trainer: Trainer, resume: Path | None) -> None:
         if trainer.seed == 0:
-            with pytest.raises(CoConError, match=f"another process is at work .* {trainer.state.folder}"):
+            with pytest.raises(CoConError, match=f"another process is training .* {trainer.state.folder}"):
                 run(job())
             run(job("other", seed=1))
 

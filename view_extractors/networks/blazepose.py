@@ -130,7 +130,7 @@ def refine(points_L2: np.ndarray, heatmaps_HWL: np.ndarray) -> np.ndarray:
     """Move each landmark (crop px) to the centre of mass of its heatmap, if the heatmap shows it.
 
     Heatmaps are logits (64, 64, L). Only the 7 x 7 of their pixels around the landmark count, and only when
-    one of them reaches a probability of .5; else the landmark stays where it is.
+    one of them reaches a probability of 0.5; else the landmark stays where it is.
     """
     cell = CROP_PX // HEATMAP_PX
     x_L1, y_L1 = np.floor(points_L2 / cell).astype(int).T[..., None]

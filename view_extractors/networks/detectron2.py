@@ -1,7 +1,7 @@
 """Detectron2's panoptic FPN and Keypoint R-CNN: from frames to persons.
 
 https://github.com/facebookresearch/detectron2 with the weights of its model zoo, trained on COCO. Results are
-taken before Detectron2 postprocesses them, because that binarises masks at .5.
+taken before Detectron2 postprocesses them, because that binarises masks at 0.5.
 """
 
 from __future__ import annotations

@@ -75,7 +75,7 @@ def is_gpu(device: torch.device) -> bool:
 def placed(network: Any, device: torch.device, in_float32: Sequence[str] = ()) -> Any:
     """The network on the device, to infer; a GPU convolves in half precision with the channels last.
 
-    Half precision has 11 bits: steps of .5 px at coordinates above 512, and steps between the logits of a
+    Half precision has 11 bits: steps of 0.5 px at coordinates above 512, and steps between the logits of a
     heatmap that move its maximum. The last layers, from which such numbers come, cost little in float32.
 
     Args:

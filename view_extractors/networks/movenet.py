@@ -33,7 +33,7 @@ class MoveNet(SharedNetwork):
     """The persons of each frame, in the order of their first frames.
 
     The network's score of a person adds no information to those of the keypoints (its correlation with their
-    mean is .95 on real clips), so it is only used to leave persons out: all others have the score 1.
+    mean is 0.95 on real clips), so it is only used to leave persons out: all others have the score 1.
 
     Raises:
         AssetError: ai-edge-litert is not installed, or the weights cannot be fetched.

@@ -31,7 +31,7 @@ _FLOAT32 = ("cls_logits", "bbox_pred", "box_predictor", "mask_fcn_logits", "kps_
 _BYTES_PER_PIXEL = 1000
 #: longer sides than this many shorter ones are scaled further down; the weights were trained with it
 _LONGEST_SIDE = 1333 / 800
-#: The mask head's targets and features are sampled as if pixel i had its centre at i, not at i + .5:
+#: The mask head's targets and features are sampled as if pixel i had its centre at i, not at i + 0.5:
 #: its output for a box belongs half a pixel further right and down.
 _SHIFT = 0.5
 

@@ -164,7 +164,7 @@ class ConsoleProgress(Progress):
             log.info(
                 f"{summary.ok} ok, {summary.repaired} repaired, {summary.skipped} skipped; "
                 f"{summary.frames:,} frames in {duration(seconds)}, {summary.frames / seconds:.1f} frames/s\n"
-                f"at work: {shares} of the time; bottleneck: {summary.bottleneck}"
+                f"busy: {shares} of the time; bottleneck: {summary.bottleneck}"
             )
         for sentence in summary.advice:
             self._log(sentence, logging.WARNING)

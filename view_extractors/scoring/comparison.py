@@ -1,7 +1,7 @@
-"""``view-extractors compare``: every installed backend on the same videos, against their truth.
+"""``view-extractors compare``: every installed backend on the same videos, against their ground truth.
 
 The demo data set comes with the true flow, masks and poses of its videos. Each backend extracts the same few
-of them with its default settings; the table says how near it comes to the truth, and at what cost. A second
+of them with its default settings; the table shows its errors and its cost. A second
 table is of videos with two persons in a frame, where there are such (``cocon render --persons 2``).
 """
 
@@ -22,7 +22,7 @@ from view_extractors.pipeline.run import extract, from_manifest, from_names
 from view_extractors.registry import extractor_of, to_install
 from view_extractors.scoring.score import MEASURES, MEASURES_OF_SEVERAL, Figures, of_several, score
 
-HELP = "score every installed backend against the truth of the demo"
+HELP = "score every installed backend against the demo's ground truth"
 
 
 class Known(NamedTuple):
@@ -96,7 +96,7 @@ def _some(count: int, videos: Mapping[str, Path], truth: Path, source: Path) -> 
     """So many of the videos whose truth is in a folder, evenly spread."""
     known = [(key, path) for key, path in videos.items() if (truth / f"{key}.npz").is_file()]
     if not known:
-        raise CoConError(f"no video of {source} has its truth in {truth}")
+        raise CoConError(f"no video of {source} has ground truth in {truth}")
     count = min(count, len(known))
     return Known(dict(known[i * len(known) // count] for i in range(count)), truth)
 
@@ -122,12 +122,12 @@ def _compare(entry: Backend, known: Known, pairs: Known | None, options: argpars
         return Comparison(view, backend, absent=error.message)
     if view not in figures:
         raise CoConError(
-            f"the truth in {known.truth} has several persons in a frame",
+            f"the ground truth in {known.truth} has several persons in a frame",
             "pass its folder as --two-persons, and the demo's truth to --truth",
         )
     if pairs and of_pairs and of_several(view) not in of_pairs:
         raise CoConError(
-            f"the truth in {pairs.truth} has one person in a frame",
+            f"the ground truth in {pairs.truth} has one person in a frame",
             "create others with `cocon render --persons 2`",
         )
     return Comparison(view, backend, ms_per_frame, figures[view], several=of_pairs.get(of_several(view), {}))

@@ -1,4 +1,4 @@
-"""Scores extracted views against the truth of the demo's renderer.
+"""Scores extracted views against the demo's ground truth's renderer.
 
 A truth has the arrays of :class:`cocon.renderer.truth.Truth`, as docs/extraction.md lists them.
 
@@ -74,8 +74,8 @@ def score(shards: Path, truth: Path, shard_count: int | None = None) -> dict[str
                 figures[of_several(view)] = {"videos": float(len(several)), **found}
     if not figures:
         raise CoConError(
-            f"no video of the folders {', '.join(MEASURES)} in {shards} has its truth in {truth}",
-            "only videos of `cocon render` have a truth: pass its folder, for example data/demo/truth",
+            f"no video of the folders {', '.join(MEASURES)} in {shards} has ground truth in {truth}",
+            "only videos of `cocon render` have ground truth: pass its folder, for example data/demo/truth",
         )
     return figures
 
@@ -207,7 +207,7 @@ def _in_pixels(keypoints: np.ndarray, info: VideoInfo) -> np.ndarray:
 
 
 def score_mask(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
-    """Intersection over union at the stored size, both masks cut at .5, mean over frames with a person."""
+    """Intersection over union at the stored size, both masks cut at 0.5, mean over frames with a person."""
     ratios = []
     for info, path in pairs:
         truth = _load(path, shards, info, ("mask_packed", "size"))
@@ -326,7 +326,7 @@ def match(joints_PJ2: np.ndarray, inside_PJ: np.ndarray, found_FJ2: np.ndarray) 
 
 
 def score_masks_of_several(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
-    """How much of the persons is covered, at the stored size and with masks cut at .5.
+    """How much of the persons is covered, at the stored size and with masks cut at 0.5.
 
     ``IoU`` is that of the union of all persons, mean over frames with a person. ``persons covered`` is the
     part of what is in sight of a person that the found mask covers, mean over persons; a person is found if

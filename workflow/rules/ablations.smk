@@ -38,7 +38,7 @@ rule neighbours:
         **parameters(ablations.neighbours),
         features=by_view,
     message:
-        "Looking how alike the videos of a class of {wildcards.dataset} are to {wildcards.pretraining}"
+        "Measuring the similarity within classes of {wildcards.dataset} for {wildcards.pretraining}"
     shell:
         "cocon neighbours --manifest {input.manifest:q} --features {params.features:q}"
         " --split {wildcards.split:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
@@ -60,7 +60,7 @@ rule frame_size:
     params:
         **parameters(ablations.frame_size),
     message:
-        "What follows from the size of the frames of {wildcards.dataset} alone"
+        "Classifying {wildcards.dataset} by frame size alone, as a baseline"
     shell:
         "cocon sizes --manifest {input.manifest:q} --shards {params.shards:q} --split {wildcards.split:q}"
         " {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"
@@ -115,6 +115,6 @@ rule curves:
     params:
         **parameters(ablations.curves),
     message:
-        "Drawing how the pretrainings of the ablation {wildcards.ablation} went"
+        "Plotting the training curves of the ablation {wildcards.ablation}"
     shell:
         "cocon curves {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"

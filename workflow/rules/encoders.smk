@@ -102,7 +102,7 @@ rule encoder:
         mem_mb=500,
         disk_mb=DISK_MB,
     message:
-        "The encoder of {wildcards.view} by {wildcards.pretraining}"
+        "Saving the encoder {wildcards.pretraining}/{wildcards.view}"
     shell:
         "cp {input:q}/{wildcards.view}.safetensors {output:q}.part > {log:q} 2>&1"
         " && mv {output:q}.part {output:q}"

@@ -46,7 +46,7 @@ rule evaluate_features:
     params:
         **parameters(evaluation.evaluate_features),
     message:
-        "{wildcards.protocol} of {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}, split {wildcards.split}"
+        "Evaluating {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}"
     shell:
         "cocon evaluate {params.options:q} --manifest {input.manifest:q} --features {input.features:q}"
         " --output {output.metrics:q} > {log:q} 2>&1 && {params.record}"
@@ -77,7 +77,7 @@ rule finetune:
     params:
         **parameters(evaluation.finetune),
     message:
-        "{wildcards.protocol} of {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}, split {wildcards.split}"
+        "Evaluating {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}"
     shell:
         "cocon launch --threads {threads} --gpus {resources.gpu} --"
         " cocon finetune {params.options:q} --manifest {input.manifest:q} --shards {params.shards:q}"
@@ -103,6 +103,6 @@ rule ensemble:
     params:
         **parameters(evaluation.ensemble),
     message:
-        "{wildcards.protocol} of {wildcards.pretraining}/{wildcards.name} on {wildcards.dataset}, split {wildcards.split}"
+        "Evaluating {wildcards.pretraining}/{wildcards.name} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}"
     shell:
         "cocon ensemble {params.options:q} --output {output.metrics:q} > {log:q} 2>&1 && {params.record}"

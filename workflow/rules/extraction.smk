@@ -66,7 +66,7 @@ rule get:
     params:
         **parameters(extraction.get),
     message:
-        "Getting the archives and videos of a public data set"
+        "Downloading and unpacking a public data set"
     shell:
         "cocon data get {wildcards.dataset:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
         " && {params.record}"
@@ -133,7 +133,7 @@ rule download:
         **parameters(extraction.download),
         source=bind_wildcards(extraction.source_of),
     message:
-        "Getting the published model {wildcards.view}"
+        "Downloading the published model {wildcards.view}"
     shell:
         "cocon download {params.options:q} --output {output:q} -- {params.source:q} > {log:q} 2>&1"
         " && {params.record}"
@@ -234,7 +234,7 @@ rule score_shards:
     params:
         **parameters(extraction.score_shards),
     message:
-        "Comparing the views with the truth"
+        "Scoring the views against the ground truth"
     shell:
         "view-extractors score --shards {params.shards:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
         " && {params.record}"
@@ -257,7 +257,7 @@ rule score_backends:
     params:
         **parameters(extraction.score_backends),
     message:
-        "Comparing every installed backend with the truth"
+        "Scoring every installed backend against the ground truth"
     shell:
         "cocon lease --gpus {resources.gpu} -- view-extractors compare --manifest {input.manifest:q}"
         " {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"

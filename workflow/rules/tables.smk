@@ -42,7 +42,7 @@ rule summary:
     params:
         **parameters(tables.summary),
     message:
-        "Summing up the results of {wildcards.dataset}"
+        "Summarising the results of {wildcards.dataset}"
     shell:
         "cocon summary --metrics {input.metrics:q} --audit {input.audit:q} {params.options:q} --output {output.json:q}"
         " --csv {output.table:q} > {log:q} 2>&1 && {params.record}"
@@ -63,7 +63,7 @@ rule paper_cells:
     params:
         **parameters(tables.paper_cells),
     message:
-        "The cells of the paper's table that belong to {wildcards.dataset}"
+        "Collecting the results of {wildcards.dataset} for the paper's table"
     shell:
         "cocon summary --metrics {input.metrics:q} {params.options:q} --output {output.json:q}"
         " --csv {output.table:q} > {log:q} 2>&1 && {params.record}"
@@ -84,7 +84,7 @@ rule reproduce_paper:
     params:
         **parameters(tables.reproduce_paper),
     message:
-        "The paper's table of results, with ours beside the published figures"
+        "Writing the paper's table, with our results beside the published ones"
     shell:
         "cocon summary --paper {input.cells:q} --output {output.json:q} --csv {output.table:q} > {log:q} 2>&1"
         " && cat {log:q} && {params.record}"

@@ -30,7 +30,7 @@ def test_plain_lines_where_there_is_no_terminal(capsys):
     assert lines[3].startswith("[3/3] c: 5 frames, repaired (cut short: 5 of 9 coded frames are there)")
     assert lines[4] == "x.h5 is up to date"
     assert lines[5] == "1 ok, 1 repaired, 1 skipped; 21 frames in 2.0 s, 10.5 frames/s"
-    assert lines[6] == ("at work: decode 25 %, inference 95 %, write 5 % of the time; bottleneck: inference")
+    assert lines[6] == ("busy: decode 25 %, inference 95 %, write 5 % of the time; bottleneck: inference")
     assert len(lines) == 7
 
 

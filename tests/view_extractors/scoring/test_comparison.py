@@ -122,7 +122,7 @@ def test_videos_of_two_persons_have_a_table_of_their_own(known, two_persons, cap
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ("--truth elsewhere", "has its truth in"),
+        ("--truth elsewhere", "has ground truth in"),
         ("--manifest two/manifest.csv --truth two/truth", "has several persons in a frame"),
         ("--two-persons .", "has one person in a frame"),
         ("--two-persons empty", "there is no video in the folder"),

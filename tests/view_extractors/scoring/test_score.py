@@ -198,7 +198,7 @@ def test_command_prints_and_writes_one_person_and_several_apart(tmp_path, monkey
 @pytest.mark.parametrize(
     ("frames", "options", "message"),
     [
-        (FRAMES, {"ids": ["unknown/b"]}, "has its truth in"),
+        (FRAMES, {"ids": ["unknown/b"]}, "has ground truth in"),
         (FRAMES - 1, {"bound": 4}, "rendered again"),
         (FRAMES, {}, "does not record the bound of its flow"),
         (FRAMES, {"bound": "x"}, "does not record the bound of its flow"),
