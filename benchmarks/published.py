@@ -1,19 +1,29 @@
 """Published models as they are extracted, against transformers in float32, on one thread; and the ranking.
 
 ``ratio`` is the CPU time of transformers over ours, for both models together. ``--smoke`` needs no download.
+``--folds results/NAME`` instead compares the accuracy of both precisions on the training videos of a project.
 """
 
 import argparse
 import json
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 import cv2
 import numpy as np
 
+from cocon.config.schema import Linear
+from cocon.datasets.manifest import read_manifest, splits_of
+from cocon.evaluation.features import Features, read_features
+from cocon.evaluation.fusion import fit_classifier
+from cocon.evaluation.splits import labelled_split
 from cocon.files.hub import model_files
+from cocon.model.config import read_config
+from cocon.model.features import FeatureExtractor
 from cocon.model.search_index import Index
 from cocon.registry.published_models import PINNED
 from cocon.training.class_similarity import unit_rows
@@ -63,12 +73,51 @@ def _ranking(windows: int, width: int) -> float:
     return _best(partial(index.nearest, vectors[0], 10, whole=False, file_of=str), 3)[0]
 
 
+def _folds(results: Path) -> dict[str, dict[str, float]]:
+    """Accuracy (%) with each group of the training videos held out in turn: of the stored features, and with
+    the published models in float32."""
+    config, videos = read_config(results / "model"), read_manifest(results / "manifest.csv")
+    split, groups = labelled_split(videos, splits_of(videos)[0]), {video.id: video.group for video in videos}
+    stored = {
+        view: read_features(results / "features" / config.pretraining / f"{view}.h5") for view in config.views
+    }
+    training = [
+        replace(v, location=results.absolute().parents[1] / v.path) for v in videos if v.id in split.train
+    ]
+    extraction = {view: config.extraction[view] | {"precision": "float32"} for view in config.published}
+    with FeatureExtractor(config.clip, extraction) as extractor:
+        means = {
+            video.id: video.mean() for video in extractor.of_videos(training, extraction) if video.usable
+        }
+    exact = {
+        view: Features.of_vectors(list(means), np.concatenate([x[view] for x in means.values()]), view, "")
+        for view in extraction
+    }
+
+    def accuracy(features: dict[str, Features]) -> float:
+        fitted = fit_classifier(features, split.train, len(split.classes), groups, "weighted", {}, Linear())
+        return round(
+            100 * float(np.mean([p_C.argmax() == split.train[v] for v, p_C in fitted.held_out.items()])), 1
+        )
+
+    return {
+        name: {view: accuracy({view: features[view]}) for view in exact} | {"all views": accuracy(features)}
+        for name, features in (("stored", stored), ("float32", stored | exact))
+    }
+
+
 def main() -> None:
     """Print one JSON object."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--quick", action="store_true", help="best of 3 passes instead of 20")
     parser.add_argument("--smoke", action="store_true", help="only a small ranking")
+    parser.add_argument(
+        "--folds", type=Path, metavar="RESULTS", help="results/NAME of a project with a model"
+    )
     args = parser.parse_args()
+    if args.folds:
+        print(json.dumps(_folds(args.folds)))
+        return
     figures: dict[str, Any] = {
         "ranking_seconds": _ranking(10_000, 256) if args.smoke else _ranking(100_000, 4096)
     }

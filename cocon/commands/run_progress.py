@@ -27,7 +27,7 @@ from cocon.text.terminal import printable, say
 #: is a target, which runs nothing.
 STAGES = {
     "videos": "render get index index_for_pretraining",
-    "views": "download extract extract_persons score_shards score_backends",
+    "views": "download extract_in_one_pass extract extract_persons score_shards score_backends",
     "encoders": "initialise pretrain_stage1 pretrain_stage2 encoder export",
     "accuracies": "features evaluate_features finetune ensemble relations neighbours frame_size compare",
     "report": "audit summary page curves paper_cells reproduce_paper",

@@ -83,7 +83,7 @@ class ShardWriter:
         self._settings = dict[str, Any](version=VERSION, view=view, codec=codec, parameters=parameters)
         if sources and not states:
             self._settings["sources"] = fingerprint(sources)
-        self.work = self.path.with_name(f".{self.path.stem}.work")
+        self.work = work_folder(self.path)
         self._remembers = remember
         self._rows: dict[str, VideoInfo] = {}
 
@@ -176,7 +176,7 @@ class ShardWriter:
     def _take_over(self) -> None:
         """Copy the videos of the existing or previous shard that have the same settings and source files."""
         pending = [video_id for video_id in self.pending if self._sources[video_id].known]
-        place = self.path if self.path.exists() else _last(self.path)
+        place = self.path if self.path.exists() else previous_shard(self.path)
         if not pending or not place.exists():
             return
         with contextlib.suppress(ShardError, ValueError):  # what is damaged is extracted again
@@ -339,11 +339,17 @@ def remember(shard: Path) -> None:
     Snakemake removes an output before the job that makes it again. Where hard links are not supported, all
     videos are extracted again.
     """
-    link = shard.with_name(f"{_last(shard).name}.{os.getpid()}")
+    link = shard.with_name(f"{previous_shard(shard).name}.{os.getpid()}")
     with contextlib.suppress(OSError):
         os.link(shard, link)
-        link.replace(_last(shard))
+        link.replace(previous_shard(shard))
 
 
-def _last(shard: Path) -> Path:
+def work_folder(shard: Path) -> Path:
+    """Where the finished videos of an unfinished shard are."""
+    return shard.with_name(f".{shard.stem}.work")
+
+
+def previous_shard(shard: Path) -> Path:
+    """The hidden file that a new shard takes its unchanged videos from."""
     return shard.with_name(f".{shard.stem}.last")

@@ -107,10 +107,9 @@ class Paths:
         """The receipt of a published model, which itself lies in the cache."""
         return f"{self.dataset(dataset)}/downloads/{view}.json"
 
-    def downloads(self, dataset: str) -> list[str]:
-        """The receipts of all published models of a data set."""
-        owner = self.config.owner_of_shards(dataset)
-        return [self.download(owner, view) for view in self.config.published_views_of(dataset)]
+    def one_pass(self, dataset: str = "{dataset}", shard: str = "{shard}") -> str:
+        """An empty file that tells the jobs of a shard's views that the pass for all of them is done."""
+        return f"{self.dataset(dataset)}/shards/.one_pass_{shard}"
 
     def encoder(self, dataset: str, run: str, pretraining: str, view: str) -> str:
         """An encoder that was trained on a data set."""

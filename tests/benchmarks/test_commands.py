@@ -14,6 +14,7 @@ from tests.test_documents import documents
 FIGURES = {
     "decode": "ratio",
     "flow": "ratio",
+    "one_pass": "ratio",
     "plan": "jobs",
     "published": "ranking_seconds",
     "shards": "ratio",

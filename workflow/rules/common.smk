@@ -30,7 +30,7 @@ from cocon.registry.pretrainings import PRESETS, PRETRAININGS
 from cocon.registry.protocols import FEATURES, FRAMES
 from cocon.registry.views import ENSEMBLES, SKELETON
 from cocon.text.terminal import printable
-from cocon.workflow import ablations, encoders, evaluation, extraction, model, tables
+from cocon.workflow import ablations, encoders, evaluation, extraction, model, one_pass, tables
 from cocon.workflow import wildcards as values
 from cocon.workflow.former import take_over
 from cocon.workflow.jobs import cli_options

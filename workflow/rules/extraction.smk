@@ -150,9 +150,68 @@ EXTRACT = (
 )
 
 
+@functools.cache
+def views_of_one_pass(dataset, shard):
+    """The views that are decoded together: only on one machine, and for targets that need them all."""
+    asked = workflow.dag_settings
+    whole = {f"{target}_{dataset}" for target in ("extract", "eval", "model")} & set(asked.targets)
+    partly = workflow.touch or asked.until or asked.omit_from or asked.allowed_rules
+    if partly or not whole or on_cluster():
+        return []
+    return one_pass.choose_views(PROJECT, GPUS, dataset, shard)
+
+
+def after_one_pass(dataset, shard, view="pose"):
+    return [PATHS.one_pass(dataset, shard)] if view in views_of_one_pass(dataset, shard) else []
+
+
+def inputs_of_one_pass(dataset, shard):
+    published = CONFIG.published_views_of(dataset).keys() & views_of_one_pass(dataset, shard)
+    return [
+        *extraction.rendered(PROJECT, dataset, shard),
+        *(PATHS.download(dataset, view) for view in sorted(published)),
+    ]
+
+
+def arguments_of_one_pass(dataset, shard):
+    return one_pass.arguments(PROJECT, dataset, shard, views_of_one_pass(dataset, shard))
+
+
+def threads_of_one_pass(dataset):
+    """Few shards still keep all cores busy."""
+    cores = workflow.resource_settings.cores or 1
+    return max(JOBS.extract.threads_with(0), cores // CONFIG.shard_count(dataset))
+
+
+rule extract_in_one_pass:
+    input:
+        bind_wildcards(inputs_of_one_pass),
+    output:
+        temp(touch(PATHS.one_pass())),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/extract/all_{{shard}}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/extract/all_{{shard}}.tsv"
+    threads: bind_wildcards(threads_of_one_pass)
+    resources:
+        **growing(mem_mb=JOBS.extract.memory_with(0), runtime=JOBS.extract.runtime_minutes),
+        gpu=0,
+    params:
+        listing=bind_wildcards(extraction.listing),
+        table=f"{RESULTS}/{{dataset}}/logs/extract/all_{{shard}}.videos.csv",
+        python="python",
+        arguments=bind_wildcards(arguments_of_one_pass),
+    message:
+        "Extracting all views of {wildcards.dataset} in one pass, shard {wildcards.shard}"
+    shell:
+        "cocon index {params.listing:q} --output {params.table:q} > {log:q} 2>&1 && "
+        f"{EXTRACT} {{params.arguments:q}} --manifest {{params.table:q}} --threads {{threads}} >> {{log:q}} 2>&1"
+
+
 rule extract:
     input:
         unpack(inputs(extraction.extract)),
+        one_pass=bind_wildcards(after_one_pass),
     output:
         stored(PATHS.shard()),
     log:
@@ -187,6 +246,7 @@ ruleorder: extract_persons > extract
 rule extract_persons:
     input:
         unpack(inputs(extraction.extract)),
+        one_pass=bind_wildcards(after_one_pass),
     output:
         mask=stored(PATHS.shard(view="mask")),
         pose=stored(PATHS.shard(view="pose")),
