@@ -20,22 +20,21 @@ container: ''
 paper: []  # data sets that fill the paper's table of results [list, each text]
 
 jobs:  # How the stages run: threads, memory, time, and all else that does not change a result.
-  render:  # What rendering the demo asks for.
+  render:  # Resources for rendering the demo.
     # time limit of a job, minutes, for a scheduler; repeated jobs that cannot resume get twice, then three times [whole
     # number ≥ 1]
     runtime_minutes: 240
-    threads: 2  # threads, that is cores, of a job [whole number ≥ 1]
-    # memory of a job, MB, for a scheduler; repeated jobs get twice, then three times [whole number ≥ 1]
-    memory_mb: 4000
-  extract:  # What extracting one shard asks for.
+    threads: 2  # CPU cores of a job [whole number ≥ 1]
+    memory_mb: 4000  # memory of a job, MB, for a scheduler; doubled, then tripled on a retry [whole number ≥ 1]
+  extract:  # Resources for extracting one shard.
     runtime_minutes: 240
-    threads: null  # threads, that is cores, of a job; null: 1, or 4 for each of its GPUs [whole number ≥ 1 or null]
-    # memory of a job, MB, for a scheduler; repeated jobs get twice, then three times; null: 4000, or 8000 for each of
-    # its GPUs [whole number ≥ 1 or null]
+    threads: null  # CPU cores of a job; null: 1, or 4 for each of its GPUs [whole number ≥ 1 or null]
+    # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: 4000, or 8000 for each of its GPUs
+    # [whole number ≥ 1 or null]
     memory_mb: null
     # fraction of a shard's videos; with more that cannot be read, the shard fails [number 0 to 1]
     max_failed_fraction: 0.05
-  pretrain_stage1:  # What pretraining asks for; threads and memory are those of a node, for all its processes.
+  pretrain_stage1:  # Resources for pretraining; threads and memory are those of a node, for all its processes.
     # measure every so many epochs, and before training, for the curves: a linear probe, k-NN and neighbours on training
     # videos; 0: off [whole number ≥ 0]
     probe_every: 0
@@ -43,7 +42,7 @@ jobs:  # How the stages run: threads, memory, time, and all else that does not c
     # epochs between checkpoints; two are at least a minute apart, however short epochs are [whole number ≥ 1]
     checkpoint_every: 1
     checkpoint_minutes: 30.0  # within a longer epoch a checkpoint after so many minutes; 0: none [number ≥ 0]
-    # number of checkpoints that are kept, the newest; an older one serves if that is damaged [whole number ≥ 1]
+    # number of checkpoints that are kept, the newest; an older one is used if the newest is damaged [whole number ≥ 1]
     keep_checkpoints: 2
     # processes that load data; 0: in the training process; auto: on a GPU one per thread but one, as far as shared
     # memory suffices, else 0 [whole number ≥ 0 or auto]
@@ -53,31 +52,31 @@ jobs:  # How the stages run: threads, memory, time, and all else that does not c
     loggers: []  # where the curves go in addition to log.jsonl and tensorboard/ [list, each wandb or mlflow]
     tf32: true  # a GPU rounds the factors of products in float32 to 10 bits (TF32), and is faster [true or false]
     fused_optimiser: true  # on a GPU a step of the optimiser is one kernel [true or false]
-    pin_memory: true  # batches for a GPU lie in memory that it reads while the host goes on [true or false]
+    pin_memory: true  # batches are in page-locked memory, so that copies to the GPU are asynchronous [true or false]
     runtime_minutes: 2880
     threads: null
     memory_mb: null
     nodes: 1  # machines of a cluster that train together [whole number ≥ 1]
     gpus: 1  # number of GPUs of each machine, each with a process; without GPUs on the CPU [whole number ≥ 1]
-  pretrain_stage2:  # What pretraining all views together asks for.
+  pretrain_stage2:  # Resources for pretraining all views together.
     # as in jobs.pretrain_stage1: every key that is not given below
-    threads: null  # threads, that is cores, of a job; null: 4, or 8 for each of its GPUs [whole number ≥ 1 or null]
-    # memory of a job, MB, for a scheduler; repeated jobs get twice, then three times; null: 8000, or 16000 for each of
-    # its GPUs [whole number ≥ 1 or null]
+    threads: null  # CPU cores of a job; null: 4, or 8 for each of its GPUs [whole number ≥ 1 or null]
+    # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: 8000, or 16000 for each of its GPUs
+    # [whole number ≥ 1 or null]
     memory_mb: null
-  features:  # What computing features asks for.
+  features:  # Resources for computing features.
     # as in jobs.extract: runtime_minutes, threads, memory_mb
     # processes that decode; 0: in the computing process; auto: on a GPU one per thread but one, else 0 [whole number ≥
     # 0 or auto]
     workers: auto
     batch_size: 16  # windows per forward pass [whole number ≥ 1]
     amp: auto  # auto: a GPU computes in half precision, which rounds like TF32 (10 bits) [auto or 'off']
-  finetune: {}  # What fine-tuning asks for.
+  finetune: {}  # Resources for fine-tuning.
     # as in jobs.pretrain_stage1: checkpoint_every, checkpoint_minutes, keep_checkpoints, workers, cache_megabytes,
     # loggers, tf32, fused_optimiser, pin_memory, runtime_minutes, threads, memory_mb
 
 datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and eval_<name>
-  demo:  # Rendered human actions: made on the spot, nothing to download.
+  demo:  # Rendered human actions: rendered locally.
     recipe: r18_128  # name of the recipe, under recipes, that this data set is processed with [text]
     shards: 1  # HDF5 files per view; aim at 100-300 videos each, 600 beyond 100,000 [whole number 1 to 100000]
     splits: ['1']  # official splits to evaluate on [list, each text]
@@ -103,13 +102,13 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     root: data/demo  # where the videos and their ground truth are rendered to [path]
     train_subjects: 8  # people in the training split [whole number ≥ 1]
     test_subjects: 4  # other people, in the test split [whole number ≥ 1]
-    # again other people, to choose settings with; rendered with the others [whole number 0 to 500]
+    # further people, in the validation split; rendered with the others [whole number 0 to 500]
     validation_subjects: 0
     takes: 2  # clips per person and action [whole number ≥ 1]
     frames: 48  # frames per clip, at 16 frames per second [whole number ≥ 1]
     size: 160  # width and height of a clip, px [whole number ≥ 1]
     seed: 0  # seed of people, clothes, rooms and motion [whole number]
-    truth_flow_every: 6  # frames from one with a true flow to the next [whole number ≥ 1]
+    truth_flow_every: 6  # frames from one with ground-truth flow to the next [whole number ≥ 1]
     # the report compares every installed backend with the ground truth, as score_<name> does [true or false]
     compare_backends: false
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
@@ -164,9 +163,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     literal_labels: false
 
 recipes:  # by name; how the videos of a data set become views, encoders and accuracies
-  r18_128:  # Everything with a number in it that turns videos into accuracies; the defaults are the paper's.
+  r18_128:  # The settings of extraction, pretraining and evaluation; the defaults are the paper's.
     extraction:  # How the views are made from videos; one sub-section per view.
-      brighten: false  # amplify dark frames, up to 16 times, before any view is made of them [true or false]
+      brighten: false  # amplify dark frames, up to 16 times, before any view is extracted [true or false]
       # pictures as a player shows them: HDR is tone-mapped, pixels that are not square are stretched, and grey of more
       # than 8 bit is scaled to the range that it uses [true or false]
       as_displayed: false
@@ -196,11 +195,9 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           theta: 0.3
           scales: null  # levels of the image pyramid, at most [whole number ≥ 1 or null]
           scale_step: null  # size of a level, as a fraction of the finer one [number > 0, < 1 or null]
-          # warpings at the finest level, at most; twice as many at coarser ones [whole number ≥ 1 or null]
-          warps: null
-          # iterations per warping; coarser levels have more, by scale_step [whole number ≥ 1 or null]
-          iterations: null
-          # a level ends when a warping changes the flow by less, px (root mean square) [number ≥ 0 or null]
+          warps: null  # warps at the finest level, at most; twice as many at coarser ones [whole number ≥ 1 or null]
+          iterations: null  # iterations per warp; coarser levels have more, by scale_step [whole number ≥ 1 or null]
+          # a level ends when a warp changes the flow by less, px (root mean square) [number ≥ 0 or null]
           epsilon: null
           median_filter: null  # width of the median filter of the flow, px; 1: off [1, 3 or 5 or null]
         tvl1_opencv:  # OpenCV's TV-L1 (Zach, Pock and Bischof 2007), with OpenCV's names and defaults.
@@ -209,10 +206,10 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           theta: 0.3  # coupling of the flow and its auxiliary copy, without unit; smaller: tighter [number > 0]
           scales: 5  # levels of the image pyramid, at most [whole number ≥ 1]
           scale_step: 0.8  # size of a level, as a fraction of the finer one [number > 0, < 1]
-          warps: 5  # warpings per level [whole number ≥ 1]
+          warps: 5  # warps per level [whole number ≥ 1]
           epsilon: 0.01  # iterations end when the update is below this, px (root mean square) [number > 0]
           inner_iterations: 30  # iterations between two median filters, at most [whole number ≥ 1]
-          outer_iterations: 10  # rounds of inner iterations per warping, at most [whole number ≥ 1]
+          outer_iterations: 10  # rounds of inner iterations per warp, at most [whole number ≥ 1]
           median_filter: 5  # width of the median filter of the flow, px; 1: off [1, 3 or 5]
         dis:  # Dense inverse search (Kroeger et al. 2016).
           preset: medium  # OpenCV's preset: medium is the slowest and the most accurate [ultrafast, fast or medium]
@@ -232,7 +229,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         short_side: 75
         selfie:  # MediaPipe's selfie segmentation, in a square around every person.
           margin: 1.1  # side of the square, as a multiple of the longer side of the person's box [number 1 to 4]
-          movenet:  # what finds the persons; with equal settings in pose.movenet the two views share it
+          movenet:  # the person detector; with equal settings in pose.movenet the two views share it
             # longer side of the frames that the network sees, px; more finds smaller persons, slowly [whole number 32
             # to 1280]
             frame_long_side: 256
@@ -265,8 +262,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           # as in mask.torchvision: all keys
         mmpose:  # RTMPose (Jiang et al. 2023): the keypoints of the persons that a detector has found.
           model: rtmpose-m  # published network, from tiny to large [rtmpose-t, rtmpose-s, rtmpose-m or rtmpose-l]
-          # what finds the persons: RTMDet (Lyu et al. 2022); frame: nothing, one person fills it [rtmdet-m, rtmdet-tiny
-          # or frame]
+          # the person detector: RTMDet (Lyu et al. 2022); frame: none, one person fills the frame [rtmdet-m,
+          # rtmdet-tiny or frame]
           detector: rtmdet-m
           detection_score: 0.3  # detections below this score, 0 to 1, are left out [number 0 to 1]
           persons: 10
@@ -315,44 +312,44 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       keypoint_encoder: false
       views:  # encoder, layers and width of single views, where they differ
         rgb:  # What the network of one view has instead; D is common to all views, since L_sim compares them.
-          encoder: null  # null: as all views have it [resnet2d3d, r2plus1d_18, s3d or keypoint_mlp or null]
-          # residual blocks per stage, of resnet2d3d only; null: as all views have it [list of 4, each whole number ≥ 1
-          # or null]
+          encoder: null  # null: that of all views [resnet2d3d, r2plus1d_18, s3d or keypoint_mlp or null]
+          # residual blocks per stage, of resnet2d3d only; null: that of all views [list of 4, each whole number ≥ 1 or
+          # null]
           layers: null
-          width: null  # channels of the stem; null: as all views have it [whole number ≥ 1 or null]
+          width: null  # channels of the stem; null: that of all views [whole number ≥ 1 or null]
     pretraining:  # Two stages: every view alone with L_cpc, then all views together.
       weight_decay: 1.0e-05  # strength of the L2 penalty on the weights; 1e-5: Rai et al. 2021 [number ≥ 0]
       warmup_epochs: 0.0  # epochs in which the learning rate rises linearly, step by step; 0: off [number ≥ 0]
       warmup_steps: 0  # steps of the optimiser, in place of warmup_epochs; 0: off [whole number ≥ 0]
       clip_gradient: 0.0  # largest L2 norm of the gradient; a larger one is scaled down to it; 0: off [number ≥ 0]
       # mixed precision: the type that convolutions compute in; auto: bf16 on a GPU that has it, off elsewhere (results
-      # are not made again between these two); fp16 has a loss scale [auto, bf16, fp16 or 'off']
+      # are not recomputed between these two); fp16 has a loss scale [auto, bf16, fp16 or 'off']
       amp: auto
       # training steps run the networks through torch.compile; not together with amp on a CPU [true or false]
       compile: false
-      # weights of convolutions have their channels last in memory; null: on a GPU (results are not made again between
+      # weights of convolutions have their channels last in memory; null: on a GPU (results are not recomputed between
       # null and false) [true or false or null]
       channels_last_3d: null
       optimiser: adam  # adam, as in the paper; muon (Jordan et al. 2024) learns more in few steps [adam or muon]
-      # of optimiser muon: each step multiplies the weights by 1 - learning rate * weight_decay (Jordan et al. 2024);
+      # with optimiser muon: each step multiplies the weights by 1 - learning rate * weight_decay (Jordan et al. 2024);
       # false: weight_decay is an L2 penalty, added to the gradient [true or false]
       decoupled_weight_decay: false
       # how the learning rate falls; plateau: when the validation loss stalls (Rai et al. 2021); step: tenfold at every
       # milestone; cosine: down to the minimum, step by step [plateau, step, cosine or constant]
       schedule: plateau
-      milestones: [0.6, 0.8]  # of schedule step: fractions of the epochs [list, each number 0 to 1]
-      plateau_factor: 0.1  # of schedule plateau: factor of the learning rate each time [number > 0, < 1]
-      plateau_patience: 10  # of schedule plateau: epochs without improvement [whole number ≥ 1]
-      minimum_learning_rate: 1.0e-05  # of the schedules plateau and cosine: the lowest learning rate [number ≥ 0]
+      milestones: [0.6, 0.8]  # with schedule step: fractions of the epochs [list, each number 0 to 1]
+      plateau_factor: 0.1  # with schedule plateau: factor of the learning rate each time [number > 0, < 1]
+      plateau_patience: 10  # with schedule plateau: epochs without improvement [whole number ≥ 1]
+      minimum_learning_rate: 1.0e-05  # with the schedules plateau and cosine: the lowest learning rate [number ≥ 0]
       # fraction of the training groups held out; 0: no validation, no plateau [number ≥ 0, < 1]
       validation_fraction: 0.1
       result: last  # encoders that are kept: of the last epoch, or of the one that is best by best_by [last or best]
-      # of result best: the epoch with the lowest loss on videos held out, or with the highest accuracy of k-NN on
+      # with result best: the epoch with the lowest loss on videos held out, or with the highest accuracy of k-NN on
       # labelled training videos [validation_loss or probe]
       best_by: validation_loss
-      # of best_by probe: epochs between measurements; null: a twentieth of the training [whole number ≥ 1 or null]
+      # with best_by probe: epochs between measurements; null: a twentieth of the training [whole number ≥ 1 or null]
       best_every: null
-      best_videos: 400  # of best_by probe: number of labelled training videos, at most [whole number ≥ 8]
+      best_videos: 400  # with best_by probe: number of labelled training videos, at most [whole number ≥ 8]
       sync_batch_norm: false  # batch norm over the batches of all processes of a distributed run [true or false]
       stage1:  # Every view alone, with L_cpc; 100 epochs on UCF101, 80 on Kinetics-400 (Rai et al. 2021).
         # passes over the training videos, one clip of each; null: steps are given [whole number ≥ 1 or null]
@@ -450,11 +447,12 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # learning rate of encoder and aggregator, as a fraction of learning_rate; 0: frozen [number 0 to 1]
         backbone_rate: 1.0
         optimiser: adam  # adam (Kingma and Ba 2015), or sgd [adam or sgd]
-        momentum: 0.9  # of optimiser sgd: part of the last step that is added to the next [number ≥ 0, < 1]
+        momentum: 0.9  # with optimiser sgd: part of the last step that is added to the next [number ≥ 0, < 1]
         # how the learning rate falls: tenfold at every milestone, along a cosine to 0, or not [step, cosine or
         # constant]
         schedule: step
-        # of schedule step: the learning rate falls tenfold at these fractions of the epochs [list, each number 0 to 1]
+        # with schedule step: the learning rate falls tenfold at these fractions of the epochs [list, each number 0 to
+        # 1]
         milestones: [0.5, 0.7, 0.9]
         # what is classified: the aggregator's last state, or the mean of the encoder's features, L2-normalised [context
         # or encoder]

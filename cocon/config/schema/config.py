@@ -26,7 +26,7 @@ _NAMES_OF_RULES = {"stage1", "persons", "shards", "backends", "pairs"}
 
 
 class Recipe(Section):
-    """Everything with a number in it that turns videos into accuracies; the defaults are the paper's."""
+    """The settings of extraction, pretraining and evaluation; the defaults are the paper's."""
 
     extraction: Extraction = Extraction()
     clip: Clip = Clip()

@@ -100,7 +100,7 @@ class _Dataset(Section):
 
 
 class DemoDataset(_Dataset):
-    """Rendered human actions: made on the spot, nothing to download."""
+    """Rendered human actions: rendered locally."""
 
     rendered: ClassVar[bool] = True
 
@@ -111,13 +111,13 @@ class DemoDataset(_Dataset):
     train_subjects: PositiveInt = Field(8, description="people in the training split")
     test_subjects: PositiveInt = Field(4, description="other people, in the test split")
     validation_subjects: int = Field(
-        0, ge=0, le=500, description="again other people, to choose settings with; rendered with the others"
+        0, ge=0, le=500, description="further people, in the validation split; rendered with the others"
     )
     takes: PositiveInt = Field(2, description="clips per person and action")
     frames: PositiveInt = Field(48, description="frames per clip, at 16 frames per second")
     size: PositiveInt = Field(160, description="width and height of a clip, px")
     seed: int = Field(0, description="seed of people, clothes, rooms and motion")
-    truth_flow_every: PositiveInt = Field(6, description="frames from one with a true flow to the next")
+    truth_flow_every: PositiveInt = Field(6, description="frames from one with ground-truth flow to the next")
     compare_backends: bool = Field(
         False,
         description="the report compares every installed backend with the ground truth, as score_<name> does",

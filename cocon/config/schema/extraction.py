@@ -43,7 +43,7 @@ class Extraction(Section):
     moved: ClassVar[frozenset[str]] = frozenset({"max_failed_fraction"})
 
     brighten: bool = Field(
-        False, description="amplify dark frames, up to 16 times, before any view is made of them"
+        False, description="amplify dark frames, up to 16 times, before any view is extracted"
     )
     as_displayed: bool = Field(
         False,

@@ -28,12 +28,12 @@ class Tvl1Parameters(Section):
     theta: PositiveFloat = Field(0.3, description=_THETA)
     scales: PositiveInt = Field(5, description=_SCALES)
     scale_step: float = Field(0.8, gt=0, lt=1, description=_SCALE_STEP)
-    warps: PositiveInt = Field(5, description="warpings per level")
+    warps: PositiveInt = Field(5, description="warps per level")
     epsilon: PositiveFloat = Field(
         0.01, description="iterations end when the update is below this, px (root mean square)"
     )
     inner_iterations: PositiveInt = Field(30, description="iterations between two median filters, at most")
-    outer_iterations: PositiveInt = Field(10, description="rounds of inner iterations per warping, at most")
+    outer_iterations: PositiveInt = Field(10, description="rounds of inner iterations per warp, at most")
     median_filter: Literal[1, 3, 5] = Field(5, description=_MEDIAN_FILTER)
 
     model_config = ConfigDict(populate_by_name=True)
@@ -50,13 +50,13 @@ class Tvl1PresetParameters(Section):
     scales: PositiveInt | None = Field(None, description=_SCALES)
     scale_step: float | None = Field(None, gt=0, lt=1, description=_SCALE_STEP)
     warps: PositiveInt | None = Field(
-        None, description="warpings at the finest level, at most; twice as many at coarser ones"
+        None, description="warps at the finest level, at most; twice as many at coarser ones"
     )
     iterations: PositiveInt | None = Field(
-        None, description="iterations per warping; coarser levels have more, by scale_step"
+        None, description="iterations per warp; coarser levels have more, by scale_step"
     )
     epsilon: float | None = Field(
-        None, ge=0, description="a level ends when a warping changes the flow by less, px (root mean square)"
+        None, ge=0, description="a level ends when a warp changes the flow by less, px (root mean square)"
     )
     median_filter: Literal[1, 3, 5] | None = Field(None, description=_MEDIAN_FILTER)
 

@@ -16,8 +16,8 @@ RuntimeMinutes = Annotated[
     ),
 ]
 
-_THREADS = "threads, that is cores, of a job"
-_MEMORY = "memory of a job, MB, for a scheduler; repeated jobs get twice, then three times"
+_THREADS = "CPU cores of a job"
+_MEMORY = "memory of a job, MB, for a scheduler; doubled, then tripled on a retry"
 
 
 def _null(description: str, without: int, per_gpu: int) -> str:
@@ -26,7 +26,7 @@ def _null(description: str, without: int, per_gpu: int) -> str:
 
 
 class Job(Section):
-    """What one job of a stage asks for."""
+    """Resources for one job of a stage."""
 
     runtime_minutes: RuntimeMinutes = 240
 
@@ -57,7 +57,7 @@ class GpuJob(Job):
 
 
 class ExtractionJob(GpuJob):
-    """What extracting one shard asks for."""
+    """Resources for extracting one shard."""
 
     max_failed_fraction: Fraction = Field(
         MAX_FAILED_FRACTION,
@@ -66,7 +66,7 @@ class ExtractionJob(GpuJob):
 
 
 class PretrainingJob(GpuJob, Running, Probing):
-    """What pretraining asks for; threads and memory are those of a node, for all its processes."""
+    """Resources for pretraining; threads and memory are those of a node, for all its processes."""
 
     runtime_minutes: RuntimeMinutes = 2880
     nodes: PositiveInt = Field(1, description="machines of a cluster that train together")
@@ -86,7 +86,7 @@ class PretrainingJob(GpuJob, Running, Probing):
 
 
 class TogetherJob(PretrainingJob):
-    """What pretraining all views together asks for."""
+    """Resources for pretraining all views together."""
 
     without_gpu: ClassVar[int] = 4
     per_gpu: ClassVar[int] = 8
@@ -97,14 +97,14 @@ class TogetherJob(PretrainingJob):
 
 
 class RenderingJob(Job):
-    """What rendering the demo asks for."""
+    """Resources for rendering the demo."""
 
     threads: PositiveInt = Field(2, description=_THREADS)
     memory_mb: PositiveInt = Field(4000, description=_MEMORY)
 
 
 class FeaturesJob(GpuJob):
-    """What computing features asks for."""
+    """Resources for computing features."""
 
     workers: Workers = Field(
         "auto",
@@ -118,7 +118,7 @@ class FeaturesJob(GpuJob):
 
 
 class FinetuningJob(GpuJob, Running):
-    """What fine-tuning asks for."""
+    """Resources for fine-tuning."""
 
     runtime_minutes: RuntimeMinutes = 2880
 

@@ -17,11 +17,11 @@ Layers = tuple[PositiveInt, PositiveInt, PositiveInt, PositiveInt]
 class NetworkOfView(Section):
     """What the network of one view has instead; D is common to all views, since L_sim compares them."""
 
-    encoder: EncoderName | None = Field(None, description="null: as all views have it")
+    encoder: EncoderName | None = Field(None, description="null: that of all views")
     layers: Layers | None = Field(
-        None, description="residual blocks per stage, of resnet2d3d only; null: as all views have it"
+        None, description="residual blocks per stage, of resnet2d3d only; null: that of all views"
     )
-    width: PositiveInt | None = Field(None, description="channels of the stem; null: as all views have it")
+    width: PositiveInt | None = Field(None, description="channels of the stem; null: that of all views")
 
 
 class Network(Section):

@@ -69,7 +69,7 @@ class SelfieParameters(Section):
     )
     movenet: MovenetParameters = Field(
         MovenetParameters(),
-        description="what finds the persons; with equal settings in pose.movenet the two views share it",
+        description="the person detector; with equal settings in pose.movenet the two views share it",
     )
 
 
@@ -91,7 +91,7 @@ class MmposeParameters(Section):
     )
     detector: Literal["rtmdet-m", "rtmdet-tiny", "frame"] = Field(
         "rtmdet-m",
-        description="what finds the persons: RTMDet (Lyu et al. 2022); frame: nothing, one person fills it",
+        description="the person detector: RTMDet (Lyu et al. 2022); frame: none, one person fills the frame",
     )
     detection_score: Fraction = Field(0.3, description="detections below this score, 0 to 1, are left out")
     persons: PositiveInt = Field(10, description="at most so many persons per frame, the best first")

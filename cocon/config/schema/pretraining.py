@@ -179,7 +179,7 @@ class Pretraining(Probing, Training):
     )
     decoupled_weight_decay: bool = Field(
         False,
-        description="of optimiser muon: each step multiplies the weights by 1 - learning rate * weight_decay "
+        description="with optimiser muon: each step multiplies the weights by 1 - learning rate * weight_decay "
         "(Jordan et al. 2024); false: weight_decay is an L2 penalty, added to the gradient",
     )
     schedule: Literal["plateau", "step", "cosine", "constant"] = Field(
@@ -188,14 +188,14 @@ class Pretraining(Probing, Training):
         " step: tenfold at every milestone; cosine: down to the minimum, step by step",
     )
     milestones: tuple[Fraction, ...] = Field(
-        (0.6, 0.8), description="of schedule step: fractions of the epochs"
+        (0.6, 0.8), description="with schedule step: fractions of the epochs"
     )
     plateau_factor: float = Field(
-        0.1, gt=0, lt=1, description="of schedule plateau: factor of the learning rate each time"
+        0.1, gt=0, lt=1, description="with schedule plateau: factor of the learning rate each time"
     )
-    plateau_patience: PositiveInt = Field(10, description="of schedule plateau: epochs without improvement")
+    plateau_patience: PositiveInt = Field(10, description="with schedule plateau: epochs without improvement")
     minimum_learning_rate: float = Field(
-        1e-5, ge=0, description="of the schedules plateau and cosine: the lowest learning rate"
+        1e-5, ge=0, description="with the schedules plateau and cosine: the lowest learning rate"
     )
     validation_fraction: float = Field(
         0.1, ge=0, lt=1, description="fraction of the training groups held out; 0: no validation, no plateau"
@@ -205,14 +205,14 @@ class Pretraining(Probing, Training):
     )
     best_by: Literal["validation_loss", "probe"] = Field(
         "validation_loss",
-        description="of result best: the epoch with the lowest loss on videos held out, or with the highest "
+        description="with result best: the epoch with the lowest loss on videos held out, or with the highest "
         "accuracy of k-NN on labelled training videos",
     )
     best_every: PositiveInt | None = Field(
-        None, description="of best_by probe: epochs between measurements; null: a twentieth of the training"
+        None, description="with best_by probe: epochs between measurements; null: a twentieth of the training"
     )
     best_videos: int = Field(
-        400, ge=8, description="of best_by probe: number of labelled training videos, at most"
+        400, ge=8, description="with best_by probe: number of labelled training videos, at most"
     )
     sync_batch_norm: bool = Field(
         False, description="batch norm over the batches of all processes of a distributed run"

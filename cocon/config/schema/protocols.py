@@ -47,7 +47,7 @@ BackboneRate = Annotated[
 ]
 Milestones = Annotated[
     tuple[Fraction, ...],
-    Field(description="of schedule step: the learning rate falls tenfold at these fractions of the epochs"),
+    Field(description="with schedule step: the learning rate falls tenfold at these fractions of the epochs"),
 ]
 TestCrops = Annotated[
     Literal[1, 10],
@@ -65,7 +65,7 @@ class Finetune(Length, Training):
     backbone_rate: BackboneRate = 1.0
     optimiser: Optimiser = "adam"
     momentum: float = Field(
-        0.9, ge=0, lt=1, description="of optimiser sgd: part of the last step that is added to the next"
+        0.9, ge=0, lt=1, description="with optimiser sgd: part of the last step that is added to the next"
     )
     schedule: Literal["step", "cosine", "constant"] = Field(
         "step",

@@ -28,7 +28,7 @@ class Running(Section):
     )
     keep_checkpoints: PositiveInt = Field(
         2,
-        description="number of checkpoints that are kept, the newest; an older one serves if that is damaged",
+        description="number of checkpoints that are kept, the newest; an older one is used if the newest is damaged",
     )
     workers: Workers = Field(
         "auto",
@@ -46,7 +46,7 @@ class Running(Section):
     )
     fused_optimiser: bool = Field(True, description="on a GPU a step of the optimiser is one kernel")
     pin_memory: bool = Field(
-        True, description="batches for a GPU lie in memory that it reads while the host goes on"
+        True, description="batches are in page-locked memory, so that copies to the GPU are asynchronous"
     )
 
 
@@ -148,7 +148,7 @@ class Training(Running):
     amp: Literal["auto", "bf16", "fp16", "off"] = Field(
         "auto",
         description="mixed precision: the type that convolutions compute in; auto: bf16 on a GPU that has it,"
-        " off elsewhere (results are not made again between these two); fp16 has a loss scale",
+        " off elsewhere (results are not recomputed between these two); fp16 has a loss scale",
     )
     compile: bool = Field(
         False,
@@ -157,7 +157,7 @@ class Training(Running):
     channels_last_3d: bool | None = Field(
         None,
         description="weights of convolutions have their channels last in memory; null: on a GPU (results are "
-        "not made again between null and false)",
+        "not recomputed between null and false)",
     )
 
     @model_validator(mode="after")
