@@ -39,7 +39,7 @@ onstart:
     if reason := why_no_room(CONFIG.results):
         raise WorkflowError(reason)
     if not workflow.touch:
-        announce_models()
+        prepare_downloads()
     if CONFIG.shard_storage:
         keep_bucket(storage, CONFIG.shard_storage)
     keep_defaults()

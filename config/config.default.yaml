@@ -21,7 +21,7 @@ paper: []  # data sets that fill the paper's table of results [list, each text]
 
 jobs:  # How the stages run: threads, memory, time, and all else that does not change a result.
   render:  # Resources for rendering the demo.
-    # time limit of a job, minutes, for a scheduler; repeated jobs that cannot resume get twice, then three times [whole
+    # time limit of a job, minutes, for a scheduler; doubled, then tripled on a retry of a job that cannot resume [whole
     # number ≥ 1]
     runtime_minutes: 240
     threads: 2  # CPU cores of a job [whole number ≥ 1]
@@ -42,7 +42,7 @@ jobs:  # How the stages run: threads, memory, time, and all else that does not c
     # epochs between checkpoints; two are at least a minute apart, however short epochs are [whole number ≥ 1]
     checkpoint_every: 1
     checkpoint_minutes: 30.0  # within a longer epoch a checkpoint after so many minutes; 0: none [number ≥ 0]
-    # number of checkpoints that are kept, the newest; an older one is used if the newest is damaged [whole number ≥ 1]
+    # number of checkpoints that are kept; an older one is used if the newest is damaged [whole number ≥ 1]
     keep_checkpoints: 2
     # processes that load data; 0: in the training process; auto: on a GPU one per thread but one, as far as shared
     # memory suffices, else 0 [whole number ≥ 0 or auto]
@@ -152,6 +152,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # cross-validation instead of the column split: a number of folds, or leave_one_group_out [whole number or
     # leave_one_group_out or null]
     folds: null
+    auto_split: false  # without a column split and without folds, a quarter of the groups is tested [true or false]
     # read the table's columns start and end, so that a row is a range of its file; false for results made before 0.5.0
     # [true or false]
     ranges: true

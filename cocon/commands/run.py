@@ -35,6 +35,7 @@ log = logging.getLogger(__name__)
 
 _EXAMPLES = """examples:
   cocon run videos/                                 everything, for your own videos
+  cocon run recordings/ --table actions.xlsx        the same, with labels and times from a table
   cocon run eval_mine --configfile mine.yaml -n     any target, any option of Snakemake
   cocon run eval_hmdb51 --cores 8"""
 _OPTIONS = "`snakemake --help` lists the options"
@@ -51,8 +52,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Arguments of ``cocon run``; ``others``, which it does not know, are Snakemake's."""
     parser.allow_abbrev = False  # --config is not --configfile
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
-    parser.usage = "cocon run FOLDER|TARGET [--recipe NAME] [--published-models NAMES] [options of Snakemake]"
+    parser.usage = "cocon run FOLDER|TARGET [options below] [options of Snakemake]"
     parser.epilog = _EXAMPLES
+    parser.add_argument(
+        "--table",
+        type=Path,
+        metavar="FILE",
+        help="for a new folder of videos: a CSV or Excel table with the columns video and label, and "
+        "optionally start, end, group and split",
+    )
     parser.add_argument(
         "--recipe",
         metavar="NAME",
@@ -94,7 +102,7 @@ def run(args: argparse.Namespace) -> None:
     keep_cache_in_reach()
     only_reports = (options.report or options.reporter) and not options.report_after_run
     runs_jobs = not only_reports and not any(getattr(options, name, None) for name in _RUNS_NOTHING.split())
-    choices = Choices(args.recipe, args.published_models, dry_run=not runs_jobs)
+    choices = Choices(args.recipe, args.published_models, dry_run=not runs_jobs, table=args.table)
     config = _with_settings_of_targets(snakemake, options, choices)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
         options.cores = snakemake.parse_cores("all")
@@ -143,6 +151,7 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
         say(f"\nmodel: {(folder / 'model').absolute()}")
         if f"eval_{name}" in targets:
             say(f"  label new videos:     cocon predict NEW_VIDEOS --model {model}")
+            say(f"  draw a timeline:      cocon predict VIDEO --model {model} --timeline")
         say(f"  find similar moments: cocon search VIDEO --in {project}")
 
 
@@ -242,14 +251,20 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
     Another recipe would replace all results, so it takes a change of the settings; published models do not.
     """
     overrides, names = {}, _data_sets_of(config, targets) if targets else list(config.datasets)[:1]
-    if not names and (choices.recipe or choices.published_models is not None):
-        log.warning("--recipe and --published-models are ignored: no target names a data set")
+    if not names and (choices.recipe or choices.table or choices.published_models is not None):
+        log.warning("--table, --recipe and --published-models are ignored: no target names a data set")
     for name in names:
         section, models = config.datasets[name], choices.published_models
         if choices.recipe not in (None, section.recipe):
             log.warning(
                 "--recipe %s is ignored: the settings of %s have `recipe: %s`; change it there",
                 *(choices.recipe, name, section.recipe),
+            )
+        table = getattr(section, "table", None)
+        if choices.table and not (table and table.resolve() == choices.table.resolve()):
+            raise ConfigError(
+                f"--table {choices.table} is not the table in the settings of {name}",
+                "change `table` there, or work in another folder",
             )
         if models is not None and list(models) != list(section.published_models):
             overrides[name] = {"published_models": list(models)}
@@ -277,6 +292,7 @@ def _error(progress: Progress, targets: Sequence[str]) -> CoConError:
         if f"No rule to produce {target.rstrip('/')} " in fault:
             return ConfigError(
                 f"there is no folder and no target '{target}'",
-                "a data set of your own needs its settings: --configfile FILE",
+                "give a table as `cocon run FOLDER --table FILE`; a data set of your own needs its settings: "
+                "--configfile FILE",
             )
     return CoConError(fault)

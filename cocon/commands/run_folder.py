@@ -33,11 +33,13 @@ class Choices:
         recipe: None: that of the settings, or the default.
         published_models: likewise.
         dry_run: whether nothing will run, so that published models need not be within reach.
+        table: the user's table of the videos; None: that of the settings, or one is written.
     """
 
     recipe: str | None = None
     published_models: Sequence[str] | None = None
     dry_run: bool = False
+    table: Path | None = None
 
 
 def describe_folder(
@@ -45,7 +47,7 @@ def describe_folder(
 ) -> tuple[list[str], list[Path]]:
     """Write ``NAME.csv`` and ``NAME.yaml`` into the working folder, unless they are there.
 
-    NAME is the folder's.
+    NAME is the folder's. With a table of the user's, only the settings are written.
 
     Args:
         folder: of videos.
@@ -67,7 +69,10 @@ def describe_folder(
     if name in config.listed_datasets:  # a folder called demo, or hmdb51
         name += "_videos"
     table, settings = Path(f"{name}.csv"), Path(f"{name}.yaml")
-    new = [path for path in (table, settings) if not path.exists()]
+    wanted = (
+        [settings] if choices.table or _has_own_table(files, settings, name, table) else [table, settings]
+    )
+    table, new = choices.table or table, [path for path in wanted if not path.exists()]
     recipe, models = choices.recipe or RECIPE, choices.published_models
     if models is None:  # results whose settings were deleted get no further views unasked
         models = () if (config.results / name).exists() else PUBLISHED_MODELS
@@ -80,11 +85,13 @@ def describe_folder(
         prepare_for_spreadsheets(table)
         say(found.describe(table))
     if settings in new:
+        own = {"auto_split": True} if choices.table else {}
         listed = list_videos(
-            FolderDataset(kind="folder", recipe=recipe, shards=1, videos=folder, table=table)
+            FolderDataset(kind="folder", recipe=recipe, shards=1, videos=folder, table=table, **own)
         )
         training = sum(TRAIN in video.splits.values() for video in listed)
         document = settings_for(config, name, folder, table, recipe, len(listed), training, models)
+        document["datasets"][name] |= own
         text = yaml.safe_dump(document, sort_keys=False, allow_unicode=True)
         example = f"# recipes: {{{recipe}: {{pretraining: {{stage2: {{learning_rate: 0.003}}}}}}}}"
         if "recipes" in document:  # a section may stand only once
@@ -103,6 +110,14 @@ def describe_folder(
             "rename it, or work in another folder: it is never overwritten",
         )
     return _targets(name, config), [settings]
+
+
+def _has_own_table(files: Sequence[Path], settings: Path, name: str, usual: Path) -> bool:
+    """Whether existing settings name another table than the one that is written for them."""
+    section = (
+        load_config(*files, settings, lenient=True).listed_datasets.get(name) if settings.exists() else None
+    )
+    return isinstance(section, FolderDataset) and section.table not in (None, usual)
 
 
 def _data_set_of(folder: Path, config: Config) -> str | None:

@@ -80,7 +80,7 @@ cocon run eval_mine --configfile mine.yaml
 You name data sets, recipes, ablations, protocols and splits; the names become parts of targets and files.
 
 All keys follow, with their defaults, or an example where a value must be given. The allowed values are in
-brackets. A key that occurs again is not explained again, and "as in" names the keys that a section has as well,
+brackets. A repeated key is explained once, and "as in" names the keys that a section has as well,
 with the same defaults. `config/config.default.yaml` is the same as a file. The background is in
 [data sets](datasets.md), [backends](backends.md), [optical flow](flow.md), [the method](method.md),
 [training](training.md) and [evaluation](evaluation.md).

@@ -15,7 +15,7 @@ from dataclasses import replace
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.folder_table import table_from_folder
+from cocon.datasets.folder_table import deal_splits, on_both_sides, table_from_folder
 from cocon.datasets.labels import EMPTY, check_one_label
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.datasets.published import Source
@@ -69,7 +69,9 @@ def list_videos(settings: FolderDataset) -> list[Video]:
         videos = with_ranges(videos, [row for _, row in rows], ranges)
     if settings.table:
         check_one_label(videos, literal=settings.literal_labels)
-    return _in_folds(settings, videos, "group" in columns or bool(ranges)) if settings.folds else videos
+    if settings.folds:
+        return _in_folds(settings, videos, "group" in columns or bool(ranges))
+    return videos if column_of["1"] in columns else _with_split(videos, "group" in columns)
 
 
 def unread_columns(settings: FolderDataset) -> str:
@@ -109,11 +111,14 @@ def _name_columns(settings: FolderDataset, table: Table) -> RangeColumns | None:
         table.name_columns(names)
     if settings.folds or any(map(_split_number, table.columns)):
         table.need("video", "label")
+    elif settings.auto_split and not table.find("split"):
+        table.need("video", "label")
+        table.notes.append("no column split: a quarter of the groups is tested")
     else:
         table.need(
             *("video", "label", "split"),
             hint="it needs video,label,split; or split_1, split_2, ... for several splits; or no split, "
-            "and 'folds: 5' in the settings of the data set",
+            "and 'folds: 5' or 'auto_split: true' in the settings of the data set",
         )
     read = [*COLUMNS, *filter(_split_number, table.columns)]
     if ranges := range_columns(table) if settings.ranges else None:
@@ -297,6 +302,21 @@ def _place(folder: Path, name: str) -> Path:
     if not forms or os.path.lexists(path):
         return path
     return next((folder / form for form in sorted(forms) if os.path.lexists(folder / form)), path)
+
+
+def _with_split(videos: Sequence[Video], grouped: bool) -> list[Video]:
+    """The videos with the roles of :func:`~cocon.datasets.folder_table.deal_splits`.
+
+    Where no groups are given and too few recordings show every class, the last ranges of each are tested.
+    """
+    labels = [video.label for video in videos]
+    roles = deal_splits([video.group for video in videos], labels)
+    if not grouped and on_both_sides(labels, roles) != set(filter(None, labels)):
+        roles = deal_splits([video.id for video in videos], labels)
+    return [
+        replace(video, splits={"1": role if video.label or role == TRAIN else UNUSED})
+        for video, role in zip(videos, roles, strict=True)
+    ]
 
 
 def _in_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:

@@ -157,7 +157,7 @@ def table_from_folder(folder: Path, *, all_formats: bool = True, by_content: boo
     if by_content:
         found = _by_content([folder / video for video in videos], labels, groups, split)
         by_content, (groups, split) = bool(found), found or (groups, split)
-    lacking = {label for label in labels if label} - _on_both_sides(labels, split)
+    lacking = {label for label in labels if label} - on_both_sides(labels, split)
     labels = ["" if label in lacking else label for label in labels]
     # A video without a class cannot be tested, and must not be learned from beside others of its group.
     split = [role if label or role != TEST else UNUSED for label, role in zip(labels, split, strict=True)]
@@ -194,7 +194,7 @@ def _by_content(
         [TEST if video in tested else TRAIN for video in range(len(paths))],
         deal_splits(joined, labels),
     ):
-        if _on_both_sides(labels, roles) >= _on_both_sides(labels, split):
+        if on_both_sides(labels, roles) >= on_both_sides(labels, split):
             return joined, roles
     return None
 
@@ -242,7 +242,7 @@ def _divided(
         groups = [name or single for name, single in zip(names, alone, strict=True)]
         if not roles:
             split = deal_splits(groups, labels)
-            if _on_both_sides(labels, split) == set(filter(None, labels)):
+            if on_both_sides(labels, split) == set(filter(None, labels)):
                 break
         elif len(set(zip(groups, roles, strict=True))) == len(set(groups)):  # each has one role
             break
@@ -277,7 +277,7 @@ def deal_splits(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
     return [TEST if group in tested else TRAIN for group in groups]
 
 
-def _on_both_sides(labels: Sequence[str], split: Sequence[str]) -> set[str]:
+def on_both_sides(labels: Sequence[str], split: Sequence[str]) -> set[str]:
     """The classes with videos to learn from and videos to be tested on."""
     pairs = set(zip(labels, split, strict=True))
     return {label for label, role in pairs if label and role == TRAIN and (label, TEST) in pairs}

@@ -27,6 +27,7 @@ class Backend:
         advice: how to install the package, if it is no extra of the project.
         environment: its file in ``workflow/envs``, without the suffix. Empty: the packages installed with
             Snakemake are enough.
+        assets: its weights among :data:`cocon.files.assets.ASSETS`; a run fetches them before its first job.
     """
 
     view: str
@@ -38,6 +39,7 @@ class Backend:
     package: str = ""
     advice: str = ""
     environment: str = ""
+    assets: tuple[str, ...] = ()
 
     def may_use_gpu(self, device: str) -> bool:
         """Whether it tries to use a GPU for a value of the key ``device``."""
@@ -46,8 +48,13 @@ class Backend:
 
 _CONDA = "use `cocon run --sdm conda`, which creates an environment for it"
 # Fields common to the backends of one network or package, in all views.
-_movenet = partial(Backend, gpu="cuda", network="movenet", package="ai_edge_litert")
-_blazepose = partial(Backend, network="blazepose", package="ai_edge_litert")
+_movenet = partial(Backend, gpu="cuda", network="movenet", package="ai_edge_litert", assets=("movenet",))
+_blazepose = partial(
+    Backend,
+    network="blazepose",
+    package="ai_edge_litert",
+    assets=("blazepose_detector", "blazepose_landmarks"),
+)
 _torchvision = partial(Backend, gpu="auto", package="torchvision", environment="torchvision")
 _detectron2 = partial(Backend, gpu="auto", package="detectron2", advice=_CONDA, environment="detectron2")
 _mmpose = partial(Backend, gpu="auto", package="mmpose", advice=_CONDA, environment="mmpose")
@@ -62,7 +69,13 @@ _ALL = (
     Backend("flow", "dis", "dense inverse search (Kroeger et al. 2016)", f"{_FLOW}.dis:Dis"),
     Backend("flow", "farneback", "polynomial expansion (Farneback 2003)", f"{_FLOW}.farneback:Farneback"),
     _torchvision("flow", "raft", "RAFT (Teed and Deng 2020)", f"{_FLOW}.raft:Raft"),
-    _movenet("mask", "selfie", "selfie segmentation (MediaPipe 2021)", f"{_MASK}.selfie:SelfieMask"),
+    _movenet(
+        "mask",
+        "selfie",
+        "selfie segmentation (MediaPipe 2021)",
+        f"{_MASK}.selfie:SelfieMask",
+        assets=("movenet", "selfie"),
+    ),
     _blazepose("mask", "blazepose", _BLAZEPOSE, f"{_MASK}.blazepose:BlazePoseMask"),
     _torchvision("mask", "torchvision", "Mask R-CNN (He et al. 2017)", f"{_MASK}.torchvision:MaskRcnnMask"),
     _detectron2(

@@ -213,7 +213,7 @@ def _draw_gaussians(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, o
 def with_nobody_counted(
     rows: Sequence[VideoInfo], view: str, codec: str, offsets: np.ndarray, checksums: np.ndarray | None
 ) -> list[VideoInfo]:
-    """The rows with their numbers of frames without anybody, where the view shows persons.
+    """The rows with their numbers of missed detections, where the view shows persons.
 
     Frames are not decoded: one without keypoints has no bytes, and all empty masks of a size have the same.
 

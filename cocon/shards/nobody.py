@@ -31,7 +31,8 @@ def share(rows: Iterable[VideoInfo]) -> float | None:
 
 def sentence(view: str, part: float) -> str:
     """The share of a view in words, with advice when it is high."""
-    text = f"{view}: nobody found in {100 * part:.{0 if part >= 0.1 or not part else 1}f} % of the frames"
+    digits = 0 if part >= 0.1 or not part else 1
+    text = f"{view}: no person detected in {100 * part:.{digits}f} % of the frames"
     return f"{text}; {ADVICE}" if part > MANY else text
 
 

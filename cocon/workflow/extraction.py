@@ -8,7 +8,8 @@ from typing import Any
 from cocon.config import merged
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.splits import ANY
-from cocon.errors import CoConError, ConfigError
+from cocon.errors import AssetError, CoConError, ConfigError
+from cocon.files import assets
 from cocon.files.hub import check_available, model_files
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import PUBLISHED, published_model
@@ -133,6 +134,27 @@ def announce_models(config: Config, jobs: Iterable[tuple[str, str, str]]) -> Ite
     for model in map(published_model, sorted(source for source, rule in needed if rule == "download")):
         size = f"{model.size / 1e6:,.0f} MB, " if model.size else ""
         yield f"published model {model.title}: {size}licence: {model.licence}; downloaded once, then cached"
+
+
+def fetch_weights(config: Config, jobs: Iterable[tuple[str, str, str]]) -> None:
+    """Before the first job: fetch the weights for mask and pose. Arguments as of :func:`announce_models`.
+
+    Raises:
+        AssetError: they are neither cached nor reachable.
+    """
+    views = {(dataset, view) for rule, dataset, view in jobs if rule == "extract" and view in VIEWS}
+    views |= {
+        (dataset, view) for rule, dataset, _ in jobs if rule == "extract_persons" for view in ("mask", "pose")
+    }
+    backends = [backend_named(view, backend_of(config.recipe_of(dataset), view)) for dataset, view in views]
+    for name in sorted({name for backend in backends for name in backend.assets}):
+        try:
+            assets.fetch(name)
+        except AssetError as error:
+            raise AssetError(
+                f"the weights for mask and pose are not in the cache and out of reach ({error.message})",
+                f"add `--config 'views=[rgb,flow]'` to run without these views; or {error.hint}",
+            ) from error
 
 
 def source_of(config: Config, dataset: str, view: str) -> str:

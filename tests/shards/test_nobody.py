@@ -33,14 +33,14 @@ def test_the_shard_counts_frames_without_anybody(
     edit(path, lambda file: file.pop("videos/nobody"))  # as release 0.2.0 wrote it
     assert [row.nobody for row in Shard(path).videos.values()] == counts
     assert main(["shards", "info", str(path)]) == 0
-    told = f"persons     {view}: nobody found in 75 % of the frames; look at some"
+    told = f"persons     {view}: no person detected in 75 % of the frames; look at some"
     printed = capsys.readouterr().out
-    assert "nobody found" not in printed if view == "flow" else told in printed
+    assert "no person detected" not in printed if view == "flow" else told in printed
 
 
 def test_no_advice_when_the_share_is_low() -> None:
-    assert nobody.sentence("mask", 0.004) == "mask: nobody found in 0.4 % of the frames"
-    assert nobody.sentence("mask", 0) == "mask: nobody found in 0 % of the frames"
+    assert nobody.sentence("mask", 0.004) == "mask: no person detected in 0.4 % of the frames"
+    assert nobody.sentence("mask", 0) == "mask: no person detected in 0 % of the frames"
 
 
 @pytest.mark.parametrize(("empty", "reported"), [(8, False), (9, True), (10, True)])

@@ -1,6 +1,7 @@
 """The skeleton and published models as views: their jobs, and the ensembles that they join."""
 
 import re
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -132,3 +133,16 @@ def test_other_weights_in_a_folder_are_extracted_again(two_videos, monkeypatch: 
     assert first == depends("a")
     assert first != depends("a", frames=4)
     assert first != depends("other")
+
+
+def test_without_a_network_a_run_stops_before_its_first_job(
+    two_videos, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COCON_CACHE", str(tmp_path / "empty"))
+    monkeypatch.setenv("PIP_NO_INDEX", "1")
+    monkeypatch.setenv("PIP_FIND_LINKS", str(tmp_path / "empty"))
+    two_videos.configure(document_with(FEW_VIDEOS))
+    output = two_videos.fail("extract_mine")
+    assert "the weights for mask and pose are not in the cache" in output
+    assert "--config 'views=[rgb,flow]'" in output
+    assert not (two_videos.folder / "results/mine/logs").exists()

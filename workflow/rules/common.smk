@@ -151,14 +151,16 @@ def training_is_forced():
     return asked.forceall or any(re.fullmatch(forced, name) for name in names)
 
 
-def announce_models():
-    """Stop at the start if a published model is out of reach; else say what is downloaded."""
+def prepare_downloads():
+    """Stop at the start if weights or a published model are out of reach; else say what is downloaded."""
     jobs = [
         (j.rule.name, j.wildcards.get("dataset"), j.wildcards.get("view"))
         for j in workflow.dag.needrun_jobs()
     ]
     for line in checked(list)(extraction.announce_models(CONFIG, jobs)):
         logger.warning(printable(line))
+    if not on_cluster() and not CONFIG.container:  # their jobs may have another cache and network
+        checked(extraction.fetch_weights)(CONFIG, jobs)
 
 
 def keep_defaults():

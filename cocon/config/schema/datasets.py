@@ -208,6 +208,10 @@ class FolderDataset(_Dataset):
         None,
         description="cross-validation instead of the column split: a number of folds, or leave_one_group_out",
     )
+    auto_split: bool = Field(
+        False,
+        description="without a column split and without folds, a quarter of the groups is tested",
+    )
     ranges: bool = Field(
         True,
         description="read the table's columns start and end, so that a row is a range of its file; false for "

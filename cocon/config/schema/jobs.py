@@ -11,8 +11,8 @@ from cocon.config.schema.training import Probing, Running, Workers
 RuntimeMinutes = Annotated[
     PositiveInt,
     Field(
-        description="time limit of a job, minutes, for a scheduler; repeated jobs that cannot resume get "
-        "twice, then three times"
+        description="time limit of a job, minutes, for a scheduler; doubled, then tripled on a retry "
+        "of a job that cannot resume"
     ),
 ]
 

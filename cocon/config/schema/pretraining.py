@@ -179,8 +179,8 @@ class Pretraining(Probing, Training):
     )
     decoupled_weight_decay: bool = Field(
         False,
-        description="with optimiser muon: each step multiplies the weights by 1 - learning rate * weight_decay "
-        "(Jordan et al. 2024); false: weight_decay is an L2 penalty, added to the gradient",
+        description="with optimiser muon: each step multiplies the weights by 1 - learning rate * "
+        "weight_decay (Jordan et al. 2024); false: weight_decay is an L2 penalty, added to the gradient",
     )
     schedule: Literal["plateau", "step", "cosine", "constant"] = Field(
         "plateau",
@@ -205,8 +205,8 @@ class Pretraining(Probing, Training):
     )
     best_by: Literal["validation_loss", "probe"] = Field(
         "validation_loss",
-        description="with result best: the epoch with the lowest loss on videos held out, or with the highest "
-        "accuracy of k-NN on labelled training videos",
+        description="with result best: the epoch with the lowest loss on videos held out, or with the "
+        "highest accuracy of k-NN on labelled training videos",
     )
     best_every: PositiveInt | None = Field(
         None, description="with best_by probe: epochs between measurements; null: a twentieth of the training"

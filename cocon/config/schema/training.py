@@ -28,7 +28,7 @@ class Running(Section):
     )
     keep_checkpoints: PositiveInt = Field(
         2,
-        description="number of checkpoints that are kept, the newest; an older one is used if the newest is damaged",
+        description="number of checkpoints that are kept; an older one is used if the newest is damaged",
     )
     workers: Workers = Field(
         "auto",

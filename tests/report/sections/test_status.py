@@ -11,7 +11,9 @@ def test_what_is_not_ok_and_what_no_shard_has(inputs: Inputs) -> None:
         ["walk/broken", "walk", "flow", "skipped", "no frame can be decoded <moov atom not found>"],
         ["box/box_s01", "box", "flow", "repaired", "1 damaged frame repeats the one before it"],
     ]
-    assert page.texts(".note") == ["pose: nobody found in 0 % of the frames."], "masks in JPEG do not tell"
+    assert page.texts(".note") == ["pose: no person detected in 0 % of the frames."], (
+        "masks in JPEG do not tell"
+    )
     assert page.texts(".missing") == [
         f"1 video of the manifest has no row in the shards of {v}." for v in inputs.views
     ]

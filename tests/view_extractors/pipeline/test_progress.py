@@ -90,6 +90,6 @@ def test_frames_without_anybody_are_a_warning_when_there_are_many(caplog):
     caplog.set_level("INFO")
     ConsoleProgress().finish(Summary(nobody={"rgb": None, "mask": 0.03, "pose": 0.53}))
     few, many = caplog.records
-    assert (few.levelname, few.message) == ("INFO", "mask: nobody found in 3.0 % of the frames")
+    assert (few.levelname, few.message) == ("INFO", "mask: no person detected in 3.0 % of the frames")
     assert many.levelname == "WARNING"
-    assert "pose: nobody found in 53 % of the frames; look at some" in many.message
+    assert "pose: no person detected in 53 % of the frames; look at some" in many.message

@@ -1,0 +1,56 @@
+"""``cocon run FOLDER --table FILE``: labels and times from a table of the user's, which needs no split."""
+
+from pathlib import Path
+
+import pytest
+
+from benchmarks.video_files import moving, write
+from cocon.config.load import load_config
+from cocon.datasets.registry import list_videos
+from tests.commands.test_run import CONFIG, cocon_run
+
+COMMAND = "recordings", "--table", "actions.csv", "--published-models", "none", "-n"
+
+
+@pytest.fixture(autouse=True)
+def recordings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("recordings").mkdir()
+    for number in range(1, 5):
+        write(Path(f"recordings/rec{number}.mp4"), moving(100 + number, 32, 32))
+
+
+def write_table(numbers: str, column: str = "", cell: str = "") -> None:
+    """Four ranges in each of these recordings, the classes in turn."""
+    rows = [f"rec{n}.mp4;0:0{s};0:0{s + 1};{'ab'[s % 2]}{cell}" for n in numbers for s in range(4)]
+    Path("actions.csv").write_text("\n".join([f"File;Start;End;Label{column}", *rows]))
+
+
+def ids_under_test() -> list[str]:
+    section = load_config(CONFIG, Path("recordings.yaml")).datasets["recordings"]
+    return [video.id for video in list_videos(section) if video.splits["1"] == "test"]
+
+
+def test_whole_recordings_are_tested_and_the_table_stays_the_users() -> None:
+    write_table("1234")
+    assert "eval_recordings" in cocon_run(*COMMAND)
+    assert ids_under_test() == [f"rec4@{s}.000-{s + 1}.000" for s in range(4)]
+    assert "eval_recordings" in cocon_run("recordings", "-n")
+    assert not Path("recordings.csv").exists()
+
+    write_table("1")
+    assert ids_under_test() == ["rec1@2.000-3.000", "rec1@3.000-4.000"], "of one recording, the end"
+    write_table("1", ";group", ";anna")
+    assert ids_under_test() == [], "a group that is given is never divided"
+    write_table("12", ";Subset", ";test")
+    assert len(ids_under_test()) == 8, "the table's own split counts"
+
+    write_table("1234")
+    Path("other.csv").write_bytes(Path("actions.csv").read_bytes())
+    refused = cocon_run("recordings", "--table", "other.csv", "-n", status=2)
+    assert "--table other.csv is not the table in the settings of recordings" in refused
+
+
+def test_a_missing_table_writes_nothing() -> None:
+    assert "there is no table actions.csv" in cocon_run(*COMMAND, status=2)
+    assert list(Path().glob("*.*")) == []
