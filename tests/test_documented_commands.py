@@ -19,6 +19,7 @@ from typing import Any
 
 import pytest
 import yaml
+from openpyxl import Workbook
 from packaging.requirements import Requirement
 from snakemake.cli import get_argument_parser
 
@@ -144,6 +145,11 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     shutil.copytree(folder / "videos", folder / "mine")
     mine = MINE | {"recipe": "small", "videos": "mine"}
     (folder / "mine.yaml").write_text(yaml.safe_dump({"datasets": {"mine": mine}}))
+    shutil.copytree(folder / "videos", folder / "recordings")
+    workbook = Workbook()
+    for row in (folder / "table.csv").read_text().splitlines():
+        workbook.active.append(row.split(",")[:2])
+    workbook.save(folder / "actions.xlsx")
     official_lists(folder, "data/{}/lists", takes=20)
     interactions = folder / "data" / "ut_interaction"
     for number in range(40):

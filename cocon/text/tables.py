@@ -7,7 +7,7 @@ import difflib
 import logging
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from functools import partial
+from functools import cache, partial
 from itertools import chain, dropwhile, islice
 from operator import itemgetter
 from pathlib import Path
@@ -195,7 +195,7 @@ class Table:
         where = f" from line {self._first}" if self._first != 2 else ""
         if where or self._form or self.notes:
             rows = f"{self.path.name}: {count:,} row{'s' * (count != 1)}{where}{self._form}"
-            log.info("; ".join([rows, *self.notes]))
+            _say_once(self.path.absolute(), "; ".join([rows, *self.notes]))
 
     def _without_formulas(self, row: list[str]) -> list[str]:
         for column, cell in zip(self.columns, row, strict=False):
@@ -342,3 +342,9 @@ def check_text(text: str, column: str, where: str) -> None:
             f"{where}: the {column} '{plain}' is not written in UTF-8",
             "save the table in UTF-8; Excel calls it 'CSV UTF-8'",
         )
+
+
+@cache
+def _say_once(path: Path, text: str) -> None:
+    """A command may read a table several times; ``path`` tells equal lines of different tables apart."""
+    log.info("%s", text)

@@ -71,7 +71,7 @@ def test_what_goes_on_from_stage_1_begins_after_its_steps(write: Write) -> None:
         ("cocon", "mask", [9, 19]),
         ("cmc", "rgb", [0, 10, 20]),
     ]
-    with pytest.raises(ConfigError, match=r"cocon/log.jsonl goes on from stage 1") as error:
+    with pytest.raises(ConfigError, match=r"cocon/log.jsonl continues from stage 1") as error:
         curves(cmc, cocon, rgb)
     assert str(mask) in error.value.hint
     own = write("seed1", "stage1/rgb.log.jsonl", {"rgb": [0.2, 0.3]}, steps=17)

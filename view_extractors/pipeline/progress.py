@@ -131,7 +131,7 @@ class ConsoleProgress(Progress):
             self._bar.total = self.total_frames
             self._bar.update(count)
         elif time.monotonic() - self._spoke > _PATIENCE:
-            self._line(f"[{self._done + 1}/{self._videos}] goes on")
+            self._line(f"[{self._done + 1}/{self._videos}] in progress")
 
     def video(self, video_id: str, frames: int, reason: str) -> None:
         """A video is done; frames is 0 when it was skipped."""

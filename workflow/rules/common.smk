@@ -271,3 +271,39 @@ def by_view(wildcards, input):
     return [
         f"{view}={file}" for view, file in zip(CONFIG.views_of(wildcards.dataset), input.views, strict=True)
     ]
+
+
+# ---- One pass for all views of large videos: cocon.workflow.one_pass.
+
+
+@functools.cache
+def views_of_one_pass(dataset, shard):
+    """The views that are decoded together: only on one machine, and for targets that need them all."""
+    asked = workflow.dag_settings
+    whole = {f"{target}_{dataset}" for target in ("extract", "eval", "model")} & set(asked.targets)
+    partly = workflow.touch or asked.until or asked.omit_from or asked.allowed_rules
+    if partly or not whole or on_cluster():
+        return []
+    return one_pass.choose_views(PROJECT, GPUS, dataset, shard)
+
+
+def after_one_pass(dataset, shard, view="pose"):
+    return [PATHS.one_pass(dataset, shard)] if view in views_of_one_pass(dataset, shard) else []
+
+
+def inputs_of_one_pass(dataset, shard):
+    published = CONFIG.published_views_of(dataset).keys() & views_of_one_pass(dataset, shard)
+    return [
+        *extraction.rendered(PROJECT, dataset, shard),
+        *(PATHS.download(dataset, view) for view in sorted(published)),
+    ]
+
+
+def arguments_of_one_pass(dataset, shard):
+    return one_pass.arguments(PROJECT, dataset, shard, views_of_one_pass(dataset, shard))
+
+
+def threads_of_one_pass(dataset):
+    """Few shards still keep all cores busy."""
+    cores = workflow.resource_settings.cores or 1
+    return max(JOBS.extract.threads_with(0), cores // CONFIG.shard_count(dataset))

@@ -55,7 +55,7 @@ def test_long_video_gives_a_sign_of_life(capsys, monkeypatch):
     progress = ConsoleProgress()
     progress.start(2)
     progress.frames(16, 100)
-    assert capsys.readouterr().err.startswith("[1/2] goes on; ")
+    assert capsys.readouterr().err.startswith("[1/2] in progress; ")
 
 
 @pytest.mark.usefixtures("as_program")
