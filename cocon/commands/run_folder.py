@@ -69,10 +69,9 @@ def describe_folder(
     if name in config.listed_datasets:  # a folder called demo, or hmdb51
         name += "_videos"
     table, settings = Path(f"{name}.csv"), Path(f"{name}.yaml")
-    wanted = (
-        [settings] if choices.table or _has_own_table(files, settings, name, table) else [table, settings]
-    )
-    table, new = choices.table or table, [path for path in wanted if not path.exists()]
+    own_table = choices.table or _has_own_table(files, settings, name, table)
+    new = [path for path in ([settings] if own_table else [table, settings]) if not path.exists()]
+    table = choices.table or table
     recipe, models = choices.recipe or RECIPE, choices.published_models
     if models is None:  # results whose settings were deleted get no further views unasked
         models = () if (config.results / name).exists() else PUBLISHED_MODELS
@@ -114,9 +113,9 @@ def describe_folder(
 
 def _has_own_table(files: Sequence[Path], settings: Path, name: str, usual: Path) -> bool:
     """Whether existing settings name another table than the one that is written for them."""
-    section = (
-        load_config(*files, settings, lenient=True).listed_datasets.get(name) if settings.exists() else None
-    )
+    if not settings.exists():
+        return False
+    section = load_config(*files, settings, lenient=True).listed_datasets.get(name)
     return isinstance(section, FolderDataset) and section.table not in (None, usual)
 
 

@@ -119,10 +119,8 @@ def _scores(
     """
     pooled = min(pooled, len(windows))
     firsts = (windows - pooled // 2).clip(windows[0], windows[-1] + 1 - pooled)
-    p_WC, middles_F = (
-        np.array([classify(first, first + pooled) for first in firsts]),
-        edges[:-1] + np.diff(edges) / 2,
-    )
+    p_WC = np.array([classify(first, first + pooled) for first in firsts])
+    middles_F = (edges[:-1] + edges[1:]) / 2
     return np.stack([np.interp(middles_F, centres_W[windows], p_W) for p_W in p_WC.T], 1, dtype=np.float32)
 
 

@@ -1,6 +1,7 @@
 """Every benchmark is started as the documents say, at its smallest size."""
 
 import json
+import os
 import re
 import subprocess
 
@@ -36,6 +37,7 @@ def test_the_documents_name_the_benchmarks_that_are_tested() -> None:
 @pytest.mark.parametrize("name", FIGURES)
 def test_it_runs_and_ends_with_its_figures(name: str) -> None:
     command = [warm.folder() / "python", "-m", f"benchmarks.{name}", "--smoke"]
-    done = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True)
+    as_users_run_it = os.environ | {"COCON_PRELOAD": ""}  # a benchmark starts no warm programs
+    done = subprocess.run(command, cwd=REPOSITORY, env=as_users_run_it, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout.splitlines()[-1])[FIGURES[name]] > 0

@@ -20,7 +20,7 @@ ELSEWHERE = (
 )
 UNIT = re.compile(
     r"\bpx\b|Hz|MB\b|minutes|epochs|steps|frames|blocks|clips|videos|batches|crops|persons|people|classes|cores|threads"
-    r"|processes|machines|files|levels|warpings|iterations|rounds|resamples|repetitions|channels|windows"
+    r"|processes|machines|files|levels|warps|iterations|rounds|resamples|repetitions|channels|windows"
     r"|checkpoints|shards|passes over|fraction|part of|probability|score|weight|multiple|factor|number|tau of"
     r"|width /|seed|quality|distance|learning rate|norm|C of|relative to|k of|without unit"
 )
