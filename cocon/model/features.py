@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -18,9 +19,12 @@ from cocon.export.extraction import Extractor, Machine, Parameters
 from cocon.export.times import frame_times, window_times
 from cocon.registry.views import SKELETON, VIEWS
 from cocon.shards import ShardSet
+from cocon.text.messages import report
 
 if TYPE_CHECKING:
     from cocon.models.network import ViewNetwork
+
+log = logging.getLogger(__name__)
 
 #: videos whose views are extracted together; a stopped command loses at most two such batches
 AT_ONCE = 16
@@ -130,6 +134,8 @@ class FeatureExtractor:
         parameters = {view: self.extraction[view] for view in stored_views(views, self.clip)}
         # Importing torch takes seconds, in which the first videos are extracted.
         for part, shards in self._extractor.batches(videos, parameters, at_once, partial(self.load, views)):
+            if not self.machine.quiet and any(view in VIEWS for view in views):
+                report(log, "encoding the windows")  # minutes for an hour of video
             yield from self._windows(shards, [video.id for video in part], views, clip or self.clip)
 
     def of_shards(
