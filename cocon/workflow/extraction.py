@@ -7,6 +7,7 @@ from typing import Any
 
 from cocon.config import merged
 from cocon.config.schema import Config, Recipe
+from cocon.config.schema.extraction import DECODING
 from cocon.datasets.splits import ANY
 from cocon.errors import AssetError, CoConError, ConfigError
 from cocon.files import assets
@@ -191,13 +192,16 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
             "videos": project.lists.members(dataset, int(shard)),
         },
         lambda: merged(*map(said_by_shard, paths)),
-        fps=recipe.extraction.fps or None,
-        brighten=recipe.extraction.brighten,
-        as_displayed=recipe.extraction.as_displayed,
+        **decoding_options(recipe),
         max_failed_fraction=config.max_failed_fraction(dataset),
         device=config.device,
         settings=settings_of_extraction(config, dataset, views[-1]),
     )
+
+
+def decoding_options(recipe: Recipe) -> dict[str, Any]:
+    """The options of ``view-extractors`` that all views of a pass share."""
+    return {key: getattr(recipe.extraction, key) or None for key in DECODING}
 
 
 def target(project: Project, dataset: str) -> list[str]:

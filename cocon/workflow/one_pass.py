@@ -11,7 +11,7 @@ from pathlib import Path
 
 from cocon.datasets.manifest import Video
 from cocon.shards.writer import previous_shard, work_folder
-from cocon.workflow.extraction import command, environment, python, settings_of_extraction
+from cocon.workflow.extraction import command, decoding_options, environment, python, settings_of_extraction
 from cocon.workflow.jobs import cli_options
 from cocon.workflow.project import Project
 from cocon.workflow.resources import Gpus
@@ -41,16 +41,14 @@ def choose_views(project: Project, gpus: Gpus, dataset: str, shard: str) -> list
 
 def arguments(project: Project, dataset: str, shard: str, views: Sequence[str]) -> list[str]:
     """The arguments of ``view-extractors`` for these views, without manifest and threads."""
-    config, extraction = project.config, project.config.recipe_of(dataset).extraction
+    config = project.config
     outputs = {view: str(previous_shard(Path(project.paths.shard(dataset, view, shard)))) for view in views}
     first, *others = views
     words = [command(first)]
     words += cli_options(
         output=outputs[first],
         settings=settings_of_extraction(config, dataset, first),
-        fps=extraction.fps or None,
-        brighten=extraction.brighten,
-        as_displayed=extraction.as_displayed,
+        **decoding_options(config.recipe_of(dataset)),
         max_failed_fraction=1,  # the views' own jobs count the failures
         device=config.device,
     )
