@@ -294,12 +294,7 @@ def _table(
         log.warning("no accuracy is measured: a class has too few videos or groups to hold one out")
         splits = [TRAIN] * len(listed)
     rows: list[dict[str, Any]] = [
-        {
-            "video": file.as_posix(),
-            "label": name,
-            "split": split if name or split == TRAIN else "",
-            "group": group,
-        }
+        {"video": file.as_posix(), "label": name, "split": split, "group": group}
         for file, name, split, group in zip(files, names, splits, within, strict=True)
     ]
     if any(video.span for video in listed):

@@ -313,10 +313,7 @@ def _with_split(videos: Sequence[Video], grouped: bool) -> list[Video]:
     roles = deal_splits([video.group for video in videos], labels)
     if not grouped and on_both_sides(labels, roles) != set(filter(None, labels)):
         roles = deal_splits([video.id for video in videos], labels)
-    return [
-        replace(video, splits={"1": role if video.label or role == TRAIN else UNUSED})
-        for video, role in zip(videos, roles, strict=True)
-    ]
+    return [replace(video, splits={"1": role}) for video, role in zip(videos, roles, strict=True)]
 
 
 def _in_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:

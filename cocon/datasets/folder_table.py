@@ -255,7 +255,10 @@ def _numbered(video: PurePosixPath) -> str:
 
 
 def deal_splits(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
-    """The role of each video: of every class, the last groups are tested, and never all of them."""
+    """The role of each video: of every class, the last groups are tested, and never all of them.
+
+    A video without a label in a tested group has no role.
+    """
     classes_of: dict[str, set[str]] = defaultdict(set)
     groups_of: dict[str, list[str]] = defaultdict(list)
     for group, label in zip(groups, labels, strict=True):
@@ -274,7 +277,10 @@ def deal_splits(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
             if name not in tested and all(trained[other] > 1 for other in classes_of[name]):
                 tested.add(name)
                 trained.update({other: trained[other] - 1 for other in classes_of[name]})
-    return [TEST if group in tested else TRAIN for group in groups]
+    return [
+        TRAIN if group not in tested else TEST if label else UNUSED
+        for group, label in zip(groups, labels, strict=True)
+    ]
 
 
 def on_both_sides(labels: Sequence[str], split: Sequence[str]) -> set[str]:
