@@ -174,9 +174,12 @@ def _as_of(release: str, recipe: Recipe, marked: Mapping[str, str] | None = None
     given = flat(document)
     for former in reversed(FORMER):  # a default that changed twice is taken back step by step
         key, change, until = former.key, former.value, _number(former.until)
-        # A value behind an older mark is the user's, even if it equals a later default.
-        is_default = _number((marked or {}).get(key, "0")) > until and flat(document).get(key) == former.now
-        if (key not in given if former.now is None else is_default) and _number(release) <= until:
+        if former.now is None:
+            is_default = key not in given
+        else:  # a value behind an older mark is the user's, even if it equals a later default
+            since = _number((marked or {}).get(key, "0"))
+            is_default = since > until and flat(document).get(key) == former.now
+        if is_default and _number(release) <= until:
             for name in reversed(key.split(".")):
                 change = {name: change}
             document = merged(document, change)
