@@ -102,5 +102,4 @@ def test_several_tensors_are_gathered_in_one_call_and_their_gradients_in_another
 def test_without_processes_it_is_the_tensor_itself() -> None:
     x = torch.randn(3, 2)
     assert gather_together({"x": x})["x"] is x
-    assert gather_together({"x": x})["x"] is x
     assert rank_and_world_size() == (0, 1)

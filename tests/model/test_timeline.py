@@ -1,4 +1,5 @@
 import shutil
+from collections.abc import Mapping
 from itertools import pairwise
 from pathlib import Path
 
@@ -6,7 +7,10 @@ import av
 import numpy as np
 import pytest
 
+from cocon.config.schema import Clip
 from cocon.export.times import frame_times
+from cocon.model.features import FeatureExtractor, Windows
+from cocon.model.labeller import Labeller
 from cocon.model.timeline import Segment, choose_threshold, segments_of
 from cocon.model.timeline_files import write_page, write_subtitles
 from tests.model.project import CLASSES, write_video
@@ -44,9 +48,26 @@ def test_an_action_is_judged_as_a_whole() -> None:
     """Its beginning and its end are uncertain alone, and its neighbours do not dilute it."""
     windows = [B] * 4 + [UNSURE] * 2 + [A] * 4 + [UNSURE] * 2 + [C] * 4
     assert [segment.label for segment in timeline(windows)] == ["b", None, "a", None, "c"]
-    before, action, after = timeline(windows, pooled=8)
-    assert (before.label, action.label, after.label) == ("b", "a", "c")
-    assert (before.score, action.score, after.score) == pytest.approx((0.9, 0.65, 0.9))
+    segments = timeline(windows, pooled=8)
+    assert [segment.label for segment in segments] == ["b", "a", "c"]
+    assert [segment.score for segment in segments] == pytest.approx([0.9, 0.65, 0.9])
+
+
+@pytest.mark.parametrize(("typical_frames", "pooled"), [(0, 3), (12, 3), (24, 3), (48, 6)])
+def test_a_labeller_pools_one_and_a_half_training_videos(typical_frames: int, pooled: int) -> None:
+    """One window has the feature 1, all others 0: a mean with it tells how many were pooled."""
+    x_W1 = np.eye(21)[:, 10:11]
+    times_W2 = 1.2 * np.arange(21)[:, None] + [0, 2.4]
+    video = Windows("a", "ok", "", frame_times(np.arange(265) / 10), times_W2, {"rgb": x_W1})
+    seen: set[float] = set()
+
+    def probabilities(x: Mapping[str, np.ndarray]) -> np.ndarray:
+        seen.add(float(x["rgb"][0, 0]))
+        return np.array([A])
+
+    features = FeatureExtractor(Clip(blocks=8, frames_per_block=3, stride=1), {})
+    Labeller(features, ("a", "b", "c"), ["rgb"], probabilities, 0.6, typical_frames).segments(video, 0.6)
+    assert sorted(seen) == pytest.approx([0, 1 / pooled, 1])
 
 
 def test_a_long_pause_does_not_swallow_an_action_of_its_likeliest_class() -> None:

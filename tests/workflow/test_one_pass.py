@@ -32,13 +32,13 @@ def test_the_shards_are_those_of_separate_jobs(tmp_path: Path) -> None:
     models = {"published_models": [str(tiny_model(tmp_path / "tiny"))]}
     write_videos(tmp_path)
     workflow, jobs = Workflow(tmp_path), {"extract": {"max_failed_fraction": 0.5}}
-    workflow.configure(document_with(RECIPE, jobs=jobs, results="apart"))
+    workflow.configure(document_with(RECIPE, models, jobs=jobs, results="apart"))
     assert RULE not in workflow.run("extract_mine", "--until", "extract", "extract_persons")
     workflow.configure(document_with(RECIPE, models, jobs=jobs))
     assert RULE in workflow.run("extract_mine")
 
     assert [row.frames for row in verify(tmp_path / "results/mine/shards/tiny/00000.h5")] == [0, 2, 3]
-    for view in VIEWS:
+    for view in (*VIEWS, "tiny"):
         together, apart = (
             verify(tmp_path / f"{r}/mine/shards/{view}/00000.h5") for r in ("results", "apart")
         )
