@@ -60,7 +60,7 @@ ablations:
 recipes:
   # ---- For a few dozen to a few hundred videos, small enough for two cores: a pretraining takes about three minutes. How
   # it was chosen: docs/method.md. Contrast and cooperation between views.
-  # Command:   cocon run eval_demo; or eval_<name> of your own data set, with `recipe: small`
+  # Command:   cocon run videos/; or eval_<name> of your own data set, with `recipe: small`
   # Expected:  see the table in README.md
   small: &small
     extraction:

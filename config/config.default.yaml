@@ -76,7 +76,7 @@ jobs:  # How the stages run: threads, memory, time, and all else that does not c
     # loggers, tf32, fused_optimiser, pin_memory, runtime_minutes, threads, memory_mb
 
 datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and eval_<name>
-  demo:  # Rendered human actions: rendered locally.
+  demo:  # Synthetic human actions, rendered on this machine.
     recipe: r18_128  # name of the recipe, under recipes, that this data set is processed with [text]
     shards: 1  # HDF5 files per view; aim at 100-300 videos each, 600 beyond 100,000 [whole number 1 to 100000]
     splits: ['1']  # official splits to evaluate on [list, each text]

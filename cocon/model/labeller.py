@@ -79,7 +79,7 @@ class Labeller:
         def classify(first: int, last: int) -> np.ndarray:
             return np.asarray(self.probabilities(video.mean(slice(first, last)))[0])
 
-        # Windows overlap by half, and are no longer than a training video.
+        # Windows overlap by half, and each lasts at most as long as the median training video.
         clip = self.features.clip
         pooled = round(2 * _CONTEXT * max(1, self.typical_frames / (clip.frames * clip.stride)))
         return segments_of(video.frames, video.times, classify, self.classes, threshold, min_duration, pooled)

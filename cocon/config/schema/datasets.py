@@ -100,7 +100,7 @@ class _Dataset(Section):
 
 
 class DemoDataset(_Dataset):
-    """Rendered human actions: rendered locally."""
+    """Synthetic human actions, rendered on this machine."""
 
     rendered: ClassVar[bool] = True
 
