@@ -81,7 +81,10 @@ recipes:
         tvl1: {preset: fast}      # or exact: see docs/flow.md
       mask:
         short_side: 72            # default since 0.5.0
-      pose: {short_side: 36, sigma: 1.0}
+        selfie:
+          movenet: &followed
+            follow: true          # default since 0.6.0; most frames are searched only around known persons
+      pose: {short_side: 36, sigma: 1.0, movenet: *followed}
       published:
         halve_short: true         # default since 0.6.0; half as many frames of clips of up to 1.6 s
     clip: &small_clip

@@ -257,6 +257,9 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
             # who are small or blurred [number 0 to 1]
             score: 0.08
             persons: 6  # at most so many persons per frame, the best [whole number 1 to 6]
+            # only every fifth frame is searched as a whole, and the others around the persons that were found in it:
+            # faster, and whoever enters is found up to four frames late [true or false]
+            follow: false
         torchvision:  # Mask R-CNN or Keypoint R-CNN (He et al. 2017).
           score: 0.8  # detections below this score, 0 to 1, are left out; 0.8: Rai et al. 2021 [number 0 to 1]
           persons: 10  # at most so many persons per frame, the best first [whole number ≥ 1]

@@ -8,6 +8,9 @@ from cocon.config.keys_read import RUNNING
 from cocon.config.schema import Config, Running, Section
 from cocon.registry.protocols import FRAMES, PROTOCOLS
 
+#: keys that the recipe ``small`` sets for the networks that most of its projects have
+_SHIPPED = ("halve_short", "follow")
+
 
 def notices(config: Config) -> Iterator[str]:
     """The notices when a configuration is read: keys that belong elsewhere, and keys that nothing reads."""
@@ -23,10 +26,18 @@ def ignored_keys(config: Config) -> Iterator[str]:
         yield from _of_recipe(config, name)
 
 
+def _is_set(section: Section, key: str, prefix: str) -> bool:
+    """Whether a key, or one within it, is set, other than those of :data:`_SHIPPED`."""
+    if key not in section.model_fields_set or (key in _SHIPPED and prefix.startswith("recipes.small.")):
+        return False
+    inner = getattr(section, key)
+    return not isinstance(inner, Section) or any(_is_set(inner, k, prefix) for k in inner.model_fields_set)
+
+
 def _idle(section: Section, prefix: str) -> Iterator[str]:
     """The keys that the section itself, or one within it, reports as idle."""
     for key, reason in section.idle.items():
-        if key in section.model_fields_set:
+        if _is_set(section, key, prefix):
             yield f"{prefix}{key} is not read: {reason}"
     for key, value in section:
         if isinstance(value, Section) and key not in section.idle:
@@ -44,10 +55,8 @@ def _of_recipe(config: Config, name: str) -> Iterator[str]:
         return
     recipe, prefix = config.recipes[name], f"recipes.{name}"
     evaluation = recipe.evaluation
-    shipped = {"halve_short"} if name == "small" else set()  # for the models that most of its projects have
-    if recipe.extraction.published.model_fields_set - shipped and not any(
-        map(config.published_views_of, datasets)
-    ):
+    has_published = any(map(config.published_views_of, datasets))
+    if _is_set(recipe.extraction, "published", f"{prefix}.") and not has_published:
         yield f"{prefix}.extraction.published is not read: none of its data sets has published_models"
     if evaluation.ensemble_views != "weighted":
         of_events = any(getattr(config.datasets[dataset], "untrimmed", False) for dataset in datasets)

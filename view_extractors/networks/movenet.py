@@ -5,7 +5,8 @@ A MobileNetV2 with a feature pyramid, whose heads give centres of persons, heatm
 weights are TensorFlow Hub's, as a TensorFlow Lite file (Apache-2.0).
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -15,11 +16,10 @@ from cocon.files import assets
 from cocon.registry.views import COCO_KEYPOINTS
 from cocon.video.tracks import Tracks
 from view_extractors.base import EARLY_SIDE, Resources, SharedNetwork, resize
+from view_extractors.networks.following import CELL, Region
 from view_extractors.networks.litert import on_cpu
 from view_extractors.networks.persons import Persons
 
-#: sides of the network's input are multiples of it, px
-_CELL = 32
 #: persons that the network finds in a picture, at most
 PERSONS = 6
 #: memory that a GPU needs for a picture, per pixel; some three times what torch holds on a CPU
@@ -27,6 +27,8 @@ _BYTES_PER_PIXEL = 1000
 _JOINTS = len(COCO_KEYPOINTS)
 #: least score of persons beside the best one; below it, many a frame of two persons shows a third
 _FURTHER = 0.2
+#: with ``follow``, one frame in so many is searched as a whole
+_WHOLE_EVERY = 5
 
 
 class MoveNet(SharedNetwork):
@@ -43,7 +45,8 @@ class MoveNet(SharedNetwork):
 
     def __init__(self, options: MovenetParameters, resources: Resources) -> None:
         self._options = options
-        self._tracks = Tracks()
+        self._tracks, self._frames = Tracks(), 0
+        self._region: Region | None = None
         file = assets.fetch("movenet")
         # From pictures of one size to the network's output for each, float32 (6, 56).
         if resources.device == "cuda":
@@ -57,18 +60,38 @@ class MoveNet(SharedNetwork):
 
     def start(self) -> None:
         """Reset the tracked persons, at the start of a video."""
-        self._tracks = Tracks()
+        self._tracks, self._frames, self._region = Tracks(), 0, None
 
     def infer(self, frames: Sequence[np.ndarray]) -> list[Persons]:
-        """The persons in RGB frames of one size."""
-        sides = frames[0].shape[:2]
-        height, width = (max(1, round(side * self._options.frame_long_side / max(sides))) for side in sides)
-        pictures = [picture_of(frame, height, width) for frame in frames]
-        size_2 = np.array(pictures[0].shape[:2]) / (height, width) * sides
-        return [
-            self._persons(self._best(rows_P56), size_2, frame)
-            for frame, rows_P56 in zip(frames, self._rows(pictures), strict=True)
-        ]
+        """The persons in RGB frames of one size.
+
+        With ``follow``, most frames are searched only around the persons of the last whole one. Nothing is
+        kept until all are done, so a call that raises can be repeated with fewer frames.
+        """
+        whole = Region.whole(frames[0], self._options.frame_long_side)
+        every = _WHOLE_EVERY if self._options.follow else 1
+        found = self._found(frames, dict.fromkeys(range(-self._frames % every, len(frames), every), whole))
+        region, between = self._region or whole, {}
+        for number in range(len(frames)):
+            if number not in found:
+                between[number] = region
+            elif self._options.follow:
+                region = whole.around(found[number].boxes_P4)
+        found |= self._found(frames, between)
+        lost = [number for number, part in between.items() if part.has_lost(found[number].boxes_P4, whole)]
+        found |= self._found(frames, dict.fromkeys(lost, whole))
+        self._frames, self._region = self._frames + len(frames), region
+        return [self._in_order(found[number]) for number in range(len(frames))]
+
+    def _found(self, frames: Sequence[np.ndarray], regions: Mapping[int, Region]) -> dict[int, Persons]:
+        """By the number of a frame, the persons in its region; pictures of one size are one batch."""
+        found = {}
+        for size in sorted({region.size for region in regions.values()}):
+            alike = {number: region for number, region in regions.items() if region.size == size}
+            pictures = [picture_of(region.of(frames[number]), *size) for number, region in alike.items()]
+            for (number, region), rows_P56 in zip(alike.items(), self._rows(pictures), strict=True):
+                found[number] = _persons(self._best(rows_P56), region, pictures[0].shape[:2], frames[number])
+        return found
 
     def _best(self, rows_P56: np.ndarray) -> np.ndarray:
         best_P = np.argsort(-rows_P56[:, -1], kind="stable")[: self._options.persons]
@@ -79,20 +102,30 @@ class MoveNet(SharedNetwork):
         result: np.ndarray = rows_P56[best_P][rows_P56[best_P, -1] >= least_P]
         return result
 
-    def _persons(self, rows_P56: np.ndarray, size_2: np.ndarray, frame: np.ndarray) -> Persons:
-        """The network's output as persons with the score 1, in the order of their tracks.
+    def _in_order(self, persons: Persons) -> Persons:
+        """The persons of the next frame, in the order of their tracks."""
+        assert persons.keypoints_PJ3 is not None
+        order_P = np.argsort(self._tracks.follow(persons.boxes_P4))
+        return replace(
+            persons, boxes_P4=persons.boxes_P4[order_P], keypoints_PJ3=persons.keypoints_PJ3[order_P]
+        )
 
-        Args:
-            rows_P56: per person y, x and certainty of 17 keypoints; y1, x1, y2, x2 of the box; the score of
-                the person. Coordinates are fractions of the input.
-            size_2: height and width of the input, px of the frame.
-            frame: in which they are.
-        """
-        points_PJ3 = rows_P56[:, : 3 * _JOINTS].reshape(-1, _JOINTS, 3)
-        points_PJ3 = (points_PJ3[:, :, [1, 0, 2]] * np.append(size_2[::-1], 1)).astype(np.float32)
-        boxes_P4 = (rows_P56[:, 3 * _JOINTS : -1] * np.tile(size_2, 2))[:, [1, 0, 3, 2]].astype(np.float32)
-        order_P = np.argsort(self._tracks.follow(boxes_P4))
-        return Persons(boxes_P4[order_P], np.ones(len(order_P), np.float32), points_PJ3[order_P], frame=frame)
+
+def _persons(rows_P56: np.ndarray, region: Region, padded: Sequence[int], frame: np.ndarray) -> Persons:
+    """The network's output as persons with the score 1.
+
+    Args:
+        rows_P56: per person y, x and certainty of 17 keypoints; y1, x1, y2, x2 of the box; the score of the
+            person. Coordinates are fractions of the input.
+        region: that the input shows.
+        padded: height and width of the input, px.
+        frame: in which they are.
+    """
+    size_2 = (np.array(padded) / region.size * region.of(frame).shape[:2])[::-1]
+    points_PJ3 = rows_P56[:, : 3 * _JOINTS].reshape(-1, _JOINTS, 3)[:, :, [1, 0, 2]]
+    points_PJ3 = (points_PJ3 * [*size_2, 1] + [*region[:2], 0]).astype(np.float32)
+    boxes_P4 = rows_P56[:, 3 * _JOINTS : -1][:, [1, 0, 3, 2]] * np.tile(size_2, 2) + np.tile(region[:2], 2)
+    return Persons(boxes_P4.astype(np.float32), np.ones(len(rows_P56), np.float32), points_PJ3, frame=frame)
 
 
 def reads_detail(options: MovenetParameters) -> bool:
@@ -106,5 +139,5 @@ def picture_of(frame: np.ndarray, height: int, width: int) -> np.ndarray:
     Returns:
         ``uint8`` (h, w, 3) with sides that are multiples of 32 px.
     """
-    below, right = -height % _CELL, -width % _CELL
+    below, right = -height % CELL, -width % CELL
     return cv2.copyMakeBorder(resize(frame, (height, width)), 0, below, 0, right, cv2.BORDER_CONSTANT)

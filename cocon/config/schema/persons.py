@@ -56,6 +56,17 @@ class MovenetParameters(Section):
         "0.2; lower: more who are small or blurred",
     )
     persons: int = Field(6, ge=1, le=6, description="at most so many persons per frame, the best")
+    follow: bool = Field(
+        False,
+        description="only every fifth frame is searched as a whole, and the others around the persons that "
+        "were found in it: faster, and whoever enters is found up to four frames late",
+    )
+
+
+def _without_unused_follow(movenet: dict[str, Any]) -> None:
+    """Shards from before that option have no such key."""
+    if not movenet.get("follow"):
+        movenet.pop("follow", None)
 
 
 class SelfieParameters(Section):
@@ -81,6 +92,12 @@ class MaskExtraction(ViewExtraction):
     selfie: SelfieParameters = SelfieParameters()
     torchvision: RcnnParameters = RcnnParameters()
     detectron2: PanopticParameters = PanopticParameters()
+
+    def in_use(self) -> dict[str, Any]:
+        """As for every view; ``follow`` is left out while it is off."""
+        document = super().in_use()
+        _without_unused_follow(document.get("selfie", {}).get("movenet", {}))
+        return document
 
 
 class MmposeParameters(Section):
@@ -126,8 +143,9 @@ class PoseExtraction(ViewExtraction):
     one_euro: OneEuroParameters = OneEuroParameters()
 
     def in_use(self) -> dict[str, Any]:
-        """As for every view; without smoothing the key is left out, as before the option existed."""
+        """As for every view; ``smoothing`` and ``follow`` are left out while they are off."""
         document = super().in_use()
+        _without_unused_follow(document.get("movenet", {}))
         if self.smoothing == "none":
             del document["smoothing"]
         return document
