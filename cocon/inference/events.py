@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import islice
 from typing import ClassVar
 
 import numpy as np
@@ -15,13 +16,10 @@ from cocon.events.encode import instant_times, source_of
 from cocon.events.intervals import interpolated
 from cocon.events.tracks import tracks_of
 from cocon.export.embeddings import video_status
-from cocon.inference.features import AT_ONCE, FeatureExtractor, Windows
-from cocon.inference.kept_pieces import KeptPieces, Piece
+from cocon.inference.features import FeatureExtractor, Windows
+from cocon.inference.kept_pieces import KeptPieces, Piece, reasons_of, resumed_pieces
 from cocon.inference.scores import Scores, Segment
 from cocon.video import Span
-
-#: pieces of long recordings that are extracted together, while those before them are encoded
-_PIECES_AT_ONCE = 2
 
 
 @dataclass(frozen=True, eq=False)
@@ -91,17 +89,13 @@ class EventSegmenter:
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[InstantScores | None, str]]:
         """See :class:`~cocon.inference.scores.Segmenter`. Time that cannot be read has no rows."""
         pieces = [pieces_of(video, extent_of(video.path)) for video in videos]
-        of_long = {piece.id for own in pieces if len(own) > 1 for piece in own}
-        done = {p.id for own in pieces for p in own if p.id in of_long and self.kept and p in self.kept}
-        pending = [piece for own in pieces for piece in own if piece.id not in done]
-        encoded = self._encoded(pending, _PIECES_AT_ONCE if of_long else AT_ONCE)
+        encoded = resumed_pieces(pieces, self._encoded, self.kept)
         for own in pieces:
-            read = []
-            for piece in own:
-                read.append(self.kept[piece] if self.kept and piece.id in done else next(encoded))
-                if self.kept and piece.id in of_long and piece.id not in done and read[-1].arrays:
-                    self.kept[piece] = read[-1]
-            yield self._scores([p.arrays for p in read if p.arrays]), _reasons(own, read)
+            read = list(islice(encoded, len(own)))
+            yield (
+                self._scores([p.arrays for p in read if p.arrays]),
+                reasons_of(own, [p.reason for p in read]),
+            )
 
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
         """Every video with the highest smoothed score of each class, (C,); (0,) if it is unreadable."""
@@ -142,12 +136,3 @@ class EventSegmenter:
                         for name, (view, clip) in sources.items()
                     }
                     yield Piece({"times": instant_times(times), **components}, status.reason)
-
-
-def _reasons(pieces: Sequence[Video], read: Sequence[Piece]) -> str:
-    """What is wrong with a video; of several pieces, each reason with the start of its first one."""
-    starts: dict[str, str] = {}
-    for piece, (_, reason) in zip(pieces, read, strict=True):
-        if reason:
-            starts.setdefault(reason, f"from {piece.span.start:.0f} s: " if piece.span and pieces[1:] else "")
-    return "; ".join(start + reason for reason, start in list(starts.items())[:3])

@@ -1,14 +1,17 @@
 """Labels whole videos and stretches of them, with a model's classifier or by the names of classes."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import islice
 
 import numpy as np
 
 from cocon.data.windows import stride_of
-from cocon.datasets.manifest import Video
+from cocon.datasets.manifest import OK, Video
+from cocon.datasets.untrimmed.pieces import extent_of, pieces_of
 from cocon.errors import ConfigError
 from cocon.inference.features import FeatureExtractor, Windows
+from cocon.inference.kept_pieces import KeptPieces, Piece, reasons_of, resumed_pieces
 from cocon.inference.published import text_view
 from cocon.inference.text import zero_shot
 from cocon.inference.timeline import WindowScores
@@ -19,6 +22,10 @@ _FEWEST_FRAMES = 6
 _CONTEXT = 1.5
 #: windows that are classified in one call
 _AT_ONCE = 256
+#: pieces, some five minutes, up to which a video is extracted as a whole
+_MOST_WHOLE = 6
+#: s; less time between two pieces is that up to the next frame, not a gap in the recording
+_SEAM = 1.0
 
 
 @dataclass(frozen=True)
@@ -32,6 +39,7 @@ class Labeller:
         probabilities: from (N, D) features by view to (N, C).
         threshold: score below which a timeline says "none of the classes".
         typical_frames: stored frames of a training video; 0: unknown.
+        kept: holds the finished pieces of long recordings, so that a stopped command resumes.
     """
 
     features: FeatureExtractor
@@ -40,6 +48,7 @@ class Labeller:
     probabilities: Callable[[Mapping[str, np.ndarray]], np.ndarray]
     threshold: float
     typical_frames: int = 0
+    kept: KeptPieces | None = None
 
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
         """Every video with its probabilities, (C,); (0,) for one that cannot be read."""
@@ -47,35 +56,75 @@ class Labeller:
             yield video, self.probabilities(video.mean())[0] if video.usable else np.zeros(0)
 
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[WindowScores | None, str]]:
-        """See :class:`~cocon.inference.scores.Segmenter`."""
+        """See :class:`~cocon.inference.scores.Segmenter`. No window crosses the pieces of a long video."""
+        pieces = [pieces_of(video, extent_of(video.path)) for video in videos]
+        pieces = [
+            own if len(own) > _MOST_WHOLE else [video] for video, own in zip(videos, pieces, strict=True)
+        ]
+        encoded = resumed_pieces(pieces, self._encoded, self.kept)
+        for own in pieces:
+            reasons: list[str] = []
+            usable = self._usable(islice(encoded, len(own)), reasons)
+            scores = self.window_scores(first, usable) if (first := next(usable, None)) else None
+            yield scores, reasons_of(own, reasons)
+
+    def _usable(self, pieces: Iterable[Piece], reasons: list[str]) -> Iterator[Windows]:
+        """The pieces that have windows; the reason of every piece is appended to the list."""
+        for arrays, reason in pieces:
+            reasons.append(reason)
+            if arrays:
+                features = {view: arrays[f"features.{view}"] for view in self.views}
+                yield Windows("", OK, "", arrays["frames"], arrays["times"], features)
+
+    def _encoded(self, pieces: Sequence[Video], at_once: int) -> Iterator[Piece]:
         clip = self.features.clip
         if self.typical_frames:
             # Training videos that were shorter than a window were stretched to fill it. So are these windows.
             stride = stride_of(max(self.typical_frames, _FEWEST_FRAMES), clip)
             clip = clip.model_copy(update={"stride": stride})
-        for video in self.features.of_videos(videos, self.views, clip):
+        for video in self.features.of_videos(pieces, self.views, clip, at_once):
             if not video.usable:
-                yield None, video.reason
+                yield Piece({}, video.reason)
             elif np.isnan(video.frames).any():
-                yield None, "it has neither timestamps nor a frame rate"
+                yield Piece({}, "it has neither timestamps nor a frame rate")
             else:
-                yield self.window_scores(video), video.reason
+                features = {f"features.{view}": x_WD for view, x_WD in video.features.items()}
+                yield Piece({"frames": video.frames, "times": video.times, **features}, video.reason)
 
-    def window_scores(self, video: Windows) -> WindowScores:
-        """Scores every window alone, and together with those that follow it."""
+    def window_scores(self, video: Windows, following: Iterable[Windows] = ()) -> WindowScores:
+        """Scores every window of a video, or of its pieces, alone and together with those that follow it."""
         # Windows overlap by half, and each lasts at most as long as the median training video.
-        clip, windows = self.features.clip, len(video.times)
+        clip = self.features.clip
         most = round(2 * _CONTEXT * max(1, self.typical_frames / (clip.frames * clip.stride)))
-        p_PWC = np.zeros((min(most, windows), windows, len(self.classes)), np.float32)
+        frames, times, waiting, scored = [video.frames.copy()], [video.times], video.features, []
+        for piece in following:
+            if piece.frames[0, 0] - frames[-1][-1, 1] < _SEAM:
+                frames[-1][-1, 1] = piece.frames[0, 0]
+            frames.append(piece.frames.copy())
+            times.append(piece.times)
+            p_PWC = self._pooled(waiting, most)
+            ready = max(p_PWC.shape[1] - most + 1, 0)  # the others lack followers
+            scored.append(p_PWC[:, :ready])
+            waiting = {view: np.r_[x_WD[ready:], piece.features[view]] for view, x_WD in waiting.items()}
+        p_PWC = np.concatenate([*scored, self._pooled(waiting, most)], axis=1)
+        times_W2, frames_F2 = np.concatenate(times), np.concatenate(frames)
+        return WindowScores(
+            self.classes, times_W2, p_PWC[0], frames_F2, p_PWC[1 : len(times_W2)], self.threshold
+        )
+
+    def _pooled(self, features: Mapping[str, np.ndarray], most: int) -> np.ndarray:
+        """The probabilities of 1 to ``most`` windows from each on, (most, W, C); 0 where there are fewer."""
+        windows = len(next(iter(features.values())))
+        p_PWC = np.zeros((most, windows, len(self.classes)), np.float32)
         for first in range(0, windows, _AT_ONCE):
-            sums = {view: np.zeros((_AT_ONCE, x_WD.shape[1])) for view, x_WD in video.features.items()}
+            sums = {view: np.zeros((_AT_ONCE, x_WD.shape[1])) for view, x_WD in features.items()}
             for more in range(min(most, windows - first)):
                 rows = min(_AT_ONCE, windows - first - more)
-                for view, x_WD in video.features.items():
+                for view, x_WD in features.items():
                     sums[view] = sums[view][:rows] + x_WD[first + more : first + more + rows]
                 means = {view: (sum_ND / (more + 1)).astype(np.float32) for view, sum_ND in sums.items()}
                 p_PWC[more, first : first + rows] = self.probabilities(means)
-        return WindowScores(self.classes, video.times, p_PWC[0], video.frames, p_PWC[1:], self.threshold)
+        return p_PWC
 
 
 def zero_shot_labeller(labels: Sequence[str], features: FeatureExtractor) -> Labeller:

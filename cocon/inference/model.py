@@ -105,9 +105,9 @@ class Model:
         return labeller
 
     def segmenter(self, fast: bool = False, kept: KeptPieces | None = None) -> Segmenter:
-        """What scores videos for their timelines; a model of recordings keeps finished pieces in ``kept``."""
+        """What scores videos for their timelines; finished pieces of long ones stay in ``kept``."""
         if not self._of_events:
-            return self.fast_labeller if fast else self.labeller
+            return replace(self.fast_labeller if fast else self.labeller, kept=kept)
         if fast and FAST_EVENTS not in self._of_events:
             log.warning(_NOT_FAST)
         return replace(

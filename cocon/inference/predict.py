@@ -1,6 +1,7 @@
 """From videos to their results, for the command and for Python."""
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 
 from cocon.datasets.manifest import Video
@@ -20,7 +21,7 @@ def predictor(
 ) -> Predictor:
     """What scores whole videos or timelines: with a model, perhaps its ``fast`` classifier, or zero-shot."""
     if isinstance(model, Labeller):
-        return partial(_over_time if timeline else _whole, model)
+        return partial(_over_time, replace(model, kept=kept)) if timeline else partial(_whole, model)
     if timeline:
         return partial(_over_time, model.segmenter(fast, kept))
     return partial(_whole, model.fast_labeller if fast else model.labeller)

@@ -17,6 +17,7 @@ from cocon.datasets.manifest import Video
 from cocon.evaluation.frozen import frozen_features
 from cocon.inference import published
 from cocon.inference.extraction import Extractor
+from cocon.inference.features import FeatureExtractor, Windows
 from cocon.inference.labeller import Labeller
 from cocon.inference.model import Model
 from cocon.inference.text import embed_texts
@@ -225,3 +226,24 @@ def test_the_extraction_can_start_before_torch_is_imported() -> None:
     code = "import sys, json, cocon.commands.predict, cocon.inference.model as m; m.Model('model').labeller\n"
     code += "print(json.dumps([name for name in ('torch', 'sklearn') if name in sys.modules]))"
     assert json.loads(subprocess.run([sys.executable, "-c", code], capture_output=True).stdout) == []
+
+
+def test_a_long_video_is_scored_in_pieces_and_resumes(monkeypatch: pytest.MonkeyPatch) -> None:
+    write_video(Path("long.mp4"), [0] * 300 + [2] * 500 + [1] * 300)
+    monkeypatch.setattr("cocon.inference.labeller._MOST_WHOLE", 2)
+    encoded, of_videos = [], FeatureExtractor.of_videos
+
+    def stopping(*arguments: Any) -> Iterator[Windows]:
+        for piece in of_videos(*arguments):
+            encoded.append(piece.id.partition("@")[2])
+            if len(encoded) == 2:
+                raise KeyboardInterrupt
+            yield piece
+
+    monkeypatch.setattr(FeatureExtractor, "of_videos", stopping)
+    command = ["predict", "long.mp4", "--model", "model", "--timeline", "--threshold", 0, "--output", "t.csv"]
+    assert [cocon(*command), cocon(*command)] == [130, 0]
+    assert encoded == ["0-48", "48-96", "48-96", "96-end"]
+    rows = read_csv(Path("t.csv"))
+    assert [row["label"].lstrip("'") for row in rows] == [CLASSES[0], CLASSES[2], CLASSES[1]]
+    assert [float(row["end"]) for row in rows] == pytest.approx([30, 80, 110], abs=0.5)
