@@ -117,7 +117,7 @@ def box_of_clip(
     """
     if not follows:
         return Box()
-    followed = shards if shards.view == follows else _beside(shards, follows)
+    followed = shards_of_box(shards, follows)
     info = followed.videos.get(video_id)
     if info is None or not info.usable:
         return Box()
@@ -132,7 +132,14 @@ def box_of_clip(
     return box_around_masks(bounds_F4[indices].astype(int), info.width, info.height, slack)
 
 
-def _beside(shards: ShardSet, view: str) -> ShardSet:
+def shards_of_box(shards: ShardSet, view: str) -> ShardSet:
+    """The shards of the view that crops follow; the given ones if it is their own, or empty.
+
+    Raises:
+        ShardError: they are missing.
+    """
+    if view in ("", shards.view):
+        return shards
     known = _BESIDE.setdefault(shards, {})
     if view not in known:
         paths = [shard.path.absolute().parent.with_name(view) / shard.path.name for shard in shards.shards]

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from cocon.config.schema import Clip
+from cocon.data.framing import shards_of_box
 from cocon.evaluation.skeleton import describe
 from cocon.registry.views import SILHOUETTE, SKELETON, WHOLE
 from cocon.shards import ShardSet
@@ -22,6 +23,7 @@ STEP = 0.2
 _FRAMED, _DESCRIBED = 1.3, 0.5
 #: instants in a forward pass
 _BATCH = 64
+_CACHE_BYTES = 1 << 28
 
 
 def instant_frames(times: np.ndarray) -> np.ndarray:
@@ -85,12 +87,26 @@ def instant_features(
         return np.asarray(describe_masks(shards, video_id)[around(3)].mean(1))
     if network is None:
         return shards.embeddings(video_id, instants_T)
-    blocks = _blocks(shards, video_id, clip, around(clip.frames_per_block, clip.stride), within(_FRAMED))
-    encoded = []
-    for x_BKHWC in blocks:
-        new, rows_B = _changed([x_KHWC.tobytes() for x_KHWC in x_BKHWC])
-        encoded.append(_encoded(x_BKHWC[new], view, clip, network, mirror)[rows_B])
-    return np.concatenate(encoded)
+    blocks_TK, framed = around(clip.frames_per_block, clip.stride), within(_FRAMED)
+    shown_F, placed_F = (_pictures(each, video_id) for each in (shards, shards_of_box(shards, clip.follows)))
+    pairs = zip(blocks_TK, framed, strict=True)
+    new, rows_T = _changed(
+        [shown_F[own].tobytes() + placed_F[box[box < len(placed_F)]].tobytes() for own, box in pairs]
+    )
+    # Decoding the whole video at once pays only if most of it is needed.
+    cache_bytes = _CACHE_BYTES * (2 * len(new) > len(rows_T))
+    blocks = _blocks(shards, video_id, clip, blocks_TK[new], [framed[row] for row in new], cache_bytes)
+    return np.concatenate([_encoded(x_BKHWC, view, clip, network, mirror) for x_BKHWC in blocks])[rows_T]
+
+
+def _pictures(shards: ShardSet, video_id: str) -> np.ndarray:
+    """A number for each frame, which is that of the frame before if their stored bytes are equal."""
+    info = shards.videos.get(video_id)
+    return (
+        _changed(list(shards.stored(video_id, range(info.frames))))[1]
+        if info and info.usable
+        else np.zeros(0)
+    )
 
 
 def _changed(inputs: Sequence[bytes]) -> tuple[np.ndarray, np.ndarray]:
@@ -100,13 +116,18 @@ def _changed(inputs: Sequence[bytes]) -> tuple[np.ndarray, np.ndarray]:
 
 
 def _blocks(
-    shards: ShardSet, video_id: str, clip: Clip, blocks_TK: np.ndarray, framed: Sequence[np.ndarray]
+    shards: ShardSet,
+    video_id: str,
+    clip: Clip,
+    blocks_TK: np.ndarray,
+    framed: Sequence[np.ndarray],
+    cache_bytes: int,
 ) -> Iterator[np.ndarray]:
     """Batches of crops, uint8 (B, K, H, W, C)."""
     from cocon.data.clips import ClipReader, centre_crop, crop_size
 
     view = shards.view
-    reader = ClipReader({view: shards}, clip, cache_bytes=1 << 28)
+    reader = ClipReader({view: shards}, clip, cache_bytes)
     for first in range(0, len(blocks_TK), _BATCH):
         crops = []
         for block_K, frames in zip(blocks_TK[first : first + _BATCH], framed[first:], strict=False):

@@ -334,6 +334,12 @@ class ShardSet:
             return self._home[video_id].read(video_id, indices)
         return np.concatenate(self._of_range(Shard.read, video_id, indices))
 
+    def stored(self, video_id: str, indices: Indices) -> Iterator[bytes]:
+        """As :meth:`Shard.stored`."""
+        if video_id in self._home:
+            return self._home[video_id].stored(video_id, indices)
+        return chain.from_iterable(self._of_range(Shard.stored, video_id, indices))
+
     def keypoints(self, video_id: str, indices: Indices | None = None) -> list[np.ndarray]:
         """As :meth:`Shard.keypoints`."""
         if video_id in self._home:
