@@ -1,6 +1,6 @@
 """Fits the classifier of instants, chooses its views, and predicts the time that it has not learned from."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -20,6 +20,8 @@ _INSTANTS, _LANDMARKS = 16_000, 1280
 _TRIAL_INSTANTS, _TRIAL_LANDMARKS = 5000, 512
 #: how far a score may lie below the best: of the delivered views, at least and at most; of ``--fast``
 _AS_GOOD, _FAST = (0.01, 0.02), 0.1
+#: of ``--fast``: its share of the delivered views' cost, at most, and the F1 of events that it should lose
+_FAST_COST, _FAST_F1 = 0.75, 0.04
 #: assumed standard deviation, over events, of the difference between two sets of views
 _DEVIATION = 0.1
 
@@ -66,11 +68,19 @@ def _frame_score(shown_NC: np.ndarray, p_NC: np.ndarray, weights_N: np.ndarray) 
     return float(np.mean(scores or 0))
 
 
-def choose_views(trials: Sequence[Trial], events: int) -> tuple[Trial, Trial]:
-    """The cheapest views within the error that so many events leave, and the cheapest that are near it."""
+def choose_views(trials: Sequence[Trial], events: int) -> tuple[Trial, list[Trial]]:
+    """The cheapest views within the error that so many events leave, and cheaper ones that are near it."""
     best, error = max(trial.score for trial in trials), np.clip(_DEVIATION / max(events, 1) ** 0.5, *_AS_GOOD)
-    delivered, fast = (next(t for t in trials if t.score >= best - loss) for loss in (error, _FAST))
-    return delivered, fast
+    delivered = next(trial for trial in trials if trial.score >= best - error)
+    return delivered, [t for t in trials if t.score >= best - _FAST and t.cost < _FAST_COST * delivered.cost]
+
+
+def choose_fast(delivered: Trial, cheaper: Sequence[Trial], f1: Callable[[Trial], float]) -> Trial:
+    """The first of ``cheaper`` that finds events nearly as well as ``delivered``; else the best of them.
+
+    The score of a trial counts frames, and cannot tell whether events fall apart.
+    """
+    return next((t for t in cheaper if f1(t) >= f1(delivered) - _FAST_F1), None) or max(cheaper, key=f1)
 
 
 def _view_sets(views: Sequence[str], framing: str) -> dict[tuple[str, ...], float]:

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from functools import cache
 from pathlib import Path
 
 import numpy as np
@@ -19,7 +20,16 @@ from cocon.events.evaluation import (
     worst_mistakes,
 )
 from cocon.events.files import EVALUATION, EVENTS, FAST_EVENTS
-from cocon.events.fit import Prediction, Trial, choose_views, cross_validate, predict, refit, try_views
+from cocon.events.fit import (
+    Prediction,
+    Trial,
+    choose_fast,
+    choose_views,
+    cross_validate,
+    predict,
+    refit,
+    try_views,
+)
 from cocon.events.instants import Instants
 from cocon.events.self_training import pseudo_labelled
 from cocon.events.tracks import Track, tracks_of
@@ -58,8 +68,15 @@ def train(
     tested = Annotated.of(test_rows, tracks, classes, folds=False) if has_test else training
     trials = try_views(training, list(instants), framing)
 
+    @cache
+    def validated(trial: Trial) -> tuple[InstantClassifier, Prediction]:
+        return cross_validate(training, {view: instants[view].projection for view in trial.views})
+
+    def f1(trial: Trial) -> float:
+        return measure(training, training.points, validated(trial)[1]).f1[-1]
+
     def fitted(trial: Trial) -> tuple[InstantClassifier, Classifier, Prediction]:
-        classifier, prediction = cross_validate(training, {v: instants[v].projection for v in trial.views})
+        classifier, prediction = validated(trial)
         guessed = pseudo_labelled(rows, tracks, classifier, classes) if self_training else []
 
         def learned_from(own: Sequence[Event]) -> InstantClassifier:
@@ -76,11 +93,11 @@ def train(
         )
         return learned_from(rows) if test_rows else of_training, described, prediction
 
-    best, cheap = choose_views(trials, sum(map(len, training.events)))
+    best, cheaper = choose_views(trials, sum(map(len, training.events)))
     classifier, delivered, prediction = fitted(best)
     classifiers, fast = {EVENTS: classifier}, None
-    if cheap.cost < 0.75 * best.cost:
-        classifiers[FAST_EVENTS], fast, _ = fitted(cheap)
+    if cheaper:
+        classifiers[FAST_EVENTS], fast, _ = fitted(choose_fast(best, cheaper, f1))
     evaluation = Evaluation(
         classes=classes,
         held_out="test" if has_test else training.held_out,

@@ -132,8 +132,11 @@ def test_a_model_pays_for_the_views_that_help() -> None:
         fit.Trial(("pose",), 0.45, 0.895),
     ]
     trials.append(fit.Trial(("xclip",), 0.6, 0.91))
-    assert fit.choose_views(trials, events=30) == (trials[2], trials[1])
-    assert fit.choose_views(trials, events=300) == (trials[3], trials[1]), "more events show the difference"
+    assert fit.choose_views(trials, events=30) == (trials[2], [trials[1]])
+    assert fit.choose_views(trials, events=300) == (trials[3], [trials[1]]), "more events show the difference"
+    f1 = dict(zip(trials, [0.7, 0.82, 0.9, 0.85], strict=True))
+    assert fit.choose_fast(trials[3], trials[:3], f1.get) == trials[1]
+    assert fit.choose_fast(trials[2], trials[:2], f1.get) == trials[1], "none is near: the best"
     assert FAST_EVENTS not in classifiers
 
 
