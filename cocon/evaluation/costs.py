@@ -11,9 +11,9 @@ COST_IN_WORDS = (
 )
 #: the pass that finds them
 _SUBJECTS = "subjects"
-#: Seconds of a core per second of video at 320 x 240 px, with the default backends, on clips of a second.
+#: Seconds of a core per second of video at 320 x 240 px, with the recipe ``small``, on clips of a second.
 #: Only their ratios decide anything.
-_SECONDS = {"rgb": 0.04, "flow": 0.17, _SUBJECTS: 0.45, "dinov2": 0.23, "xclip": 0.6}
+_SECONDS = {"rgb": 0.04, "flow": 0.15, _SUBJECTS: 0.26, "dinov2": 0.17, "xclip": 0.32}
 #: the mask of what moves needs no network, and flow is stored larger for small subjects
 _WITHOUT_PERSONS = {_SUBJECTS: 0.04, "flow": 0.39}
 #: of a network that was not measured: as much as a transformer of the size "base"

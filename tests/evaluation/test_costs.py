@@ -8,8 +8,8 @@ ALL = ("rgb", "flow", "mask", "pose", "skeleton", "xclip", "dinov2")
 
 
 def test_a_network_is_paid_once() -> None:
-    assert cost_of(["mask", "pose", "skeleton"]) == cost_of(["skeleton"]) == 0.45
-    assert cost_of(ALL) == cost_of(ALL, follows_persons=True) == pytest.approx(1.49)
+    assert cost_of(["mask", "pose", "skeleton"]) == cost_of(["skeleton"]) == 0.26
+    assert cost_of(ALL) == cost_of(ALL, follows_persons=True) == pytest.approx(0.94)
 
 
 def test_crops_that_follow_persons_need_their_keypoints_and_published_models_do_not() -> None:
@@ -18,7 +18,7 @@ def test_crops_that_follow_persons_need_their_keypoints_and_published_models_do_
 
 
 def test_an_unknown_published_model_is_dear() -> None:
-    assert cost_of(["vit_base"]) == cost_of(["xclip"])
+    assert cost_of(["vit_base"]) >= cost_of(["xclip"])
 
 
 def test_sets_take_all_views_that_their_networks_give() -> None:
