@@ -1,11 +1,12 @@
 """Accuracy over the number of labels: suggested videos, random ones, and random ones with X-CLIP alone.
 
-    python -m benchmarks.few_labels RESULTS [--labels N ...] [--seeds 3] [--picture docs/few_labels.svg]
+    python -m benchmarks.few_labels RESULTS [--labels N ...] [--seeds 3] [--folds] [--picture FILE.svg]
 
 RESULTS is ``results/<name>`` of a finished project whose videos all have labels. The training videos lose
 theirs, and get them back as they are suggested or drawn; each number of labels is one round. Figures are
 means over seeds. Suggestions are not random, so each seed leaves out another tenth of the training videos.
-Nothing is extracted or trained. The last line is one JSON object.
+With ``--folds`` each seed is tested on another quarter of the training groups, and no test video is read:
+that is for choosing settings. Nothing is extracted or trained. The last line is one JSON object.
 """
 
 import argparse
@@ -18,8 +19,9 @@ from pathlib import Path
 from statistics import mean
 
 import numpy as np
+from sklearn.model_selection import StratifiedGroupKFold
 
-from cocon.datasets.manifest import TEST, Video, read_manifest, splits_of
+from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, splits_of
 from cocon.evaluation.features import Features
 from cocon.evaluation.fusion import TrainingSet
 from cocon.evaluation.self_training import unlabelled_ids
@@ -56,15 +58,34 @@ def top1(videos: Sequence[Video], features: Mapping[str, Features], split: str, 
     return 100 * float(np.mean(found_N == [parts.test[video] for video in test]))
 
 
-def measure(results: Path, counts: Sequence[int], seeds: int) -> tuple[Curves, dict[int, float]]:
+def fold(videos: Sequence[Video], split: str, number: int) -> list[Video]:
+    """The training videos, of which a quarter of the groups has become the test."""
+    train = [video for video in videos if video.splits[split] == TRAIN]
+    folds = StratifiedGroupKFold(4, shuffle=True, random_state=number // 4)
+    parts = folds.split(train, [v.label for v in train], [v.group or v.id for v in train])
+    tested = set(list(parts)[number % 4][1])
+    return [replace(v, splits={split: TEST if row in tested else TRAIN}) for row, v in enumerate(train)]
+
+
+def measure(
+    results: Path, counts: Sequence[int], seeds: int, folds: bool = False
+) -> tuple[Curves, dict[int, float]]:
     """Top-1 by way of labelling and number of labels, and that with all labels."""
-    videos, features = read_manifest(results / "manifest.csv"), read_views(results)
-    split, pictures = splits_of(videos)[0], ShardSet.of_folder(results / "shards" / "rgb")
-    parts = labelled_split(videos, split)
-    train = [video for video in parts.train if all(video in table.rows for table in features.values())]
-    counts = [n for n in sorted(counts or [n * len(parts.classes) for n in ROUNDS]) if n < len(train)]
+    listed, features = read_manifest(results / "manifest.csv"), read_views(results)
+    split, pictures = splits_of(listed)[0], ShardSet.of_folder(results / "shards" / "rgb")
+    tables = [fold(listed, split, seed) if folds else listed for seed in range(seeds)]
+    trains = [
+        [
+            v
+            for v in labelled_split(videos, split).train
+            if all(v in table.rows for table in features.values())
+        ]
+        for videos in tables
+    ]
+    classes, total = len(labelled_split(listed, split).classes), min(map(len, trains))
+    counts = [n for n in sorted(counts or [n * classes for n in ROUNDS]) if n < total]
     figures: dict[str, dict[int, list[float]]] = {}
-    for seed in range(seeds):
+    for seed, (videos, train) in enumerate(zip(tables, trains, strict=True)):
         order = np.random.default_rng(seed).permutation(train).tolist()
         left_out = set(order[max(len(order) * 9 // 10, counts[-1]) :])
         kept, labelled = [video for video in videos if video.id not in left_out], set[str]()
@@ -86,7 +107,7 @@ def measure(results: Path, counts: Sequence[int], seeds: int) -> tuple[Curves, d
                     top1(table, views, split, self_training)
                 )
     curves = {way: {n: round(mean(each), 1) for n, each in own.items()} for way, own in figures.items()}
-    return curves, {len(train): round(top1(videos, features, split, False), 1)}
+    return curves, {total: round(mean(top1(videos, features, split, False) for videos in tables), 1)}
 
 
 def picture(curves: Curves, every: Mapping[int, float]) -> str:
@@ -139,10 +160,11 @@ def main(arguments: Sequence[str] | None = None) -> None:
         "--labels", nargs="+", type=int, default=[], help="default: 1 to 10 times the classes"
     )
     parser.add_argument("--seeds", type=int, default=3, help="runs that are averaged")
+    parser.add_argument("--folds", action="store_true", help="test on folds of the training videos")
     parser.add_argument("--picture", type=Path, help="the .svg file to write")
     args = parser.parse_args(arguments)
     logging.disable(logging.WARNING)  # of classes that have no label yet
-    curves, every = measure(args.results, args.labels, args.seeds)
+    curves, every = measure(args.results, args.labels, args.seeds, args.folds)
     counts = list(map(str, curves[SUGGESTED]))
     rows = [["labels", *counts], ["---"] * (len(counts) + 1)]
     rows += [[way, *map(str, curve.values())] for way, curve in curves.items()]

@@ -271,10 +271,8 @@ class TrainingSet:
         return cls(features, split.train, groups, unlabelled)
 
     @cached_property
-    def pseudo_labels(self) -> np.ndarray:
-        """The class number that the ensemble of all views gives each unlabelled video, (U,); -1: none."""
-        if not self.unlabelled:
-            return np.zeros(0, int)
+    def _pseudo_labels(self) -> np.ndarray:
+        """The soft labels that all views together give the unlabelled videos."""
         x_ND = concatenate_weighted(self._z, self.shares)
         return pseudo_labels(x_ND @ x_ND.T, self._labels_L)
 
@@ -286,10 +284,12 @@ class TrainingSet:
             shares: of the views that it reads; None: :attr:`shares`.
         """
         shares, labels_L, count = shares or self.shares, self._labels_L, len(self.ids)
-        labels_N = np.r_[labels_L, self.pseudo_labels]
+        targets_NC = np.zeros((count + len(self.unlabelled), classes))
+        targets_NC[np.arange(count), labels_L] = 1
+        if self.unlabelled:
+            targets_NC[count:, np.unique(labels_L)] = self._pseudo_labels
         groups_N = np.r_[self._groups_L, np.full(len(self.unlabelled), self._groups_L.max() + 1)]
-        x_ND, used_N = concatenate_weighted(self._z, shares), labels_N >= 0
-        ridge = fit_ridge(x_ND if used_N.all() else x_ND[used_N], labels_N[used_N], classes, groups_N[used_N])
+        ridge = fit_ridge(concatenate_weighted(self._z, shares), targets_NC, classes, groups_N)
         absent_C = np.where(np.bincount(labels_L, minlength=classes), 0, IMPOSSIBLE)
         scores_LC = ridge.held_out_NC[:count] + absent_C
         scale = _calibrated(scores_LC, labels_L)

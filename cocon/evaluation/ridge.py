@@ -25,8 +25,8 @@ class Ridge(NamedTuple):
 
 
 def fit_ridge(x_ND: np.ndarray, labels_N: np.ndarray, classes: int, groups_N: np.ndarray) -> Ridge:
-    """Fit on rows of length 1 or less, with the class number and the group number of each."""
-    y_NC = np.eye(classes)[labels_N] - 1 / classes
+    """Fit on rows of length 1 or less, with the class number (or a soft label) and the group of each."""
+    y_NC = _targets(labels_N, classes)
     x_ND = np.hstack([x_ND, np.ones((len(x_ND), 1), x_ND.dtype)])
     solve = _by_videos if len(x_ND) < x_ND.shape[1] else _by_features
     weight_DC, held_out_NC = solve(x_ND, y_NC, _members(groups_N))
@@ -37,19 +37,24 @@ def held_out_scores(
     kernel_NN: np.ndarray, labels_N: np.ndarray, classes: int, groups_N: np.ndarray
 ) -> np.ndarray:
     """``held_out_NC`` of :func:`fit_ridge`, from the dot products of its rows."""
-    return _dual(kernel_NN + 1.0, np.eye(classes)[labels_N] - 1 / classes, _members(groups_N))[1]
+    return _dual(kernel_NN + 1.0, _targets(labels_N, classes), _members(groups_N))[1]
 
 
 def kernel_scores(
     kernel_NN: np.ndarray, rows_L: np.ndarray, labels_L: np.ndarray, classes: int
 ) -> np.ndarray:
     """The scores (N, C) of all videos by a fit on some rows; a fitted row has those of a fit without it."""
-    kernel_NL, y_LC = kernel_NN[:, rows_L] + 1.0, np.eye(classes)[labels_L] - 1 / classes
+    kernel_NL, y_LC = kernel_NN[:, rows_L] + 1.0, _targets(labels_L, classes)
     inverse_LL = np.linalg.inv(kernel_NL[rows_L] + PENALTY * np.eye(len(rows_L)))
     dual_LC = inverse_LL @ y_LC
     scores_NC = np.asarray(kernel_NL @ dual_LC)
     scores_NC[rows_L] = y_LC - dual_LC / inverse_LL.diagonal()[:, None]
     return scores_NC
+
+
+def _targets(labels_N: np.ndarray, classes: int) -> np.ndarray:
+    """Centred indicators (N, C) of class numbers (N,), or of soft labels (N, C)."""
+    return np.asarray((np.eye(classes)[labels_N] if labels_N.ndim == 1 else labels_N) - 1 / classes)
 
 
 def _members(groups_N: np.ndarray) -> list[np.ndarray]:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 import numpy as np
 
 from cocon.evaluation.ridge import held_out_scores
-from cocon.registry.views import PHOTOGRAPH, SKELETON, VIEWS
+from cocon.registry.views import PHOTOGRAPH, SILHOUETTE, SKELETON, VIEWS, WHOLE
 
 #: A weight is this power of the accuracy above chance. One number per view cannot overfit as a search would.
 _POWER = 3
@@ -13,6 +13,10 @@ _POWER = 3
 _WEAK = 0.2
 #: times as much evening-out of the weights where most videos have no label; chosen on training folds
 _FEW = 4
+#: weight of a view that mostly shows the place, as long as labels are too few to tell
+_OF_PLACES = 0.4
+#: views that were made to describe what is done
+_OF_ACTIONS = (SKELETON, "xclip")
 #: videos that the weights are measured on, at most
 _VIDEOS = 2000
 #: mean cosine of standardised features of appearance above which videos count as filmed in one place
@@ -26,6 +30,18 @@ def learned_weights(
     return HeldOut(z, labels_N, groups_N).shares(z)
 
 
+def unlabelled_weights(views: Iterable[str]) -> dict[str, float]:
+    """The shares of views before there are labels: larger for those of actions, smaller for places."""
+    return _shares({view: 2.0 if view in _OF_ACTIONS else _trust(view) for view in views})
+
+
+def _trust(view: str) -> float:
+    """Less for rgb and for published encoders of single images."""
+    is_ours = view in (*VIEWS, SILHOUETTE, *WHOLE.values())
+    shows_place = view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH]) or not (is_ours or view in _OF_ACTIONS)
+    return _OF_PLACES if shows_place else 1.0
+
+
 class HeldOut:
     """Cross-validates ridge regression on any of the views, leaving out one place at a time.
 
@@ -33,7 +49,8 @@ class HeldOut:
         z: by view the standardised features of N videos, rows of length 1.
         labels_N: class numbers, of two classes or more.
         groups_N: group numbers, see :func:`usable_groups`.
-        few: whether most videos have no label. The shares are then more even, and no view is left out.
+        few: whether most videos have no label. The shares are then more even, smaller for views of the
+            place, and no view is left out.
     """
 
     def __init__(
@@ -76,9 +93,11 @@ class HeldOut:
         noise = 0.25 / np.sqrt(len(self._labels_N))  # evens out what few videos cannot tell apart
         noise *= _FEW if self._few else 1
         weights = {view: (max(self.accuracy({view: 1.0}) - chance, 0) + noise) ** _POWER for view in views}
+        if self._few:
+            return _shares({view: weight * _trust(view) for view, weight in weights.items()})
         every = _shares(weights)
         strong = _shares({view: w for view, w in weights.items() if w >= _WEAK * max(weights.values())})
-        if self._few or len(strong) == len(every):
+        if len(strong) == len(every):
             return every
         # A weak view may be the only one that tells two classes apart.
         return every if self.accuracy(every) > self.accuracy(strong) + noise else strong

@@ -148,7 +148,7 @@ def write_model(
         if settings.cheapest_views and len(set(known.values())) > 1:
             of_split = training if known == labels else TrainingSet(tables, known, groups, unlabelled)
         classifiers = _weighted(training, of_split, len(classes), clip)
-        pseudo_labelled = int((training.pseudo_labels >= 0).sum())
+        pseudo_labelled = len(training.unlabelled)
     elif classes:
         classifiers[CLASSIFIER] = fit_classifier(
             tables, labels, len(classes), groups, *fusion, settings.linear

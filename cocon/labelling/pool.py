@@ -10,13 +10,17 @@ from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.manifest import TEST, TRAIN, Video, splits_of
 from cocon.errors import DatasetError
 from cocon.evaluation.features import Features, read_features
-from cocon.evaluation.fusion import TrainingSet
+from cocon.evaluation.linear import softmax
+from cocon.evaluation.ridge import fit_ridge
 from cocon.evaluation.scaling import Scaler, concatenate_weighted
 from cocon.evaluation.self_training import unlabelled_ids
+from cocon.evaluation.weighting import HeldOut, unlabelled_weights, usable_groups
 from cocon.inference.config import read_config
 
 #: candidates, and labelled videos beside them, at most: time and memory grow with the square
 _MOST = 3000
+#: inverse temperature of the scores of ridge regression
+_SHARPNESS = 8.0
 
 
 @dataclass(frozen=True)
@@ -74,17 +78,22 @@ def pool_of(videos: Sequence[Video], features: Mapping[str, Features]) -> Pool:
     names = {v.id: v.label for v in by_id.values() if v.label and v.splits.get(split) == TRAIN}
     others = [video.id for video in by_id.values() if video.label or video.id in tested]
     candidates, others = (sorted_by_hash(ids, str(len(names)))[:_MOST] for ids in (unlabelled, others))
-    x = {view: table.vectors(candidates + others) for view, table in features.items()}
-    classes = {name: number for number, name in enumerate(sorted(set(names.values())))}
-    shares, probabilities_NC = dict.fromkeys(features, 1 / len(features)), None
-    if len(classes) > 1:
-        labels = {video: classes[name] for video, name in names.items()}
-        training = TrainingSet(features, labels, {video.id: video.group for video in videos}, unlabelled)
-        shares, probabilities_NC = training.shares, training.classifier(len(classes)).probabilities(x)
+    ids = candidates + others
+    x = {view: table.vectors(ids) for view, table in features.items()}
     z = {view: Scaler.fit(x_ND).unit(x_ND) for view, x_ND in x.items()}
+    rows = np.flatnonzero([video in names for video in ids])
+    classes_C, labels_L = np.unique([names[ids[row]] for row in rows], return_inverse=True)
+    shares = unlabelled_weights(features)
+    if len(classes_C) > 1:
+        groups_L = np.unique([by_id[ids[row]].group or ids[row] for row in rows], return_inverse=True)[1]
+        labelled = {view: z_ND[rows] for view, z_ND in z.items()}
+        few = len(unlabelled) > len(names)
+        shares = HeldOut(labelled, labels_L, usable_groups(labels_L, groups_L), few).shares(z)
+    x_ND, probabilities_NC = concatenate_weighted(z, shares), None
+    if len(classes_C) > 1:
+        # From labels alone: self-training is as sure of a group of videos that it got wrong.
+        ridge = fit_ridge(x_ND[rows], labels_L, len(classes_C), np.arange(len(rows)))
+        probabilities_NC = softmax(_SHARPNESS * (x_ND @ ridge.weight_DC + ridge.bias_C))
     return Pool(
-        [by_id[video] for video in candidates + others],
-        np.arange(len(candidates + others)) < len(candidates),
-        concatenate_weighted(z, shares),
-        probabilities_NC,
+        [by_id[video] for video in ids], np.arange(len(ids)) < len(candidates), x_ND, probabilities_NC
     )

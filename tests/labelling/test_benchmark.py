@@ -21,3 +21,6 @@ def test_it_prints_and_draws_the_curves(
     assert found[SUGGESTED]["10"] == found["all"]["60"] == 100
     lines = ElementTree.parse(tmp_path / "a.svg").findall("{*}polyline")
     assert [len(line.attrib["points"].split()) for line in lines] == [2] * len(CURVES)
+    main([str(results.folder), "--labels", "10", "--seeds", "1", "--folds"])
+    ((count, top1),) = json.loads(capsys.readouterr().out.splitlines()[-1])["all"].items()
+    assert (int(count), top1) == (45, 100), "three quarters of the 60 training videos"
