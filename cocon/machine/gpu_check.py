@@ -70,6 +70,7 @@ class Verdict:
         fault: why the part must not use the card; empty if it may.
         slower: the warnings of fused kernels that plain torch stands in for.
         skipped: why it could not be tried; then it is trusted, and tried again at its next use.
+        taken: whether that is because the GPU is full or busy.
     """
 
     subject: str = ""
@@ -77,6 +78,7 @@ class Verdict:
     fault: str = ""
     slower: Sequence[str] = ()
     skipped: str = ""
+    taken: bool = False
 
     @property
     def warning(self) -> str:
@@ -189,7 +191,8 @@ def compare(trial: Trial, device: str) -> Verdict:
     try:
         found = trial(torch.device(device))
     except Exception as error:
-        return Verdict(skipped=first_line(error)) if is_taken(error) else Verdict(fault=first_line(error))
+        reason = first_line(error)
+        return Verdict(skipped=reason, taken=True) if is_taken(error) else Verdict(fault=reason)
     pairs = [[torch.as_tensor(x).double() for x in pair] for pair in zip(found, expected, strict=True)]
     apart = torch.stack([(ours - theirs).norm() / theirs.norm() for ours, theirs in pairs]).max()
     if not apart.isfinite():

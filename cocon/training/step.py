@@ -134,6 +134,9 @@ class Optimisation(ABC, Generic[BatchT]):
         self.parameters = [p for p in module.parameters() if p.requires_grad]
         self.switches = Switches.of(settings, world.device)
         self.optimiser = self.make_optimiser()
+        if world.device.type == "cpu":
+            # Adam asks the GPU at every step whether a graph is being captured; it may be full, or unusable.
+            vars(self.optimiser)["_accelerator_graph_capture_health_check"] = lambda: None
         self.scaler = torch.amp.GradScaler(world.device.type, enabled=self.switches.amp == "fp16")
 
     def _distributed(self, module: nn.Module) -> DistributedDataParallel:

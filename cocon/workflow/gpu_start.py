@@ -71,7 +71,7 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
         os.environ.update(found.environment())
     # The jobs number these from 0; of equal cards one is checked.
     kinds = {str(card): index for index, card in enumerate(found.cards)}
-    trains = True
+    trains, taken = True, set[str]()
     for part in dict.fromkeys(job.part(config) for job in work):
         for kind, index in kinds.items():
             verdict = gpu_check.verdict_of(part, index, kind)
@@ -80,6 +80,12 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
             for line in filter(None, [verdict.warning, *verdict.slower]):
                 log.warning(line)
             trains &= not (part == "training" and verdict.fault)
+            taken |= {kind} if verdict.taken else set()
+    for kind in sorted(taken):  # no error: the other program may end, or be a run whose lease jobs wait for
+        log.warning(
+            f"the GPU {kind} is full or busy now, and a job fails if it still is at its start; "
+            "`nvidia-smi` lists the programs that use it"
+        )
     if found.cards and trains and gpu_check.is_on():
         card = min(found.cards, key=lambda card: card.memory)  # a job may get any
         for dataset in dict.fromkeys(job.wildcards.get("dataset", "") for job in work):

@@ -187,7 +187,7 @@ def test_a_part_that_fails_runs_on_the_cpu_or_is_an_error(
         ([[3.0, 4.0], [0.0]], Verdict(apart=1.0, fault="its result differs from the CPU's by 100%")),
         ([[3.0, 4.0], [float("nan")]], Verdict(fault="its result is not finite")),
         (RuntimeError("cuDNN error\nmore"), Verdict(fault="cuDNN error")),
-        (torch.OutOfMemoryError("full"), Verdict(skipped="full")),
+        (torch.OutOfMemoryError("full"), Verdict(skipped="full", taken=True)),
     ],
 )
 def test_results_are_compared_with_the_cpus(on_gpu: object, expected: Verdict) -> None:

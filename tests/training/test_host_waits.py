@@ -152,6 +152,17 @@ def test_resumed_moments_have_the_layout_of_their_weights(tmp_path: Path, optimi
         assert torch.equal(moment, stopped.optimiser.state[before][name])
 
 
+@pytest.mark.parametrize("optimiser", ["adam", "muon"])
+def test_a_training_on_the_cpu_leaves_an_unusable_gpu_alone(
+    context: RunContext, monkeypatch: pytest.MonkeyPatch, optimiser: str
+) -> None:
+    trainer = pretraining(context, "cpc", 2, ("rgb",), optimiser=optimiser)
+    losses(trainer, 1)
+    monkeypatch.setattr(torch.accelerator, "current_accelerator", lambda **_: torch.device("cuda"))
+    monkeypatch.setattr(torch.accelerator, "current_stream", lambda: pytest.fail("it asked the GPU"))
+    trainer.optimiser.step()
+
+
 def test_accumulated_batches_are_fetched_together(context: RunContext) -> None:
     counting = counted(pretraining(context, "cocon", 4, accumulate=2), batches=2)
     assert counting.waits == []

@@ -71,6 +71,14 @@ def test_a_failed_check_is_said_before_the_first_job(
         start(card_of(8), STAGE2, device="cuda")
 
 
+def test_a_full_gpu_is_said_once_before_the_first_job(
+    caplog: pytest.LogCaptureFixture, verdicts: Mock
+) -> None:
+    verdicts.return_value = Verdict(skipped="out of memory", taken=True)
+    start(card_of(80), FLOW, STAGE2)
+    assert ["is full or busy now" in message for message in caplog.messages] == [False, True]
+
+
 def test_a_training_that_cannot_fit_stops_the_run(caplog: pytest.LogCaptureFixture) -> None:
     fault = r"\.pretraining.stage2.batch_size: 16, training needs at least 8.0 GiB, and the GPU RTX has 6.0"
     with pytest.raises(ConfigError, match=fault) as error:
