@@ -154,9 +154,9 @@ def test_resumed_moments_have_the_layout_of_their_weights(tmp_path: Path, optimi
 
 @pytest.mark.parametrize("optimiser", ["adam", "muon"])
 def test_a_training_on_the_cpu_leaves_an_unusable_gpu_alone(
-    context: RunContext, monkeypatch: pytest.MonkeyPatch, optimiser: str
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, optimiser: str
 ) -> None:
-    trainer = pretraining(context, "cpc", 2, ("rgb",), optimiser=optimiser)
+    trainer = pretraining(silent_context(RunState(tmp_path, {})), "cpc", 2, ("rgb",), optimiser=optimiser)
     losses(trainer, 1)
     monkeypatch.setattr(torch.accelerator, "current_accelerator", lambda **_: torch.device("cuda"))
     monkeypatch.setattr(torch.accelerator, "current_stream", lambda: pytest.fail("it asked the GPU"))
