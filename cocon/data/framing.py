@@ -58,8 +58,10 @@ def box_around(keypoints: Sequence[np.ndarray], aspect: float, slack: float = 1.
     for points_PJ3 in keypoints:
         if len(points_PJ3):
             points_PJ3 = points_PJ3 * [aspect, 1, 1]
-            prominence_P = prominence(points_PJ3)
-            found.append(points_PJ3[prominence_P >= _BYSTANDER * prominence_P.max()].reshape(-1, 3))
+            if len(points_PJ3) > 1:
+                prominence_P = prominence(points_PJ3)
+                points_PJ3 = points_PJ3[prominence_P >= _BYSTANDER * prominence_P.max()]
+            found.append(points_PJ3.reshape(-1, 3))
     if not found or len(found) < _FOUND_IN * len(keypoints):
         return Box()
     points_N3 = np.concatenate(found)
