@@ -19,8 +19,9 @@ Shares = dict[str, float]
 def choose_views(training: TrainingSet, framing: str) -> dict[str, Shares]:
     """The shares of the views in the ensemble of all, in the delivered classifier, and in a fast one.
 
-    Cheaper views have to show that they lose little, so with few labels all views stay. There is no fast
-    classifier if all that are cheap enough lose too much.
+    Cheaper views have to show that they lose little, so with few labels all views stay. They also stay
+    while most videos have no label: suggested videos are those on which the best views are unsure, and make
+    these seem useless. There is no fast classifier if all that are cheap enough lose too much.
 
     Args:
         training: the videos that decide; no test video.
@@ -34,7 +35,7 @@ def choose_views(training: TrainingSet, framing: str) -> dict[str, Shares]:
         doubt = held_out.error_of_difference(shares, every) if len(some) < len(views) else 0
         return held_out.accuracy(shares) - doubt
 
-    cheapest = held_out.shares(cheapest_views(views, assured, _MARGIN, **crops))
+    cheapest = every if held_out.few else held_out.shares(cheapest_views(views, assured, _MARGIN, **crops))
     delivered = min(every, cheapest, key=lambda shares: cost_of(shares, **crops))
     chosen = {ALL_VIEWS: every, DELIVERED: delivered}
     budget = _FAST_COST * cost_of(delivered, **crops)

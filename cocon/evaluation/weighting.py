@@ -56,7 +56,7 @@ class HeldOut:
     def __init__(
         self, z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N: np.ndarray, few: bool = False
     ) -> None:
-        self._few = few
+        self.few = few
         rows = np.sort(np.random.RandomState(0).permutation(len(labels_N))[:_VIDEOS])
         z = {view: z_ND[rows] for view, z_ND in z.items()}
         self._labels_N = np.unique(labels_N[rows], return_inverse=True)[1]
@@ -91,9 +91,9 @@ class HeldOut:
         """The share of each of these views that is worth having; the shares add up to 1."""
         chance = 1 / len(self._sizes_C)
         noise = 0.25 / np.sqrt(len(self._labels_N))  # evens out what few videos cannot tell apart
-        noise *= _FEW if self._few else 1
+        noise *= _FEW if self.few else 1
         weights = {view: (max(self.accuracy({view: 1.0}) - chance, 0) + noise) ** _POWER for view in views}
-        if self._few:
+        if self.few:
             return _shares({view: weight * _trust(view) for view, weight in weights.items()})
         every = _shares(weights)
         strong = _shares({view: w for view, w in weights.items() if w >= _WEAK * max(weights.values())})

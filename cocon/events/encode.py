@@ -96,7 +96,8 @@ def instant_features(
     # Decoding the whole video at once pays only if most of it is needed.
     cache_bytes = _CACHE_BYTES * (2 * len(new) > len(rows_T))
     blocks = _blocks(shards, video_id, clip, blocks_TK[new], [framed[row] for row in new], cache_bytes)
-    return np.concatenate([_encoded(x_BKHWC, view, clip, network, mirror) for x_BKHWC in blocks])[rows_T]
+    encoded = [_encoded(x_BKHWC, view, clip, network, mirror) for x_BKHWC in blocks]
+    return np.take(np.concatenate(encoded), rows_T, 0)
 
 
 def _pictures(shards: ShardSet, video_id: str) -> np.ndarray:

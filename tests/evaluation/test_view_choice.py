@@ -43,3 +43,10 @@ def test_the_reported_accuracy_is_that_of_the_delivered_views() -> None:
         alone.hits().mean(),
     )
     assert tradeoffs["all"].cost == cost_of(features)
+
+
+def test_no_view_is_dropped_by_labels_that_may_have_been_suggested() -> None:
+    features = {view: view_of(view, LABELS, 1.0) for view in ("flow", "xclip")}
+    labels = dict(zip(IDS[:290], LABELS.tolist(), strict=False))
+    delivered = (choose_views(TrainingSet(features, labels, {}, more), "whole") for more in ([], IDS[290:]))
+    assert [set(each["delivered"]) for each in delivered] == [{"flow"}, {"flow", "xclip"}]
