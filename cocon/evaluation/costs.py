@@ -9,11 +9,11 @@ COST_IN_WORDS = (
     "Cost: typical seconds of a core to extract the views from a second of 320 x 240 px. The views were "
     "chosen on folds of the training videos of the first split; no test video had a say."
 )
-#: the pass that finds them
-_SUBJECTS = "subjects"
+#: the pass that finds them, and the network that draws the masks of persons
+_SUBJECTS, _SEGMENTATION = "subjects", "segmentation"
 #: Seconds of a core per second of video at 320 x 240 px, with the recipe ``small``, on clips of a second.
 #: Only their ratios decide anything.
-_SECONDS = {"rgb": 0.04, "flow": 0.15, _SUBJECTS: 0.26, "dinov2": 0.17, "xclip": 0.32}
+_SECONDS = {"rgb": 0.04, "flow": 0.15, _SUBJECTS: 0.2, _SEGMENTATION: 0.06, "dinov2": 0.17, "xclip": 0.32}
 #: the mask of what moves needs no network, and flow is stored larger for small subjects
 _WITHOUT_PERSONS = {_SUBJECTS: 0.04, "flow": 0.39}
 #: of a network that was not measured: as much as a transformer of the size "base"
@@ -31,7 +31,7 @@ def cost_of(views: Iterable[str], follows_persons: bool = False, *, follows_mask
     """
     seconds = _SECONDS | (_WITHOUT_PERSONS if follows_mask else {})
     return round(
-        sum(seconds.get(name, _UNKNOWN) for name in _networks(views, follows_persons or follows_mask)), 6
+        sum(seconds.get(name, _UNKNOWN) for name in _networks(views, follows_persons, follows_mask)), 6
     )
 
 
@@ -39,7 +39,7 @@ def view_sets(
     views: Sequence[str], follows_persons: bool = False, *, follows_mask: bool = False
 ) -> list[tuple[str, ...]]:
     """The sets of ``views`` to which no view can be added for free, the cheapest first; the last has all."""
-    needs = {view: _networks([view], follows_persons or follows_mask) for view in views}
+    needs = {view: _networks([view], follows_persons, follows_mask) for view in views}
     networks = sorted(set.union(*needs.values()))
     paid = (set(some) for size in range(len(networks)) for some in combinations(networks, size + 1))
     sets = dict.fromkeys(tuple(view for view in views if needs[view] <= some) for some in paid)
@@ -76,10 +76,12 @@ def followed(framing: str) -> dict[str, bool]:
     return {"follows_persons": framing == "persons", "follows_mask": framing == "mask"}
 
 
-def _networks(views: Iterable[str], follows: bool) -> set[str]:
+def _networks(views: Iterable[str], follows_persons: bool, follows_mask: bool) -> set[str]:
     networks = set()
     for view in views:
         networks.add(_SUBJECTS if view in _OF_SUBJECTS else view)
-        if follows and view in VIEWS:
+        if (follows_persons or follows_mask) and view in VIEWS:
             networks.add(_SUBJECTS)
+        if view in ("mask", SILHOUETTE) and not follows_mask:
+            networks.add(_SEGMENTATION)
     return networks

@@ -72,7 +72,7 @@ def choose_views(trials: Sequence[Trial], events: int) -> tuple[Trial, list[Tria
     """The cheapest views within the error that so many events leave, and cheaper ones that are near it."""
     best, error = max(trial.score for trial in trials), np.clip(_DEVIATION / max(events, 1) ** 0.5, *_AS_GOOD)
     delivered = next(trial for trial in trials if trial.score >= best - error)
-    return delivered, [t for t in trials if t.score >= best - _FAST and t.cost < _FAST_COST * delivered.cost]
+    return delivered, [t for t in trials if t.score >= best - _FAST and t.cost <= _FAST_COST * delivered.cost]
 
 
 def choose_fast(delivered: Trial, cheaper: Sequence[Trial], f1: Callable[[Trial], float]) -> Trial:

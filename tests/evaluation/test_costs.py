@@ -8,7 +8,8 @@ ALL = ("rgb", "flow", "mask", "pose", "skeleton", "xclip", "dinov2")
 
 
 def test_a_network_is_paid_once() -> None:
-    assert cost_of(["mask", "pose", "skeleton"]) == cost_of(["skeleton"]) == 0.26
+    assert cost_of(["pose", "skeleton"]) == cost_of(["skeleton"]) == 0.2
+    assert cost_of(["mask", "pose", "skeleton"]) == cost_of(["mask"]) == 0.26
     assert cost_of(ALL) == cost_of(ALL, follows_persons=True) == pytest.approx(0.94)
 
 
