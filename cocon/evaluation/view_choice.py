@@ -20,8 +20,8 @@ def choose_views(training: TrainingSet, framing: str) -> dict[str, Shares]:
     """The shares of the views in the ensemble of all, in the delivered classifier, and in a fast one.
 
     Cheaper views have to show that they lose little, so with few labels all views stay. They also stay
-    while most videos have no label: suggested videos are those on which the best views are unsure, and make
-    these seem useless. There is no fast classifier if all that are cheap enough lose too much.
+    while most videos have no label: suggested videos are no random sample, so the accuracy on them shows
+    nothing. There is no fast classifier if all that are cheap enough lose too much.
 
     Args:
         training: the videos that decide; no test video.

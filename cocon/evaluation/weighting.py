@@ -32,10 +32,10 @@ def learned_weights(
 
 def unlabelled_weights(views: Iterable[str]) -> dict[str, float]:
     """The shares of views before there are labels: larger for those of actions, smaller for places."""
-    return _shares({view: 2.0 if view in _OF_ACTIONS else _trust(view) for view in views})
+    return _shares({view: 2.0 if view in _OF_ACTIONS else _prior_weight(view) for view in views})
 
 
-def _trust(view: str) -> float:
+def _prior_weight(view: str) -> float:
     """Less for rgb and for published encoders of single images."""
     is_ours = view in (*VIEWS, SILHOUETTE, *WHOLE.values())
     shows_place = view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH]) or not (is_ours or view in _OF_ACTIONS)
@@ -94,7 +94,7 @@ class HeldOut:
         noise *= _FEW if self.few else 1
         weights = {view: (max(self.accuracy({view: 1.0}) - chance, 0) + noise) ** _POWER for view in views}
         if self.few:
-            return _shares({view: weight * _trust(view) for view, weight in weights.items()})
+            return _shares({view: weight * _prior_weight(view) for view, weight in weights.items()})
         every = _shares(weights)
         strong = _shares({view: w for view, w in weights.items() if w >= _WEAK * max(weights.values())})
         if len(strong) == len(every):

@@ -9,7 +9,8 @@ import pytest
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.features import Features, write_features
 from cocon.evaluation.fusion import TrainingSet
-from cocon.evaluation.self_training import unlabelled_ids
+from cocon.evaluation.self_training import pseudo_labels, unlabelled_ids
+from cocon.evaluation.weighting import unlabelled_weights
 from cocon.files import read_json
 from tests.evaluation.conftest import make_features, make_videos, run
 from tests.evaluation.test_fusion import IDS, LABELS, view_of
@@ -87,3 +88,18 @@ def test_a_few_labels_among_many_videos_drop_no_view() -> None:
     labels = dict(zip(IDS[:24], LABELS.tolist(), strict=False))
     assert TrainingSet(features, labels, {}).shares == {"flow": 1}
     assert 0.5 < TrainingSet(features, labels, {}, IDS[24:60]).shares["flow"] < 1
+
+
+def test_views_of_the_scene_count_less_while_labels_are_few() -> None:
+    features = dict.fromkeys(("flow", "rgb", "dinov2"), view_of("flow", LABELS, 1.0))
+    shares = TrainingSet(features, dict(zip(IDS[:24], LABELS.tolist(), strict=False)), {}, IDS[24:60]).shares
+    assert shares == pytest.approx({"flow": 1 / 1.8, "rgb": 0.4 / 1.8, "dinov2": 0.4 / 1.8})
+    expected = {"xclip": 2 / 3.4, "flow_whole": 1 / 3.4, "rgb_whole": 0.4 / 3.4}
+    assert unlabelled_weights(expected) == pytest.approx(expected)
+
+
+def test_a_video_of_no_class_gets_an_even_soft_label() -> None:
+    x_ND = np.eye(3)[[0, 1, *[0, 1] * 10, 2]]
+    soft_UK = pseudo_labels(x_ND @ x_ND.T, np.array([0, 1]))
+    assert soft_UK[:-1] == pytest.approx(x_ND[2:-1, :2], abs=0.1)
+    assert soft_UK[-1] == pytest.approx([0.5, 0.5], abs=0.1)
