@@ -21,11 +21,11 @@ from statistics import mean
 import numpy as np
 from sklearn.model_selection import StratifiedGroupKFold
 
+from cocon.classifiers.clips.self_training import unlabelled_ids
+from cocon.datasets.labelled_split import labelled_split
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, splits_of
-from cocon.evaluation.features import Features
 from cocon.evaluation.fusion import TrainingSet
-from cocon.evaluation.self_training import unlabelled_ids
-from cocon.evaluation.splits import labelled_split
+from cocon.features.clips.table import Features
 from cocon.labelling.pool import pool_of, read_views
 from cocon.labelling.suggestions import choose
 from cocon.shards import ShardSet

@@ -17,14 +17,14 @@ import cv2
 import numpy as np
 
 from cocon.config.schema import Linear
+from cocon.datasets.labelled_split import labelled_split
 from cocon.datasets.manifest import read_manifest, splits_of
-from cocon.evaluation.features import Features, read_features
 from cocon.evaluation.fusion import fit_classifier
-from cocon.evaluation.splits import labelled_split
+from cocon.features.clips.table import Features, read_features
 from cocon.files.hub import model_files
-from cocon.inference.config import read_config
-from cocon.inference.features import FeatureExtractor
-from cocon.inference.search_index import Index
+from cocon.inference.retrieval.index import Index
+from cocon.inference.saved_model.config import read_config
+from cocon.inference.views.features import FeatureExtractor
 from cocon.registry.published_models import PINNED
 from cocon.training.class_similarity import unit_rows
 from view_extractors.published.inputs import Inputs

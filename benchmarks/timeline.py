@@ -22,10 +22,10 @@ import cv2
 import numpy as np
 
 from benchmarks.unchanged import filmed
-from cocon.datasets.untrimmed.events import NONE, Event
-from cocon.datasets.untrimmed.listing import annotated_time
-from cocon.inference.config import read_config
-from cocon.inference.results import Results
+from cocon.datasets.own.untrimmed.events import NONE, Event
+from cocon.datasets.own.untrimmed.listing import annotated_time
+from cocon.inference.outputs.results import Results
+from cocon.inference.saved_model.config import read_config
 from cocon.inference.timeline_metrics import timeline_metrics
 from cocon.video import open_video
 

@@ -13,7 +13,7 @@ from cocon.versions import __version__
 if TYPE_CHECKING:
     from cocon.api import VideoClassifier, load, search, zero_shot
     from cocon.inference.encoder import load_encoder
-    from cocon.inference.results import Results
+    from cocon.inference.outputs.results import Results
     from cocon.labelling import suggest
 
 __all__ = [
@@ -27,7 +27,7 @@ __all__ = [
     "zero_shot",
 ]
 _MODULES = dict.fromkeys(("VideoClassifier", "load", "search", "zero_shot"), "cocon.api") | {
-    "Results": "cocon.inference.results",
+    "Results": "cocon.inference.outputs.results",
     "load_encoder": "cocon.inference.encoder",
     "suggest": "cocon.labelling",
 }

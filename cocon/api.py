@@ -16,22 +16,22 @@ from sklearn.utils.validation import check_is_fitted
 from cocon.config import merged
 from cocon.datasets.arrays import PathLike, Videos, listed_videos, per_video, unique_videos
 from cocon.datasets.manifest import Video
-from cocon.datasets.untrimmed.listing import annotated_time
+from cocon.datasets.own.untrimmed.listing import annotated_time
 from cocon.errors import CheckpointError, ConfigError, DatasetError
-from cocon.inference import search as searching
-from cocon.inference.config import read_config, write_config
 from cocon.inference.embedding import space_of_model
-from cocon.inference.extraction import Machine
 from cocon.inference.labeller import Labeller, zero_shot_labeller
 from cocon.inference.metrics import classification_metrics, true_labels
-from cocon.inference.model import Model, model_folder
-from cocon.inference.model_copy import ModelCopy
+from cocon.inference.outputs.results import Results
 from cocon.inference.predict import predictor
-from cocon.inference.published import published_features
-from cocon.inference.results import Results
+from cocon.inference.retrieval import search as searching
+from cocon.inference.retrieval.hits import Hits
+from cocon.inference.saved_model.config import read_config, write_config
+from cocon.inference.saved_model.copy import ModelCopy
+from cocon.inference.saved_model.load import Model, model_folder
 from cocon.inference.scores import Segment, check_decoding
-from cocon.inference.search_hits import Hits
 from cocon.inference.timeline_metrics import timeline_metrics
+from cocon.inference.views.extraction import Machine
+from cocon.inference.views.published import published_features
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.registry.views import ENSEMBLE
 from cocon.text.terminal import printable

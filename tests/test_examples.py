@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.folder import list_videos
+from cocon.datasets.own.folder import list_videos
 from cocon.shards import Shard
 from cocon.shards.codecs import PictureCodec, encode_as
 from tests.shards.written import PICTURES, recorded, write_shard

@@ -10,7 +10,7 @@ import pytest
 import torch
 import yaml
 
-from cocon.evaluation.features import read_features
+from cocon.features.clips.table import read_features
 from tests import warm
 from tests.inference.project import write_video
 from tests.test_api import RECIPE

@@ -1,6 +1,6 @@
 """``python -m view_extractors.serve``: extracts one batch of videos after another, and keeps its networks.
 
-:mod:`cocon.inference.extraction` starts it. Every line of standard input is a request in JSON. Standard
+:mod:`cocon.inference.views.extraction` starts it. Every line of standard input is a request in JSON. Standard
 output has JSON lines as well: any number of log records and reports of progress, then ``{"done": true}`` or
 an error. The process ends with its standard input, so it never outlives its parent.
 """

@@ -8,9 +8,9 @@ from pathlib import Path
 
 from cocon.commands.summary import Seen
 from cocon.config.load import parse_settings
+from cocon.datasets.labelled_split import groups_in
 from cocon.errors import ConfigError
 from cocon.evaluation.ablation import format_ablation, gather, read_ablation, write_ablation
-from cocon.evaluation.splits import groups_in
 from cocon.files import output_file
 from cocon.text.brace_paths import expanded
 from cocon.text.terminal import say

@@ -18,7 +18,7 @@ from cocon.registry.published_models import PINNED
 if TYPE_CHECKING:
     from cocon.config.schema import Config
     from cocon.config.schema.training import Workers
-    from cocon.inference.extraction import Machine
+    from cocon.inference.views.extraction import Machine
 
 log = logging.getLogger(__name__)
 
@@ -82,7 +82,7 @@ def add_interpreters(parser: argparse.ArgumentParser) -> None:
 
 def machine_of(args: argparse.Namespace) -> Machine:
     """What ``--device``, ``--threads`` and ``--interpreter`` say."""
-    from cocon.inference.extraction import Machine
+    from cocon.inference.views.extraction import Machine
 
     interpreters = {name: Path(python) for name, python in args.interpreter}
     return Machine(args.device, args.threads, interpreters, quiet=False)

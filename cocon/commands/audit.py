@@ -7,17 +7,17 @@ Duplicates are found in the stored frames. The other two need ``--features``, an
 import argparse
 from pathlib import Path
 
+from cocon.classifiers.clips.self_training import unlabelled_ids
 from cocon.commands.arguments import add_shards
 from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
+from cocon.datasets.labelled_split import labelled_split
 from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.audit import Audit, write_audit
 from cocon.evaluation.duplicates import find_duplicates
-from cocon.evaluation.features import read_views
 from cocon.evaluation.label_quality import check_labels
-from cocon.evaluation.self_training import unlabelled_ids
 from cocon.evaluation.settings import EnsembleSettings
-from cocon.evaluation.splits import labelled_split
+from cocon.features.clips.table import read_views
 from cocon.files import output_file
 from cocon.registry.views import PHOTOGRAPH, VIEWS
 from cocon.shards import ShardSet

@@ -73,7 +73,7 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _get(args: argparse.Namespace) -> None:
-    from cocon.datasets.get import get
+    from cocon.datasets.public.get import get
 
     settings: Any
     if args.settings:

@@ -92,7 +92,7 @@ def run(args: argparse.Namespace) -> None:
 
 def _space(args: argparse.Namespace) -> EmbeddingSpace:
     from cocon.inference.embedding import space_of_model, space_of_published
-    from cocon.inference.model import Model
+    from cocon.inference.saved_model.load import Model
 
     machine = machine_of(args)
     if args.encoder:

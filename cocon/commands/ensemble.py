@@ -5,18 +5,18 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
+from cocon.classifiers.clips.self_training import unlabelled_ids
 from cocon.config.load import parse_settings
+from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
-from cocon.evaluation.features import check_view, read_views
 from cocon.evaluation.fusion import TrainingSet, fuse_weighted, training_weights
 from cocon.evaluation.metrics import Task, Tradeoff
 from cocon.evaluation.scores import ClassScores, Scores, write_result
-from cocon.evaluation.self_training import unlabelled_ids
 from cocon.evaluation.settings import EnsembleSettings
-from cocon.evaluation.splits import dataset_name
 from cocon.evaluation.view_choice import fuse_cheapest
+from cocon.features.clips.table import check_view, read_views
 from cocon.files import output_file
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS

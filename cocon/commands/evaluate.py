@@ -7,11 +7,11 @@ import argparse
 from pathlib import Path
 
 from cocon.config.load import parse_settings
-from cocon.evaluation.features import read_features, split_for
+from cocon.datasets.labelled_split import dataset_name
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import write_result
 from cocon.evaluation.settings import EvaluateSettings
-from cocon.evaluation.splits import dataset_name
+from cocon.features.clips.table import read_features, split_for
 from cocon.files import check_output, output_file
 from cocon.registry.protocols import FEATURES, PROTOCOLS, described, protocols_on
 

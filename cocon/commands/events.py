@@ -4,10 +4,10 @@ import argparse
 from pathlib import Path
 
 from cocon.commands.ensemble import parse_inputs
-from cocon.datasets.untrimmed.events import read_events
-from cocon.events.instants import Instants
-from cocon.events.summary import format_evaluation
-from cocon.events.train import train, write_trained
+from cocon.datasets.own.untrimmed.events import read_events
+from cocon.evaluation.timelines.protocol import train, write_trained
+from cocon.evaluation.timelines.summary import format_evaluation
+from cocon.features.steps.components import Instants
 from cocon.files import output_folder
 from cocon.text.terminal import say
 

@@ -17,13 +17,13 @@ from cocon.config.load import parse_settings
 from cocon.config.schema import Clip
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
-from cocon.evaluation.features import Features, write_features
-from cocon.evaluation.frozen import frozen_features
-from cocon.evaluation.reuse import with_reused
-from cocon.evaluation.selection import labelled_ids, videos_to_encode
 from cocon.evaluation.settings import FeaturesSettings
+from cocon.features.clips.frozen import frozen_features
+from cocon.features.clips.reuse import with_reused
+from cocon.features.clips.selection import labelled_ids, videos_to_encode
+from cocon.features.clips.table import Features, write_features
 from cocon.files import fingerprint, output_file, sha256_of
-from cocon.inference.features import stored_views
+from cocon.inference.views.features import stored_views
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import SKELETON, VIEWS, shards_of
 from cocon.shards import ShardSet
@@ -104,7 +104,7 @@ def _encoded(
     shards: ShardSet,
     ids: Sequence[str],
 ) -> Features:
-    from cocon.evaluation.encode import encode_videos
+    from cocon.features.clips.encode import encode_videos
     from cocon.training.devices import world
 
     network, info = encoder()

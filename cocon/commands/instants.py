@@ -9,10 +9,10 @@ from cocon.config.load import parse_settings
 from cocon.config.schema import Clip
 from cocon.datasets.manifest import TRAIN, read_manifest
 from cocon.errors import ConfigError
-from cocon.evaluation.selection import videos_to_encode
 from cocon.evaluation.settings import FeaturesSettings
-from cocon.events.encode import instant_features, instant_times, source_of
-from cocon.events.instants import Instants
+from cocon.features.clips.selection import videos_to_encode
+from cocon.features.steps.components import Instants
+from cocon.features.steps.encode import instant_features, instant_times, source_of
 from cocon.files import fingerprint, output_file
 from cocon.registry.views import VIEWS, shards_of
 from cocon.shards import ShardSet

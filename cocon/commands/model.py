@@ -33,8 +33,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the folder."""
-    from cocon.inference.extraction import Machine
-    from cocon.inference.write import ModelSettings, write_model
+    from cocon.inference.saved_model.write import ModelSettings, write_model
+    from cocon.inference.views.extraction import Machine
 
     config = write_model(
         args.output,

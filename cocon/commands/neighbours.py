@@ -5,9 +5,9 @@ import argparse
 from cocon.commands.arguments import add_views_of_split
 from cocon.commands.ensemble import parse_inputs
 from cocon.commands.relations import head_of
-from cocon.evaluation.features import read_views
+from cocon.datasets.labelled_split import groups_in
 from cocon.evaluation.relations import likeness
-from cocon.evaluation.splits import groups_in
+from cocon.features.clips.table import read_views
 from cocon.files import write_json
 from cocon.text.terminal import say
 from cocon.training.class_similarity import NEAREST

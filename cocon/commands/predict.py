@@ -24,7 +24,7 @@ from cocon.text.terminal import say
 
 if TYPE_CHECKING:
     from cocon.datasets.manifest import Video
-    from cocon.inference.results import Results
+    from cocon.inference.outputs.results import Results
 
 log = logging.getLogger(__name__)
 
@@ -120,13 +120,13 @@ def _check(args: argparse.Namespace) -> None:
 def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     """The scores of the videos; with an output they are kept beside it until the block has succeeded."""
     from cocon.datasets.inputs import videos_from
-    from cocon.inference.kept_pieces import kept_beside
     from cocon.inference.labeller import zero_shot_labeller
-    from cocon.inference.model import Model
+    from cocon.inference.outputs.results import Results, check_format
+    from cocon.inference.outputs.resume import resumed
     from cocon.inference.predict import predictor
-    from cocon.inference.published import published_features
-    from cocon.inference.results import Results, check_format
-    from cocon.inference.resume import resumed
+    from cocon.inference.saved_model.load import Model
+    from cocon.inference.views.kept_pieces import kept_beside
+    from cocon.inference.views.published import published_features
 
     if not args.model and not args.labels:
         raise ConfigError(
@@ -164,7 +164,7 @@ def _evaluation(
     args: argparse.Namespace, videos: Sequence[Video], classes: Sequence[str]
 ) -> Callable[[Results], str]:
     """What compares results with the true labels. These are read now, so that a fault shows at once."""
-    from cocon.datasets.untrimmed.listing import annotated_time
+    from cocon.datasets.own.untrimmed.listing import annotated_time
     from cocon.inference.metrics import classification_metrics, describe, true_labels
     from cocon.inference.timeline_metrics import timeline_metrics
 
@@ -177,7 +177,7 @@ def _evaluation(
 
 @contextlib.contextmanager
 def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
-    from cocon.inference.results import Results, check_format
+    from cocon.inference.outputs.results import Results, check_format
 
     if len(args.videos) > 1 or args.model or args.labels or args.evaluate:
         raise ConfigError(
@@ -196,7 +196,7 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
 
 
 def _deliver(args: argparse.Namespace, results: Results) -> None:
-    from cocon.inference.results import KEPT, as_text
+    from cocon.inference.outputs.results import KEPT, as_text
 
     for path in args.output:
         if path.suffix.lower() in (".csv", KEPT) or any(result.usable for result in results):

@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from cocon.commands.arguments import add_views_of_split
 from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
-from cocon.evaluation.features import Features, read_views
+from cocon.datasets.labelled_split import dataset_name
 from cocon.evaluation.relations import relate
 from cocon.evaluation.settings import RelationsSettings
-from cocon.evaluation.splits import dataset_name
+from cocon.features.clips.table import Features, read_views
 from cocon.files import write_json
 from cocon.text.terminal import say
 

@@ -27,7 +27,7 @@ from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.datasets.manifest import TRAIN, read_manifest
-from cocon.datasets.unlabelled import is_untrimmed, uses_unlabelled
+from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.errors import CoConError, ConfigError
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.text.messages import level

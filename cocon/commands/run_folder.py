@@ -14,9 +14,9 @@ from cocon.config.editing import set_value
 from cocon.config.load import load_config
 from cocon.config.reading import read_file
 from cocon.config.schema import Config, Dataset, FolderDataset
+from cocon.datasets.own.unlabelled import takes_any_table
+from cocon.datasets.own.untrimmed.rows import has_times
 from cocon.datasets.registry import listing_of
-from cocon.datasets.unlabelled import takes_any_table
-from cocon.datasets.untrimmed.rows import has_times
 from cocon.errors import ConfigError
 from cocon.files.hub import check_available
 from cocon.text.terminal import say

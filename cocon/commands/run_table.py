@@ -4,15 +4,15 @@ import math
 from collections.abc import Sequence
 from pathlib import Path
 
+from cocon.classifiers.costs import cost_of, followed
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.findings import named, without_file
-from cocon.datasets.folder_table import unlisted
-from cocon.datasets.likely_files import with_likely_file
 from cocon.datasets.manifest import Video, read_manifest
+from cocon.datasets.own.folder_table import unlisted
+from cocon.datasets.own.likely_files import with_likely_file
+from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
 from cocon.datasets.registry import Listing
-from cocon.datasets.unlabelled import takes_any_table, uses_unlabelled
 from cocon.errors import DatasetError
-from cocon.evaluation.costs import cost_of, followed
 from cocon.machine.host import available_cores
 from cocon.text.terminal import duration, say
 from cocon.text.words import counted

@@ -46,8 +46,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Search, and print or write the rows."""
-    from cocon.inference.search import search
-    from cocon.inference.search_hits import check_format
+    from cocon.inference.retrieval.hits import check_format
+    from cocon.inference.retrieval.search import search
 
     if not args.place and not args.model:
         raise ConfigError(

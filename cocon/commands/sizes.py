@@ -21,9 +21,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Read the tables of the shards, fit, and write the accuracy."""
+    from cocon.datasets.labelled_split import labelled_split
     from cocon.datasets.manifest import read_manifest
     from cocon.evaluation.linear import classes_by_size
-    from cocon.evaluation.splits import labelled_split
     from cocon.shards import ShardSet
 
     videos = read_manifest(args.manifest)

@@ -12,7 +12,7 @@ from pydantic import RootModel
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
-from cocon.datasets.unlabelled import is_untrimmed
+from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.paper import Setting, whole_table
@@ -111,9 +111,9 @@ def say_results(config: Config, targets: Collection[str]) -> bool:
     for name in names:
         folder = config.results / name
         if is_untrimmed(config.datasets[name]):
-            from cocon.events.evaluation import read_evaluation
-            from cocon.events.files import EVALUATION
-            from cocon.events.summary import format_evaluation
+            from cocon.classifiers.timelines.files import EVALUATION
+            from cocon.evaluation.timelines.result import read_evaluation
+            from cocon.evaluation.timelines.summary import format_evaluation
 
             tables = format_evaluation(read_evaluation(folder / "events" / EVALUATION))
         else:

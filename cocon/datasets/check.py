@@ -13,7 +13,6 @@ from typing import Any
 import numpy as np
 
 from cocon.datasets import registry
-from cocon.datasets.copies import find_copies, signature
 from cocon.datasets.findings import find, named
 from cocon.datasets.manifest import (
     MISSING,
@@ -27,9 +26,10 @@ from cocon.datasets.manifest import (
     glance,
     write_manifest,
 )
+from cocon.datasets.own.copies import find_copies, signature
+from cocon.datasets.own.ranges import by_file, check_ends
+from cocon.datasets.own.recordings import small_frames
 from cocon.datasets.progress import READING, in_processes, progress_of
-from cocon.datasets.ranges import by_file, check_ends
-from cocon.datasets.recordings import small_frames
 from cocon.datasets.splits import evaluated_splits
 from cocon.errors import DatasetError
 from cocon.files import atomic_path, file_lock, fingerprint, prepare_for_spreadsheets, sha256_of

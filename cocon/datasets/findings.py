@@ -13,12 +13,13 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Any, TypeVar
 
-from cocon.datasets.folder import unread_columns
-from cocon.datasets.labels import doubtful_labels
-from cocon.datasets.likely_files import with_likely_file
 from cocon.datasets.manifest import MISSING, REPAIRED, SKIPPED, TEST, TRAIN, Facts, Video, splits_of
+from cocon.datasets.own.folder import unread_columns
+from cocon.datasets.own.labels import doubtful_labels
+from cocon.datasets.own.likely_files import with_likely_file
+from cocon.datasets.own.ranges import check_ends, overlapping
+from cocon.datasets.own.unlabelled import why_no_accuracy
 from cocon.datasets.published import Official, archive_folder
-from cocon.datasets.ranges import check_ends, overlapping
 from cocon.datasets.registry import source
 from cocon.datasets.splits import (
     check_labels,
@@ -27,7 +28,6 @@ from cocon.datasets.splits import (
     pretraining_videos,
     untested_classes,
 )
-from cocon.datasets.unlabelled import why_no_accuracy
 from cocon.errors import DatasetError
 from cocon.files.videos import left_out_in_words, videos_below
 from cocon.text.words import look_alike

@@ -10,20 +10,20 @@ from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
+from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.datasets.published import Source
 from cocon.datasets.splits import with_validation_tested
-from cocon.datasets.unlabelled import is_untrimmed
 from cocon.errors import DatasetError
 
 if TYPE_CHECKING:
-    from cocon.datasets.untrimmed.listing import Untrimmed
+    from cocon.datasets.own.untrimmed.listing import Untrimmed
 
 SOURCES = {
     "demo": "cocon.datasets.demo",
-    "ucf101": "cocon.datasets.ucf101",
-    "hmdb51": "cocon.datasets.hmdb51",
-    "kinetics400": "cocon.datasets.kinetics400",
-    "folder": "cocon.datasets.folder",
+    "ucf101": "cocon.datasets.public.ucf101",
+    "hmdb51": "cocon.datasets.public.hmdb51",
+    "kinetics400": "cocon.datasets.public.kinetics400",
+    "folder": "cocon.datasets.own.folder",
 }
 
 #: so many may be more than the videos: a short list of a large data set, to try it
@@ -62,7 +62,7 @@ def listing_of(settings: Any) -> Listing:
     if not is_untrimmed(settings):
         videos = list_videos(settings)
         return Listing(videos, videos, videos)
-    from cocon.datasets.untrimmed.listing import list_untrimmed
+    from cocon.datasets.own.untrimmed.listing import list_untrimmed
 
     found = list_untrimmed(settings)
     lists = [*found.ranges, *found.pieces], found.pieces, [*found.stretches, *found.pieces]

@@ -7,8 +7,8 @@ from typing import Any
 
 from cocon.config.schema import ALL, COMMON, EACH
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, splits_of, videos_of
-from cocon.datasets.ranges import by_file, overlapping
-from cocon.datasets.unlabelled import has_classes, is_untrimmed, takes_any_table, why_no_accuracy
+from cocon.datasets.own.ranges import by_file, overlapping
+from cocon.datasets.own.unlabelled import has_classes, is_untrimmed, takes_any_table, why_no_accuracy
 from cocon.errors import DatasetError
 
 #: in place of a split: takes part in any of them

@@ -18,9 +18,9 @@ from torch import Tensor, nn
 from cocon.config.schema import Clip, Network
 from cocon.config.schema.training import Workers
 from cocon.errors import CheckpointError, DatasetError
-from cocon.evaluation.encode import apply_to_windows, usable_videos
 from cocon.evaluation.ensemble import view_weights
 from cocon.evaluation.metrics import Task
+from cocon.features.clips.encode import apply_to_windows, usable_videos
 from cocon.files.checked import as_type, check_finite, reading
 from cocon.models.classifier import Classifier
 from cocon.models.network import build_network

@@ -5,10 +5,10 @@ from functools import lru_cache
 
 import numpy as np
 
-from cocon.datasets.copies import FRAMES, SKETCH_FRAMES, find_copies, signature, sketch
-from cocon.datasets.scenes import colour_histogram, same_scene
+from cocon.datasets.labelled_split import Split
+from cocon.datasets.own.copies import FRAMES, SKETCH_FRAMES, find_copies, signature, sketch
+from cocon.datasets.own.scenes import colour_histogram, same_scene
 from cocon.evaluation.audit import MOST_SCENES, Duplicates
-from cocon.evaluation.splits import Split
 from cocon.registry.views import PHOTOGRAPH
 from cocon.shards import ShardSet
 

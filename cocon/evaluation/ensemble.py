@@ -13,11 +13,11 @@ import numpy as np
 
 from cocon.config.schema import Section
 from cocon.data.training_videos import sorted_by_hash
+from cocon.datasets.labelled_split import Split
 from cocon.errors import ConfigError, DatasetError
-from cocon.evaluation.features import Features
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, Scores
-from cocon.evaluation.splits import Split
+from cocon.features.clips.table import Features
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLE
 

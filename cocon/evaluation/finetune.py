@@ -19,14 +19,14 @@ from cocon.config.keys_read import clip_settings, training_settings
 from cocon.config.schema import Clip, Finetune
 from cocon.data.clips import check_crop, crop_size
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
+from cocon.datasets.labelled_split import dataset_name, labelled_split
 from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, save_classifier
-from cocon.evaluation.encode import usable_videos
 from cocon.evaluation.labelled_clips import LabelledClip, LabelledClips, augment_clips
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.settings import FinetuneSettings
-from cocon.evaluation.splits import dataset_name, labelled_split
+from cocon.features.clips.encode import usable_videos
 from cocon.files import check_output, fingerprint, sha256_of
 from cocon.machine.threads import divided_threads
 from cocon.models.classifier import Classifier

@@ -7,18 +7,18 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
+from cocon.classifiers.clips.logistic import IMPOSSIBLE, fit_logistic, softmax
+from cocon.classifiers.clips.ridge import fit_ridge
+from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted
+from cocon.classifiers.clips.self_training import pseudo_labels, sample_of
+from cocon.classifiers.clips.weighting import HeldOut, usable_groups
 from cocon.config.schema import Linear, Retrieval, Section
+from cocon.datasets.labelled_split import Split
 from cocon.evaluation.ensemble import best_views, folds_of
-from cocon.evaluation.features import Features
-from cocon.evaluation.linear import IMPOSSIBLE, fit_logistic, softmax
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.retrieval import fit_scaler, ranked
-from cocon.evaluation.ridge import fit_ridge
-from cocon.evaluation.scaling import Scaler, concatenate_weighted
 from cocon.evaluation.scores import ClassScores, Scores
-from cocon.evaluation.self_training import pseudo_labels, sample_of
-from cocon.evaluation.splits import Split
-from cocon.evaluation.weighting import HeldOut, usable_groups
+from cocon.features.clips.table import Features
 from cocon.registry.views import ENSEMBLE
 
 ByView = Mapping[str, np.ndarray]

@@ -8,15 +8,15 @@ from typing import cast
 
 import numpy as np
 
+from cocon.classifiers.clips.ridge import kernel_scores
 from cocon.config.schema import Linear
 from cocon.data.training_videos import sorted_by_hash
+from cocon.datasets.labelled_split import Split
 from cocon.evaluation.audit import CurvePoint, LabelIssue
 from cocon.evaluation.ensemble import folds_of
-from cocon.evaluation.features import Features
 from cocon.evaluation.fusion import LinearEnsemble, fit_classifier
-from cocon.evaluation.ridge import kernel_scores
 from cocon.evaluation.settings import EnsembleSettings
-from cocon.evaluation.splits import Split
+from cocon.features.clips.table import Features
 
 _MOST_VIDEOS = 5000  # that the classifier is fitted on
 _CONFIDENT = 0.7  # probability of the predicted class

@@ -1,22 +1,16 @@
 """Logistic regression: the linear probe on frozen features, and a baseline on the frame size alone."""
 
-import logging
-import warnings
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 import numpy as np
 
+from cocon.classifiers.clips.logistic import fit_logistic, softmax
 from cocon.config.schema import Linear
-from cocon.evaluation.features import Features
+from cocon.datasets.labelled_split import Split
 from cocon.evaluation.metrics import Task
-from cocon.evaluation.scaling import Scaler
 from cocon.evaluation.scores import ClassScores
-from cocon.evaluation.splits import Split
-
-log = logging.getLogger(__name__)
-#: the logit of a class without a training video
-IMPOSSIBLE = -1e9
+from cocon.features.clips.table import Features
 
 
 def evaluate(task: Task, split: Split, features: Features, settings: Linear) -> ClassScores:
@@ -80,35 +74,3 @@ def _probabilities(
     labels = [split.train[video] for video in train]
     scaler, weight_DC, bias_C = fit_logistic(x_train_ND, labels, len(split.classes), settings)
     return softmax(scaler.standard(x_test_ND) @ weight_DC + bias_C).astype(x_test_ND.dtype)
-
-
-def fit_logistic(
-    x_ND: np.ndarray, labels: Sequence[int], classes: int, settings: Linear
-) -> tuple[Scaler, np.ndarray, np.ndarray]:
-    """Logistic regression on standardised features: the scaler, and the logits' weight (D, C) and bias (C,).
-
-    A class without a training video has the probability 0.
-    """
-    # Not at the top: the tables of an ablation need no extra.
-    from sklearn.exceptions import ConvergenceWarning
-    from sklearn.linear_model import LogisticRegression
-    from sklearn.preprocessing import StandardScaler
-
-    standard = StandardScaler()
-    classifier = LogisticRegression(C=settings.inverse_regularisation, max_iter=settings.max_iterations)
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always", ConvergenceWarning)
-        classifier.fit(standard.fit_transform(x_ND), labels)
-    if any(issubclass(warning.category, ConvergenceWarning) for warning in caught):
-        log.warning("logistic regression did not converge in %d iterations", settings.max_iterations)
-    weight_DC, bias_C = np.zeros((x_ND.shape[1], classes)), np.full(classes, IMPOSSIBLE)
-    bias_C[classifier.classes_] = 0
-    fitted = classifier.classes_[-len(classifier.coef_) :]  # of two classes, the first has the logit 0
-    weight_DC[:, fitted], bias_C[fitted] = classifier.coef_.T, classifier.intercept_
-    return Scaler(standard.mean_, 1 / standard.scale_), weight_DC, bias_C
-
-
-def softmax(logits_NC: np.ndarray) -> np.ndarray:
-    """Probabilities (N, C) whose rows add up to 1."""
-    powers_NC = np.exp(logits_NC - logits_NC.max(1, keepdims=True))
-    return np.asarray(powers_NC / powers_NC.sum(1, keepdims=True))

@@ -17,9 +17,9 @@ from math import comb
 import numpy as np
 
 from cocon.config.schema import Relations
+from cocon.datasets.labelled_split import Split
 from cocon.errors import DatasetError
-from cocon.evaluation.features import Features
-from cocon.evaluation.splits import Split
+from cocon.features.clips.table import Features
 from cocon.training.class_similarity import NEAREST, Pairs, mean_products, nearest_share, unit_rows
 
 log = logging.getLogger(__name__)

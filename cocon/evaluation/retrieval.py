@@ -4,12 +4,12 @@ from collections.abc import Mapping
 
 import numpy as np
 
+from cocon.classifiers.clips.scaling import Scaler
 from cocon.config.schema import Retrieval
-from cocon.evaluation.features import Features
+from cocon.datasets.labelled_split import Split
 from cocon.evaluation.metrics import Task
-from cocon.evaluation.scaling import Scaler
 from cocon.evaluation.scores import NeighbourScores
-from cocon.evaluation.splits import Split
+from cocon.features.clips.table import Features
 
 KEPT_NEIGHBOURS = 10
 _QUERIES_AT_ONCE = 256

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import numpy as np
 
+from cocon.datasets.labelled_split import Split
 from cocon.errors import DatasetError
 from cocon.evaluation.metrics import Result, Task, Tradeoff, interval, mean_class_accuracy
-from cocon.evaluation.splits import Split
 from cocon.files import atomic_path, write_json
 from cocon.files.checked import CHECKSUM, as_type, check_finite, checksum_of_arrays, read_npz, reading
 

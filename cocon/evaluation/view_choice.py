@@ -2,11 +2,11 @@
 
 from collections.abc import Mapping
 
-from cocon.evaluation.costs import cheapest_views, cost_of, followed, view_sets
+from cocon.classifiers.costs import cheapest_views, cost_of, followed, view_sets
+from cocon.datasets.labelled_split import Split
 from cocon.evaluation.fusion import TrainingSet
 from cocon.evaluation.metrics import ALL_VIEWS, DELIVERED, FAST, Task, Tradeoff
 from cocon.evaluation.scores import ClassScores
-from cocon.evaluation.splits import Split
 
 #: accuracy that cheaper views may lose on held-out groups, with one standard error of that loss added
 _MARGIN = 0.02

@@ -14,15 +14,15 @@ from cocon.config.schema import Clip
 from cocon.datasets.inputs import videos_from
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
-from cocon.evaluation.encode import apply_to_windows
 from cocon.export.config import NAME, EncoderConfig, read_config
 from cocon.export.embedder import Embedder, metadata
 from cocon.export.embeddings import Embeddings
+from cocon.features.clips.encode import apply_to_windows
 from cocon.files import sha256_of
 from cocon.files.checked import check_finite, parse_object, reading
 from cocon.inference.embedding import EmbeddingSpace
-from cocon.inference.extraction import Machine
-from cocon.inference.features import FeatureExtractor, Windows, borrowed_torch
+from cocon.inference.views.extraction import Machine
+from cocon.inference.views.features import FeatureExtractor, Windows, borrowed_torch
 from cocon.models.network import build_network
 from cocon.shards import ShardSet
 from cocon.training.devices import resolve_device

@@ -7,24 +7,24 @@ from typing import ClassVar
 
 import numpy as np
 
+from cocon.classifiers.timelines.classifier import InstantClassifier
+from cocon.classifiers.timelines.decoding import Curve, Decoding, TrackScores
+from cocon.classifiers.timelines.intervals import interpolated
 from cocon.datasets.manifest import OK, REPAIRED, SKIPPED, Video
-from cocon.datasets.untrimmed.pieces import extent_of, pieces_of
-from cocon.datasets.untrimmed.unmarked import gaps
-from cocon.events.classifier import InstantClassifier
-from cocon.events.decoding import Curve, Decoding, TrackScores
-from cocon.events.encode import instant_times, source_of
-from cocon.events.intervals import interpolated
-from cocon.events.tracks import tracks_of
+from cocon.datasets.own.untrimmed.pieces import extent_of, pieces_of
+from cocon.datasets.own.untrimmed.unmarked import gaps
 from cocon.export.embeddings import video_status
-from cocon.inference.features import FeatureExtractor, Windows
-from cocon.inference.kept_pieces import KeptPieces, Piece, reasons_of, resumed_pieces
+from cocon.features.steps.encode import instant_times, source_of
+from cocon.features.steps.tracks import tracks_of
 from cocon.inference.scores import Scores, Segment
+from cocon.inference.views.features import FeatureExtractor, Windows
+from cocon.inference.views.kept_pieces import KeptPieces, Piece, reasons_of, resumed_pieces
 from cocon.video import Span
 
 
 @dataclass(frozen=True, eq=False)
 class InstantScores(Scores):
-    """A row per instant; ``decoding`` is the JSON of :class:`~cocon.events.decoding.Decoding`."""
+    """A row per instant; ``decoding`` is the JSON of :class:`Decoding`."""
 
     kind: ClassVar[str] = "instants"
 

@@ -8,13 +8,13 @@ import numpy as np
 
 from cocon.data.windows import stride_of
 from cocon.datasets.manifest import OK, Video
-from cocon.datasets.untrimmed.pieces import extent_of, pieces_of
+from cocon.datasets.own.untrimmed.pieces import extent_of, pieces_of
 from cocon.errors import ConfigError
-from cocon.inference.features import FeatureExtractor, Windows
-from cocon.inference.kept_pieces import KeptPieces, Piece, reasons_of, resumed_pieces
-from cocon.inference.published import text_view
-from cocon.inference.text import zero_shot
 from cocon.inference.timeline import WindowScores
+from cocon.inference.views.features import FeatureExtractor, Windows
+from cocon.inference.views.kept_pieces import KeptPieces, Piece, reasons_of, resumed_pieces
+from cocon.inference.views.published import text_view
+from cocon.inference.views.text import zero_shot
 
 #: stored frames; a timeline's windows are never shorter
 _FEWEST_FRAMES = 6
@@ -131,7 +131,7 @@ def zero_shot_labeller(labels: Sequence[str], features: FeatureExtractor) -> Lab
     """Zero-shot classification: a pretrained model compares the videos with the names of the classes.
 
     Args:
-        labels: their names, see :func:`~cocon.inference.text.prompt_of`.
+        labels: their names, see :func:`~cocon.inference.views.text.prompt_of`.
         features: one of its published models that has a text encoder is used.
 
     Raises:

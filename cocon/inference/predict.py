@@ -6,11 +6,11 @@ from functools import partial
 
 from cocon.datasets.manifest import Video
 from cocon.inference.events import EventSegmenter
-from cocon.inference.kept_pieces import KeptPieces
 from cocon.inference.labeller import Labeller
-from cocon.inference.model import Model
-from cocon.inference.result import Result
+from cocon.inference.outputs.result import Result
+from cocon.inference.saved_model.load import Model
 from cocon.inference.scores import Segmenter
+from cocon.inference.views.kept_pieces import KeptPieces
 
 Predictor = Callable[[Sequence[Video]], Iterator[Result]]
 """Yields the scores of each video, in order; :meth:`Result.decoded` adds the segments of a timeline."""

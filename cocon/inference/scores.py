@@ -11,9 +11,9 @@ from typing import Any, ClassVar, NamedTuple, Protocol
 import numpy as np
 
 from cocon.annotations import NONE as NONE
+from cocon.classifiers.timelines.intervals import interpolated
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
-from cocon.events.intervals import interpolated
 
 
 class Segment(NamedTuple):

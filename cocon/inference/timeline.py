@@ -6,7 +6,7 @@ from itertools import pairwise
 
 import numpy as np
 
-from cocon.events.intervals import interpolated
+from cocon.classifiers.timelines.intervals import interpolated
 from cocon.inference.scores import Scores
 from cocon.inference.scores import Segment as Segment
 

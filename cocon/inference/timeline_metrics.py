@@ -8,11 +8,11 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cocon.datasets.untrimmed.events import NONE, Event
-from cocon.events.intervals import are_moments, merged, within
-from cocon.events.metrics import Figures, figures_of, frames_in
-from cocon.events.summary import class_table, figures_table
-from cocon.inference.result import Result
+from cocon.classifiers.timelines.intervals import are_moments, merged, within
+from cocon.datasets.own.untrimmed.events import NONE, Event
+from cocon.evaluation.timelines.metrics import Figures, figures_of, frames_in
+from cocon.evaluation.timelines.summary import class_table, figures_table
+from cocon.inference.outputs.result import Result
 from cocon.text.terminal import aligned, duration, printable
 from cocon.text.words import counted
 
@@ -49,7 +49,7 @@ def timeline_metrics(
 
     Args:
         annotated: events and background by resolved path, from
-            :func:`~cocon.datasets.untrimmed.listing.annotated_time`.
+            :func:`~cocon.datasets.own.untrimmed.listing.annotated_time`.
         results: with their segments.
         classes: of the model, in the order of its scores.
     """

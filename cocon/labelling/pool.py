@@ -6,16 +6,16 @@ from pathlib import Path
 
 import numpy as np
 
+from cocon.classifiers.clips.logistic import softmax
+from cocon.classifiers.clips.ridge import fit_ridge
+from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted
+from cocon.classifiers.clips.self_training import unlabelled_ids
+from cocon.classifiers.clips.weighting import HeldOut, unlabelled_weights, usable_groups
 from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.manifest import TEST, TRAIN, Video, splits_of
 from cocon.errors import DatasetError
-from cocon.evaluation.features import Features, read_features
-from cocon.evaluation.linear import softmax
-from cocon.evaluation.ridge import fit_ridge
-from cocon.evaluation.scaling import Scaler, concatenate_weighted
-from cocon.evaluation.self_training import unlabelled_ids
-from cocon.evaluation.weighting import HeldOut, unlabelled_weights, usable_groups
-from cocon.inference.config import read_config
+from cocon.features.clips.table import Features, read_features
+from cocon.inference.saved_model.config import read_config
 
 #: candidates, and labelled videos beside them, at most: time and memory grow with the square
 _MOST = 3000

@@ -8,15 +8,15 @@ from typing import NamedTuple
 
 import numpy as np
 
+from cocon.classifiers.timelines.intervals import covered, merged
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
-from cocon.datasets.untrimmed.events import Event, read_events
-from cocon.datasets.untrimmed.pieces import PIECE, range_id
+from cocon.datasets.own.untrimmed.events import Event, read_events
+from cocon.datasets.own.untrimmed.pieces import PIECE, range_id
 from cocon.errors import DatasetError
-from cocon.evaluation.features import Features
-from cocon.events.instants import Instants
-from cocon.events.intervals import covered, merged
-from cocon.events.tracks import Track
-from cocon.events.train import recordings_in
+from cocon.evaluation.timelines.protocol import recordings_in
+from cocon.features.clips.table import Features
+from cocon.features.steps.components import Instants
+from cocon.features.steps.tracks import Track
 from cocon.shards.ranges import range_of
 from cocon.video import Span
 

@@ -12,9 +12,9 @@ import numpy as np
 
 from cocon.annotations import NONE
 from cocon.data.training_videos import sorted_by_hash
-from cocon.datasets.copies import FRAMES, find_copies, signature
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, splits_of
-from cocon.datasets.unlabelled import FEWEST_TESTED
+from cocon.datasets.own.copies import FRAMES, find_copies, signature
+from cocon.datasets.own.unlabelled import FEWEST_TESTED
 from cocon.errors import CoConError, ConfigError
 from cocon.files import write_json
 from cocon.files.checked import as_type, read_object

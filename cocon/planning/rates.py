@@ -16,8 +16,8 @@ from torch.utils.flop_counter import FlopCounterMode
 from cocon.config.schema import Recipe
 from cocon.data.augmentation import to_network_input
 from cocon.data.clips import Clips
-from cocon.evaluation.features import ARRAYS
 from cocon.evaluation.retrieval import KEPT_NEIGHBOURS, nearest
+from cocon.features.clips.table import ARRAYS
 from cocon.models.network import ViewNetwork
 from cocon.training.memory import Footprint, footprint_of, need_of
 from cocon.training.trainer import Trainer

@@ -13,9 +13,9 @@ from cocon.config.keys_read import mirror_settings, running_settings
 from cocon.config.schema import Config, Finetune, Linear, Recipe, Stage
 from cocon.data.clips import eval_windows
 from cocon.errors import ConfigError
-from cocon.evaluation.features import ARRAYS
-from cocon.events.encode import STEP
-from cocon.events.instants import COMPONENTS
+from cocon.features.clips.table import ARRAYS
+from cocon.features.steps.components import COMPONENTS
+from cocon.features.steps.encode import STEP
 from cocon.planning.amount import Roles
 from cocon.planning.extraction import ExtractionCosts
 from cocon.planning.rates import Rate, Rates

@@ -9,16 +9,16 @@ from typing import Any
 
 import numpy as np
 
+from cocon.classifiers.timelines.files import EVALUATION
+from cocon.datasets.labelled_split import Split, labelled_split
 from cocon.datasets.manifest import TEST, Video, in_order, read_manifest
 from cocon.errors import CoConError, DatasetError
 from cocon.evaluation.accuracy_table import Accuracy, is_published, ordered
 from cocon.evaluation.audit import Audit, read_audit
-from cocon.evaluation.features import Features, read_features
 from cocon.evaluation.scores import read_scores
-from cocon.evaluation.splits import Split, labelled_split
 from cocon.evaluation.summary import Summary, read_summary
-from cocon.events.evaluation import Evaluation, read_evaluation
-from cocon.events.files import EVALUATION
+from cocon.evaluation.timelines.result import Evaluation, read_evaluation
+from cocon.features.clips.table import Features, read_features
 from cocon.files.checked import in_short
 from cocon.registry.pretrainings import main_of
 from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS

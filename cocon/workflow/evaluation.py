@@ -12,8 +12,8 @@ from cocon.config.keys_read import (
     running_settings,
 )
 from cocon.config.schema import Config, Finetune, FolderDataset
+from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.datasets.splits import ANY
-from cocon.datasets.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS
 from cocon.versions import STAGES, version_of

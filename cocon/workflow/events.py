@@ -4,7 +4,7 @@ import os
 
 from cocon.config.keys_read import clip_settings, mirror_settings
 from cocon.config.schema import Config
-from cocon.datasets.unlabelled import is_untrimmed
+from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.registry.views import SILHOUETTE, VIEWS, WHOLE
 from cocon.versions import STAGES
 from cocon.workflow.evaluated import joined_views

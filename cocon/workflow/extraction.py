@@ -8,8 +8,8 @@ from typing import Any
 from cocon.config import merged
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema.extraction import DECODING
+from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.datasets.splits import ANY
-from cocon.datasets.unlabelled import is_untrimmed
 from cocon.errors import AssetError, CoConError, ConfigError
 from cocon.files import assets
 from cocon.files.hub import check_available, model_files

@@ -2,7 +2,7 @@
 
 from cocon.config.keys_read import clip_settings, mirror_settings, protocol_settings
 from cocon.datasets.manifest import TRAIN
-from cocon.datasets.unlabelled import has_classes, has_report, is_untrimmed, uses_unlabelled
+from cocon.datasets.own.unlabelled import has_classes, has_report, is_untrimmed, uses_unlabelled
 from cocon.versions import STAGES
 from cocon.workflow import events
 from cocon.workflow.encoders import check_training

@@ -11,13 +11,13 @@ import yaml
 from cocon.config import merged
 from cocon.config.defaults import release_of
 from cocon.config.schema import Config, FolderDataset
-from cocon.datasets.folder_table import table_from_folder, table_from_videos
 from cocon.datasets.manifest import TRAIN, Video
+from cocon.datasets.own.folder_table import table_from_folder, table_from_videos
+from cocon.datasets.own.unlabelled import has_report
+from cocon.datasets.own.untrimmed.pieces import extent_of
+from cocon.datasets.own.untrimmed.recording import length
+from cocon.datasets.own.untrimmed.rows import has_times
 from cocon.datasets.registry import Listing, list_videos, listing_of
-from cocon.datasets.unlabelled import has_report
-from cocon.datasets.untrimmed.pieces import extent_of
-from cocon.datasets.untrimmed.recording import length
-from cocon.datasets.untrimmed.rows import has_times
 from cocon.errors import ConfigError
 from cocon.files import write_text
 from cocon.machine.gpu import find_gpus

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from cocon.classifiers.timelines.files import EVALUATION
 from cocon.config.keys_read import Document
 from cocon.config.schema import EACH, Config, DemoDataset
 from cocon.datasets.splits import ANY
-from cocon.events.files import EVALUATION
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.registry.views import VIEWS, shards_of
 from cocon.workflow.jobs import Inputs, Job, Records, cli_options

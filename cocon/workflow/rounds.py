@@ -6,7 +6,7 @@ from typing import Any
 
 from cocon.config.schema import Config
 from cocon.datasets.manifest import Video, read_manifest
-from cocon.datasets.unlabelled import uses_unlabelled
+from cocon.datasets.own.unlabelled import uses_unlabelled
 from cocon.errors import DatasetError
 from cocon.workflow.jobs import Records, read
 

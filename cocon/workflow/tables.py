@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any
 
 from cocon.config.keys_read import protocol_settings, shown_in_report
-from cocon.datasets.unlabelled import has_classes, why_no_accuracy
+from cocon.datasets.own.unlabelled import has_classes, why_no_accuracy
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import PHOTOGRAPH
 from cocon.versions import STAGES

@@ -18,7 +18,7 @@ from cocon.commands.run_progress import Progress, RunningJob, sentence, stage_of
 from cocon.config import PROGRAM
 from cocon.config.defaults import keep_release, kept_keys, release_of
 from cocon.config.load import load_config
-from cocon.datasets.unlabelled import uses_unlabelled
+from cocon.datasets.own.unlabelled import uses_unlabelled
 from cocon.errors import ConfigError
 from cocon.machine.gpu import Card, Survey
 from cocon.versions import __version__

@@ -17,8 +17,8 @@ ELSEWHERE = (
     "cocon.evaluation.paper",
     "cocon.report.settings",
     "cocon.export.config",
-    "cocon.inference.config",
-    "cocon.inference.write",
+    "cocon.inference.saved_model.config",
+    "cocon.inference.saved_model.write",
 )
 UNIT = re.compile(
     r"\bpx\b|Hz|MB\b|minutes|epochs|steps|frames|blocks|clips|videos|batches|crops|persons|people|classes|cores|threads"

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from cocon.datasets.archives import check_reader
+from cocon.datasets.public.archives import check_reader
 from cocon.errors import DatasetError
 
 _MARKER = b"Rar!\x1a\x07\x00"

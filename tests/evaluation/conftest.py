@@ -8,8 +8,8 @@ from numpy.typing import ArrayLike
 from cocon.cli import main
 from cocon.config.schema import Clip, Network
 from cocon.datasets.manifest import Video, write_manifest
-from cocon.evaluation.features import Features
 from cocon.evaluation.metrics import Result, Task
+from cocon.features.clips.table import Features
 from cocon.files import write_json
 from cocon.shards import ShardSet, ShardWriter, VideoRecord
 from cocon.shards.codecs import encode

@@ -6,18 +6,18 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from cocon.datasets.labelled_split import labelled_split
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.audit import read_audit
-from cocon.evaluation.features import write_features
 from cocon.evaluation.label_quality import check_labels
 from cocon.evaluation.settings import EnsembleSettings
-from cocon.evaluation.splits import labelled_split
+from cocon.features.clips.table import write_features
 from cocon.files import read_json, write_json, write_text
 from cocon.report.inputs import Inputs
 from cocon.report.sections import accuracy, confusion, duplicates, feature_space, labels, nearest_videos
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
-from tests.datasets.test_copies import recoded, scene
+from tests.datasets.own.test_copies import recoded, scene
 from tests.evaluation.conftest import features_of, make_features, make_videos, run
 from tests.report.page import shown
 

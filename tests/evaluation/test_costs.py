@@ -2,7 +2,7 @@
 
 import pytest
 
-from cocon.evaluation.costs import cheapest_views, cost_of, view_sets
+from cocon.classifiers.costs import cheapest_views, cost_of, view_sets
 
 ALL = ("rgb", "flow", "mask", "pose", "skeleton", "xclip", "dinov2")
 

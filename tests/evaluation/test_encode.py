@@ -11,9 +11,9 @@ from cocon.data.augmentation import mirror, to_network_input
 from cocon.data.clips import read_windows
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
-from cocon.evaluation import encode
-from cocon.evaluation.encode import apply_to_windows, encode_videos, labelled_ids, usable_videos
-from cocon.evaluation.features import Features, read_features
+from cocon.features.clips import encode
+from cocon.features.clips.encode import apply_to_windows, encode_videos, labelled_ids, usable_videos
+from cocon.features.clips.table import Features, read_features
 from cocon.shards import ShardSet, ShardWriter, VideoRecord, codecs
 from cocon.training.network_file import load_network
 from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks

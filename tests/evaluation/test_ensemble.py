@@ -5,12 +5,12 @@ import numpy as np
 import pytest
 
 from cocon.config.schema import Linear, Retrieval
+from cocon.datasets.labelled_split import labelled_split
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation import retrieval
 from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
-from cocon.evaluation.features import Features
 from cocon.evaluation.scores import ClassScores, write_result
-from cocon.evaluation.splits import labelled_split
+from cocon.features.clips.table import Features
 from tests.evaluation.conftest import TASK, make_features, make_videos
 
 

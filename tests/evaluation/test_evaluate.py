@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from cocon.datasets.manifest import write_manifest
-from cocon.evaluation.features import read_features, write_features
+from cocon.features.clips.table import read_features, write_features
 from cocon.files import read_json
 from tests.evaluation.conftest import make_features, make_videos, run
 

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from cocon.errors import DatasetError
-from cocon.evaluation.features import Features, read_features, write_features
+from cocon.features.clips.table import Features, read_features, write_features
 from tests.damage import flips, mutants, refused
 from tests.evaluation.conftest import make_features, make_videos
 

@@ -264,7 +264,7 @@ def test_shards_of_another_list_are_not_trained_on(
 ) -> None:
     """Fine-tuning and features: a row more in the manifest, or a file that changed."""
     monkeypatch.setattr(ClassifierTrainer, "fit", lambda _: pytest.fail("trains"))
-    monkeypatch.setattr("cocon.evaluation.encode.encode_videos", lambda *_, **__: pytest.fail("encodes"))
+    monkeypatch.setattr("cocon.features.clips.encode.encode_videos", lambda *_, **__: pytest.fail("encodes"))
     manifest = striped / "manifest.csv"
     manifest.write_text(manifest.read_text() + "walk/new,walk/new.mp4,walk,train,g9\n")
     with pytest.raises(ShardError, match=r"1 in no shard \(first: 'walk/new'\)"):

@@ -148,7 +148,7 @@ def test_features_on_a_full_disk_do_not_crash_hdf5(size: int, tmp_path: Path) ->
     """HDF5 fails again on closing a file that it could not write, and crashed the interpreter."""
     code = (
         "import resource, sys; sys.dont_write_bytecode = True; import numpy as np; from pathlib import Path;"
-        "from cocon.evaluation.features import Features, write_features;"
+        "from cocon.features.clips.table import Features, write_features;"
         "from cocon.machine.exit_status import run; x = np.zeros((3, 512), np.float32);"
         "features = Features(['a', 'b', 'c'], x, x, x, np.ones(3), 'rgb', 'cocon', {});"
         f"resource.setrlimit(resource.RLIMIT_FSIZE, ({size}, {size}));"

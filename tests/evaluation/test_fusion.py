@@ -3,11 +3,11 @@
 import numpy as np
 import pytest
 
+from cocon.classifiers.clips.ridge import PENALTY, fit_ridge
 from cocon.config.schema import Linear, Retrieval
-from cocon.evaluation.features import Features
+from cocon.datasets.labelled_split import Split
 from cocon.evaluation.fusion import LinearEnsemble, fit_classifier, fuse_weighted
-from cocon.evaluation.ridge import PENALTY, fit_ridge
-from cocon.evaluation.splits import Split
+from cocon.features.clips.table import Features
 from tests.evaluation.conftest import TASK
 
 CLASSES, TRAINING, TEST, SIZE = 6, 144, 600, 40

@@ -6,11 +6,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from cocon.classifiers.clips.self_training import unlabelled_ids
+from cocon.datasets.labelled_split import labelled_split
 from cocon.evaluation.audit import Audit, write_audit
 from cocon.evaluation.label_quality import check_labels
-from cocon.evaluation.self_training import unlabelled_ids
 from cocon.evaluation.settings import EnsembleSettings
-from cocon.evaluation.splits import labelled_split
 from cocon.report.inputs import Inputs
 from cocon.report.sections import labels
 from tests.evaluation.conftest import make_features, make_videos

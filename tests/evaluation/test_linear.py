@@ -4,11 +4,11 @@ import numpy as np
 import pytest
 
 from cocon.config.schema import Linear
+from cocon.datasets.labelled_split import labelled_split
 from cocon.datasets.manifest import Video
 from cocon.evaluation import linear
-from cocon.evaluation.features import Features
 from cocon.evaluation.scores import ClassScores, write_result
-from cocon.evaluation.splits import labelled_split
+from cocon.features.clips.table import Features
 from cocon.files import read_json
 from tests.evaluation.conftest import TASK, make_features, make_videos, run
 

@@ -5,12 +5,12 @@ import numpy as np
 import pytest
 
 from cocon.config.schema import Relations
+from cocon.datasets.labelled_split import Split
 from cocon.datasets.manifest import write_manifest
 from cocon.errors import DatasetError
 from cocon.evaluation import relations
-from cocon.evaluation.features import Features, write_features
 from cocon.evaluation.relations import Likeness, chance_of_sharing, likeness, relate
-from cocon.evaluation.splits import Split
+from cocon.features.clips.table import Features, write_features
 from cocon.files import read_json
 from cocon.training.class_similarity import Pairs, mean_products, nearest_share
 from tests.evaluation.conftest import features_of, make_features, make_videos, run

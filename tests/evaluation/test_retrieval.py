@@ -6,10 +6,10 @@ from sklearn.metrics.pairwise import cosine_similarity
 from sklearn.preprocessing import StandardScaler
 
 from cocon.config.schema import Retrieval
+from cocon.datasets.labelled_split import labelled_split
 from cocon.evaluation import retrieval
-from cocon.evaluation.features import Features
 from cocon.evaluation.scores import write_result
-from cocon.evaluation.splits import labelled_split
+from cocon.features.clips.table import Features
 from cocon.training.class_similarity import unit_rows
 from tests.evaluation.conftest import TASK, make_features, make_videos
 

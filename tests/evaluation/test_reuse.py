@@ -3,8 +3,8 @@ from pathlib import Path
 
 import numpy as np
 
-from cocon.evaluation.features import Features
-from cocon.evaluation.reuse import with_reused
+from cocon.features.clips.reuse import with_reused
+from cocon.features.clips.table import Features
 
 
 def test_only_videos_with_a_new_key_are_computed(tmp_path: Path) -> None:

@@ -9,10 +9,10 @@ import torch
 
 from cocon.config.schema import Clip, Linear, Network, Retrieval
 from cocon.data.augmentation import to_network_input
-from cocon.evaluation.features import Features
+from cocon.datasets.labelled_split import Split
 from cocon.evaluation.fusion import fuse_weighted
-from cocon.evaluation.skeleton import describe
-from cocon.evaluation.splits import Split
+from cocon.features.clips.table import Features
+from cocon.features.skeleton import describe
 from cocon.renderer.clip import ClipKey, make_clip
 from cocon.training.initialise import initial_network
 from tests.evaluation.conftest import TASK

@@ -1,7 +1,7 @@
 import numpy as np
 import pytest
 
-from cocon.evaluation.skeleton import describe
+from cocon.features.skeleton import describe
 from cocon.registry.views import VIEWS
 
 NOBODY = np.zeros((0, 17, 3))

@@ -2,8 +2,8 @@ from dataclasses import replace
 
 import pytest
 
+from cocon.datasets.labelled_split import labelled_split
 from cocon.errors import DatasetError
-from cocon.evaluation.splits import labelled_split
 from tests.evaluation.conftest import make_videos
 
 

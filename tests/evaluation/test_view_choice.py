@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from cocon.evaluation.costs import cost_of
+from cocon.classifiers.costs import cost_of
 from cocon.evaluation.fusion import TrainingSet
 from cocon.evaluation.view_choice import choose_views, fuse_cheapest
 from tests.evaluation.conftest import TASK

@@ -10,9 +10,9 @@ import cocon
 from cocon.cli import main
 from cocon.config.schema import Network
 from cocon.errors import CheckpointError, ConfigError
-from cocon.evaluation.features import ARRAYS, Features, read_features
 from cocon.export.config import read_config
 from cocon.export.write import export
+from cocon.features.clips.table import ARRAYS, Features, read_features
 from cocon.files import read_json, write_json
 from cocon.inference.encoder import Encoder, load_encoder
 from cocon.registry.encoders import ENCODERS

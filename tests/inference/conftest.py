@@ -3,8 +3,8 @@ from pathlib import Path
 
 import pytest
 
-from cocon.inference.extraction import Machine
-from cocon.inference.model import Model
+from cocon.inference.saved_model.load import Model
+from cocon.inference.views.extraction import Machine
 from tests.inference.project import Project
 
 

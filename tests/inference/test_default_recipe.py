@@ -7,8 +7,8 @@ import pytest
 
 import cocon
 from cocon.datasets.manifest import read_manifest
-from cocon.evaluation.features import read_features
-from cocon.inference.model import Model
+from cocon.features.clips.table import read_features
+from cocon.inference.saved_model.load import Model
 from cocon.renderer.clip import ClipKey, make_clip, write_video
 from tests import warm
 

@@ -17,8 +17,8 @@ from cocon.datasets.manifest import TEST, TRAIN
 from cocon.errors import CheckpointError, ConfigError
 from cocon.evaluation.scores import ClassScores
 from cocon.files import fingerprint, read_json
-from cocon.inference.extraction import Machine
-from cocon.inference.model import Model
+from cocon.inference.saved_model.load import Model
+from cocon.inference.views.extraction import Machine
 from cocon.video import Span
 from tests.inference.project import CLASSES, Project, cocon, write_video
 
@@ -110,7 +110,7 @@ def test_long_recordings_are_extracted_one_after_the_other(
     model: Model, project: Project, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     first, second, third = project.videos[:3]
-    monkeypatch.setattr("cocon.inference.extraction._BATCH_BYTES", second.path.stat().st_size)
+    monkeypatch.setattr("cocon.inference.views.extraction._BATCH_BYTES", second.path.stat().st_size)
     videos = [replace(first, span=Span(0, 0.5)), second, third]
     assert [len(batch) for batch, _ in model.features.extracted(videos, ["rgb"])] == [2, 1]
 
@@ -133,7 +133,7 @@ def test_only_the_needed_views_are_extracted(project: Project, tmp_path: Path) -
 KILLED = """
 import os, sys
 from pathlib import Path
-from cocon.inference.worker import Worker
+from cocon.inference.views.worker import Worker
 print(Worker(sys.executable, Path(sys.argv[1]))._process.pid, flush=True)
 os.kill(os.getpid(), 9)
 """

@@ -14,13 +14,13 @@ from scipy.special import softmax
 
 from cocon.commands.arguments import with_joined_model_names
 from cocon.datasets.manifest import Video
-from cocon.evaluation.frozen import frozen_features
-from cocon.inference import published
-from cocon.inference.extraction import Extractor
-from cocon.inference.features import FeatureExtractor, Windows
+from cocon.features.clips.frozen import frozen_features
 from cocon.inference.labeller import Labeller
-from cocon.inference.model import Model
-from cocon.inference.text import embed_texts
+from cocon.inference.saved_model.load import Model
+from cocon.inference.views import published
+from cocon.inference.views.extraction import Extractor
+from cocon.inference.views.features import FeatureExtractor, Windows
+from cocon.inference.views.text import embed_texts
 from cocon.shards import ShardSet
 from cocon.training.class_similarity import unit_rows
 from tests.inference.project import CLASSES, CLIP, Project, cocon, write_video
@@ -35,7 +35,7 @@ def here(folder: Path, model: Model, tmp_path: Path, monkeypatch: pytest.MonkeyP
     shutil.copytree(folder, "model")
     for colour, name in enumerate(["a.mp4", "b.MOV", "more/c.mp4"]):
         write_video(Path("new", name), [colour] * 12, seed=99)
-    monkeypatch.setattr("cocon.inference.features.Extractor", lambda machine: model.features._extractor)
+    monkeypatch.setattr("cocon.inference.views.features.Extractor", lambda machine: model.features._extractor)
     monkeypatch.setattr(Extractor, "close", lambda self: None)
 
 
@@ -223,7 +223,8 @@ def test_mistakes_get_a_sentence(arguments: str, message: str, capsys: pytest.Ca
 
 
 def test_the_extraction_can_start_before_torch_is_imported() -> None:
-    code = "import sys, json, cocon.commands.predict, cocon.inference.model as m; m.Model('model').labeller\n"
+    code = "import sys, json, cocon.commands.predict, cocon.inference.saved_model.load as m\n"
+    code += "m.Model('model').labeller\n"
     code += "print(json.dumps([name for name in ('torch', 'sklearn') if name in sys.modules]))"
     assert json.loads(subprocess.run([sys.executable, "-c", code], capture_output=True).stdout) == []
 

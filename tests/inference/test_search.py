@@ -12,15 +12,15 @@ import pytest
 
 from cocon.datasets.manifest import write_manifest
 from cocon.errors import ConfigError
-from cocon.evaluation.features import read_features
-from cocon.evaluation.frozen import frozen_features
-from cocon.inference.features import Windows
-from cocon.inference.model import Model
-from cocon.inference.published import CLIP
-from cocon.inference.search_hits import write_page
-from cocon.inference.search_index import Hit, Index, kept_index
-from cocon.inference.search_query import parse_query
-from cocon.inference.text import embed_texts
+from cocon.features.clips.frozen import frozen_features
+from cocon.features.clips.table import read_features
+from cocon.inference.retrieval.hits import write_page
+from cocon.inference.retrieval.index import Hit, Index, kept_index
+from cocon.inference.retrieval.query import parse_query
+from cocon.inference.saved_model.load import Model
+from cocon.inference.views.features import Windows
+from cocon.inference.views.published import CLIP
+from cocon.inference.views.text import embed_texts
 from cocon.shards import ShardSet
 from cocon.training.class_similarity import unit_rows
 from cocon.video import Span
@@ -73,7 +73,7 @@ def test_a_read_only_project_is_searched_from_another_folder(
     write_manifest(copy / "manifest.csv", [replace(v, location=f"videos/{v.id}.mp4") for v in project.videos])
     monkeypatch.chdir(tmp_path)
     write_video(Path("videos/0_0.mp4"), [2] * 9)
-    monkeypatch.setattr("cocon.inference.search_project.cache_folder", lambda: tmp_path / "cache")
+    monkeypatch.setattr("cocon.inference.retrieval.in_project.cache_folder", lambda: tmp_path / "cache")
     access = os.access  # permissions do not hold for root
     monkeypatch.setattr(
         os, "access", lambda path, mode: "work" not in Path(path).parts and access(path, mode)

@@ -10,12 +10,12 @@ from scipy.special import softmax
 
 from cocon.annotations import read_annotations
 from cocon.config.schema import Clip
-from cocon.inference.features import FeatureExtractor, Windows
 from cocon.inference.labeller import Labeller
-from cocon.inference.result import Result
-from cocon.inference.results import Results
+from cocon.inference.outputs.result import Result
+from cocon.inference.outputs.results import Results
 from cocon.inference.timeline import Segment, WindowScores, choose_threshold, segments_of
-from cocon.inference.times import frame_times
+from cocon.inference.views.features import FeatureExtractor, Windows
+from cocon.inference.views.times import frame_times
 from tests.inference.project import CLASSES, write_video
 from tests.tables import read_csv
 

@@ -4,8 +4,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.datasets.untrimmed.events import NONE, Event
-from cocon.inference.result import Result
+from cocon.datasets.own.untrimmed.events import NONE, Event
+from cocon.inference.outputs.result import Result
 from cocon.inference.scores import Scores, Segment
 from cocon.inference.timeline_metrics import timeline_metrics
 

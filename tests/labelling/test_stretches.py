@@ -9,9 +9,9 @@ import pytest
 from cocon.annotations import NONE
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import write_manifest
-from cocon.datasets.untrimmed.events import Event, write_events
-from cocon.datasets.untrimmed.listing import list_untrimmed
-from cocon.events.instants import Instants
+from cocon.datasets.own.untrimmed.events import Event, write_events
+from cocon.datasets.own.untrimmed.listing import list_untrimmed
+from cocon.features.steps.components import Instants
 from cocon.labelling import suggest
 from cocon.shards.ranges import piece_of
 from tests.inference.project import write_video

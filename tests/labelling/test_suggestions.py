@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from cocon.cli import main
-from cocon.datasets.unlabelled import FEWEST_TESTED
+from cocon.datasets.own.unlabelled import FEWEST_TESTED
 from cocon.errors import CoConError
 from cocon.labelling import Suggestion, suggest
 from cocon.labelling.table import LabelTable

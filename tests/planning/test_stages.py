@@ -6,8 +6,8 @@ import pytest
 from cocon.config.schema import Config
 from cocon.data.clips import eval_windows
 from cocon.datasets.manifest import Video
-from cocon.datasets.untrimmed import recording
-from cocon.datasets.untrimmed.listing import list_untrimmed
+from cocon.datasets.own.untrimmed import recording
+from cocon.datasets.own.untrimmed.listing import list_untrimmed
 from cocon.errors import ConfigError, DatasetError
 from cocon.planning.amount import Roles, count, roles_of
 from cocon.planning.document import document_of, tables

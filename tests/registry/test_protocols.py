@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 from cocon.config.schema import Evaluation, Finetune, Jobs
+from cocon.datasets.labelled_split import labelled_split
 from cocon.evaluation.finetune import finetune
 from cocon.evaluation.settings import EnsembleSettings, EvaluateSettings, FinetuneSettings
-from cocon.evaluation.splits import labelled_split
 from cocon.registry.protocols import FEATURES, FRAMES, PROTOCOLS, described, protocols_on
 from cocon.versions import STAGES
 from tests.evaluation.conftest import TASK, make_features, make_videos

@@ -9,9 +9,9 @@ import pytest
 
 from cocon.config.schema import Clip, Evaluation, Network, Recipe, Relations
 from cocon.datasets.manifest import Video, write_manifest
-from cocon.evaluation.features import Features, write_features
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, NeighbourScores, write_result
+from cocon.features.clips.table import Features, write_features
 from cocon.files import read_json, write_json, write_text
 from cocon.models.network import build_network
 from cocon.report.inputs import Inputs

@@ -11,7 +11,7 @@ import pytest
 
 from cocon.cli import main
 from cocon.config.load import dump_settings
-from cocon.evaluation.features import read_features, write_features
+from cocon.features.clips.table import read_features, write_features
 from cocon.files import read_json, write_json
 from cocon.report.build import render
 from cocon.report.inputs import Inputs

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from cocon.datasets.inputs import videos_from
-from cocon.inference.extraction import Extractor, Machine
+from cocon.inference.views.extraction import Extractor, Machine
 from cocon.shards import Shard
 from cocon.video.decoder import Times
 from view_extractors.cli import main

@@ -15,8 +15,8 @@ from cocon.errors import AssetError
 from cocon.export.parameters import settings_of
 from cocon.files.assets import cache_folder
 from cocon.files.hub import model_files
-from cocon.inference import text
-from cocon.inference.text import prompt_of, zero_shot
+from cocon.inference.views import text
+from cocon.inference.views.text import prompt_of, zero_shot
 from cocon.shards import Shard
 from cocon.training.class_similarity import unit_rows
 from cocon.video import decode

@@ -13,7 +13,7 @@ import pytest
 import cocon
 from benchmarks.video_files import write
 from cocon.cli import main
-from cocon.inference.features import FeatureExtractor
+from cocon.inference.views.features import FeatureExtractor
 from tests.commands.test_run import cocon_run
 
 pytestmark = pytest.mark.e2e

@@ -14,7 +14,7 @@ from cocon.datasets.splits import check_labels
 from cocon.video import Span
 from cocon.workflow.new_project import start_project
 from tests.datasets.cases import put
-from tests.datasets.test_recordings import video
+from tests.datasets.own.test_recordings import video
 
 CONFIG = PROGRAM / "config.yaml"
 

@@ -2,6 +2,7 @@
 
 from markupsafe import Markup
 
+from cocon.classifiers.costs import COST_IN_WORDS
 from cocon.config.schema import Retrieval
 from cocon.evaluation.accuracy_table import (
     Accuracy,
@@ -11,7 +12,6 @@ from cocon.evaluation.accuracy_table import (
     listed_splits,
     ordered,
 )
-from cocon.evaluation.costs import COST_IN_WORDS
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, ranks_of
 from cocon.evaluation.paper import SOURCES, published

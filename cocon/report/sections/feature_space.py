@@ -7,9 +7,9 @@ from dataclasses import dataclass
 import numpy as np
 from markupsafe import Markup
 
+from cocon.classifiers.clips.scaling import concatenate_weighted
 from cocon.errors import CoConError
-from cocon.evaluation.features import Features
-from cocon.evaluation.scaling import concatenate_weighted
+from cocon.features.clips.table import Features
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import ENSEMBLE, VIEWS
 from cocon.report.charts import element, svg

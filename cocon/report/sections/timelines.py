@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable
 
-from cocon.datasets.untrimmed.pieces import range_id
-from cocon.events import summary
-from cocon.events.evaluation import Interval, Timeline
+from cocon.datasets.own.untrimmed.pieces import range_id
+from cocon.evaluation.timelines import summary
+from cocon.evaluation.timelines.result import Interval, Timeline
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.pictures import filmstrip
 from cocon.video import Span

@@ -3,10 +3,10 @@
 import numpy as np
 
 from cocon.config.schema.protocols import Knn
-from cocon.evaluation.features import Features
+from cocon.datasets.labelled_split import Split
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores
-from cocon.evaluation.splits import Split
+from cocon.features.clips.table import Features
 
 
 def evaluate(task: Task, split: Split, features: Features, settings: Knn) -> ClassScores:

@@ -1,0 +1,1 @@
+"""The head that labels whole clips."""

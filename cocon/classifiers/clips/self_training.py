@@ -1,0 +1,105 @@
+"""Self-training: a classifier labels the unlabelled videos, and learns from them too.
+
+It begins with those that it is surest of, class by class: by confidence alone, the easy classes would swallow
+the others. Then all get soft labels, which are even for doubtful videos and for those of no class.
+"""
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from cocon.classifiers.clips.logistic import softmax
+from cocon.classifiers.clips.ridge import kernel_scores
+from cocon.data.training_videos import sorted_by_hash
+from cocon.datasets.manifest import TEST, TRAIN, Video
+
+#: labelled and unlabelled videos together, at most: time grows with the cube
+_MOST_VIDEOS = 4000
+#: of the unlabelled videos, the share that gets a hard pseudo-label in each round
+_SHARES = (0.2, 0.4, 0.6)
+#: by which a class's share of the videos that are predicted as it may exceed that
+_SLACK = 0.2
+#: chi-square per degree of freedom of the labels' counts above which the classes count as unequal
+_UNEQUAL = 2
+#: of soft labels: rounds, and the inverse temperature of scores with a deviation of 1
+_SOFT_ROUNDS, _SHARPNESS = 2, 2.0
+#: how firmly their classes are held to the expected frequencies; 1: exactly
+_FIRMNESS = 0.7
+
+
+def unlabelled_ids(videos: Sequence[Video], split: str) -> list[str]:
+    """The training videos of a split that have no label.
+
+    Those of a group that is kept for the test are left out: they show its persons or its recording.
+    """
+    roles = {(video.group, video.splits.get(split)) for video in videos if video.group and video.label}
+    return [
+        video.id
+        for video in videos
+        if not video.label
+        and video.splits.get(split) == TRAIN
+        and ((video.group, TEST) not in roles or (video.group, TRAIN) in roles)
+    ]
+
+
+def sample_of(unlabelled: Sequence[str], labelled: int) -> list[str]:
+    """The unlabelled videos that are learned from beside so many labelled ones; the same in any order."""
+    return sorted_by_hash(unlabelled, "self-training")[: max(_MOST_VIDEOS - labelled, 0)]
+
+
+def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray) -> np.ndarray:
+    """The soft labels of the unlabelled videos, (N - L, K), over the K classes that have a labelled one.
+
+    No video is scored with its own pseudo-label, so a wrong one can be taken back.
+
+    Args:
+        kernel_NN: dot products of rows of length 1: first the L labelled videos, then the others.
+        labels_L: class numbers, of two classes or more.
+    """
+    _, labels_L, counts_K = np.unique(labels_L, return_inverse=True, return_counts=True)
+    count, known, even = len(labels_L), len(counts_K), counts_K.mean()
+    # The classes' frequencies are those of the labels, evened out as far as chance explains their spread.
+    spread = ((counts_K - even) ** 2 / even).sum() / (known - 1)
+    frequencies_K = (even + (1 - 1 / max(spread, 1)) * (counts_K - even)) / count
+    labels_N = np.r_[labels_L, _surest(kernel_NN, labels_L, frequencies_K, spread > _UNEQUAL)]
+    rows = np.flatnonzero(labels_N >= 0)
+    targets_RK = labels_N[rows]
+    for _ in range(_SOFT_ROUNDS):
+        soft_UK = _balanced(kernel_scores(kernel_NN, rows, targets_RK, known)[count:], frequencies_K)
+        rows, targets_RK = np.arange(len(labels_N)), np.r_[np.eye(known)[labels_L], soft_UK]
+    return soft_UK
+
+
+def _surest(
+    kernel_NN: np.ndarray, labels_L: np.ndarray, frequencies_K: np.ndarray, unequal: bool
+) -> np.ndarray:
+    """The class numbers of the unlabelled videos, (N - L,); -1 for the doubtful ones."""
+    count, classes = len(labels_L), len(frequencies_K)
+    labels_U = np.full(len(kernel_NN) - count, -1)
+    for share in _SHARES:
+        rows = np.flatnonzero((labels_N := np.r_[labels_L, labels_U]) >= 0)
+        scores_UK = kernel_scores(kernel_NN, rows, labels_N[rows], classes)[count:]
+        predicted_U, surest_U = scores_UK.argmax(1), np.argsort(-scores_UK.max(1), kind="stable")
+        found_K = np.bincount(predicted_U, minlength=classes)
+        if share == _SHARES[0]:
+            first_K = found_K
+        # A rare class that may grow from round to round takes over a part of a frequent one.
+        most_K = share * first_K if unequal else (share + _SLACK) * found_K
+        quotas_K = np.minimum(np.round(share * frequencies_K * len(labels_U)), np.ceil(most_K))
+        labels_U[:] = -1
+        for number, quota in enumerate(quotas_K.astype(int)):
+            labels_U[surest_U[predicted_U[surest_U] == number][:quota]] = number
+    return labels_U
+
+
+def _balanced(scores_UK: np.ndarray, frequencies_K: np.ndarray) -> np.ndarray:
+    """A softmax whose classes are drawn towards these frequencies.
+
+    This is Sinkhorn's iteration for unbalanced transport (Chizat et al. 2018, arXiv 1607.05816).
+    """
+    odds_UK = softmax(_SHARPNESS * scores_UK / max(scores_UK.std(), 1e-6)) + 1e-12
+    factors_K = np.ones(len(frequencies_K))
+    for _ in range(15):
+        soft_UK = odds_UK * factors_K / (odds_UK @ factors_K)[:, None]
+        factors_K = (factors_K * frequencies_K / soft_UK.mean(0)) ** _FIRMNESS
+    return np.asarray(soft_UK)

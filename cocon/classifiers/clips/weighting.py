@@ -1,0 +1,140 @@
+"""The weights of the views in an ensemble, from their cross-validated accuracy on training videos."""
+
+from collections.abc import Iterable, Mapping
+
+import numpy as np
+
+from cocon.classifiers.clips.ridge import held_out_scores
+from cocon.registry.views import PHOTOGRAPH, SILHOUETTE, SKELETON, VIEWS, WHOLE
+
+#: A weight is this power of the accuracy above chance. One number per view cannot overfit as a search would.
+_POWER = 3
+#: views below this fraction of the largest weight are left out if they add nothing: a model extracts less
+_WEAK = 0.2
+#: times as much evening-out of the weights where most videos have no label; chosen on training folds
+_FEW = 4
+#: weight of a view that mostly shows the place, as long as labels are too few to tell
+_OF_PLACES = 0.4
+#: views that were made to describe what is done
+_OF_ACTIONS = (SKELETON, "xclip")
+#: videos that the weights are measured on, at most
+_VIDEOS = 2000
+#: mean cosine of standardised features of appearance above which videos count as filmed in one place
+_SAME_PLACE = 0.5
+
+
+def learned_weights(
+    z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N: np.ndarray
+) -> dict[str, float]:
+    """The share of each view that is worth having; the arguments are those of :class:`HeldOut`."""
+    return HeldOut(z, labels_N, groups_N).shares(z)
+
+
+def unlabelled_weights(views: Iterable[str]) -> dict[str, float]:
+    """The shares of views before there are labels: larger for those of actions, smaller for places."""
+    return _shares({view: 2.0 if view in _OF_ACTIONS else _prior_weight(view) for view in views})
+
+
+def _prior_weight(view: str) -> float:
+    """Less for rgb and for published encoders of single images."""
+    is_ours = view in (*VIEWS, SILHOUETTE, *WHOLE.values())
+    shows_place = view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH]) or not (is_ours or view in _OF_ACTIONS)
+    return _OF_PLACES if shows_place else 1.0
+
+
+class HeldOut:
+    """Cross-validates ridge regression on any of the views, leaving out one place at a time.
+
+    Args:
+        z: by view the standardised features of N videos, rows of length 1.
+        labels_N: class numbers, of two classes or more.
+        groups_N: group numbers, see :func:`usable_groups`.
+        few: whether most videos have no label. The shares are then more even, smaller for views of the
+            place, and no view is left out.
+    """
+
+    def __init__(
+        self, z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N: np.ndarray, few: bool = False
+    ) -> None:
+        self.few = few
+        rows = np.sort(np.random.RandomState(0).permutation(len(labels_N))[:_VIDEOS])
+        z = {view: z_ND[rows] for view, z_ND in z.items()}
+        self._labels_N = np.unique(labels_N[rows], return_inverse=True)[1]
+        self._places_N = joined_by_place(z, self._labels_N, groups_N[rows])
+        self._sizes_C = np.bincount(self._labels_N)
+        self._kernels = {view: z_ND.astype(float) @ z_ND.T for view, z_ND in z.items()}
+        self._hits: dict[tuple[tuple[str, float], ...], np.ndarray] = {}
+
+    def hits(self, shares: Mapping[str, float]) -> np.ndarray:
+        """Whether the ensemble with these shares is right about each video, bool."""
+        if (key := tuple(shares.items())) not in self._hits:
+            kernel_NN = np.asarray(sum(share * self._kernels[view] for view, share in shares.items()))
+            scores_NC = held_out_scores(kernel_NN, self._labels_N, len(self._sizes_C), self._places_N)
+            # Centred scores and the mean per class: a view gains nothing by predicting the largest class.
+            self._hits[key] = (scores_NC - scores_NC.mean(0)).argmax(1) == self._labels_N
+        return self._hits[key]
+
+    def accuracy(self, shares: Mapping[str, float]) -> float:
+        """Its mean accuracy per class."""
+        return float(np.mean(np.bincount(self._labels_N, self.hits(shares)) / self._sizes_C))
+
+    def error_of_difference(self, shares: Mapping[str, float], others: Mapping[str, float]) -> float:
+        """The standard error of the difference of two such accuracies.
+
+        One more video counts as one on which they differ: that a few videos show no difference proves little.
+        """
+        parts_N = 1 / (len(self._sizes_C) * self._sizes_C[self._labels_N])
+        differs_N = self.hits(shares) != self.hits(others)
+        return float(np.sqrt((parts_N[differs_N] ** 2).sum() + (parts_N**2).mean()))
+
+    def shares(self, views: Iterable[str]) -> dict[str, float]:
+        """The share of each of these views that is worth having; the shares add up to 1."""
+        chance = 1 / len(self._sizes_C)
+        noise = 0.25 / np.sqrt(len(self._labels_N))  # evens out what few videos cannot tell apart
+        noise *= _FEW if self.few else 1
+        weights = {view: (max(self.accuracy({view: 1.0}) - chance, 0) + noise) ** _POWER for view in views}
+        if self.few:
+            return _shares({view: weight * _prior_weight(view) for view, weight in weights.items()})
+        every = _shares(weights)
+        strong = _shares({view: w for view, w in weights.items() if w >= _WEAK * max(weights.values())})
+        if len(strong) == len(every):
+            return every
+        # A weak view may be the only one that tells two classes apart.
+        return every if self.accuracy(every) > self.accuracy(strong) + noise else strong
+
+
+def _shares(weights: Mapping[str, float]) -> dict[str, float]:
+    return {view: float(weight / sum(weights.values())) for view, weight in weights.items()}
+
+
+def usable_groups(labels_N: np.ndarray, groups_N: np.ndarray) -> np.ndarray:
+    """The same group numbers; a group per video if holding out a group mostly holds out its whole class."""
+    classes_P = np.unique(np.c_[labels_N, groups_N], axis=0)[:, 0]
+    alone_N = np.bincount(classes_P)[labels_N] == 1
+    return np.arange(len(labels_N)) if alone_N.mean() > 0.5 else groups_N
+
+
+def joined_by_place(z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N: np.ndarray) -> np.ndarray:
+    """Group numbers (N,) in which groups that look alike are one, up to half of the videos of any class.
+
+    Else a view that only recognises the place would seem to know the class. Appearance is what rgb and
+    published models see; without them the groups stay as they are.
+    """
+    from scipy.cluster.hierarchy import linkage  # not at the top: a model that predicts needs no scipy
+
+    looks = [z_ND for view, z_ND in z.items() if view == PHOTOGRAPH or view not in (*VIEWS, SKELETON)]
+    if not looks:
+        return groups_N
+    cosines_NN = sum(z_ND @ z_ND.T for z_ND in looks) / len(looks)
+    distances = (1 - np.asarray(cosines_NN, float)[np.triu_indices(len(labels_N), 1)]).clip(0)
+    places_N, sizes_C = groups_N.copy(), np.bincount(labels_N)
+    member = list(range(len(labels_N)))  # a video of each cluster, by the numbers that linkage gives them
+    for first, second, distance, _ in linkage(distances, "average"):
+        if distance > 1 - _SAME_PLACE:
+            break
+        member.append(member[int(first)])
+        place, other = places_N[member[int(first)]], places_N[member[int(second)]]
+        both_N = (places_N == place) | (places_N == other)
+        if (2 * np.bincount(labels_N[both_N], minlength=len(sizes_C)) <= sizes_C).all():
+            places_N[both_N] = place
+    return places_N

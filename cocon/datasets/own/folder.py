@@ -1,0 +1,372 @@
+"""Your own videos: a folder, and a table with the columns video, label, split (and group).
+
+Instead of ``split`` the table may have ``split_1``, ``split_2``, ..., or the configuration says into how many
+folds the videos are divided. With ``start`` and ``end`` a row is a range of its file. Without a table, the
+folders say what a video shows.
+"""
+
+import contextlib
+import logging
+import os
+import re
+import unicodedata
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path, PurePosixPath
+
+from cocon.annotations import read_annotations
+from cocon.config.schema import FolderDataset
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
+from cocon.datasets.own.folder_table import deal_splits, on_both_sides, table_from_folder
+from cocon.datasets.own.labels import EMPTY, check_one_label
+from cocon.datasets.own.ranges import RangeColumns, range_columns, with_ranges
+from cocon.datasets.own.unlabelled import with_unlabelled
+from cocon.datasets.published import Source
+from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
+from cocon.errors import DatasetError
+from cocon.files import from_spreadsheet_cell
+from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, left_out_in_words, video_id
+from cocon.text.tables import Table, cell_text, check_text, open_table
+from cocon.text.words import from_latin_1, look_alike
+
+log = logging.getLogger(__name__)
+
+_ADVICE = "put the files below {videos}, or correct the column 'video' of the table"
+#: with what else people call them; a column that a table may lack has no other name
+COLUMNS = {
+    "video": (
+        *("videos", "video file", "video name", "video path", "path", "clip", "clip name", "clip path"),
+        *("file", "files", "file name", "file path"),
+    ),
+    "label": ("labels", "label name", "class", "class name", "category", "action", "activity"),
+    "split": ("splits", "subset", "set", "partition", "role", "phase"),
+    "group": (),
+}
+_NUMBERED = re.compile(r"split (\d+)")
+#: in a list of roles before the folds are dealt: the cell is empty, so the video is one to be divided
+_DIVIDED = "divided"
+
+Row = tuple[str, dict[str, str]]
+"""Where it stands, and its cells by column."""
+
+
+def list_videos(settings: FolderDataset) -> list[Video]:
+    """Every row of the table, or every video of the folder if the data set has no table.
+
+    Paths in the column ``video`` are relative to the folder; on Windows they have back-slashes.
+
+    Raises:
+        DatasetError: when the folder, the table or a column is missing, columns of splits contradict each
+            other or the folds, a split has an unknown name, a test video has no label, a video has several,
+            one class is written in two ways, or a range is wrong.
+    """
+    if not settings.videos.is_dir():
+        raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this data set")
+    columns, rows, ranges = in_table(settings, settings.table) if settings.table else _in_folder(settings)
+    if settings.table and settings.use_unlabelled:
+        columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
+    column_of = columns_of_splits(settings, columns)
+    for column in ("label", "group"):
+        spell_alike(rows, column, settings.table or settings.videos)
+    videos = [video_of(settings, row, where, column_of) for where, row in rows]
+    if ranges:
+        videos = with_ranges(videos, [row for _, row in rows], ranges, from_picture=settings.from_picture)
+    if settings.table:
+        check_one_label(videos, literal=settings.literal_labels)
+    if column_of["1"] in columns and not settings.folds:
+        return videos
+    return with_dealt_roles(settings, videos, "group" in columns)
+
+
+def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
+    """The videos of a table without splits, in folds or with a quarter to test; ``grouped``: it has groups.
+
+    Raises:
+        DatasetError: they cannot be divided into the folds.
+    """
+    if settings.folds:
+        return _in_folds(settings, videos, grouped or any(video.span for video in videos))
+    return _with_split(videos, grouped)
+
+
+def unread_columns(settings: FolderDataset) -> str:
+    """A sentence on the columns of the table that are not read; empty if there are none."""
+    if not settings.table or (settings.untrimmed and read_annotations(settings.table, settings.videos)):
+        return ""
+    with open_table(settings.table, COLUMNS) as table:
+        _name_columns(settings, table)
+    if not table.unread:
+        return ""
+    sentence = f"these columns of {table.path} are not read: {', '.join(table.unread)}"
+    with contextlib.suppress(DatasetError):
+        if not settings.ranges and range_columns(table):
+            sentence += (
+                "; whole files are used: 'ranges: true' in the settings of the data set "
+                "cuts the ranges, and computes its results again"
+            )
+    return sentence
+
+
+def in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row], RangeColumns | None]:
+    """The columns and the rows of the table, and the columns of its ranges."""
+    if not path.is_file():
+        raise DatasetError(
+            f"there is no table {path}",
+            "write a CSV file with the header 'video,label,split' and one line per video, or leave out "
+            "'table:' if the folders are the classes",
+        )
+    with open_table(path, COLUMNS) as table:
+        ranges = _name_columns(settings, table)
+        return table.columns, read_rows(table, literal=settings.literal_labels), ranges
+
+
+def _name_columns(settings: FolderDataset, table: Table) -> RangeColumns | None:
+    """Find the columns that are read; returns those of ranges."""
+    if names := _columns_by_content(table.columns):
+        table.name_columns(names)
+    if settings.folds or any(map(_split_number, table.columns)):
+        table.need("video", "label")
+    elif settings.untrimmed:
+        table.find("split")
+        table.need("video", "label")
+    elif settings.auto_split and not table.find("split"):
+        table.need("video", "label")
+        table.notes.append("no column split: a quarter of the groups is tested")
+    elif settings.use_unlabelled and not table.find("split"):
+        table.need("video", "label")
+    else:
+        table.need(
+            *("video", "label", "split"),
+            hint="it needs video,label,split; or split_1, split_2, ... for several splits; or no split, "
+            "and 'folds: 5' or 'auto_split: true' in the settings of the data set",
+        )
+    read = [*COLUMNS, *filter(_split_number, table.columns)]
+    if ranges := range_columns(table) if settings.ranges else None:
+        table.notes.append(str(ranges))
+        read += [ranges.start, ranges.end]
+    table.read_only(read)
+    return ranges
+
+
+def read_rows(table: Table, *, literal: bool = False) -> list[Row]:
+    """Where each row stands, and its cells by column; pandas' ``nan`` is an empty cell, unless ``literal``.
+
+    Raises:
+        DatasetError: there is no row.
+    """
+    rows = []
+    for line, cells in table.rows():
+        texts = [from_spreadsheet_cell(cell_text(cell)) for cell in cells]
+        row = dict(zip(table.columns, texts, strict=True))
+        for column in () if literal or EMPTY.isdisjoint(texts) else row.keys() - table.unread:
+            if row[column] in EMPTY:
+                if (note := f"'{row[column]}' is read as an empty cell") not in table.notes:
+                    table.notes.append(note)
+                row[column] = ""
+        rows.append((f"{table.path}, line {line}", row))
+    if not rows:
+        raise DatasetError(f"{table.path} has no rows", "add one line per video: 'walk/a.mp4,walk,train'")
+    return rows
+
+
+def _columns_by_content(cells: Sequence[str]) -> list[str]:
+    """The columns of a table without their names, if its first line is clear; empty if it has names."""
+    suffixes = (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
+    if "video" in cells or not any(cell.lower().endswith(suffixes) for cell in cells):
+        return []
+    names = [
+        "video" if cell.lower().endswith(suffixes) else "split" if role_of(cell) else cell and "label"
+        for cell in cells
+    ]
+    if sorted(filter(None, names)) != ["label", "split", "video"]:
+        raise DatasetError(
+            f"the first line of the table is a row: {','.join(cells)}",
+            "write the names of the columns above it: video,label,split",
+        )
+    return names
+
+
+def _in_folder(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
+    """The columns and the rows of the table that follows from the folders."""
+    table = table_from_folder(settings.videos, all_formats=settings.all_formats)
+    if settings.folds and table.split_by_folders:
+        raise DatasetError(
+            f"folders in {settings.videos} say what is tested, and the data set has "
+            f"'folds: {settings.folds}'",
+            "leave out the folds, or write a table",
+        )
+    log.info("; ".join(filter(None, [table.understood(settings.videos), left_out_in_words(table.left_out)])))
+    columns = ["video", "label", "split"] if table.every_video_alone else list(COLUMNS)
+    emptied = {"split": ""} if settings.folds else {}
+    return columns, [(str(settings.videos / row.video), vars(row) | emptied) for row in table.rows], None
+
+
+def _split_number(column: str) -> str:
+    """The number of a column such as ``split_2``; empty for others."""
+    match = _NUMBERED.fullmatch(look_alike(column))
+    return match[1] if match else ""
+
+
+def columns_of_splits(settings: FolderDataset, columns: Sequence[str]) -> dict[str, str]:
+    """The column that assigns the videos to a split, by the split's name.
+
+    Raises:
+        DatasetError: splits defined in two ways, or columns that are not counted from split_1 on.
+    """
+    numbered = [column for column in columns if _split_number(column)]
+    found = {_split_number(column): column for column in numbered}
+    if not found:
+        return {"1": "split"}
+    table, first = settings.table, min(found.values())
+    if settings.folds:
+        raise DatasetError(
+            f"{table} has the column '{first}', and the data set has 'folds: {settings.folds}'",
+            "leave out the one or the other",
+        )
+    if "split" in columns:
+        raise DatasetError(
+            f"{table} has the columns 'split' and '{first}'", "rename 'split', or delete one of them"
+        )
+    if len(found) < len(numbered):
+        raise DatasetError(
+            f"{table} has two columns of one split: {', '.join(columns)}", "delete one of them"
+        )
+    last = max(map(int, found))
+    for each in range(1, last + 1):
+        if str(each) not in found:
+            raise DatasetError(
+                f"{table} has the column '{found[str(last)]}' and no column 'split_{each}'",
+                "number the splits 1, 2, 3, ... without a gap",
+            )
+    if "0" in found:
+        raise DatasetError(f"{table} has the column '{found['0']}'", "number the splits from 1 on")
+    return {str(each): found[str(each)] for each in range(1, last + 1)}
+
+
+def spell_alike(rows: Sequence[Row], column: str, source: Path) -> None:
+    """Write words that look the same in one Unicode form.
+
+    Raises:
+        DatasetError: two words differ in capitals or blanks only.
+    """
+    seen: dict[str, str] = {}
+    forms: dict[str, set[str]] = {}
+    # A video that is a group by itself gives it its name, and two files may have names that are alike.
+    files = (row.get("video", "") for _, row in rows if column == "group")
+    of_files = {unicodedata.normalize("NFC", file.rpartition(".")[0]) for file in files}
+    for word in sorted({row.get(column, "") for _, row in rows}):
+        composed = unicodedata.normalize("NFC", word)
+        forms.setdefault(composed, set()).add(word)
+        other = seen.setdefault("".join(composed.lower().split()), composed)
+        if other != composed and not {other, composed} <= of_files:
+            raise DatasetError(
+                f"{source} has the {column}s '{other}' and '{composed}'",
+                f"write one {'class' if column == 'label' else column} in one way everywhere",
+            )
+    several = {word: composed for composed, words in forms.items() if len(words) > 1 for word in words}
+    for _, row in rows if several else ():
+        row[column] = several.get(row[column], row[column])
+
+
+def video_of(
+    settings: FolderDataset, row: Mapping[str, str], where: str, column_of: Mapping[str, str]
+) -> Video:
+    """The video of a row, without its range; raises DatasetError with the line of a faulty cell."""
+    hint = "give the path of the file, or delete the line"
+    if not row["video"]:
+        raise DatasetError(f"{where}: the column 'video' is empty", hint)
+    if PurePosixPath(row["video"]).name in ("", ".."):
+        raise DatasetError(f"{where}: {row['video']!r} is not a file name", hint)
+    for column in ("label", "group"):
+        check_text(row.get(column, ""), column, where)
+    roles = {}
+    for split, column in column_of.items():
+        if not (cell := row.get(column)):
+            roles[split] = _DIVIDED if settings.folds else UNUSED
+        elif (role := role_of(cell)) is not None:
+            roles[split] = role
+        else:
+            raise DatasetError(
+                f"{where}: '{cell}' is not a split", "write one of: train, test, validation, none, or nothing"
+            )
+    if TEST in roles.values() and settings.folds:
+        raise DatasetError(
+            f"{where}: the column 'split' says 'test', and the data set has 'folds: {settings.folds}', "
+            "which test every video once",
+            "empty or delete the column, or leave out the folds; 'train' keeps a video in the training of "
+            "every fold, 'none' out of all",
+        )
+    if TEST in roles.values() and not row["label"]:
+        raise DatasetError(
+            f"{where}: the test video {row['video']} has no label",
+            "give it one, or the split 'train': videos without a label are used for pretraining only",
+        )
+    name, path = place_of(settings.videos, row["video"])
+    own = video_id(PurePosixPath(name), path)
+    return Video(own, path, row["label"], row.get("group") or own, roles, origin=where)
+
+
+def place_of(folder: Path, name: str) -> tuple[str, Path]:
+    """The name in a table with slashes in place of Windows' back-slashes, and where its file is."""
+    if "\\" in name and not os.path.lexists(folder / name):
+        name = name.replace("\\", "/")
+    return name, _place(folder, name)
+
+
+def _place(folder: Path, name: str) -> Path:
+    """Where a video is; another system may have written its letters in another Unicode form or encoding."""
+    path = folder / name
+    if name.isascii():
+        return path
+    plain = from_latin_1(name)
+    forms = {unicodedata.normalize(form, plain) for form in ("NFC", "NFD")} - {name}
+    if not forms or os.path.lexists(path):
+        return path
+    return next((folder / form for form in sorted(forms) if os.path.lexists(folder / form)), path)
+
+
+def _with_split(videos: Sequence[Video], grouped: bool) -> list[Video]:
+    """The videos with the roles of :func:`~cocon.datasets.own.folder_table.deal_splits`.
+
+    Where no groups are given and too few recordings show every class, the last ranges of each are tested.
+    """
+    labels = [video.label for video in videos]
+    roles = deal_splits([video.group for video in videos], labels)
+    if not grouped and on_both_sides(labels, roles) != set(filter(None, labels)):
+        roles = deal_splits([video.id for video in videos], labels)
+    return [replace(video, splits={"1": role}) for video, role in zip(videos, roles, strict=True)]
+
+
+def _in_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
+    """Videos whose cell was empty are tested in the fold of their group, and trained on in all others.
+
+    One without a label is never tested; it is out of the fold that tests its group.
+    """
+    assert settings.folds is not None
+    source = settings.table or f"the table of {settings.videos}"
+    if settings.folds == LEAVE_ONE_GROUP_OUT and not grouped:
+        raise DatasetError(
+            f"{source} has no column 'group', and the data set has 'folds: {LEAVE_ONE_GROUP_OUT}'",
+            "add the column, or give a number of folds: without it every video is a group of its own",
+        )
+    tested = [video for video in videos if video.label and video.splits["1"] == _DIVIDED]
+    if not tested:
+        raise DatasetError(
+            f"{source} has no video with a label to divide into folds",
+            "give videos a label and leave their cell in the column 'split' empty, or leave out the folds",
+        )
+    fold_of = folds_of([(video.group, video.label) for video in tested], settings.folds)
+    folds = sorted(set(fold_of.values()), key=int)
+
+    def role(video: Video, fold: str) -> str:
+        fixed = video.splits["1"]
+        if fixed != _DIVIDED:
+            return fixed
+        if fold_of.get(video.group) != fold:
+            return TRAIN
+        return TEST if video.label else UNUSED
+
+    return [replace(video, splits={fold: role(video, fold) for fold in folds}) for video in videos]
+
+
+SOURCE = Source("your own videos", list_videos, _ADVICE)

@@ -1,0 +1,171 @@
+"""The videos of a data set of recordings: the stored pieces, and the ranges that are read from them."""
+
+import logging
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import numpy as np
+
+from cocon.annotations import NONE
+from cocon.config.schema import FolderDataset
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
+from cocon.datasets.own.folder import with_dealt_roles
+from cocon.datasets.own.ranges import by_file, overlapping
+from cocon.datasets.own.untrimmed.background import describe, events_of, watched_parts
+from cocon.datasets.own.untrimmed.budget import within_budget
+from cocon.datasets.own.untrimmed.events import Event
+from cocon.datasets.own.untrimmed.pieces import pieces_of, range_id, stretches_of
+from cocon.datasets.own.untrimmed.recording import Recording, length, recordings_of
+from cocon.datasets.own.untrimmed.rows import Rows, read_table
+from cocon.errors import DatasetError
+from cocon.text.words import counted
+from cocon.video import Span
+
+log = logging.getLogger(__name__)
+
+#: s; marked ranges may overlap by this much and still show one class each
+_CARELESS = 0.25
+#: s; a recording without a longer row has no frame to compare
+_SHORTEST = 0.1
+
+
+@dataclass(frozen=True)
+class Untrimmed:
+    """The lists of a data set of recordings.
+
+    Attributes:
+        ranges: the marked ranges that show one class, with their roles.
+        pieces: that are extracted.
+        stretches: that are pretrained on, with their roles.
+        events: all annotated time of the pieces.
+        seconds: of all recordings, and of the pieces.
+        summary: one line on what the unmarked time was taken for.
+    """
+
+    ranges: list[Video]
+    pieces: list[Video]
+    stretches: list[Video]
+    events: list[Event]
+    seconds: tuple[float, float]
+    summary: str
+
+    @property
+    def has_events(self) -> bool:
+        """Whether there is an event to learn from."""
+        return any(event.label != NONE and event.split == TRAIN for event in self.events)
+
+
+def list_untrimmed(settings: FolderDataset) -> Untrimmed:
+    """List the recordings of the folder, and label them with the table; only the files' headers are read.
+
+    Raises:
+        DatasetError: the folder or the table is missing or has a fault, with its line.
+    """
+    if not settings.videos.is_dir():
+        raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this data set")
+    table = read_table(settings)
+    recordings = recordings_of(settings, table.rows)
+    if not recordings:
+        raise DatasetError(f"{settings.videos} has no videos", "put the recordings there")
+    pieces = {name: pieces_of(each.video, each.extent) for name, each in recordings.items()}
+    pretrained, stored = within_budget(recordings, pieces, 3600 * settings.max_hours)
+    missing = {
+        name: [recordings[name].span_of(p) for p in own if p.id not in stored] for name, own in pieces.items()
+    }
+    ranges = _marked_ranges(settings, table, recordings, missing)
+    splits = splits_of([*ranges, *table.rows]) or ["1"]
+    parts = watched_parts(settings, recordings)
+    events = [
+        event
+        for name, part in parts.items()
+        for event in events_of(recordings[name], part, missing[name], settings.first_split)
+    ]
+    if table.rows and all(TRAIN not in row.splits.values() for row in table.rows) and table.has_split:
+        raise DatasetError(f"{settings.table} has no row to learn from", "give some the split 'train'")
+    roles = {
+        name: {s: UNUSED if each.is_tested(s) else TRAIN for s in splits} for name, each in recordings.items()
+    }
+    stretches = [
+        replace(stretch, group=name, splits=roles[name])
+        for name, each in recordings.items()
+        for piece in pieces[name]
+        if each.extent and piece.id in pretrained
+        for stretch in stretches_of(name, piece, each.extent)
+    ]
+    kept = [(each, p) for name, each in recordings.items() for p in pieces[name] if p.id in stored]
+    seconds = (
+        sum(length(each.extent) for each in recordings.values()),
+        sum(length(e.span_of(p)) for e, p in kept),
+    )
+    listed = [replace(piece, splits=dict.fromkeys(splits, UNUSED)) for _, piece in kept]
+    return Untrimmed(
+        ranges, listed, stretches, events, seconds, describe(settings, recordings, parts, events, seconds[1])
+    )
+
+
+def annotated_time(folder: Path, table: Path) -> dict[Path, list[Event]]:
+    """The events and the background of each annotated recording of a folder, by its resolved path.
+
+    The table is read as for training, and its rows count whatever their split.
+
+    Raises:
+        DatasetError: the folder or the table has a fault, or nothing in the folder is annotated.
+    """
+    if not folder.is_dir():
+        raise DatasetError(
+            f"{folder} is no folder", "a table of events goes with the folder of its recordings"
+        )
+    settings = FolderDataset(kind="folder", recipe="", shards=1, videos=folder, table=table, untrimmed=True)
+    recordings = recordings_of(settings, read_table(settings).rows)
+    if lost := [name for name, each in recordings.items() if each.rows and not each.extent]:
+        log.warning("%s of %s cannot be read, such as %s", counted(len(lost), "recording"), table, lost[0])
+    annotated = {
+        recordings[name].video.path.resolve(): events
+        for name, part in watched_parts(settings, recordings).items()
+        for events in [events_of(recordings[name], part, [], settings.first_split)]
+        if any(event.end - event.start >= _SHORTEST for event in events)
+    }
+    if not annotated:
+        raise DatasetError(f"{table} labels no time of the recordings in {folder}")
+    return annotated
+
+
+def _marked_ranges(
+    settings: FolderDataset,
+    table: Rows,
+    recordings: Mapping[str, Recording],
+    missing: Mapping[str, Sequence[Span]],
+) -> list[Video]:
+    """Those that are clips of one class: no moments, and none that overlaps another or is not stored."""
+    ranges: dict[str, Video] = {}
+    for name, each in recordings.items():
+        own = {
+            (row.span, row.label): replace(row, span=row.span or Span(0.0, math.inf)) for row in each.marked
+        }
+        rows = sorted((row for row in own.values() if length(row.span)), key=lambda row: row.span or ())
+        spans_R2 = np.reshape([row.span for row in rows], (-1, 2))
+        until_R = np.maximum.accumulate(np.append(-math.inf, spans_R2[:, 1]))[:-1]
+        next_R = np.append(spans_R2[:, 0], math.inf)[1:]
+        alone_R = (until_R - _CARELESS <= spans_R2[:, 0]) & (spans_R2[:, 1] <= next_R + _CARELESS)
+        for row, (start, end), alone in zip(rows, spans_R2.tolist(), alone_R, strict=True):
+            if alone and not any(gap.start < end and start < gap.end for gap in missing[name]):
+                video_id = range_id(name, Span(start, end))
+                ranges[video_id] = replace(row, id=video_id)
+    videos = list(ranges.values())
+    if not videos or table.has_split:
+        return videos
+    return _without_leaks(with_dealt_roles(settings, videos, table.has_groups))
+
+
+def _without_leaks(videos: Sequence[Video]) -> list[Video]:
+    """Of two ranges that overlap a little and were dealt to different sides, the one to test has no role."""
+    for own in by_file(videos).values():
+        for split in splits_of(own):
+            trained, tested = (
+                [video for video in own if video.splits[split] == role] for role in (TRAIN, TEST)
+            )
+            for video, _ in overlapping(tested, trained):
+                video.splits[split] = UNUSED
+    return list(videos)

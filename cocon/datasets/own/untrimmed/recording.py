@@ -1,0 +1,68 @@
+"""The recordings of a folder, each with its rows of the table."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path, PurePosixPath
+
+from cocon.annotations import NONE
+from cocon.config.schema import FolderDataset
+from cocon.datasets.manifest import TRAIN, Video
+from cocon.datasets.own.untrimmed.pieces import extent_of, within
+from cocon.errors import DatasetError
+from cocon.files.videos import video_id, videos_below
+from cocon.video import Span
+
+
+@dataclass(frozen=True)
+class Recording:
+    """One file.
+
+    Attributes:
+        video: the whole of it.
+        extent: when it begins and ends; None if it cannot be read.
+        rows: of the table; a row of the whole file has no span.
+    """
+
+    video: Video
+    extent: Span | None
+    rows: Sequence[Video]
+
+    @property
+    def marked(self) -> list[Video]:
+        """The rows that have a class."""
+        return [row for row in self.rows if row.label not in ("", NONE)]
+
+    def span_of(self, row: Video) -> Span:
+        """The time of a row or a piece."""
+        return within(row, self.extent or Span(0.0, 0.0))
+
+    def is_tested(self, split: str) -> bool:
+        """Whether the table keeps all of it for the test of a split. Only then is it not pretrained on."""
+        unknown = any(not row.label and not row.span for row in self.rows)
+        roles = {row.splits.get(split, TRAIN) for row in self.rows}
+        return bool(roles) and TRAIN not in roles and not (unknown and self.marked)
+
+
+def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, Recording]:
+    """All videos of the folder, and those outside it that the table names, by id."""
+    files: dict[str, Path] = {}
+    for path in videos_below(settings.videos, all_formats=settings.all_formats):
+        name = video_id(PurePosixPath(path.relative_to(settings.videos)), path)
+        if files.setdefault(name, path) != path:
+            raise DatasetError(
+                f"2 videos have the id '{name}': {files[name]}, {path}", "rename or remove one of them"
+            )
+    rows_of: dict[str, list[Video]] = defaultdict(list)
+    for row in rows:
+        files.setdefault(row.id, row.path)
+        rows_of[row.id].append(row)
+    return {
+        name: Recording(Video(name, files[name], "", name, {}), extent_of(files[name]), rows_of[name])
+        for name in sorted(files)
+    }
+
+
+def length(span: Span | None) -> float:
+    """Seconds; 0 of none."""
+    return span.end - span.start if span else 0.0

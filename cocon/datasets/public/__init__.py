@@ -1,0 +1,1 @@
+"""The public data sets of the paper: their lists, archives and downloads."""

@@ -1,1 +1,0 @@
-"""Temporal action segmentation: a classifier of every instant, learned from whole recordings."""

@@ -1,0 +1,1 @@
+"""One vector per clip, or per window of it."""

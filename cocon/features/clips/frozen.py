@@ -1,0 +1,61 @@
+"""Features of the views that are not trained: the skeleton and published models. Needs no torch."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from cocon.config.schema import Clip
+from cocon.data.windows import eval_windows
+from cocon.features.clips.selection import videos_to_encode
+from cocon.features.clips.table import Features
+from cocon.features.skeleton import describe
+from cocon.registry.views import SKELETON
+from cocon.shards import ShardSet
+
+
+def frozen_windows(view: str, shards: ShardSet, video_id: str, clip: Clip, mirror: bool) -> np.ndarray:
+    """The features of every window of a video, float32 (W, D).
+
+    Args:
+        view: the skeleton, or a published model, whose vectors are averaged over a window.
+        shards: of that model; of ``pose`` for the skeleton.
+        video_id: the video; it must not have been skipped.
+        clip: what a window is.
+        mirror: whether the skeleton's features are the same for a mirrored video.
+    """
+    info = shards.videos[video_id]
+    windows = map(np.unique, eval_windows(info.frames, clip))
+    if view == SKELETON:
+        aspect = info.width / info.height
+        rows = [describe(shards.keypoints(video_id, frames), aspect, mirror) for frames in windows]
+    else:
+        rows = [shards.embeddings(video_id, frames).mean(0) for frames in windows]
+    return np.array(rows, np.float32)
+
+
+def frozen_features(
+    view: str,
+    shards: ShardSet,
+    video_ids: Sequence[str],
+    clip: Clip,
+    *,
+    pretraining: str,
+    mirror: bool = True,
+) -> Features:
+    """Features of all videos that are not skipped, averaged over their windows; see :func:`frozen_windows`.
+
+    ``pretraining`` names the encoders that these features are evaluated with.
+
+    Raises:
+        DatasetError: No video is left.
+    """
+    ids = videos_to_encode(shards, video_ids)
+    means, counts = [], []
+    for video in ids:
+        x_WD = frozen_windows(view, shards, video, clip, mirror)
+        means.append(x_WD.mean(0, np.float64))
+        counts.append(len(x_WD))
+    features = Features.of_vectors(ids, np.array(means, np.float32), view, pretraining)
+    settings = {"clip": clip.model_dump(mode="json"), "mirror": mirror}
+    return replace(features, windows=np.array(counts), settings=settings)

@@ -1,0 +1,1 @@
+"""One vector per time step of a recording."""

@@ -1,0 +1,1 @@
+"""What a model says about videos, and the files that hold it."""

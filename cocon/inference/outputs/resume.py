@@ -1,0 +1,68 @@
+"""Keeps the scores of finished videos beside an output, so that a stopped command resumes."""
+
+import base64
+import contextlib
+import io
+import logging
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from pathlib import Path
+from typing import Any
+from zipfile import BadZipFile
+
+import numpy as np
+
+from cocon.datasets.manifest import Video
+from cocon.files import fingerprint
+from cocon.inference.outputs.result import Result
+from cocon.inference.outputs.scores_file import from_arrays, to_arrays
+from cocon.shards.format import FileState
+
+log = logging.getLogger(__name__)
+
+
+@contextlib.contextmanager
+def resumed(
+    videos: Sequence[Video], compute: Callable[[Sequence[Video]], Iterable[Result]], output: Path, job: Any
+) -> Iterator[list[Result]]:
+    """The result of every video; the journal ``.<output>.partial`` is removed when the block succeeds.
+
+    Args:
+        videos: all of them.
+        compute: yields the result of each of the videos that it is given, in order.
+        output: the file that the block writes.
+        job: JSON-like; all that the scores depend on besides the video.
+    """
+    journal = output.with_name(f".{output.name}.partial")
+    keys = {v.id: fingerprint([job, v.id, v.path.absolute(), v.span, FileState.of(v.path)]) for v in videos}
+    done = dict(_entries(journal))
+    pending = [video for video in videos if keys[video.id] not in done]
+    if len(pending) < len(videos):
+        log.info("resuming: %d of %d videos are done", len(videos) - len(pending), len(videos))
+    journal.parent.mkdir(parents=True, exist_ok=True)
+    try:
+        with journal.open("a", encoding="ascii") as file:
+            for video, result in zip(pending, compute(pending), strict=True):
+                done[keys[video.id]] = result
+                if result.usable:  # a video that could not be read is tried again
+                    # The line break comes first: the line before may have been cut short.
+                    file.write(f"\n{keys[video.id]} {_encoded(result)}")
+                    file.flush()
+    finally:
+        if journal.exists() and not journal.stat().st_size:
+            journal.unlink()
+    yield [done[keys[video.id]] for video in videos]
+    journal.unlink(missing_ok=True)
+
+
+def _encoded(result: Result) -> str:
+    memory = io.BytesIO()
+    np.savez_compressed(memory, allow_pickle=False, **to_arrays([result], result.over_time is not None))
+    return base64.b64encode(memory.getvalue()).decode()
+
+
+def _entries(journal: Path) -> Iterator[tuple[str, Result]]:
+    for line in journal.read_bytes().splitlines() if journal.is_file() else []:
+        with contextlib.suppress(ValueError, KeyError, EOFError, BadZipFile):
+            key, content = line.split()
+            [result], _ = from_arrays(np.load(io.BytesIO(base64.b64decode(content))))
+            yield key.decode(), result

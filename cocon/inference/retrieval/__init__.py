@@ -1,0 +1,1 @@
+"""``cocon search``: finds videos and moments by an example or by a text."""

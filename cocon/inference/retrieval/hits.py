@@ -1,0 +1,82 @@
+"""The results of a search: a table, or a page of thumbnails."""
+
+import base64
+import contextlib
+import os
+from collections.abc import Iterable, Sequence
+from importlib.resources import files
+from pathlib import Path
+from urllib.parse import quote
+
+import cv2
+
+from cocon.errors import ConfigError
+from cocon.files import write_text
+from cocon.inference.outputs.results import write_table
+from cocon.inference.outputs.timeline_files import clock
+from cocon.inference.retrieval.index import Hit
+from cocon.text.terminal import printable
+from cocon.video import Span, VideoError, browser_offset, open_video
+
+#: px of a thumbnail's longer side
+_SIDE = 200
+#: where in a result its thumbnails are
+_PLACES = (1 / 6, 1 / 2, 5 / 6)
+
+
+class Hits(list[Hit]):
+    """The results of a search, best first: ``video``, ``start`` and ``end`` (s), ``score``."""
+
+    def __init__(self, hits: Iterable[Hit], query: str) -> None:
+        super().__init__(hits)
+        self.query = query
+
+    def save(self, path: str | os.PathLike[str]) -> None:
+        """Write what ``cocon search --output`` writes: ``.csv``, or ``.html`` for a page of thumbnails."""
+        check_format(path := Path(path))
+        if path.suffix.lower() == ".html":
+            write_page(path, self.query, self)
+        else:
+            write_table(path, [hit._asdict() for hit in self], Hit._fields)
+
+
+def check_format(path: Path) -> None:
+    """Raise ConfigError unless :meth:`Hits.save` can write a file of this name."""
+    if path.suffix.lower() not in (".csv", ".html"):
+        raise ConfigError(f"{path}: unknown format", "use .csv or .html")
+
+
+def write_page(path: Path, query: str, hits: Sequence[Hit]) -> None:
+    """Write a page that holds its pictures; a result links to its range of the video by a relative path."""
+    from jinja2 import Environment
+
+    results = [
+        {
+            "name": printable(hit.video),
+            "link": quote(os.fsencode(os.path.relpath(os.path.realpath(hit.video), path.parent.resolve()))),
+            "offset": browser_offset(Path(hit.video)),
+            "pictures": _thumbnails(hit),
+            **hit._asdict(),
+        }
+        for hit in hits
+    ]
+    template = files(__package__).joinpath("assets", "search.html.jinja").read_text(encoding="utf-8")
+    page = Environment(autoescape=True, trim_blocks=True).from_string(template)
+    write_text(path, page.render(query=printable(query), results=results, clock=clock))
+
+
+def _thumbnails(hit: Hit) -> list[str]:
+    """JPEG in base64; none if the video is gone."""
+    pictures = []
+    for place in _PLACES:
+        span = Span(hit.start + place * (hit.end - hit.start), hit.end)
+        with contextlib.suppress(VideoError, StopIteration):
+            with open_video(Path(hit.video), span, as_displayed=True) as video:
+                frame_HWC = next(iter(video))
+            scale = _SIDE / max(frame_HWC.shape[:2])
+            size = [max(1, round(side * scale)) for side in frame_HWC.shape[1::-1]]
+            small_HWC = cv2.resize(frame_HWC, size, interpolation=cv2.INTER_AREA)
+            pictures.append(
+                base64.b64encode(cv2.imencode(".jpg", small_HWC[..., ::-1])[1].tobytes()).decode()
+            )
+    return pictures

@@ -1,0 +1,146 @@
+"""What ``cocon search`` ranks: a vector per video and per window, and where a project keeps them."""
+
+import contextlib
+import logging
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+from tqdm import tqdm
+
+from cocon.errors import CoConError, DatasetError
+from cocon.files import atomic_path, check_folder, file_lock
+from cocon.files.checked import read_npz, reading
+from cocon.inference.views.features import Windows
+from cocon.text.messages import has_bars
+
+log = logging.getLogger(__name__)
+
+Embed = Callable[[Mapping[str, np.ndarray]], np.ndarray]
+"""From features (N, D) by view to rows (N, E) whose dot products are similarities."""
+
+#: s; windows that merely touch do not overlap, however their times were rounded
+_TOUCHING = 1e-3
+
+
+class Hit(NamedTuple):
+    """A result: a video's file (its id if the file is not known), seconds in it, and the similarity."""
+
+    video: str
+    start: float
+    end: float
+    score: float
+
+
+@dataclass(frozen=True)
+class Index:
+    """Rows to rank.
+
+    Attributes:
+        ids: of the videos, V of them.
+        video: the number of each row's video, (R,).
+        times: start and end of each row, (R, 2), seconds.
+        whole: whether a row is a whole video and not a window, (R,).
+        vectors: float32 (R, E).
+    """
+
+    ids: Sequence[str]
+    video: np.ndarray
+    times: np.ndarray
+    whole: np.ndarray
+    vectors: np.ndarray
+
+    def nearest(
+        self, query_E: np.ndarray, k: int, *, whole: bool, file_of: Callable[[str], str]
+    ) -> list[Hit]:
+        """The ``k`` videos or windows with the largest dot products, best first, ties in their order.
+
+        A window that overlaps a better one of the same file is left out; ``file_of`` gives the file of an id.
+        """
+        scores_R = self.vectors @ query_E.astype(np.float32)
+        rows = np.flatnonzero(self.whole == whole)
+        hits: list[Hit] = []
+        taken: dict[str, list[Hit]] = {}
+        for row in rows[np.argsort(-scores_R[rows], kind="stable")]:
+            start, end = self.times[row].tolist()
+            hit = Hit(file_of(self.ids[self.video[row]]), start, end, float(scores_R[row]))
+            better = taken.setdefault(hit.video, [])
+            if whole or all(min(end, other.end) - max(start, other.start) < _TOUCHING for other in better):
+                better.append(hit)
+                hits.append(hit)
+                if len(hits) == k:
+                    break
+        return hits
+
+
+def kept_index(
+    path: Path, key: str, count: int, videos: Callable[[], Iterable[Windows]], embed: Embed
+) -> Index:
+    """The index in ``path``, computed first unless it is complete and has this key.
+
+    Args:
+        path: ``.npz`` file of the rows; their vectors are in a file of the same name with ``.f32``.
+        key: identifies what it is computed from.
+        count: number of videos, for the progress bar.
+        videos: gives their windows.
+        embed: makes the vectors.
+
+    Raises:
+        CoConError: the folder cannot be written, or no video has frames.
+    """
+    if index := _read(path, key):
+        return index
+    check_folder(path.parent)
+    with file_lock(path.with_suffix(".lock")):
+        if not _read(path, key):
+            log.info("indexing %d videos into %s; this happens once", count, path.parent)
+            with tqdm(videos(), total=count, unit=" videos", disable=not has_bars()) as counted:
+                _write(path, key, counted, embed)
+        index = _read(path, key)
+    assert index is not None
+    return index
+
+
+def is_current(path: Path, key: str) -> bool:
+    """Whether :func:`kept_index` would compute nothing."""
+    return _read(path, key) is not None
+
+
+def shown(path: Path) -> str:
+    """A path as a result names it: relative to the working folder if it is below it, else absolute."""
+    path = path.absolute()
+    return str(path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path)
+
+
+def _read(path: Path, key: str) -> Index | None:
+    """None for an index that is missing, outdated or damaged."""
+    with contextlib.suppress(CoConError), reading(path, "", DatasetError, missing="", damaged=""):
+        arrays, vectors = read_npz(path), path.with_suffix(".f32")
+        if str(arrays["key"]) == key:
+            shape = len(arrays["video"]), int(arrays["width"])
+            vectors_RE = np.memmap(vectors, "<f4", "r").reshape(shape)
+            return Index(
+                arrays["ids"].tolist(), arrays["video"], arrays["times"], arrays["whole"], vectors_RE
+            )
+    return None
+
+
+def _write(path: Path, key: str, videos: Iterable[Windows], embed: Embed) -> None:
+    ids, times, width = [], [], 0
+    path.unlink(missing_ok=True)  # written last: an interrupted index must not look complete
+    with atomic_path(path.with_suffix(".f32")) as temporary, temporary.open("wb") as file:
+        for video in videos:
+            if video.usable:
+                rows_RE = np.concatenate([embed(video.mean()), embed(video.features)])
+                file.write(rows_RE.astype("<f4").tobytes())
+                ids.append(video.id)
+                times.append(np.vstack([video.span, video.times]))
+                width = rows_RE.shape[1]
+        if not ids:
+            raise DatasetError("no video has frames in all views", "see `cocon shards show --status`")
+    video_R = np.repeat(np.arange(len(ids)), [len(rows) for rows in times])
+    whole_R = np.diff(video_R, prepend=-1) > 0
+    with atomic_path(path) as temporary, temporary.open("wb") as file:
+        np.savez(file, key=key, width=width, ids=ids, video=video_R, times=np.vstack(times), whole=whole_R)

@@ -1,0 +1,1 @@
+"""The folder of a model: writing it, and opening it."""

@@ -1,0 +1,191 @@
+"""The card of a model, in Markdown."""
+
+import re
+from collections.abc import Mapping, Sequence
+from statistics import mean
+
+from cocon.classifiers.costs import COST_IN_WORDS, cost_of, followed
+from cocon.evaluation.metrics import DELIVERED, FAST, TRADEOFFS, Result
+from cocon.evaluation.summary import Summary, seen_sentence
+from cocon.evaluation.timelines.result import Evaluation
+from cocon.evaluation.timelines.summary import (
+    caveat,
+    class_table,
+    held_out_in_words,
+    overview,
+    self_training_in_words,
+)
+from cocon.export.card import labels_used
+from cocon.inference.saved_model.config import ModelConfig
+from cocon.registry.pretrainings import RANDOM
+from cocon.registry.published_models import published_model
+from cocon.registry.views import ENSEMBLE, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED, ENSEMBLE_TRAINED, VIEWS
+from cocon.text.terminal import printable
+from cocon.training.network_file import EncoderInfo
+
+
+def model_card(
+    config: ModelConfig,
+    encoders: Sequence[EncoderInfo],
+    weights: Mapping[str, float],
+    summary: Summary | None,
+    fast: Sequence[str] = (),
+    timelines: Evaluation | None = None,
+) -> str:
+    """The text of ``README.md``.
+
+    Args:
+        config: the model.
+        encoders: the metadata of its trained views.
+        weights: the shares of the views that it needs.
+        summary: of the evaluation, if there was one.
+        fast: the views of its fast classifier, if it has one.
+        timelines: the same of a model of untrimmed recordings.
+    """
+    labels = labels_used([info.network for info in encoders], [info.extra for info in encoders])
+    own = f"trained here ({config.pretraining}) {labels}"
+    if config.pretraining == RANDOM:
+        own = "not trained here" + ("" if labels == "without labels" else f"; made {labels}")
+    views = "\n".join(
+        f"| {view} | {100 * weights.get(view, 0):.0f} % | {_origin(view, config, own)} |"
+        for view in config.views
+    )
+    purpose = "It embeds and searches videos. Its training videos had no classes, so it does not predict."
+    use = 'cocon.load("model").embed("new/")'
+    if config.classes:
+        purpose = (
+            f"It labels videos with {len(config.classes)} classes: {', '.join(map(_text, config.classes))}. "
+            f"Its classifier was fitted on all {config.labelled_videos:,} labelled videos."
+        )
+        if count := config.pseudo_labelled_videos:
+            purpose += (
+                f" Their labels are those of your table; {count:,} more were labelled by the model itself."
+            )
+        use = 'cocon.load("model").predict("new/")  # or: cocon predict new/ --model model'
+    if timelines:
+        purpose = f"It marks in recordings when these happen: {', '.join(map(_text, config.classes))}."
+        use = 'cocon.load("model").timeline("new.mp4")  # or: cocon predict new/ --model model --timeline'
+    versions = ", ".join(f"{program} {version}" for program, version in config.made_with.items())
+    return f"""\
+---
+library_name: cocon
+tags: [video, {"video-classification" if config.classes else "feature-extraction"}]
+---
+
+# Model of {_text(config.dataset)}
+
+{purpose}
+
+```python
+import cocon
+{use}
+```
+
+{_timelines(timelines) if timelines else ""}## Accuracy on held-out videos
+
+{_accuracy(config, summary, own)}
+{_speed(config, weights, fast)}
+## Views
+
+| view | share | features |
+| --- | --- | --- |
+{views}
+
+A view without a share is not extracted. Published models are not in this folder: they are downloaded at their
+first use and compared with their hash. Nothing in this folder is executed. Made with {versions}.
+
+## Limits
+
+- It may not tell apart what the training videos did not show: other people, places or cameras.
+- A prediction is always one of the classes. Only a timeline has "none of the classes".
+- Whether it serves all groups of people equally well has not been examined.
+"""
+
+
+def _timelines(evaluation: Evaluation) -> str:
+    """The section of a model of recordings; the rest of the card is about whole clips and search."""
+
+    def table(rows: Sequence[Sequence[str]]) -> str:
+        return "\n".join(
+            f"| {' | '.join(map(_text, row))} |" for row in [rows[0], ["---"] * len(rows[0]), *rows[1:]]
+        )
+
+    classifiers = {"Timelines use": evaluation.delivered, "With `--fast` they use": evaluation.fast}
+    views = [
+        f"{name} {_text(', '.join(each.views))}: about {each.cost:.2f} s of a core per second of video."
+        for name, each in classifiers.items()
+        if each
+    ]
+    return (
+        f"## Timelines of held-out time\n\n{held_out_in_words(evaluation)}. {caveat(evaluation)}".rstrip()
+        + f"\n\n{table(overview(evaluation))}\n\n{table(class_table(evaluation.delivered.figures))}\n\n"
+        + f"{' '.join(views)} "
+        f"{self_training_in_words(evaluation)} The sections below are about whole clips and search.\n\n"
+    )
+
+
+def _origin(view: str, config: ModelConfig, own: str) -> str:
+    if view in VIEWS:
+        return f"an encoder, {own}"
+    if view not in config.published:
+        return "statistics of the keypoints of a published pose estimator"
+    model = published_model(config.published[view])
+    return _text(f"{model.title} (licence: {model.licence}). {model.trained_on}")
+
+
+def _accuracy(config: ModelConfig, summary: Summary | None, own: str) -> str:
+    """Top-1 of the linear probe: of what was learned here, of published models, and of both."""
+    rows = [row for row in config.accuracy if row["protocol"] == "linear"]
+    if summary is None or not rows:
+        return "Not measured: no linear probe was tested."
+    trained = tuple(view for view in config.views if view in VIEWS)
+    local = tuple(view for view in config.views if view not in config.published)
+    parts = {  # equal sets of views have the last name, as in the summary
+        tuple(config.published): (ENSEMBLE_PUBLISHED, "published models alone"),
+        local: (ENSEMBLE_LOCAL, "those encoders and the skeleton, without published models"),
+        trained: (ENSEMBLE_TRAINED, f"encoders {own}"),
+    }
+    own_views = parts.get(config.views, ("", "all views joined"))[1]
+    if any("tradeoffs" in row for row in rows):
+        own_views = "the views below that have a share"
+    parts[config.views] = ENSEMBLE, f"**this model**: {own_views}"
+    lines = ["| features | top-1 | 95 % interval |", "| --- | --- | --- |"]
+    for views in dict.fromkeys([trained, local, tuple(config.published), config.views]):
+        name, title = parts[views]
+        if found := [row for row in rows if row["view"] == (views[0] if len(views) == 1 else name)]:
+            low, high = found[0]["ci95"]
+            spread = (
+                f"{100 * low:.1f} to {100 * high:.1f}" if len(found) == 1 else f"mean of {len(found)} splits"
+            )
+            lines.append(f"| {title} | {100 * mean(row['top1'] for row in found):.1f} % | {spread} |")
+    sentences = [
+        f"These figures are of classifiers that were fitted without the {rows[0]['n']:,} test videos; "
+        f"the most frequent class has {100 * rows[0]['chance']:.1f} % of these. This model has seen their "
+        "labels too, so do not test it on them.",
+        seen_sentence(summary.seen),
+        *summary.warnings,
+    ]
+    return "\n".join(lines) + "\n\n" + " ".join(map(_text, filter(None, sentences)))
+
+
+def _speed(config: ModelConfig, weights: Mapping[str, float], fast: Sequence[str]) -> str:
+    """Accuracy against cost; nothing for a model without a fast classifier or a choice of views."""
+    rows = [Result.from_row(row) for row in config.accuracy if row["protocol"] == "linear"]
+    tested = next((row.tradeoffs for row in rows if row.tradeoffs), {})
+    if not (tested or fast):
+        return ""
+    views = {name: one.views for name, one in tested.items()} or {
+        DELIVERED: tuple(weights),
+        FAST: tuple(fast),
+    }
+    lines = ["| classifier | views | cost | top-1 |", "| --- | --- | --- | --- |"]
+    for name, some in views.items():
+        cost = cost_of(some, **followed(config.clip.framing))
+        top1 = f"{100 * tested[name].top1:.1f} %" if tested else "not measured"
+        lines.append(f"| {TRADEOFFS[name]} | {', '.join(some)} | {cost:.2f} | {top1} |")
+    return "\n".join(["\n## Accuracy against cost\n", *lines, f"\n{COST_IN_WORDS}\n"])
+
+
+def _text(text: str) -> str:
+    """Text that Markdown shows as it is."""
+    return re.sub(r"([\\`*_\[\]<>|&#])", r"\\\1", printable(text))

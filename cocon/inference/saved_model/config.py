@@ -1,0 +1,98 @@
+"""``model.json``: the settings of a model and the checksums of its other files."""
+
+from pathlib import Path
+from typing import Any, Final, Literal
+
+from pydantic import Field, ValidationError
+
+from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
+from cocon.config.schema import Clip, PositiveInt, Section
+from cocon.errors import CheckpointError
+from cocon.files import fingerprint, sha256_of, write_json
+from cocon.files.checked import in_short, read_object, reading
+from cocon.registry.views import VIEWS
+
+NAME, CARD, CLASSIFIER, SIMILARITY = "model.json", "README.md", "classifier.npz", "similarity.npz"
+#: of cheaper views; a model has it only if they are nearly as accurate
+FAST_CLASSIFIER = "classifier_fast.npz"
+FORMAT: Final = "cocon-model"
+VERSION = 1
+COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
+
+
+class ModelConfig(Section):
+    """The whole of ``model.json``."""
+
+    format: Literal["cocon-model"] = Field(FORMAT, description="what identifies the file")
+    version: PositiveInt = Field(VERSION, description="number of the format's version")
+    dataset: str = Field(description="name of the training data")
+    pretraining: str = Field(description="random, stage1 or the preset of the loss")
+    classes: tuple[str, ...] = Field(description="in the order of the probabilities; empty: no classifier")
+    views: tuple[str, ...] = Field(description="that have features: trained, skeleton, published")
+    extraction: dict[str, dict[str, Any]] = Field(description="`parameters` of the training shards, by view")
+    clip: Clip
+    mirror: bool = Field(description="whether the skeleton and temporal pooling ignore mirroring")
+    typical_frames: PositiveInt = Field(description="median number of stored frames of the training videos")
+    threshold: float = Field(ge=0, le=1, description="score below which a timeline says none of the classes")
+    fast_threshold: float = Field(0, ge=0, le=1, description="that score for the fast classifier")
+    labelled_videos: int = Field(ge=0, description="number of videos that the classifier was fitted on")
+    pseudo_labelled_videos: int = Field(0, ge=0, description="videos that self-training has labelled")
+    accuracy: list[dict[str, Any]] = Field(description="rows of summary.json")
+    timelines: dict[str, Any] = Field({}, description="of a model of recordings: its held-out figures")
+    estimator: dict[str, Any] = Field(
+        {}, description="of `fit`: the classes with their types, its parameters"
+    )
+    files: dict[str, str] = Field(description="sha256 by name")
+    made_with: dict[str, str] = Field(description="versions, and git revision if known")
+    checksum: str = Field("", description="of all other keys; identifies the model")
+
+    @property
+    def published(self) -> dict[str, str]:
+        """The sources of the published models, by view."""
+        return {view: str(known.get("model")) for view, known in self.extraction.items() if view not in VIEWS}
+
+
+def encoder_file(view: str) -> str:
+    """The name of the weights of a trained view."""
+    return f"{view}.safetensors"
+
+
+def write_config(folder: Path, config: ModelConfig) -> None:
+    """Write ``model.json`` with its checksum."""
+    document = config.model_dump(mode="json", by_alias=True, exclude={"checksum"})
+    write_json(folder / NAME, document | {"checksum": fingerprint(document)})
+
+
+def read_config(folder: Path) -> ModelConfig:
+    """The settings of a model, after verifying all of its files.
+
+    Raises:
+        CheckpointError: the folder is no model, is of a later release, or a file is missing or changed.
+    """
+    path = folder / NAME
+    if not path.is_file():
+        hint = "`cocon run VIDEOS` writes one to results/<name>/model"
+        fault = f"it has no {NAME}" if folder.is_dir() else "there is no such folder"
+        raise CheckpointError(f"{folder} is not a model: {fault}", hint)
+    with reading(path, "readable model", CheckpointError, missing=COPY_AGAIN, damaged=COPY_AGAIN):
+        document = read_object(path)
+    if document.get("format") != FORMAT:
+        raise CheckpointError(f"{path} is not a model of cocon", "give a folder that `cocon run` wrote")
+    later = f"{folder} was written by a later release of cocon"
+    if isinstance(version := document.get("version"), int) and version > VERSION:
+        raise CheckpointError(f"{later} (format {version}, this one reads {VERSION})", "update cocon")
+    if document.get("checksum") != fingerprint({k: v for k, v in document.items() if k != "checksum"}):
+        raise CheckpointError(f"{path} is damaged or was edited: its checksum is wrong", COPY_AGAIN)
+    try:
+        config = ModelConfig.model_validate(document)
+    except ValidationError as error:
+        raise CheckpointError(f"{later} ({in_short(error)})", "update cocon") from error
+    needed = [SIMILARITY, *(encoder_file(view) for view in config.views if view in VIEWS)]
+    needed += [name for name in (CLASSIFIER, FAST_CLASSIFIER, EVENTS, FAST_EVENTS) if name in config.files]
+    needed += [CLASSIFIER] * (bool(config.classes) and not {CLASSIFIER, EVENTS} & config.files.keys())
+    for name in needed:
+        if not (folder / name).is_file():
+            raise CheckpointError(f"{folder / name} is missing", COPY_AGAIN)
+        if sha256_of(folder / name) != config.files.get(name):
+            raise CheckpointError(f"{folder / name} is damaged: its checksum is wrong", COPY_AGAIN)
+    return config

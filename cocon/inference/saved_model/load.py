@@ -1,0 +1,142 @@
+"""Opens the folder of a model."""
+
+import logging
+import os
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from functools import cached_property
+from pathlib import Path
+from typing import Self, TypeVar
+
+import numpy as np
+
+from cocon.classifiers.timelines.classifier import InstantClassifier
+from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
+from cocon.errors import CheckpointError, ConfigError
+from cocon.evaluation.fusion import LinearEnsemble, Similarity
+from cocon.files.checked import read_npz, reading
+from cocon.inference.events import EventSegmenter
+from cocon.inference.labeller import Labeller
+from cocon.inference.saved_model.config import (
+    CLASSIFIER,
+    COPY_AGAIN,
+    FAST_CLASSIFIER,
+    NAME,
+    SIMILARITY,
+    encoder_file,
+    read_config,
+)
+from cocon.inference.scores import Segmenter
+from cocon.inference.views.extraction import Machine
+from cocon.inference.views.features import FeatureExtractor
+from cocon.inference.views.kept_pieces import KeptPieces
+from cocon.registry.views import VIEWS
+
+log = logging.getLogger(__name__)
+
+T = TypeVar("T")
+_NOT_FAST = "this model has no fast classifier; its ordinary one is used"
+
+
+def model_folder(folder: Path) -> Path:
+    """The folder of a model, from itself or from the ``results/<name>`` that it is in."""
+    return (
+        folder / "model" if not (folder / NAME).exists() and (folder / "model" / NAME).is_file() else folder
+    )
+
+
+class Model:
+    """A verified model. Its networks are loaded at their first use and stay until :meth:`close`.
+
+    Args:
+        folder: written by ``cocon model``, or the ``results/<name>`` that has it.
+        machine: device, threads and interpreters; None: all that there is, and no progress is shown.
+        batch_size: windows per forward pass.
+
+    Raises:
+        CheckpointError: the folder is no model, is of a later release, or is damaged.
+    """
+
+    def __init__(
+        self, folder: str | os.PathLike[str], machine: Machine | None = None, batch_size: int = 16
+    ) -> None:
+        folder = model_folder(Path(folder))
+        self.config = config = read_config(folder)
+        self.folder = folder.absolute()
+        encoders = {view: self.folder / encoder_file(view) for view in config.views if view in VIEWS}
+        self.features = FeatureExtractor(
+            config.clip, config.extraction, encoders, config.mirror, machine, batch_size
+        )
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """End the processes of the extraction."""
+        self.features.close()
+
+    @cached_property
+    def similarity(self) -> Similarity:
+        """What compares videos as the reported retrieval does."""
+        return self._read(SIMILARITY, Similarity.from_arrays)
+
+    @cached_property
+    def labeller(self) -> Labeller | EventSegmenter:
+        """The classifier of whole videos; raises ConfigError if the training videos had no classes.
+
+        Where marked ranges could not teach every class, as one behaviour or overlapping ones cannot, that of
+        instants takes its place.
+        """
+        if self._of_events and CLASSIFIER not in self.config.files:
+            return self._of_events[EVENTS]
+        return self._labeller(CLASSIFIER, self.config.threshold)
+
+    @cached_property
+    def fast_labeller(self) -> Labeller | EventSegmenter:
+        """The classifier of cheaper views; the ordinary one, with a warning, if the model has no other."""
+        if FAST_CLASSIFIER in self.config.files:
+            return self._labeller(FAST_CLASSIFIER, self.config.fast_threshold)
+        if isinstance(labeller := self.labeller, EventSegmenter) and FAST_EVENTS in self._of_events:
+            return self._of_events[FAST_EVENTS]
+        log.warning(_NOT_FAST)
+        return labeller
+
+    def segmenter(self, fast: bool = False, kept: KeptPieces | None = None) -> Segmenter:
+        """What scores videos for their timelines; finished pieces of long ones stay in ``kept``."""
+        if not self._of_events:
+            return replace(self.fast_labeller if fast else self.labeller, kept=kept)
+        if fast and FAST_EVENTS not in self._of_events:
+            log.warning(_NOT_FAST)
+        return replace(
+            self._of_events.get(FAST_EVENTS if fast else EVENTS, self._of_events[EVENTS]), kept=kept
+        )
+
+    @cached_property
+    def _of_events(self) -> dict[str, EventSegmenter]:
+        """The classifiers of instants by their files; none in a model of clips."""
+        return {
+            name: EventSegmenter(
+                self.features, self.config.classes, self._read(name, InstantClassifier.from_arrays)
+            )
+            for name in (EVENTS, FAST_EVENTS)
+            if name in self.config.files
+        }
+
+    def _labeller(self, name: str, threshold: float) -> Labeller:
+        config = self.config
+        if not config.classes:
+            raise ConfigError(
+                f"the model of {config.dataset} cannot predict: its videos had no classes",
+                "it embeds and searches; to predict, train on a folder per class, or use --labels",
+            )
+        classifier = self._read(name, LinearEnsemble.from_arrays)
+        views, probabilities = list(classifier.weights), classifier.probabilities
+        return Labeller(self.features, config.classes, views, probabilities, threshold, config.typical_frames)
+
+    def _read(self, name: str, build: Callable[[Mapping[str, np.ndarray]], T]) -> T:
+        path = self.folder / name
+        with reading(path, "part of a model", CheckpointError, missing=COPY_AGAIN, damaged=COPY_AGAIN):
+            return build(read_npz(path))

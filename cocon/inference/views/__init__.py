@@ -1,0 +1,1 @@
+"""From new videos to the features of their views."""

@@ -1,0 +1,252 @@
+"""The features of every window of videos, from their files or from shards, in any views."""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import multiprocessing
+import os
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Self
+
+import numpy as np
+
+from cocon.config.schema import Clip
+from cocon.datasets.manifest import SKIPPED, Video
+from cocon.errors import ConfigError
+from cocon.export.embeddings import video_status
+from cocon.features.clips.frozen import frozen_windows
+from cocon.features.steps.encode import instant_features
+from cocon.inference.views.extraction import Extractor, Machine, Parameters
+from cocon.inference.views.times import frame_times, window_times
+from cocon.registry.views import VIEWS, shards_of
+from cocon.shards import ShardSet
+
+if TYPE_CHECKING:
+    from cocon.models.network import ViewNetwork
+
+log = logging.getLogger(__name__)
+
+#: videos whose views are extracted together; a stopped command loses at most two such batches
+AT_ONCE = 16
+
+
+@dataclass(frozen=True)
+class Windows:
+    """The windows of one video.
+
+    Attributes:
+        id: of the video.
+        status: ok, repaired or skipped; a skipped video has no windows.
+        reason: what is wrong with it.
+        frames: begin and end of its stored frames, (F, 2), seconds from the beginning of the file.
+        times: the same of its windows, (W, 2).
+        features: float32 (W, D) by view.
+    """
+
+    id: str
+    status: str
+    reason: str
+    frames: np.ndarray = field(default_factory=partial(np.zeros, (0, 2)))
+    times: np.ndarray = field(default_factory=partial(np.zeros, (0, 2)))
+    features: Mapping[str, np.ndarray] = field(default_factory=dict)
+
+    @property
+    def usable(self) -> bool:
+        """Whether it has windows."""
+        return self.status != SKIPPED
+
+    @property
+    def span(self) -> np.ndarray:
+        """Begin and end of the whole video, (2,), s."""
+        return np.array([self.frames[0, 0], self.frames[-1, 1]])
+
+    def mean(self, windows: slice = slice(None)) -> dict[str, np.ndarray]:
+        """The mean features of some windows, (1, D) by view; of all, those of ``cocon features``."""
+        means = {view: x_WD[windows].mean(0, np.float64) for view, x_WD in self.features.items()}
+        return {view: mean_D[None].astype(np.float32) for view, mean_D in means.items()}
+
+
+def stored_views(views: Collection[str], clip: Clip) -> list[str]:
+    """The views whose shards are read for the features of ``views``."""
+    followed = [clip.follows] if clip.follows and any(view in VIEWS for view in views) else []
+    return list(dict.fromkeys([*map(shards_of, views), *followed]))
+
+
+class FeatureExtractor:
+    """Computes features as in training. Networks are loaded at their first use and stay until :meth:`close`.
+
+    Args:
+        clip: what a window is.
+        extraction: the parameters of the training shards, by view.
+        encoders: the checkpoints of the trained views.
+        mirror: whether the skeleton and temporal pooling ignore mirroring.
+        machine: device, threads and interpreters.
+        batch_size: windows per forward pass.
+    """
+
+    def __init__(
+        self,
+        clip: Clip,
+        extraction: Parameters,
+        encoders: Mapping[str, Path] | None = None,
+        mirror: bool = True,
+        machine: Machine | None = None,
+        batch_size: int = 16,
+    ) -> None:
+        if batch_size < 1:
+            raise ConfigError("the number of windows at a time must be at least 1")
+        self.clip, self.extraction, self.mirror, self.batch_size = clip, extraction, mirror, batch_size
+        self.machine = machine or Machine()
+        backends = {str(known["backend"]) for known in extraction.values() if known.get("backend")}
+        for name in sorted(self.machine.interpreters.keys() - backends):
+            log.warning("the interpreter of %s is ignored: no view is extracted with that backend", name)
+        self._encoders = encoders or {}
+        self.networks: dict[str, ViewNetwork] = {}
+        self._extractor = Extractor(self.machine)
+        self._process = os.getpid()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """End the processes of the extraction."""
+        self._extractor.close()
+
+    @property
+    def published(self) -> dict[str, str]:
+        """The sources of the published models, by view."""
+        return {view: str(known.get("model")) for view, known in self.extraction.items() if view not in VIEWS}
+
+    def of_videos(
+        self,
+        videos: Sequence[Video],
+        views: Collection[str],
+        clip: Clip | None = None,
+        at_once: int = AT_ONCE,
+    ) -> Iterator[Windows]:
+        """The windows of every video, in order. Only what ``views`` need is extracted.
+
+        Args:
+            videos: with different ids.
+            views: whose features are wanted.
+            clip: other windows than those of training.
+            at_once: videos that are extracted together.
+
+        Raises:
+            CoConError: the extraction failed as a whole, or differs from that of training.
+        """
+        for part, shards in self.extracted(videos, views, at_once):
+            yield from self.windows(shards, [video.id for video in part], views, clip or self.clip)
+
+    def extracted(
+        self,
+        videos: Sequence[Video],
+        views: Collection[str],
+        at_once: int = AT_ONCE,
+        clip: Clip | None = None,
+    ) -> Iterator[tuple[Sequence[Video], dict[str, ShardSet]]]:
+        """Batches of videos with the temporary shards that ``views`` need; their networks are loaded."""
+        parameters = {view: self.extraction[view] for view in stored_views(views, clip or self.clip)}
+        # Importing torch takes seconds, in which the first videos are extracted.
+        return self._extractor.batches(videos, parameters, at_once, partial(self.load, views))
+
+    def of_shards(
+        self, folder: Path, ids: Sequence[str], views: Collection[str], shard_count: int | None = None
+    ) -> Iterator[Windows]:
+        """As :meth:`of_videos`, from a folder with a folder of shards per view."""
+        stored = stored_views(views, self.clip)
+        shards = {view: ShardSet.of_folder(folder / view, shard_count) for view in stored}
+        self.load(views)
+        return self.windows(shards, ids, views, self.clip)
+
+    def load(self, views: Collection[str]) -> None:
+        """Load the encoders of those views that have one, unless they are loaded."""
+        for view in views:
+            if view in VIEWS and view not in self.networks:
+                from cocon.training.devices import resolve_device
+                from cocon.training.network_file import load_network
+
+                with borrowed_torch(self.machine.threads, self._process):
+                    device = resolve_device(self.machine.device)
+                    self.networks[view], _ = load_network(self._encoders[view], device, view=view)
+
+    def windows(
+        self, shards: Mapping[str, ShardSet], ids: Sequence[str], views: Collection[str], clip: Clip
+    ) -> Iterator[Windows]:
+        """The windows of videos from open shards, by stored view; the networks must be loaded."""
+        read = {shards_of(view): shards[shards_of(view)] for view in views}
+        statuses = {video: video_status(read, video) for video in ids}
+        usable = [video for video in ids if statuses[video].status != SKIPPED]
+        streams = {view: self._features(view, read[shards_of(view)], usable, clip) for view in views}
+        for video, status in statuses.items():
+            if status.status == SKIPPED:
+                yield Windows(video, *status)
+                continue
+            features = {view: next(stream) for view, stream in streams.items()}
+            if not all(np.isfinite(x_WD).all() for x_WD in features.values()):
+                yield Windows(video, SKIPPED, "its features are not finite numbers")
+                continue
+            frames_F2 = frame_times(next(iter(read.values())).times(video))
+            yield Windows(video, *status, frames_F2, window_times(frames_F2, clip), features)
+
+    def instants(self, view: str, shards: Mapping[str, ShardSet], video_id: str, clip: Clip) -> np.ndarray:
+        """The features of every instant of a video, (T, D); arguments as of :meth:`windows`."""
+        network = self.networks.get(view)
+        with borrowed_torch(self.machine.threads, self._process) if network else contextlib.nullcontext():
+            return instant_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror)
+
+    def _features(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
+        if view not in VIEWS:
+            yield from (frozen_windows(view, shards, video, clip, self.mirror) for video in ids)
+            return
+        outputs = self._encode(view, shards, ids, clip)
+        for _ in ids:
+            with borrowed_torch(self.machine.threads, self._process):
+                x_WD = next(outputs)
+            yield x_WD
+
+    def _encode(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
+        from cocon.features.clips.encode import window_features
+
+        network = self.networks[view]
+        device = next(network.parameters()).device
+        return window_features(
+            view,
+            shards,
+            ids,
+            clip,
+            network=network,
+            mirror=self.mirror,
+            device=device,
+            batch_size=self.batch_size,
+        )
+
+
+@contextlib.contextmanager
+def borrowed_torch(threads: int | None = None, process: int | None = None) -> Iterator[None]:
+    """Compute with torch, and leave the caller's number of threads and random numbers as they were.
+
+    A forked process computes with one thread: with more, OpenMP waits for ever for those of its parent.
+
+    Args:
+        threads: None: the caller's.
+        process: the id of the process in which the networks were loaded, if they are.
+    """
+    import torch
+
+    is_child = multiprocessing.parent_process() is not None
+    forked = process not in (None, os.getpid()) or (is_child and multiprocessing.get_start_method() == "fork")
+    before = torch.get_num_threads()
+    torch.set_num_threads(1 if forked else threads or before)
+    try:
+        with torch.random.fork_rng(devices=[]):  # new networks and data loaders draw numbers
+            yield
+    finally:
+        torch.set_num_threads(before)

@@ -1,0 +1,121 @@
+from pathlib import Path
+
+import pytest
+
+from cocon.datasets.own.folder_table import FolderTable, table_from_folder
+from cocon.datasets.registry import list_videos
+from cocon.errors import DatasetError
+from tests.datasets.cases import put, section
+
+
+def table_of(folder: Path, *names: str) -> FolderTable:
+    for name in names:
+        put(folder / name)
+    return table_from_folder(folder)
+
+
+def rows_of(table: FolderTable) -> list[tuple[str, str, str]]:
+    return [(row.video, row.label, row.split) for row in table.rows]
+
+
+def test_the_folders_are_the_classes_and_the_last_videos_are_tested(tmp_path: Path) -> None:
+    names = [f"{label}/clip{number}.MP4" for label in ("run", "walk") for number in (1, 2, 9, 10)]
+    table = table_of(tmp_path, *names, "walk/notes.txt", "walk/._clip1.mp4", ".cache/x.mp4")
+    assert rows_of(table) == [
+        (name, name.partition("/")[0], "test" if "10" in name else "train") for name in names
+    ]
+    assert table.labels == ("run", "walk")
+    assert table.rows[0].group == "run/clip1"
+    assert (table.split_by_folders, table.every_video_alone, table.without_test) == (False, True, ())
+    assert table_from_folder(tmp_path) == table
+
+
+@pytest.mark.parametrize(
+    "layout", ["{role}/{label}/{name}", "{label}/{role}/{name}", "all/{role}/v/{label}/{name}"]
+)
+def test_folders_of_roles_are_the_splits(tmp_path: Path, layout: str) -> None:
+    roles = {"Training": "train", "val": "validation", "testing": "test"}
+    wanted = {
+        layout.format(role=role, label=label, name=f"{role}.mp4"): (label, meaning)
+        for role, meaning in roles.items()
+        for label in ("run", "test walk")
+    }
+    table = table_of(tmp_path, *wanted)
+    assert {row.video: (row.label, row.split) for row in table.rows} == wanted
+    assert table.split_by_folders
+
+
+def test_validation_videos_are_tested_where_no_others_are(tmp_path: Path) -> None:
+    table = table_of(
+        tmp_path, "train/a/1.mp4", "train/b/2.mp4", "valid/a/3.mp4", "valid/b/4.mp4", "intro.mp4"
+    )
+    assert rows_of(table) == [
+        ("intro.mp4", "", ""),
+        ("train/a/1.mp4", "a", "train"),
+        ("train/b/2.mp4", "b", "train"),
+        ("valid/a/3.mp4", "a", "test"),
+        ("valid/b/4.mp4", "b", "test"),
+    ]
+
+
+def test_a_class_may_have_the_name_of_a_role(tmp_path: Path) -> None:
+    table = table_of(tmp_path, *(f"{label}/{n}.mp4" for label in ("bus", "train") for n in "12"))
+    assert table.labels == ("bus", "train")
+    assert not table.split_by_folders
+
+
+@pytest.mark.parametrize(
+    "name", ["{label}/{group}/{n}.mp4", "{label}/v_{label}_{group}_c0{n}.avi", "x/{label}/{group}/a/{n}.mp4"]
+)
+def test_groups_are_never_divided(tmp_path: Path, name: str) -> None:
+    names = [
+        name.format(label=label, group=f"g{group}", n=n)
+        for label in ("a", "b", "c")
+        for group in range(5, 13)
+        for n in (1, 2)
+    ]
+    table = table_of(tmp_path, *names)
+    expected = {(f"g{group}", "test" if group > 10 else "train") for group in range(5, 13)}
+    assert {(row.group, row.split) for row in table.rows} == expected
+    assert not table.every_video_alone
+
+
+def test_every_class_is_on_both_sides_or_has_no_label(tmp_path: Path) -> None:
+    """Groups of one name in several classes are apart where they cannot be together."""
+    pairs = ["a/1", "a/2", "b/2", "b/3", "c/1", "c/3"]
+    table = table_of(
+        tmp_path, *(f"{pair}/{n}.mp4" for pair in pairs for n in "xy"), "one/9/x.mp4", "one/9/y.mp4"
+    )
+    both = {(label, role) for label in "abc" for role in ("train", "test")}
+    assert {(row.label, row.split) for row in table.rows} == both | {("", "train")}
+    assert table.without_test == ("one",)
+    assert {row.group for row in table.rows if row.label} == set(pairs)
+
+
+@pytest.mark.parametrize("names", [("a.mp4", "b.mp4"), ("walk/a.mp4", "walk/b.mp4"), ("a.mp4", "walk/b.mp4")])
+def test_without_classes_the_videos_are_learned_from(tmp_path: Path, names: tuple[str, ...]) -> None:
+    table = table_of(tmp_path, *names)
+    assert rows_of(table) == [(name, "", "train") for name in names]
+    assert table.labels == ()
+
+
+def test_links_are_followed_and_circles_end(tmp_path: Path) -> None:
+    put(tmp_path / "disk" / "a.mp4")
+    put(tmp_path / "videos" / "run" / "b.mp4")
+    (tmp_path / "videos" / "walk").symlink_to(tmp_path / "disk")
+    (tmp_path / "videos" / "run" / "up").symlink_to(tmp_path / "videos")
+    (tmp_path / "videos" / "run" / "itself").symlink_to("itself")
+    assert [row.video for row in table_of(tmp_path / "videos").rows] == ["run/b.mp4", "walk/a.mp4"]
+
+
+def test_a_folder_without_videos_is_an_error(tmp_path: Path) -> None:
+    with pytest.raises(DatasetError, match="has no videos"):
+        table_from_folder(tmp_path)
+    with pytest.raises(DatasetError, match="there is no folder"):
+        table_from_folder(tmp_path / "no")
+
+
+def test_files_may_have_names_that_are_alike(tmp_path: Path) -> None:
+    table_of(tmp_path, "run/clip 1.mp4", "run/clip1.mp4", "walk/a.mp4", "walk/b.mp4")
+    groups = [video.group for video in list_videos(section("folder", videos=tmp_path))]
+    assert groups == ["run/clip 1", "run/clip1", "walk/a", "walk/b"]
