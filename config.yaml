@@ -132,7 +132,8 @@ recipes:
       skeleton: true              # default since 0.5.0; statistics of the keypoints are a view
       ensemble_views: weighted    # default since 0.5.0; weights are learned on training videos
       self_training: true         # default since 0.6.0; the classifier learns from unlabelled videos too
-      cheapest_views: true        # default since 0.6.0; the model extracts only the views that help
+      cheapest_views: true        # default since 0.6.0; `cocon predict --fast` extracts only cheap views
+      keep_views: true            # default since 0.7.0; the model itself has all views
       retrieval:
         standardise: true         # default since 0.3.0; false: as in published figures
       relations: {neighbours: 3, shared: 2}
@@ -163,6 +164,7 @@ recipes:
       ensemble_views: weighted    # default since 0.5.0
       self_training: true         # default since 0.6.0
       cheapest_views: true        # default since 0.6.0
+      keep_views: true            # default since 0.7.0
 
   # ---- The embedded demo: `small` with half the frames, fewer steps and a smaller input of the person networks.
   demo:
@@ -185,4 +187,4 @@ recipes:
         steps: 200                # default since 0.5.0
     evaluation:
       <<: *small_evaluation
-      cheapest_views: false       # the demo shows all views
+      cheapest_views: false       # no second classifier

@@ -458,6 +458,9 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # with ensemble_views: weighted, the model and its reported accuracy have the cheapest views that do as well as
       # all on folds of the training videos; a second classifier serves cocon predict --fast [true or false]
       cheapest_views: false
+      # with ensemble_views: weighted, the classifier of linear has every view, however weak or costly; cheapest_views
+      # then chooses only those of cocon predict --fast [true or false]
+      keep_views: false
       skeleton: false  # statistics of the keypoints of the view pose are a further view, skeleton [true or false]
       bootstrap: 1000  # resamples of the bootstrap for the 95 % interval [whole number ≥ 1]
       linear:  # Logistic regression on cached features of the frozen encoder.

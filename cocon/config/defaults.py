@@ -90,6 +90,7 @@ FORMER: tuple[Former, ...] = (
     Former("0.5.0", "extraction.published.halve_short", False, now=True),
     Former("0.5.0", "extraction.mask.selfie.movenet.follow", False, now=True),
     Former("0.5.0", "extraction.pose.movenet.follow", False, now=True),
+    Former("0.6.0", "evaluation.keep_views", False, now=True),
 )
 #: keys of a data set of own videos, with the values that list videos as the releases up to one do
 FORMER_LISTING: dict[str, dict[str, bool]] = {

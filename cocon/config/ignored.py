@@ -60,7 +60,7 @@ def _of_recipe(config: Config, name: str) -> Iterator[str]:
         yield f"{prefix}.extraction.published is not read: none of its data sets has published_models"
     if evaluation.ensemble_views != "weighted":
         of_events = any(getattr(config.datasets[dataset], "untrimmed", False) for dataset in datasets)
-        for key in ("cheapest_views", *["self_training"] * (not of_events)):
+        for key in ("cheapest_views", *["self_training", "keep_views"] * (not of_events)):
             if getattr(evaluation, key):
                 yield f"{prefix}.evaluation.{key} is not read: ensemble_views is {evaluation.ensemble_views}"
     used = set(evaluation.protocols)

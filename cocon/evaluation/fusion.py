@@ -191,16 +191,17 @@ def fuse_weighted(
     features: Mapping[str, Features],
     settings: Section,
     unlabelled: Sequence[str] = (),
+    keep_views: bool = False,
 ) -> tuple[Scores, dict[str, float]]:
     """The scores of a split's test videos with weights that are learned on its training videos, and these.
 
-    The classifier learns from the ``unlabelled`` videos too; retrieval does not.
+    The classifier learns from the ``unlabelled`` videos too, and can ``keep_views``; retrieval does neither.
 
     Raises:
         DatasetError: Too few videos or classes are in all views, or features are not finite.
     """
     if not isinstance(settings, Retrieval):
-        training = TrainingSet.of(split, groups, features, unlabelled)
+        training = TrainingSet.of(split, groups, features, unlabelled, keep_views)
         return training.tested(task, split), training.shares
     train, test = split.available(set(_in_all(features, [*split.train, *split.test])))
     x_train, x_test = (
@@ -228,6 +229,7 @@ class TrainingSet:
         labels: class number by id; of two classes or more.
         groups: by id; without one, a video is a group of its own.
         unlabelled: ids of videos to learn from by self-training; never test videos.
+        keep_views: whether weak views stay.
 
     Attributes:
         ids: the labelled videos.
@@ -245,6 +247,7 @@ class TrainingSet:
         labels: Mapping[str, int],
         groups: Mapping[str, str],
         unlabelled: Sequence[str] = (),
+        keep_views: bool = False,
     ) -> None:
         self.features, self.ids = features, _in_all(features, list(labels))
         self.unlabelled = sample_of(_in_all(features, unlabelled), len(self.ids))
@@ -255,7 +258,8 @@ class TrainingSet:
         groups_L = np.unique([groups.get(video) or video for video in self.ids], return_inverse=True)[1]
         self._groups_L = usable_groups(self._labels_L, groups_L)
         z = {view: z_ND[: len(self.ids)] for view, z_ND in self._z.items()}
-        self.held_out = HeldOut(z, self._labels_L, self._groups_L, few=len(self.unlabelled) > len(self.ids))
+        few = len(self.unlabelled) > len(self.ids)
+        self.held_out = HeldOut(z, self._labels_L, self._groups_L, few, keep_views)
         self.shares = self.held_out.shares(z)
 
     @classmethod
@@ -265,10 +269,11 @@ class TrainingSet:
         groups: Mapping[str, str],
         features: Mapping[str, Features],
         unlabelled: Sequence[str],
+        keep_views: bool = False,
     ) -> Self:
         """That of a split; raises DatasetError if too few of its videos or classes are in all views."""
         split.available(set(_in_all(features, [*split.train, *split.test])))
-        return cls(features, split.train, groups, unlabelled)
+        return cls(features, split.train, groups, unlabelled, keep_views)
 
     @cached_property
     def _pseudo_labels(self) -> np.ndarray:

@@ -8,7 +8,13 @@ from pydantic import Field, create_model
 
 from cocon.config.schema import Clip, Evaluation, PositiveInt, Relations, Section
 from cocon.config.schema.base import completed_by
-from cocon.config.schema.evaluation import CHEAPEST_VIEWS, CHOICE_OF_VIEWS, SELF_TRAINING, EnsembleViews
+from cocon.config.schema.evaluation import (
+    CHEAPEST_VIEWS,
+    CHOICE_OF_VIEWS,
+    KEEP_VIEWS,
+    SELF_TRAINING,
+    EnsembleViews,
+)
 from cocon.config.schema.protocols import sections_of
 from cocon.registry.protocols import FEATURES, FRAMES, protocols_on
 
@@ -62,6 +68,7 @@ class EnsembleSettings(_OnFeatures):
     ensemble_views: EnsembleViews = Field(_DEFAULT.ensemble_views, description=CHOICE_OF_VIEWS)
     self_training: bool = Field(False, description=SELF_TRAINING)
     cheapest_views: bool = Field(False, description=CHEAPEST_VIEWS)
+    keep_views: bool = Field(False, description=KEEP_VIEWS)
     bootstrap: PositiveInt = _BOOTSTRAP
 
 

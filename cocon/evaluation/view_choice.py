@@ -19,9 +19,9 @@ Shares = dict[str, float]
 def choose_views(training: TrainingSet, framing: str) -> dict[str, Shares]:
     """The shares of the views in the ensemble of all, in the delivered classifier, and in a fast one.
 
-    Cheaper views have to show that they lose little, so with few labels all views stay. They also stay
-    while most videos have no label: suggested videos are no random sample, so the accuracy on them shows
-    nothing. There is no fast classifier if all that are cheap enough lose too much.
+    With ``evaluation.keep_views`` all views are delivered. Else cheaper views have to show that they lose
+    little, which few labels cannot; nor can suggested ones, which are no random sample.
+    There is no fast classifier if all that are cheap enough lose too much.
 
     Args:
         training: the videos that decide; no test video.
@@ -35,7 +35,9 @@ def choose_views(training: TrainingSet, framing: str) -> dict[str, Shares]:
         doubt = held_out.error_of_difference(shares, every) if len(some) < len(views) else 0
         return held_out.accuracy(shares) - doubt
 
-    cheapest = every if held_out.few else held_out.shares(cheapest_views(views, assured, _MARGIN, **crops))
+    cheapest = (
+        every if held_out.keep_views else held_out.shares(cheapest_views(views, assured, _MARGIN, **crops))
+    )
     delivered = min(every, cheapest, key=lambda shares: cost_of(shares, **crops))
     chosen = {ALL_VIEWS: every, DELIVERED: delivered}
     budget = _FAST_COST * cost_of(delivered, **crops)

@@ -50,3 +50,14 @@ def test_no_view_is_dropped_by_labels_that_may_have_been_suggested() -> None:
     labels = dict(zip(IDS[:290], LABELS.tolist(), strict=False))
     delivered = (choose_views(TrainingSet(features, labels, {}, more), "whole") for more in ([], IDS[290:]))
     assert [set(each["delivered"]) for each in delivered] == [{"flow"}, {"flow", "xclip"}]
+
+
+def test_with_keep_views_cost_chooses_only_the_fast_classifier() -> None:
+    noises = {"flow": 1, "xclip": 1, "rgb": 50}
+    features = {view: view_of(view, LABELS, noise) for view, noise in noises.items()}
+    labels = dict(zip(IDS, LABELS.tolist(), strict=True))
+    assert "rgb" not in TrainingSet(features, labels, {}).shares
+    found = choose_views(TrainingSet(features, labels, {}, keep_views=True), "whole")
+    assert set(found["delivered"]) == set(noises)
+    assert found["delivered"]["rgb"] < 0.01
+    assert "xclip" not in found["fast"]

@@ -51,12 +51,18 @@ class HeldOut:
         groups_N: group numbers, see :func:`usable_groups`.
         few: whether most videos have no label. The shares are then more even, smaller for views of the
             place, and no view is left out.
+        keep_views: whether no view is left out in any case.
     """
 
     def __init__(
-        self, z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N: np.ndarray, few: bool = False
+        self,
+        z: Mapping[str, np.ndarray],
+        labels_N: np.ndarray,
+        groups_N: np.ndarray,
+        few: bool = False,
+        keep_views: bool = False,
     ) -> None:
-        self.few = few
+        self.few, self.keep_views = few, keep_views or few
         rows = np.sort(np.random.RandomState(0).permutation(len(labels_N))[:_VIDEOS])
         z = {view: z_ND[rows] for view, z_ND in z.items()}
         self._labels_N = np.unique(labels_N[rows], return_inverse=True)[1]
@@ -97,7 +103,7 @@ class HeldOut:
             return _shares({view: weight * _prior_weight(view) for view, weight in weights.items()})
         every = _shares(weights)
         strong = _shares({view: w for view, w in weights.items() if w >= _WEAK * max(weights.values())})
-        if len(strong) == len(every):
+        if self.keep_views or len(strong) == len(every):
             return every
         # A weak view may be the only one that tells two classes apart.
         return every if self.accuracy(every) > self.accuracy(strong) + noise else strong

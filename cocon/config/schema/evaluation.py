@@ -36,6 +36,10 @@ CHEAPEST_VIEWS = (
     "with ensemble_views: weighted, the model and its reported accuracy have the cheapest views that do as "
     "well as all on folds of the training videos; a second classifier serves `cocon predict --fast`"
 )
+KEEP_VIEWS = (
+    "with ensemble_views: weighted, the classifier of linear has every view, however weak or costly; "
+    "cheapest_views then chooses only those of `cocon predict --fast`"
+)
 _WEIGHTS = {view.name: view.weight for view in VIEWS.values()}
 
 
@@ -84,6 +88,7 @@ class Evaluation(BuiltIn):
     ensemble_views: EnsembleViews = Field("all", description=CHOICE_OF_VIEWS)
     self_training: bool = Field(False, description=SELF_TRAINING)
     cheapest_views: bool = Field(False, description=CHEAPEST_VIEWS)
+    keep_views: bool = Field(False, description=KEEP_VIEWS)
     skeleton: bool = Field(
         False, description="statistics of the keypoints of the view pose are a further view, skeleton"
     )

@@ -53,6 +53,7 @@ class ModelSettings(Section):
     ensemble_views: EnsembleViews = Field("weighted", description="as in the section evaluation")
     self_training: bool = Field(False, description="as in the section evaluation")
     cheapest_views: bool = Field(False, description="as in the section evaluation")
+    keep_views: bool = Field(False, description="as in the section evaluation")
     linear: Linear = Linear()
     retrieval: Retrieval = Retrieval()
     sample: PositiveInt = Field(2000, description="without classes: videos that standardise the similarity")
@@ -144,9 +145,13 @@ def write_model(
     similarity = fit_similarity(tables, [v.id for v in gallery], known, groups, *fusion, settings.retrieval)
     classifiers, pseudo_labelled = {}, 0
     if classes and method == "weighted":
-        training, of_split = TrainingSet(tables, labels, groups, unlabelled), None
+        training, of_split = TrainingSet(tables, labels, groups, unlabelled, settings.keep_views), None
         if settings.cheapest_views and len(set(known.values())) > 1:
-            of_split = training if known == labels else TrainingSet(tables, known, groups, unlabelled)
+            of_split = (
+                training
+                if known == labels
+                else TrainingSet(tables, known, groups, unlabelled, settings.keep_views)
+            )
         classifiers = _weighted(training, of_split, len(classes), clip)
         pseudo_labelled = len(training.unlabelled)
     elif classes:
