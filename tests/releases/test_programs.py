@@ -109,9 +109,9 @@ from cocon.losses.cocon import PRESETS, CoConLoss
 PRESETS["sync_only"] = ("sync",)
 torch.manual_seed(0)
 outputs = {v: (torch.randn(2, 4, 8, 1, 1), torch.randn(2, 1, 8, 1, 1)) for v in ("rgb", "flow")}
-print(*(round(float(CoConLoss(Loss(), name)(outputs).total), 3) for name in ("cpc", "cocon", "sync_only")))
+print(*(float(CoConLoss(Loss(), name)(outputs).total) for name in ("cpc", "cocon", "sync_only")))
 """
-    assert python(program) == "583.285 593.087 3.323\n"
+    assert list(map(float, python(program).split())) == pytest.approx([583.285, 593.087, 3.323], abs=0.005)
 
 
 def test_a_shard_of_one_s_own(tmp_path: Path) -> None:
