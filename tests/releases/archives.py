@@ -10,12 +10,17 @@
     published model dinov2; both with ``--configfile short.yaml``. It lacks Snakemake's folder.
     ``labels.csv``, ``timeline.csv`` and ``found.csv`` are what its commands gave, and ``used.json`` is what
     ``use.py`` printed.
+0.6.0
+    Of ``cocon run rec/ --table events.csv``, four whole recordings, and of ``cocon run flat/ --table
+    labels.csv``, labelled after ``cocon suggest``; both with ``--configfile short.yaml --published-models
+    none``. ``timeline.csv``, ``bouts.csv``, ``scores.npz`` and ``predicted.csv`` are what ``cocon predict``
+    gave, and ``used.json`` is what ``use.py`` printed.
 """
 
 import tarfile
 from pathlib import Path
 
-RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0")
+RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0")
 
 
 def unpacked(release: str, folder: Path) -> Path:

@@ -14,6 +14,11 @@ from tests.releases.archives import unpacked
 
 #: of scores; extraction and networks round differently on another processor
 TOLERANCE = 0.005
+#: of the score of a single time step, which no mean over windows steadies
+OF_A_STEP = 0.015
+#: of the times at which scores cross a threshold, in seconds: less than half a frame
+SECONDS = 0.04
+_TIMES = ("start", "end", "total_duration", "mean_duration", "latency")
 
 
 def cocon(folder: Path, command: str) -> None:
@@ -30,8 +35,9 @@ def assert_the_same_table(today: Path, then: Path, *scores: str) -> None:
     assert list(rows[0])[: len(columns)] == columns
     for column in columns:
         found, wanted = ([row[column] for row in table] for table in (rows, expected))
-        if column in scores:
-            assert list(map(float, found)) == pytest.approx(list(map(float, wanted)), abs=TOLERANCE)
+        if column in (*scores, *_TIMES):
+            tolerance = TOLERANCE if column in scores else SECONDS
+            assert list(map(float, found)) == pytest.approx(list(map(float, wanted)), abs=tolerance), column
         else:
             assert found == wanted
 
@@ -61,14 +67,16 @@ def test_fine_tuned_classifiers_give_the_same_labels(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("command", "then"),
+    ("release", "command", "then"),
     [
-        ("predict clips/ --model results/clips/model", "labels.csv"),
-        ("search clips/wave/1.mp4 --in results/clips -k 3", "found.csv"),
+        ("0.5.0", "predict clips/ --model results/clips/model", "labels.csv"),
+        ("0.5.0", "search clips/wave/1.mp4 --in results/clips -k 3", "found.csv"),
+        ("0.6.0", "predict flat/ --model results/flat/model", "predicted.csv"),
+        ("0.6.0", "predict scores.npz --timeline", "timeline.csv"),
     ],
 )
-def test_a_model_gives_the_same_table(tmp_path: Path, command: str, then: str) -> None:
-    folder = unpacked("0.5.0", tmp_path)
+def test_a_model_gives_the_same_table(tmp_path: Path, release: str, command: str, then: str) -> None:
+    folder = unpacked(release, tmp_path)
     cocon(folder, f"{command} --output today.csv")
     assert_the_same_table(folder / "today.csv", folder / then, "score")
 
@@ -78,6 +86,25 @@ def test_a_model_of_ranges_gives_the_same_timeline(tmp_path: Path) -> None:
     folder = unpacked("0.5.0", tmp_path)
     cocon(folder, "predict new/day5.mp4 --model results/rec/model --timeline --output today.csv")
     assert_the_same_table(folder / "today.csv", folder / "timeline.csv", "score")
+
+
+def test_a_model_of_recordings_gives_the_same_scores_timeline_and_bouts(tmp_path: Path) -> None:
+    folder = unpacked("0.6.0", tmp_path)
+    outputs = "--output today.csv --output today.npz --summary summary.csv"
+    cocon(folder, f"predict new/day5.mp4 --model results/rec/model --timeline {outputs}")
+    with np.load(folder / "today.npz") as today, np.load(folder / "scores.npz") as then:
+        np.testing.assert_allclose(today["0.times"], then["0.times"], atol=1e-6)
+        np.testing.assert_allclose(today["0.probabilities"], then["0.probabilities"], atol=OF_A_STEP)
+    assert_the_same_table(folder / "today.csv", folder / "timeline.csv", "score")
+    assert_the_same_table(folder / "summary.csv", folder / "bouts.csv")
+
+
+def test_a_program_that_annotates_recordings_prints_the_same(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(unpacked("0.6.0", tmp_path))
+    runpy.run_path("use.py", run_name="__main__")
+    assert json.loads(capsys.readouterr().out) == json.loads(Path("used.json").read_text())
 
 
 def test_a_program_that_loads_a_model_prints_the_same(

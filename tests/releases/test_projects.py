@@ -61,11 +61,31 @@ class FolderProject(Project):
         return [str(warm.folder() / "cocon"), "run", *arguments, "--cores", "2", *short]
 
 
+class RecordingsProject(FolderProject):
+    """A finished project of ``cocon run rec/ --table events.csv``."""
+
+    name, table, videos = "rec", "events.csv", "rec"
+
+    def add_video(self, role: str = "train") -> str:
+        """A copy of a recording with its events; only for testing, the table gains the column ``split``."""
+        added = f"{self.video}_again"
+        shutil.copy(*(self.folder / self.videos / f"{name}.mp4" for name in (self.video, added)))
+        table = self.folder / self.table
+        header, *rows = table.read_text().splitlines()
+        rows += [row.replace(self.video, added) for row in rows if row.startswith(f"{self.video}.mp4,")]
+        if role == "test":
+            header += ",split"
+            rows = [f"{row},{'test' if row.startswith(added) else 'train'}" for row in rows]
+        table.write_text("\n".join([header, *rows, ""]))
+        return added
+
+
 @pytest.fixture
 def project(tmp_path: Path) -> Callable[[str], Project]:
     def of_release(release: str) -> Project:
         folder = unpacked(release, tmp_path / release)
-        return FolderProject(folder) if (folder / FolderProject.table).exists() else Project(folder)
+        kinds = (Project, FolderProject, RecordingsProject)
+        return next(kind for kind in kinds if (folder / kind.table).exists())(folder)
 
     return of_release
 
@@ -105,15 +125,25 @@ def test_nothing_is_to_be_done_without_snakemake_s_folder(
 
 
 @pytest.mark.parametrize(
-    "command", ["clips/ --published-models none", "rec/ --table events.csv --published-models dinov2"]
+    ("release", "command"),
+    [
+        ("0.5.0", "clips/ --published-models none"),
+        ("0.5.0", "rec/ --table events.csv --published-models dinov2"),
+        ("0.6.0", "flat/ --table labels.csv --published-models none"),
+        ("0.6.0", "rec/ --table events.csv --published-models none"),
+    ],
 )
 def test_the_command_that_made_a_project_with_a_model_has_nothing_to_do(
-    project: Callable[[str], Project], command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    project: Callable[[str], Project],
+    release: str,
+    command: str,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Also on a machine that does not have the published model."""
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     monkeypatch.setenv("HF_HUB_CACHE", str(tmp_path / "hub"))
-    finished = project("0.5.0")
+    finished = project(release)
     assert finished.plan(*command.split()) == {}
     make_all_files_new(finished.folder)
     assert finished.plan(*command.split()) == {}
