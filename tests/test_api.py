@@ -2,7 +2,6 @@
 
 import doctest
 import logging
-import multiprocessing
 import os
 import pickle
 import shutil
@@ -151,14 +150,20 @@ def test_a_pickle_holds_the_model(model: cocon.VideoClassifier) -> None:
 
 @pytest.mark.e2e
 @pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
-def test_a_forked_process_predicts(model: cocon.VideoClassifier) -> None:
-    context = multiprocessing.get_context("fork")
+@pytest.mark.parametrize("loaded_by", ["parent", "child"])
+def test_a_forked_process_predicts(model: cocon.VideoClassifier, loaded_by: str) -> None:
+    """As a web server starts its workers."""
     assert model.predict("new").tolist() == [10, 9]  # the workers and the threads of torch are running
-    queue = context.Queue()
-    child = context.Process(target=lambda: queue.put(model.predict("new").tolist()), daemon=True)
-    child.start()
-    assert queue.get(timeout=300) == [10, 9]
-    child.join()
+    if not (child := os.fork()):
+        try:
+            signal.signal(signal.SIGALRM, signal.SIG_DFL)
+            signal.alarm(200)
+            with model if loaded_by == "parent" else cocon.load(model.folder_).set_params(n_jobs=2) as own:
+                status = int(own.predict("new").tolist() != [10, 9])
+            os._exit(status)
+        finally:
+            os._exit(2)
+    assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 0
     assert model.predict("new").tolist() == [10, 9]
 
 

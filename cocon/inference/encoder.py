@@ -44,7 +44,6 @@ class Encoder:
         self.config = config
         self.networks = {view: network.to(device).eval() for view, network in networks.items()}
         self.device = device
-        self._process = os.getpid()
 
     @property
     def views(self) -> list[str]:
@@ -115,7 +114,7 @@ class _ExportedFeatures(FeatureExtractor):
         extraction = {config.clip.follows: config.keypoints} if config.clip.follows else {}
         extraction |= {name: view.extraction for name, view in config.views.items()}
         super().__init__(config.clip, extraction, machine=machine, batch_size=batch_size)
-        self._encoder, self._process = encoder, encoder._process
+        self._encoder = encoder
 
     def load(self, views: Collection[str]) -> None:
         pass

@@ -1,4 +1,4 @@
-"""What the workflow needs from the machine that reads it: cores, GPUs, commands and a lock."""
+"""What a run needs to know of its machine and its process: cores, GPUs, commands and a lock."""
 
 import os
 import sys
@@ -8,6 +8,24 @@ from pathlib import Path
 from cocon.errors import ConfigError
 from cocon.files.locks import hold
 from cocon.machine.gpu_lease import visible_devices
+
+_IMPORTED_IN = os.getpid()
+#: among the flags of a process in Linux's ``/proc/<pid>/stat``
+_PF_FORKNOEXEC = 0x40
+
+
+def is_forked() -> bool:
+    """Whether this process is a copy of another, and so lacks the threads that its libraries had started.
+
+    Linux also knows of a fork that came before the import of this module.
+    """
+    if os.getpid() != _IMPORTED_IN:
+        return True
+    try:
+        after_name = Path("/proc/self/stat").read_bytes().rpartition(b")")[2]
+    except OSError:
+        return False
+    return bool(int(after_name.split()[6]) & _PF_FORKNOEXEC)
 
 
 def available_cores() -> int:

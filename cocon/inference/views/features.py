@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import logging
-import multiprocessing
-import os
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -22,6 +20,7 @@ from cocon.features.clips.frozen import frozen_windows
 from cocon.features.steps.encode import instant_features
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
 from cocon.inference.views.times import frame_times, window_times
+from cocon.machine.host import is_forked
 from cocon.registry.views import VIEWS, shards_of
 from cocon.shards import ShardSet
 
@@ -107,7 +106,6 @@ class FeatureExtractor:
         self._encoders = encoders or {}
         self.networks: dict[str, ViewNetwork] = {}
         self._extractor = Extractor(self.machine)
-        self._process = os.getpid()
 
     def __enter__(self) -> Self:
         return self
@@ -173,7 +171,7 @@ class FeatureExtractor:
                 from cocon.training.devices import resolve_device
                 from cocon.training.network_file import load_network
 
-                with borrowed_torch(self.machine.threads, self._process):
+                with borrowed_torch(self.machine.threads):
                     device = resolve_device(self.machine.device)
                     self.networks[view], _ = load_network(self._encoders[view], device, view=view)
 
@@ -199,7 +197,7 @@ class FeatureExtractor:
     def instants(self, view: str, shards: Mapping[str, ShardSet], video_id: str, clip: Clip) -> np.ndarray:
         """The features of every instant of a video, (T, D); arguments as of :meth:`windows`."""
         network = self.networks.get(view)
-        with borrowed_torch(self.machine.threads, self._process) if network else contextlib.nullcontext():
+        with borrowed_torch(self.machine.threads) if network else contextlib.nullcontext():
             return instant_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror)
 
     def _features(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
@@ -208,7 +206,7 @@ class FeatureExtractor:
             return
         outputs = self._encode(view, shards, ids, clip)
         for _ in ids:
-            with borrowed_torch(self.machine.threads, self._process):
+            with borrowed_torch(self.machine.threads):
                 x_WD = next(outputs)
             yield x_WD
 
@@ -230,21 +228,18 @@ class FeatureExtractor:
 
 
 @contextlib.contextmanager
-def borrowed_torch(threads: int | None = None, process: int | None = None) -> Iterator[None]:
+def borrowed_torch(threads: int | None = None) -> Iterator[None]:
     """Compute with torch, and leave the caller's number of threads and random numbers as they were.
 
     A forked process computes with one thread: with more, OpenMP waits for ever for those of its parent.
 
     Args:
         threads: None: the caller's.
-        process: the id of the process in which the networks were loaded, if they are.
     """
     import torch
 
-    is_child = multiprocessing.parent_process() is not None
-    forked = process not in (None, os.getpid()) or (is_child and multiprocessing.get_start_method() == "fork")
     before = torch.get_num_threads()
-    torch.set_num_threads(1 if forked else threads or before)
+    torch.set_num_threads(1 if is_forked() else threads or before)
     try:
         with torch.random.fork_rng(devices=[]):  # new networks and data loaders draw numbers
             yield
