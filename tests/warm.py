@@ -21,7 +21,13 @@ from cocon.machine import preloader
 
 #: names the folder of this run of the tests
 FOLDER = "COCON_TESTS_WARM"
-_MODULES = {"cocon": "cocon", "view-extractors": "view_extractors", "snakemake": "snakemake"}
+_MODULES = {
+    "cocon": "cocon",
+    "view-extractors": "view_extractors",
+    "snakemake": "snakemake",
+    "serve": "view_extractors.serve",
+    "published": "view_extractors.published",
+}
 #: what Snakemake imports for a workflow
 _WORKFLOW = (
     "snakemake.cli",
@@ -43,9 +49,11 @@ def folder() -> Path:
 def programs(project: Path) -> Iterator[Path]:
     """A folder of programs that run the code of a clone, until the block ends."""
     with preloader.server([__file__], _MODULES, PYTHONPATH=str(project)) as found:
-        lines = ["#!/bin/sh", 'case "$1 $2" in']
+        lines = ["#!/bin/sh", 'case "$1 $2 $3" in']
         for name, module in _MODULES.items():
-            lines.append(f'"-m {module}") shift 2; exec {shlex.quote(str(found / name))} "$@";;')
+            client = shlex.quote(str(found / name))
+            lines.append(f'"-m {module} "*) shift 2; exec {client} "$@";;')
+            lines.append(f'"-P -m {module}") shift 3; exec {client} "$@";;')
         lines += ["esac", f'exec {shlex.quote(sys.executable)} "$@"', ""]
         (found / "python").write_text("\n".join(lines))
         (found / "python").chmod(0o700)
@@ -53,7 +61,7 @@ def programs(project: Path) -> Iterator[Path]:
 
 
 def _prepare(command: Sequence[str]) -> None:
-    if command[0] == "view_extractors":
+    if command[0].startswith("view_extractors"):
         importlib.import_module("view_extractors.cli")
     if command[0] == "snakemake" or command[1:2] == ["run"]:
         for name in _WORKFLOW:
