@@ -22,9 +22,9 @@ import numpy as np
 from sklearn.model_selection import StratifiedGroupKFold
 
 from cocon.classifiers.clips.self_training import unlabelled_ids
+from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.datasets.labelled_split import labelled_split
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, splits_of
-from cocon.evaluation.fusion import TrainingSet
 from cocon.features.clips.table import Features
 from cocon.labelling.pool import pool_of, read_views
 from cocon.labelling.suggestions import choose

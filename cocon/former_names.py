@@ -94,6 +94,7 @@ MODULES = {
     "cocon.evaluation.self_training": "cocon.classifiers.clips.self_training",
     "cocon.evaluation.skeleton": "cocon.features.skeleton",
     "cocon.evaluation.splits": "cocon.datasets.labelled_split",
+    "cocon.evaluation.view_choice": "cocon.classifiers.clips.view_choice",
     "cocon.evaluation.weighting": "cocon.classifiers.clips.weighting",
     "cocon.evaluation.windows": "cocon.features.clips.encode",
     "cocon.events": "cocon.classifiers.timelines",

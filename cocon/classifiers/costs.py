@@ -5,6 +5,8 @@ from itertools import combinations
 
 from cocon.registry.views import SILHOUETTE, SKELETON, VIEWS
 
+#: the classifiers of a model: of all views, the one that it uses, and that of ``--fast``
+ALL_VIEWS, DELIVERED, FAST = "all", "delivered", "fast"
 COST_IN_WORDS = (
     "Cost: typical seconds of a core to extract the views from a second of 320 x 240 px. The views were "
     "chosen on folds of the training videos of the first split; no test video had a say."

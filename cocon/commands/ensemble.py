@@ -6,16 +6,16 @@ from dataclasses import replace
 from pathlib import Path
 
 from cocon.classifiers.clips.self_training import unlabelled_ids
+from cocon.classifiers.clips.training_set import TrainingSet, training_weights
 from cocon.config.load import parse_settings
 from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
-from cocon.evaluation.fusion import TrainingSet, fuse_weighted, training_weights
+from cocon.evaluation.fusion import fuse_cheapest, fuse_weighted
 from cocon.evaluation.metrics import Task, Tradeoff
 from cocon.evaluation.scores import ClassScores, Scores, write_result
 from cocon.evaluation.settings import EnsembleSettings
-from cocon.evaluation.view_choice import fuse_cheapest
 from cocon.features.clips.table import check_view, read_views
 from cocon.files import output_file
 from cocon.registry.protocols import PROTOCOLS

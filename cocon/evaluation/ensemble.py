@@ -2,17 +2,15 @@
 
 import logging
 import math
-import warnings
-from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from itertools import combinations
 from typing import TypeVar
 
 import numpy as np
 
+from cocon.classifiers.clips.folds import folds_of
 from cocon.config.schema import Section
-from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.labelled_split import Split
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation.metrics import Task
@@ -25,8 +23,6 @@ VIEW = ENSEMBLE
 ValueT = TypeVar("ValueT")
 
 log = logging.getLogger(__name__)
-_FOLDS = 5
-_VIDEOS = 1000  # that are classified, at most
 
 
 def view_weights(views: Mapping[str, object], weights: Mapping[str, float]) -> dict[str, float]:
@@ -168,25 +164,3 @@ def best_views(
         *(protocol, task.pretraining, 100 * right_S[found], ", ".join(sets[found]), 100 * right_S[0]),
     )
     return sets[found]
-
-
-def folds_of(split: Split, groups: Mapping[str, str], features: Mapping[str, Features]) -> Iterator[Split]:
-    """Parts of the training videos as test videos, and the others to learn from."""
-    from sklearn.model_selection import StratifiedGroupKFold  # not at the top: most commands need no extra
-
-    known = [video for video in split.train if all(video in table.rows for table in features.values())]
-    videos = sorted_by_hash(known, "views")[:_VIDEOS]
-    labels = [split.train[video] for video in videos]
-    group_of = [groups.get(video) or video for video in videos]
-    folds = min(_FOLDS, len(set(group_of)), max(Counter(labels).values(), default=0))
-    if folds < 2 or len(set(labels)) < 2:
-        return
-    folder = StratifiedGroupKFold(folds)
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", UserWarning)  # of classes in fewer groups than folds
-        parts = list(folder.split(videos, labels, group_of))
-    for train, test in parts:
-        roles = ({videos[row]: labels[row] for row in rows} for rows in (train, test))
-        fold = Split(split.name, split.classes, *roles)
-        if fold.test and len(set(fold.train.values())) > 1:
-            yield fold

@@ -3,8 +3,9 @@
 from collections.abc import Iterator, Sequence
 from statistics import mean
 
+from cocon.classifiers.costs import ALL_VIEWS, DELIVERED
 from cocon.evaluation.accuracy_table import AccuracyTable, heading, is_published, position
-from cocon.evaluation.metrics import ALL_VIEWS, DELIVERED, Result
+from cocon.evaluation.metrics import Result
 from cocon.registry.pretrainings import RANDOM, main_of
 from cocon.registry.views import (
     ENSEMBLE,

@@ -8,13 +8,14 @@ from typing import cast
 
 import numpy as np
 
+from cocon.classifiers.clips.fitted import LinearEnsemble
+from cocon.classifiers.clips.folds import folds_of
 from cocon.classifiers.clips.ridge import kernel_scores
 from cocon.config.schema import Linear
 from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.labelled_split import Split
 from cocon.evaluation.audit import CurvePoint, LabelIssue
-from cocon.evaluation.ensemble import folds_of
-from cocon.evaluation.fusion import LinearEnsemble, fit_classifier
+from cocon.evaluation.fusion import fit_classifier
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import Features
 

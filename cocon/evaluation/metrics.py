@@ -12,6 +12,7 @@ from typing import Annotated, Any
 import numpy as np
 from pydantic import Field
 
+from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, FAST
 from cocon.files.checked import as_type
 
 LEVEL = 0.95  # probability mass between the two ends of an interval
@@ -21,7 +22,6 @@ _FEW = 5  # hits or misses, the usual minimum for the normal approximation of a 
 OPTIONAL = ("mean_class", "copies", "top1_without_copies", "same_scene", "top1_without_same_scene")
 """The figures that a row has only where they apply."""
 
-ALL_VIEWS, DELIVERED, FAST = "all", "delivered", "fast"
 TRADEOFFS = {ALL_VIEWS: "all views", DELIVERED: "the model", FAST: "the model with --fast"}
 """The titles of the classifiers whose accuracy is compared with their cost, by name."""
 

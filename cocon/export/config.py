@@ -5,16 +5,19 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any, Final, Literal, get_args
 
-from pydantic import Field, ValidationError
+from pydantic import Field
 
 from cocon.config.schema import Clip, Network, PositiveInt, Section
 from cocon.errors import CheckpointError
-from cocon.files.checked import in_short, read_object, reading
+from cocon.export.folder import FolderFormat
 from cocon.registry.views import VIEWS
 
 NAME, CARD = "config.json", "README.md"
 FORMAT: Final = "cocon-encoder"
 VERSION = 1
+FOLDER = FolderFormat(
+    NAME, FORMAT, VERSION, "an", "exported encoder", "run `cocon export` first", "export the encoder again"
+)
 Pooling = Literal["encoder", "encoder_max", "context"]
 """The choice among the features of ``cocon features`` that an embedding uses."""
 
@@ -66,28 +69,8 @@ def read_config(folder: Path) -> EncoderConfig:
         CheckpointError: the file is missing, of a later version, or has another normalisation of a view than
             this version.
     """
-    path = Path(folder) / NAME
-    if not path.is_file():
-        raise CheckpointError(
-            f"{folder} is not an exported encoder: it has no {NAME}", "run `cocon export` first"
-        )
-    again = "export the encoder again"
-    later = "use the version of cocon that exported it, or a later one"
-    with reading(path, "readable configuration", CheckpointError, missing=again, damaged=again):
-        document = read_object(path)
-    if document.get("format") != FORMAT:
-        raise CheckpointError(f"{path} is not the configuration of an exported encoder", again)
-    if document.get("version") != VERSION:
-        found = str(document.get("version"))[:40]
-        raise CheckpointError(
-            f"{path} has version {found} of the format; this program reads {VERSION}", later
-        )
-    try:
-        config = EncoderConfig.model_validate(document)
-    except ValidationError as error:
-        raise CheckpointError(
-            f"{path} has settings that this version does not support: {in_short(error)}", later
-        ) from error
+    folder = Path(folder)
+    path, config = folder / NAME, FOLDER.validated(folder, FOLDER.read(folder), EncoderConfig)
     for view, exported in config.views.items():
         if view not in VIEWS or exported.normalisation != Normalisation.of(view):
             raise CheckpointError(
@@ -95,6 +78,6 @@ def read_config(folder: Path) -> EncoderConfig:
                 "use the version of cocon that exported it",
             )
         if Path(exported.file).name != exported.file:
-            raise CheckpointError(f"{path}: the file of '{view}' is not in this folder", again)
+            raise CheckpointError(f"{path}: the file of '{view}' is not in this folder", FOLDER.again)
     crop = {view: size for view, size in config.clip.crop.items() if view in config.views}
     return config.model_copy(update={"clip": config.clip.model_copy(update={"crop": crop})})

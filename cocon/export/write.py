@@ -12,7 +12,7 @@ from cocon.errors import CheckpointError, ConfigError, ShardError
 from cocon.evaluation.metrics import Result
 from cocon.evaluation.summary import read_summary
 from cocon.export.card import model_card
-from cocon.export.config import CARD, FORMAT, NAME, EncoderConfig, ExportedView, Normalisation, Pooling
+from cocon.export.config import CARD, FOLDER, NAME, EncoderConfig, ExportedView, Normalisation, Pooling
 from cocon.export.embedder import Embedder, metadata
 from cocon.export.parameters import settings_of
 from cocon.files import full_disk_named, sha256_of, sync_folder, write_json, write_text
@@ -65,7 +65,7 @@ def export(
         CoConError: a checkpoint is no encoder, two have the same view or do not belong together, how a view
             was extracted is unknown or contradictory, or the output folder is not an export.
     """
-    check_replaceable(output, NAME, FORMAT, "an exported encoder")
+    FOLDER.check_replaceable(output)
     loaded = _load(checkpoints)
     _, _, first = next(iter(loaded.values()))
     pretraining = first.pretraining
@@ -190,14 +190,6 @@ def _followed(
             f"add the encoder of {view}, or pass the folder of the training shards as --shards",
         )
     return common_parameters(ShardSet.of_folder(folder / view, count).shards)
-
-
-def check_replaceable(output: Path, name: str, format_name: str, what: str) -> None:
-    """Raise ConfigError unless ``output`` is absent, empty, or has a JSON file ``name`` of this format."""
-    # Other programs have a config.json as well, and the whole folder is replaced.
-    ours = (output / name).is_file() and f'"format": "{format_name}"'.encode() in (output / name).read_bytes()
-    if output.exists() and not ours and (not output.is_dir() or any(output.iterdir())):
-        raise ConfigError(f"{output} exists and is not {what}", "give another --output")
 
 
 @contextlib.contextmanager

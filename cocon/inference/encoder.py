@@ -14,11 +14,10 @@ from cocon.config.schema import Clip
 from cocon.datasets.inputs import videos_from
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
-from cocon.export.config import NAME, EncoderConfig, read_config
+from cocon.export.config import FOLDER, NAME, EncoderConfig, read_config
 from cocon.export.embedder import Embedder, metadata
 from cocon.export.embeddings import Embeddings
 from cocon.features.clips.encode import apply_to_windows
-from cocon.files import sha256_of
 from cocon.files.checked import check_finite, parse_object, reading
 from cocon.inference.embedding import EmbeddingSpace
 from cocon.inference.views.extraction import Machine
@@ -175,13 +174,10 @@ def _load_embedder(folder: Path, view: str, config: EncoderConfig) -> Embedder:
     Raises:
         CheckpointError: they do not, or the file is missing, changed or damaged.
     """
-    again = "export the encoder again"
+    again = FOLDER.again
     exported = config.views[view]
     path, network = folder / exported.file, exported.network
-    if not path.is_file():
-        raise CheckpointError(f"{path} is missing", again)
-    if sha256_of(path) != exported.sha256:
-        raise CheckpointError(f"{path} is not the file that was exported (its sha256 differs)", again)
+    FOLDER.verify(path, exported.sha256)
     text, tensors = read_tensors(path, again)
     check_weights(str(path), tensors)
     with reading(path, "readable encoder", CheckpointError, missing=again, damaged=again):

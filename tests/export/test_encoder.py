@@ -121,7 +121,7 @@ def test_a_changed_file_is_refused(copy: Path) -> None:
     weights = bytearray((copy / "flow.safetensors").read_bytes())
     weights[-1] ^= 1
     (copy / "flow.safetensors").write_bytes(weights)
-    with pytest.raises(CheckpointError, match=r"flow\.safetensors is not the file that was exported"):
+    with pytest.raises(CheckpointError, match=r"flow\.safetensors is damaged: its checksum is wrong"):
         load_encoder(copy)
     (copy / "flow.safetensors").unlink()
     with pytest.raises(CheckpointError, match="is missing"):
@@ -131,9 +131,9 @@ def test_a_changed_file_is_refused(copy: Path) -> None:
 @pytest.mark.parametrize(
     ("key", "value", "message"),
     [
-        ("version", 2, "has version 2 of the format"),
-        ("format", "x", "is not the configuration of an exported encoder"),
-        ("clips", 1, "has settings that this version does not support"),
+        ("version", 2, r"later release of cocon \(format 2, this one reads 1\)"),
+        ("format", "x", "is not an exported encoder of cocon"),
+        ("clips", 1, "later release of cocon .*clips"),
         ("views.rgb.normalisation.mean", [0, 0, 0], "has a view 'rgb' that is unknown or different"),
         ("views.rgb.network.width", 8, "does not match the network of rgb"),
         ("views.rgb.file", "../rgb.safetensors", "the file of 'rgb' is not in this folder"),
@@ -211,5 +211,5 @@ def test_another_encoder_in_the_configuration(checkpoint: Callable[..., Path], t
         encoder="r2plus1d_18",
         width=4,
     )
-    fail("does not support: views.rgb.network.encoder: Input should be .resnet2d3d", encoder="i4d")
+    fail("later release of cocon .views.rgb.network.encoder: Input should be .resnet2d3d", encoder="i4d")
     fail("the encoder s3d does not read 'layers'", encoder="s3d", layers=[1, 1, 1, 1])

@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-#: of rows of length 1
-PENALTY = 0.3
+from cocon.classifiers.clips.constants import PENALTY
+
 _BATCH = 8192
 
 

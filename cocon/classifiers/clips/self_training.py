@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from cocon.classifiers.clips.constants import FIRMNESS, HARD_SHARES, SHARPNESS, SLACK, SOFT_ROUNDS, UNEQUAL
 from cocon.classifiers.clips.logistic import softmax
 from cocon.classifiers.clips.ridge import kernel_scores
 from cocon.data.training_videos import sorted_by_hash
@@ -15,16 +16,6 @@ from cocon.datasets.manifest import TEST, TRAIN, Video
 
 #: labelled and unlabelled videos together, at most: time grows with the cube
 _MOST_VIDEOS = 4000
-#: of the unlabelled videos, the share that gets a hard pseudo-label in each round
-_SHARES = (0.2, 0.4, 0.6)
-#: by which a class's share of the videos that are predicted as it may exceed that
-_SLACK = 0.2
-#: chi-square per degree of freedom of the labels' counts above which the classes count as unequal
-_UNEQUAL = 2
-#: of soft labels: rounds, and the inverse temperature of scores with a deviation of 1
-_SOFT_ROUNDS, _SHARPNESS = 2, 2.0
-#: how firmly their classes are held to the expected frequencies; 1: exactly
-_FIRMNESS = 0.7
 
 
 def unlabelled_ids(videos: Sequence[Video], split: str) -> list[str]:
@@ -61,10 +52,10 @@ def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray) -> np.ndarray:
     # The classes' frequencies are those of the labels, evened out as far as chance explains their spread.
     spread = ((counts_K - even) ** 2 / even).sum() / (known - 1)
     frequencies_K = (even + (1 - 1 / max(spread, 1)) * (counts_K - even)) / count
-    labels_N = np.r_[labels_L, _surest(kernel_NN, labels_L, frequencies_K, spread > _UNEQUAL)]
+    labels_N = np.r_[labels_L, _surest(kernel_NN, labels_L, frequencies_K, spread > UNEQUAL)]
     rows = np.flatnonzero(labels_N >= 0)
     targets_RK = labels_N[rows]
-    for _ in range(_SOFT_ROUNDS):
+    for _ in range(SOFT_ROUNDS):
         soft_UK = _balanced(kernel_scores(kernel_NN, rows, targets_RK, known)[count:], frequencies_K)
         rows, targets_RK = np.arange(len(labels_N)), np.r_[np.eye(known)[labels_L], soft_UK]
     return soft_UK
@@ -76,15 +67,15 @@ def _surest(
     """The class numbers of the unlabelled videos, (N - L,); -1 for the doubtful ones."""
     count, classes = len(labels_L), len(frequencies_K)
     labels_U = np.full(len(kernel_NN) - count, -1)
-    for share in _SHARES:
+    for share in HARD_SHARES:
         rows = np.flatnonzero((labels_N := np.r_[labels_L, labels_U]) >= 0)
         scores_UK = kernel_scores(kernel_NN, rows, labels_N[rows], classes)[count:]
         predicted_U, surest_U = scores_UK.argmax(1), np.argsort(-scores_UK.max(1), kind="stable")
         found_K = np.bincount(predicted_U, minlength=classes)
-        if share == _SHARES[0]:
+        if share == HARD_SHARES[0]:
             first_K = found_K
         # A rare class that may grow from round to round takes over a part of a frequent one.
-        most_K = share * first_K if unequal else (share + _SLACK) * found_K
+        most_K = share * first_K if unequal else (share + SLACK) * found_K
         quotas_K = np.minimum(np.round(share * frequencies_K * len(labels_U)), np.ceil(most_K))
         labels_U[:] = -1
         for number, quota in enumerate(quotas_K.astype(int)):
@@ -97,9 +88,9 @@ def _balanced(scores_UK: np.ndarray, frequencies_K: np.ndarray) -> np.ndarray:
 
     This is Sinkhorn's iteration for unbalanced transport (Chizat et al. 2018, arXiv 1607.05816).
     """
-    odds_UK = softmax(_SHARPNESS * scores_UK / max(scores_UK.std(), 1e-6)) + 1e-12
+    odds_UK = softmax(SHARPNESS * scores_UK / max(scores_UK.std(), 1e-6)) + 1e-12
     factors_K = np.ones(len(frequencies_K))
     for _ in range(15):
         soft_UK = odds_UK * factors_K / (odds_UK @ factors_K)[:, None]
-        factors_K = (factors_K * frequencies_K / soft_UK.mean(0)) ** _FIRMNESS
+        factors_K = (factors_K * frequencies_K / soft_UK.mean(0)) ** FIRMNESS
     return np.asarray(soft_UK)

@@ -4,42 +4,34 @@ from collections.abc import Iterable, Mapping
 
 import numpy as np
 
+from cocon.classifiers.clips.constants import (
+    EVENING_OUT,
+    EVENING_OUT_OF_FEW,
+    OF_ACTIONS,
+    OF_PLACES,
+    SAME_PLACE,
+    WEAK_VIEW,
+    WEIGHT_POWER,
+)
 from cocon.classifiers.clips.ridge import held_out_scores
 from cocon.registry.views import PHOTOGRAPH, SILHOUETTE, SKELETON, VIEWS, WHOLE
 
-#: A weight is this power of the accuracy above chance. One number per view cannot overfit as a search would.
-_POWER = 3
-#: views below this fraction of the largest weight are left out if they add nothing: a model extracts less
-_WEAK = 0.2
-#: times as much evening-out of the weights where most videos have no label; chosen on training folds
-_FEW = 4
-#: weight of a view that mostly shows the place, as long as labels are too few to tell
-_OF_PLACES = 0.4
 #: views that were made to describe what is done
-_OF_ACTIONS = (SKELETON, "xclip")
+_ACTION_VIEWS = (SKELETON, "xclip")
 #: videos that the weights are measured on, at most
 _VIDEOS = 2000
-#: mean cosine of standardised features of appearance above which videos count as filmed in one place
-_SAME_PLACE = 0.5
-
-
-def learned_weights(
-    z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N: np.ndarray
-) -> dict[str, float]:
-    """The share of each view that is worth having; the arguments are those of :class:`HeldOut`."""
-    return HeldOut(z, labels_N, groups_N).shares(z)
 
 
 def unlabelled_weights(views: Iterable[str]) -> dict[str, float]:
     """The shares of views before there are labels: larger for those of actions, smaller for places."""
-    return _shares({view: 2.0 if view in _OF_ACTIONS else _prior_weight(view) for view in views})
+    return _shares({view: OF_ACTIONS if view in _ACTION_VIEWS else _prior_weight(view) for view in views})
 
 
 def _prior_weight(view: str) -> float:
     """Less for rgb and for published encoders of single images."""
     is_ours = view in (*VIEWS, SILHOUETTE, *WHOLE.values())
-    shows_place = view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH]) or not (is_ours or view in _OF_ACTIONS)
-    return _OF_PLACES if shows_place else 1.0
+    shows_place = view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH]) or not (is_ours or view in _ACTION_VIEWS)
+    return OF_PLACES if shows_place else 1.0
 
 
 class HeldOut:
@@ -96,13 +88,15 @@ class HeldOut:
     def shares(self, views: Iterable[str]) -> dict[str, float]:
         """The share of each of these views that is worth having; the shares add up to 1."""
         chance = 1 / len(self._sizes_C)
-        noise = 0.25 / np.sqrt(len(self._labels_N))  # evens out what few videos cannot tell apart
-        noise *= _FEW if self.few else 1
-        weights = {view: (max(self.accuracy({view: 1.0}) - chance, 0) + noise) ** _POWER for view in views}
+        noise = EVENING_OUT / np.sqrt(len(self._labels_N))  # evens out what few videos cannot tell apart
+        noise *= EVENING_OUT_OF_FEW if self.few else 1
+        weights = {
+            view: (max(self.accuracy({view: 1.0}) - chance, 0) + noise) ** WEIGHT_POWER for view in views
+        }
         if self.few:
             return _shares({view: weight * _prior_weight(view) for view, weight in weights.items()})
         every = _shares(weights)
-        strong = _shares({view: w for view, w in weights.items() if w >= _WEAK * max(weights.values())})
+        strong = _shares({view: w for view, w in weights.items() if w >= WEAK_VIEW * max(weights.values())})
         if self.keep_views or len(strong) == len(every):
             return every
         # A weak view may be the only one that tells two classes apart.
@@ -136,7 +130,7 @@ def joined_by_place(z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N:
     places_N, sizes_C = groups_N.copy(), np.bincount(labels_N)
     member = list(range(len(labels_N)))  # a video of each cluster, by the numbers that linkage gives them
     for first, second, distance, _ in linkage(distances, "average"):
-        if distance > 1 - _SAME_PLACE:
+        if distance > 1 - SAME_PLACE:
             break
         member.append(member[int(first)])
         place, other = places_N[member[int(first)]], places_N[member[int(second)]]

@@ -2,7 +2,7 @@
 
 import hashlib
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -184,3 +184,8 @@ def _check_sum(handle: IO[bytes]) -> None:
             raise ValueError("its checksum is wrong")
     elif not block.startswith(_HDF5):
         raise ValueError("it has another header")
+
+
+def in_all(features: Mapping[str, Features], ids: Iterable[str]) -> list[str]:
+    """Those of the videos that every view has."""
+    return [video for video in ids if all(video in table.rows for table in features.values())]

@@ -4,8 +4,8 @@ import re
 from collections.abc import Mapping, Sequence
 from statistics import mean
 
-from cocon.classifiers.costs import COST_IN_WORDS, cost_of, followed
-from cocon.evaluation.metrics import DELIVERED, FAST, TRADEOFFS, Result
+from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of, followed
+from cocon.evaluation.metrics import TRADEOFFS, Result
 from cocon.evaluation.summary import Summary, seen_sentence
 from cocon.evaluation.timelines.result import Evaluation
 from cocon.evaluation.timelines.summary import (

@@ -3,13 +3,13 @@
 from pathlib import Path
 from typing import Any, Final, Literal
 
-from pydantic import Field, ValidationError
+from pydantic import Field
 
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.config.schema import Clip, PositiveInt, Section
 from cocon.errors import CheckpointError
-from cocon.files import fingerprint, sha256_of, write_json
-from cocon.files.checked import in_short, read_object, reading
+from cocon.export.folder import FolderFormat
+from cocon.files import fingerprint, write_json
 from cocon.registry.views import VIEWS
 
 NAME, CARD, CLASSIFIER, SIMILARITY = "model.json", "README.md", "classifier.npz", "similarity.npz"
@@ -18,6 +18,9 @@ FAST_CLASSIFIER = "classifier_fast.npz"
 FORMAT: Final = "cocon-model"
 VERSION = 1
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
+FOLDER = FolderFormat(
+    NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN
+)
 
 
 class ModelConfig(Section):
@@ -69,30 +72,13 @@ def read_config(folder: Path) -> ModelConfig:
     Raises:
         CheckpointError: the folder is no model, is of a later release, or a file is missing or changed.
     """
-    path = folder / NAME
-    if not path.is_file():
-        hint = "`cocon run VIDEOS` writes one to results/<name>/model"
-        fault = f"it has no {NAME}" if folder.is_dir() else "there is no such folder"
-        raise CheckpointError(f"{folder} is not a model: {fault}", hint)
-    with reading(path, "readable model", CheckpointError, missing=COPY_AGAIN, damaged=COPY_AGAIN):
-        document = read_object(path)
-    if document.get("format") != FORMAT:
-        raise CheckpointError(f"{path} is not a model of cocon", "give a folder that `cocon run` wrote")
-    later = f"{folder} was written by a later release of cocon"
-    if isinstance(version := document.get("version"), int) and version > VERSION:
-        raise CheckpointError(f"{later} (format {version}, this one reads {VERSION})", "update cocon")
+    path, document = folder / NAME, FOLDER.read(folder)
     if document.get("checksum") != fingerprint({k: v for k, v in document.items() if k != "checksum"}):
         raise CheckpointError(f"{path} is damaged or was edited: its checksum is wrong", COPY_AGAIN)
-    try:
-        config = ModelConfig.model_validate(document)
-    except ValidationError as error:
-        raise CheckpointError(f"{later} ({in_short(error)})", "update cocon") from error
+    config = FOLDER.validated(folder, document, ModelConfig)
     needed = [SIMILARITY, *(encoder_file(view) for view in config.views if view in VIEWS)]
     needed += [name for name in (CLASSIFIER, FAST_CLASSIFIER, EVENTS, FAST_EVENTS) if name in config.files]
     needed += [CLASSIFIER] * (bool(config.classes) and not {CLASSIFIER, EVENTS} & config.files.keys())
     for name in needed:
-        if not (folder / name).is_file():
-            raise CheckpointError(f"{folder / name} is missing", COPY_AGAIN)
-        if sha256_of(folder / name) != config.files.get(name):
-            raise CheckpointError(f"{folder / name} is damaged: its checksum is wrong", COPY_AGAIN)
+        FOLDER.verify(folder / name, config.files.get(name))
     return config

@@ -10,10 +10,10 @@ from typing import Self, TypeVar
 
 import numpy as np
 
+from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.classifiers.timelines.classifier import InstantClassifier
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.errors import CheckpointError, ConfigError
-from cocon.evaluation.fusion import LinearEnsemble, Similarity
 from cocon.files.checked import read_npz, reading
 from cocon.inference.events import EventSegmenter
 from cocon.inference.labeller import Labeller

@@ -7,20 +7,22 @@ from pathlib import Path
 import numpy as np
 from pydantic import Field
 
+from cocon.classifiers.clips.fitted import LinearEnsemble
 from cocon.classifiers.clips.self_training import sample_of, unlabelled_ids
+from cocon.classifiers.clips.training_set import TrainingSet
+from cocon.classifiers.clips.view_choice import choose_views
+from cocon.classifiers.costs import DELIVERED, FAST
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval, Section
 from cocon.config.schema.evaluation import EnsembleViews
 from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import TRAIN, Video, read_manifest, splits_of
 from cocon.errors import CheckpointError, DatasetError
-from cocon.evaluation.fusion import LinearEnsemble, TrainingSet, fit_classifier, fit_similarity
-from cocon.evaluation.metrics import DELIVERED, FAST
+from cocon.evaluation.fusion import fit_classifier, fit_similarity
 from cocon.evaluation.summary import read_summary
 from cocon.evaluation.timelines.result import read_evaluation
-from cocon.evaluation.view_choice import choose_views
 from cocon.export.parameters import settings_of
-from cocon.export.write import check_replaceable, replaced_folder
+from cocon.export.write import replaced_folder
 from cocon.features.clips.table import Features, check_view, read_features
 from cocon.files import fingerprint, sha256_of, write_text
 from cocon.inference.saved_model.card import model_card
@@ -28,8 +30,7 @@ from cocon.inference.saved_model.config import (
     CARD,
     CLASSIFIER,
     FAST_CLASSIFIER,
-    FORMAT,
-    NAME,
+    FOLDER,
     SIMILARITY,
     ModelConfig,
     encoder_file,
@@ -97,7 +98,7 @@ def write_model(
     Raises:
         CoConError: an input is missing or does not belong to the others, or ``output`` is something else.
     """
-    check_replaceable(output, NAME, FORMAT, "a model")
+    FOLDER.check_replaceable(output)
     infos = {path: load_network(path)[1] for path in encoders}
     checkpoints = {info.view: path for path, info in infos.items()}
     first = infos[encoders[0]]

@@ -2,9 +2,10 @@
 
 import numpy as np
 
+from cocon.classifiers.clips.training_set import TrainingSet
+from cocon.classifiers.clips.view_choice import choose_views
 from cocon.classifiers.costs import cost_of
-from cocon.evaluation.fusion import TrainingSet
-from cocon.evaluation.view_choice import choose_views, fuse_cheapest
+from cocon.evaluation.fusion import fuse_cheapest, scores_of
 from tests.evaluation.conftest import TASK
 from tests.evaluation.test_fusion import IDS, LABELS, SPLIT, view_of
 
@@ -35,7 +36,7 @@ def test_there_is_no_fast_classifier_that_loses_much() -> None:
 def test_the_reported_accuracy_is_that_of_the_delivered_views() -> None:
     features = {view: view_of(view, LABELS, 1.0) for view in ("flow", "xclip")}
     scores, shares, tradeoffs = fuse_cheapest(TASK, SPLIT, TrainingSet.of(SPLIT, {}, features, []), "whole")
-    alone = TrainingSet.of(SPLIT, {}, {"flow": features["flow"]}, []).tested(TASK, SPLIT)
+    alone = scores_of(TASK, SPLIT, TrainingSet.of(SPLIT, {}, {"flow": features["flow"]}, []))
     assert shares == {"flow": 1}
     np.testing.assert_allclose(scores.probabilities, alone.probabilities, atol=1e-6)
     assert (tradeoffs["delivered"].cost, tradeoffs["delivered"].top1) == (

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import numpy as np
 
+from cocon.classifiers.clips.fitted import LinearEnsemble
 from cocon.datasets.manifest import write_manifest
-from cocon.evaluation.fusion import LinearEnsemble
 from cocon.files import read_json
 from cocon.inference.saved_model.config import CLASSIFIER, FAST_CLASSIFIER, read_config
 from tests.inference.project import Project, cocon

@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 from cocon.classifiers.clips.self_training import pseudo_labels, unlabelled_ids
+from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.classifiers.clips.weighting import unlabelled_weights
 from cocon.datasets.manifest import Video, write_manifest
-from cocon.evaluation.fusion import TrainingSet
 from cocon.features.clips.table import Features, write_features
 from cocon.files import read_json
 from tests.evaluation.conftest import make_features, make_videos, run

@@ -1,0 +1,44 @@
+"""Fits the late fusion of the paper: a logistic regression per view, with given shares."""
+
+from collections.abc import Mapping
+
+import numpy as np
+
+from cocon.classifiers.clips.fitted import LinearEnsemble, Probe
+from cocon.classifiers.clips.folds import folds_of
+from cocon.classifiers.clips.logistic import fit_logistic
+from cocon.config.schema import Linear
+from cocon.datasets.labelled_split import Split
+from cocon.features.clips.table import Features
+
+
+def fit_per_view(
+    split: Split,
+    groups: Mapping[str, str],
+    features: Mapping[str, Features],
+    shares: Mapping[str, float],
+    settings: Linear,
+) -> LinearEnsemble:
+    """Fit on the training videos of a split, and on its folds for their held-out probabilities.
+
+    Args:
+        split: with training videos of two classes or more.
+        groups: by id; without one, a video is a group of its own.
+        features: by view.
+        shares: of the views that it reads; they add up to 1.
+        settings: of the logistic regressions.
+    """
+
+    def fitted(train: Mapping[str, int]) -> LinearEnsemble:
+        probes = {}
+        for view, share in shares.items():
+            ids = [video for video in train if video in features[view].rows]
+            x_ND, labels_N = features[view].vectors(ids), [train[video] for video in ids]
+            probes[view] = Probe(share, *fit_logistic(x_ND, labels_N, len(split.classes), settings))
+        return LinearEnsemble(probes, joint=False)
+
+    held_out: dict[str, np.ndarray] = {}
+    for fold in folds_of(split, groups, features):
+        x = {view: features[view].vectors(list(fold.test)) for view in shares}
+        held_out |= zip(fold.test, fitted(fold.train).probabilities(x), strict=True)
+    return LinearEnsemble(fitted(split.train).probes, False, held_out)

@@ -1,0 +1,132 @@
+"""Fits the classifier that a model delivers: ridge regression on the weighted views, calibrated."""
+
+from collections.abc import Mapping, Sequence
+from functools import cached_property
+from typing import Self
+
+import numpy as np
+
+from cocon.classifiers.clips.fitted import LinearEnsemble, Probe
+from cocon.classifiers.clips.logistic import IMPOSSIBLE, softmax
+from cocon.classifiers.clips.ridge import fit_ridge
+from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted
+from cocon.classifiers.clips.self_training import pseudo_labels, sample_of
+from cocon.classifiers.clips.weighting import HeldOut, usable_groups
+from cocon.datasets.labelled_split import Split
+from cocon.features.clips.table import Features, in_all
+
+#: that calibration chooses from; scores of ridge regression lie between about 0 and 1
+_INVERSE_TEMPERATURES = np.geomspace(0.5, 60, 97)
+
+
+class TrainingSet:
+    """The videos that ``weighted`` learns from: those of them that every view has.
+
+    Args:
+        features: by view.
+        labels: class number by id; of two classes or more.
+        groups: by id; without one, a video is a group of its own.
+        unlabelled: ids of videos to learn from by self-training; never test videos.
+        keep_views: whether weak views stay.
+
+    Attributes:
+        ids: the labelled videos.
+        unlabelled: the others, or a sample of them.
+        held_out: cross-validates on the labelled videos.
+        shares: of the views in the ensemble of all.
+
+    Raises:
+        DatasetError: features are not finite.
+    """
+
+    def __init__(
+        self,
+        features: Mapping[str, Features],
+        labels: Mapping[str, int],
+        groups: Mapping[str, str],
+        unlabelled: Sequence[str] = (),
+        keep_views: bool = False,
+    ) -> None:
+        self.features, self.ids = features, in_all(features, list(labels))
+        self.unlabelled = sample_of(in_all(features, unlabelled), len(self.ids))
+        x = {view: table.vectors([*self.ids, *self.unlabelled]) for view, table in features.items()}
+        self._scalers = {view: Scaler.fit(x_ND) for view, x_ND in x.items()}
+        self._z = {view: self._scalers[view].unit(x_ND) for view, x_ND in x.items()}
+        self._labels_L = np.array([labels[video] for video in self.ids])
+        groups_L = np.unique([groups.get(video) or video for video in self.ids], return_inverse=True)[1]
+        self._groups_L = usable_groups(self._labels_L, groups_L)
+        z = {view: z_ND[: len(self.ids)] for view, z_ND in self._z.items()}
+        few = len(self.unlabelled) > len(self.ids)
+        self.held_out = HeldOut(z, self._labels_L, self._groups_L, few, keep_views)
+        self.shares = self.held_out.shares(z)
+
+    @classmethod
+    def of(
+        cls,
+        split: Split,
+        groups: Mapping[str, str],
+        features: Mapping[str, Features],
+        unlabelled: Sequence[str],
+        keep_views: bool = False,
+    ) -> Self:
+        """That of a split; raises DatasetError if too few of its videos or classes are in all views."""
+        split.available(set(in_all(features, [*split.train, *split.test])))
+        return cls(features, split.train, groups, unlabelled, keep_views)
+
+    @cached_property
+    def _pseudo_labels(self) -> np.ndarray:
+        """The soft labels that all views together give the unlabelled videos."""
+        x_ND = concatenate_weighted(self._z, self.shares)
+        return pseudo_labels(x_ND @ x_ND.T, self._labels_L)
+
+    def classifier(self, classes: int, shares: Mapping[str, float] | None = None) -> LinearEnsemble:
+        """Ridge regression on labels and pseudo-labels, with a softmax calibrated on held-out groups.
+
+        Args:
+            classes: number of classes; one without a video gets the probability 0.
+            shares: of the views that it reads; None: :attr:`shares`.
+        """
+        shares, labels_L, count = shares or self.shares, self._labels_L, len(self.ids)
+        targets_NC = np.zeros((count + len(self.unlabelled), classes))
+        targets_NC[np.arange(count), labels_L] = 1
+        if self.unlabelled:
+            targets_NC[count:, np.unique(labels_L)] = self._pseudo_labels
+        groups_N = np.r_[self._groups_L, np.full(len(self.unlabelled), self._groups_L.max() + 1)]
+        ridge = fit_ridge(concatenate_weighted(self._z, shares), targets_NC, classes, groups_N)
+        absent_C = np.where(np.bincount(labels_L, minlength=classes), 0, IMPOSSIBLE)
+        scores_LC = ridge.held_out_NC[:count] + absent_C
+        scale = _calibrated(scores_LC, labels_L)
+        ends = np.cumsum([self._z[view].shape[1] for view in shares])
+        weights, bias_C = np.split(ridge.weight_DC, ends[:-1]), scale * (ridge.bias_C + absent_C)
+        probes = {
+            view: Probe(share, self._scalers[view], scale * share**0.5 * weight_DC, share * bias_C)
+            for (view, share), weight_DC in zip(shares.items(), weights, strict=True)
+        }
+        held_out_LC = softmax(scale * scores_LC).astype(np.float32)
+        return LinearEnsemble(probes, True, dict(zip(self.ids, held_out_LC, strict=True)))
+
+
+def training_weights(
+    features: Mapping[str, Features], labels: Mapping[str, int], groups: Mapping[str, str]
+) -> dict[str, float]:
+    """The shares of the views that ``weighted`` learns; equal ones without videos of two classes."""
+    if len({labels[video] for video in in_all(features, list(labels))}) < 2:
+        return dict.fromkeys(features, 1 / len(features))
+    return TrainingSet(features, labels, groups).shares
+
+
+def _calibrated(scores_NC: np.ndarray, labels_N: np.ndarray) -> float:
+    """The inverse temperature of least cross-entropy (Guo et al. 2017, arXiv 1706.04599).
+
+    Targets are smoothed as by Platt (1999): a few videos that are all right do not justify certainty.
+    """
+    step = -(-len(labels_N) // 5000)
+    scores_NC, labels_N = scores_NC[::step], labels_N[::step]
+    rows, smoothing = np.arange(len(labels_N)), 1 / (len(labels_N) + 2)
+    rival_N = np.where(np.arange(scores_NC.shape[1]) == labels_N[:, None], -np.inf, scores_NC).argmax(1)
+
+    def cross_entropy(scale: float) -> float:
+        log_NC = np.log(np.maximum(softmax(scale * scores_NC), 1e-30))
+        return -float(((1 - smoothing) * log_NC[rows, labels_N] + smoothing * log_NC[rows, rival_N]).mean())
+
+    return float(min(_INVERSE_TEMPERATURES, key=cross_entropy))

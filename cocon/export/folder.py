@@ -1,0 +1,79 @@
+"""The checks that an exported encoder and a model share: each is a folder that a JSON file describes."""
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, TypeVar
+
+from pydantic import BaseModel, ValidationError
+
+from cocon.errors import CheckpointError, ConfigError
+from cocon.files import sha256_of
+from cocon.files.checked import in_short, read_object, reading
+
+SchemaT = TypeVar("SchemaT", bound=BaseModel)
+
+
+@dataclass(frozen=True)
+class FolderFormat:
+    """A kind of folder. Unless they say otherwise, its checks raise CheckpointError.
+
+    Attributes:
+        file: the name of the JSON file.
+        format: the value of its key ``format``.
+        version: the highest value of its key ``version`` that this release reads.
+        article: of ``noun``.
+        noun: what messages call such a folder.
+        origin: the hint that says where to get one.
+        again: the hint for a damaged one.
+    """
+
+    file: str
+    format: str
+    version: int
+    article: str
+    noun: str
+    origin: str
+    again: str
+
+    def read(self, folder: Path) -> dict[str, Any]:
+        """The content of the JSON file, if it is of this format and of no later version."""
+        path, what = folder / self.file, f"{self.article} {self.noun}"
+        if not path.is_file():
+            fault = f"it has no {self.file}" if folder.is_dir() else "there is no such folder"
+            raise CheckpointError(f"{folder} is not {what}: {fault}", self.origin)
+        with reading(path, f"readable {self.noun}", CheckpointError, missing=self.again, damaged=self.again):
+            document = read_object(path)
+        version = document.get("version")
+        if document.get("format") != self.format or not isinstance(version, int):
+            raise CheckpointError(f"{path} is not {what} of cocon", self.origin)
+        if version > self.version:
+            raise _too_new(folder, f"format {version}, this one reads {self.version}")
+        return document
+
+    def validated(self, folder: Path, document: dict[str, Any], schema: type[SchemaT]) -> SchemaT:
+        """What :meth:`read` returned, if this release knows all of its settings."""
+        try:
+            return schema.model_validate(document)
+        except ValidationError as error:
+            raise _too_new(folder, in_short(error)) from error
+
+    def verify(self, path: Path, sha256: str | None) -> None:
+        """Check that a file of the folder is there, and is the one that was written."""
+        if not path.is_file():
+            raise CheckpointError(f"{path} is missing", self.again)
+        if sha256_of(path) != sha256:
+            raise CheckpointError(f"{path} is damaged: its checksum is wrong", self.again)
+
+    def check_replaceable(self, output: Path) -> None:
+        """Raise ConfigError unless ``output`` is absent, empty, or such a folder."""
+        # Other programs have a config.json as well, and the whole folder is replaced.
+        path = output / self.file
+        ours = path.is_file() and f'"format": "{self.format}"'.encode() in path.read_bytes()
+        if output.exists() and not ours and (not output.is_dir() or any(output.iterdir())):
+            raise ConfigError(
+                f"{output} exists and is not {self.article} {self.noun}", "give another --output"
+            )
+
+
+def _too_new(folder: Path, how: str) -> CheckpointError:
+    return CheckpointError(f"{folder} was written by a later release of cocon ({how})", "update cocon")

@@ -1,0 +1,3 @@
+from tests.evaluation.conftest import shards, striped
+
+__all__ = ["shards", "striped"]
