@@ -23,6 +23,8 @@ PIP_INSTALL := -m pip --disable-pip-version-check install --quiet --no-compile
 PIP := $(BIN)/python $(PIP_INSTALL) --constraint requirements.txt
 # the package with the server for the tests of S3 storage
 S3_SERVER := moto[server]
+# The tests with a mark, and only their files: collecting all takes half a minute.
+MARKED = -m $(1) $(sort $(shell grep -rlw --include 'test_*.py' 'mark\.$(1)' tests))
 
 # Some containers set it. Every process would compile its modules again: three seconds of a training are torch's.
 unexport PYTHONDONTWRITEBYTECODE
@@ -38,16 +40,17 @@ demo: .venv/run
 	@echo
 	@awk -F, '{ printf "%7s %7s  %-19s %s\n", $$2, $$3, $$4, $$5 }' results/demo/timeline.csv
 
-# Test files run in parallel, with one thread each.
+# Test files run in parallel, with one thread each. The ten slowest tests are listed.
 test: .venv/dev
-	OMP_NUM_THREADS=1 $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
+	OMP_NUM_THREADS=1 $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder \
+		--durations 10
 
 test-slurm: .venv/slurm
 	@sh tests/apt_install.sh "slurmctld slurmd munged" slurm-wlm munge
-	$(BIN)/python -m pytest -m slurm
+	$(BIN)/python -m pytest $(call MARKED,slurm)
 
 test-backends: .venv-backends/ready
-	$(BACKENDS)/python -m pytest -m backends
+	$(BACKENDS)/python -m pytest $(call MARKED,backends)
 
 # The first two run in the environments themselves: with the real Detectron2; on Python 3.14 with conda's PyAV.
 IN_CONDA = PYTHONPATH="$(ENVS)/pytest" .venv-conda/$(1)/bin/python -m pytest -p no:cacheprovider
@@ -61,18 +64,18 @@ test-conda: .venv/dev conda-environments .venv-conda/ready
 	exit $$failed
 
 test-hub: .venv/dev
-	$(BIN)/python -m pytest -m hub
+	$(BIN)/python -m pytest $(call MARKED,hub)
 
 test-browser: .venv/dev
 	@sh tests/apt_install.sh chromium chromium
-	$(BIN)/python -m pytest -m browser
+	$(BIN)/python -m pytest $(call MARKED,browser)
 
 test-gpu: .venv/dev
 	$(BIN)/python -m pytest -m gpu
 
 # Shards on S3-compatible storage, against a local server.
 test-s3: .venv/s3
-	$(BIN)/python -m pytest -m s3
+	$(BIN)/python -m pytest $(call MARKED,s3)
 
 # Of the tests of some folders: make coverage TESTS="tests/shards tests/losses"
 coverage: .venv/dev

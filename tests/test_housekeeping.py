@@ -51,6 +51,18 @@ def test_ci_runs_every_target_and_names_those_that_fail(repository: Path, tmp_pa
         assert {"test", "test-conda", "test-hub", "lint"} <= set(re.findall(r"output of (\S+)", done.stdout))
 
 
+def test_a_target_collects_every_file_that_has_its_mark(repository: Path) -> None:
+    """A mark that a helper or a conftest.py gave to tests would be missed."""
+    sources = {
+        str(path.relative_to(repository)): path.read_text() for path in repository.glob("tests/**/*.py")
+    }
+    for mark in ("slurm", "backends", "hub", "browser", "s3"):
+        command = ["make", "--dry-run", "--no-print-directory", f"test-{mark}"]
+        *_, line = subprocess.check_output(command, cwd=repository, text=True).splitlines()
+        marked = sorted(name for name, text in sources.items() if re.search(rf"mark\.{mark}\b", text))
+        assert line.split()[3:] == ["-m", mark, *marked]
+
+
 def test_github_tests_every_python(repository: Path) -> None:
     jobs = yaml.safe_load((repository / ".github" / "workflows" / "tests.yml").read_text())["jobs"]
     pythons = jobs["test"]["strategy"]["matrix"]["python"]
