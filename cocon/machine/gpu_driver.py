@@ -6,8 +6,11 @@ This explains why torch cannot use a GPU. Whether it can is decided by :mod:`coc
 import contextlib
 import os
 import re
+import shlex
 import subprocess
+import sys
 from dataclasses import dataclass
+from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
 from cocon.machine.gpu_lease import visible_devices
@@ -127,7 +130,16 @@ def _cure(card: Hardware, installed: str | None) -> str:
     if installed == f"{major}.{minor}":
         return driver
     build = f"cu{major}{minor}"
-    install = f"`pip install torch=={TORCH}+{build} --index-url https://download.pytorch.org/whl/{build}`"
+    install = f"`{_pip_install(build)} --index-url https://download.pytorch.org/whl/{build}`"
     if not card.driver:
         return f"{install}, which needs driver {DRIVERS[major]} or newer"
     return install if ready else f"{driver}, and {install}"
+
+
+def _pip_install(build: str) -> str:
+    """The command for another build; torchvision keeps its release of torch, and its environment."""
+    try:
+        pins = [f"{name}=={version(name).partition('+')[0]}+{build}" for name in ("torch", "torchvision")]
+    except PackageNotFoundError:
+        return f"pip install torch=={TORCH}+{build}"
+    return shlex.join([sys.executable, "-m", "pip", "install", *pins])

@@ -136,7 +136,8 @@ class Optimisation(ABC, Generic[BatchT]):
         self.optimiser = self.make_optimiser()
         if world.device.type == "cpu":
             # Adam asks the GPU at every step whether a graph is being captured; it may be full, or unusable.
-            vars(self.optimiser)["_accelerator_graph_capture_health_check"] = lambda: None
+            for device in ("accelerator", "cuda"):  # the method's name today, and up to torch 2.10 at least
+                vars(self.optimiser)[f"_{device}_graph_capture_health_check"] = lambda: None
         self.scaler = torch.amp.GradScaler(world.device.type, enabled=self.switches.amp == "fp16")
 
     def _distributed(self, module: nn.Module) -> DistributedDataParallel:

@@ -83,6 +83,12 @@ def test_reason_and_cure(
     assert re.fullmatch(cure, found[1])
 
 
+def test_the_cure_keeps_torchvision_and_its_torch_together(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(gpu_driver, "version", {"torch": "2.14.1+cu130", "torchvision": "0.29.1"}.get)
+    _, cure = diagnose(Hardware("V100", "580.65", (7, 0)), "2.14.1", "13.0", NO_KERNEL)
+    assert " -m pip install torch==2.14.1+cu126 torchvision==0.29.1+cu126 --index-url " in cure
+
+
 def test_the_builds_are_those_of_the_pinned_torch(repository: Path) -> None:
     assert f"\ntorch=={gpu_driver.TORCH}\n" in (repository / "requirements.txt").read_text()
     if torch.__version__.startswith(gpu_driver.TORCH):

@@ -131,7 +131,7 @@ class KeypointRcnn(Rcnn):
     """Keypoint R-CNN; it has no other class than persons."""
 
     name = "keypointrcnn_resnet50_fpn"
-    epsilon = 0.0
+    epsilon = 1e-30  # trained with 0, which torch 2.10 refuses; this changes no variance in float32
 
     def _logits(self, heads: Any, *regions: Any) -> Any:
         """(P, 17, 56, 56)."""

@@ -97,7 +97,8 @@ def test_batch_norm_is_that_of_torchvision_with_the_published_weights(make, netw
         {name: m.eps for name, m in each.named_modules() if hasattr(m, "running_var")}
         for each in (made._network, theirs)
     )
-    assert ours == published
+    assert ours == pytest.approx(published, rel=0, abs=1e-20)
+    assert min(ours.values()) > 0, "torch 2.10 refuses 0"
 
 
 def test_score_and_number_of_persons_are_limits(make, frames, network):
