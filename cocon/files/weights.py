@@ -22,9 +22,12 @@ if TYPE_CHECKING:
     import torch
 
 _PYTORCH = "https://download.pytorch.org/models"
-_RTMPOSE = "https://download.openmmlab.com/mmpose/v1/projects/rtmposev1"
+_OPENMMLAB = "https://download.openmmlab.com"
+#: It has had an expired certificate, and a lapsed domain: the same without TLS, and its former address.
+_LIKE_OPENMMLAB = ("http://download.openmmlab.com", "https://openmmlab.oss-accelerate.aliyuncs.com")
+_RTMPOSE = f"{_OPENMMLAB}/mmpose/v1/projects/rtmposev1"
 _BODY7 = "simcc-body7_pt-body7_420e-256x192"
-_RTMDET = "https://download.openmmlab.com/mmdetection/v3.0/rtmdet"
+_RTMDET = f"{_OPENMMLAB}/mmdetection/v3.0/rtmdet"
 _DETECTRON2 = "https://dl.fbaipublicfiles.com/detectron2"
 
 
@@ -45,6 +48,12 @@ class Weights:
     def filename(self) -> str:
         """The name of the file."""
         return self.url.rsplit("/", 1)[-1]
+
+    @property
+    def urls(self) -> list[str]:
+        """Its addresses, the best first. Less trusted ones count only where the whole hash is pinned."""
+        has_others = self.url.startswith(_OPENMMLAB) and len(self.sha256) == 64
+        return [self.url, *(self.url.replace(_OPENMMLAB, host) for host in _LIKE_OPENMMLAB if has_others)]
 
 
 WEIGHTS: dict[str, Weights] = {
@@ -114,14 +123,20 @@ def resolve(name: str) -> Path:
     Raises:
         AssetError: the file cannot be downloaded, or does not have the pinned hash.
     """
+    path = fetch(name)
+    if fault := Pin(sha256=WEIGHTS[name].sha256).fault(path):
+        raise AssetError(f"{path} is not the pinned file: {fault}", "remove it and try again")
+    return path
+
+
+def fetch(name: str) -> Path:
+    """As :func:`resolve`, but a file in the cache is not read."""
     weights = WEIGHTS[name]
     path = cache_folder() / "weights" / weights.filename
     if not path.exists():
         with cache_lock(weights.filename):
             if not path.exists():
                 _download(weights, path)
-    if fault := Pin(sha256=weights.sha256).fault(path):
-        raise AssetError(f"{path} is not the pinned file: {fault}", "remove it and try again")
     return path
 
 
@@ -154,7 +169,7 @@ def check_finite(path: Path, tensors: Mapping[str, torch.Tensor]) -> None:
 
 def _download(weights: Weights, path: Path) -> None:
     try:
-        download([weights.url], path, Pin(sha256=weights.sha256))
+        download(weights.urls, path, Pin(sha256=weights.sha256))
     except AssetError as error:
         raise AssetError(
             error.message,
