@@ -39,12 +39,13 @@ onstart:
     keep_to_ourselves(Path.cwd())
     if reason := why_no_room(CONFIG.results):
         raise WorkflowError(reason)
-    if not workflow.touch:
-        prepare_downloads()
-        prepare_device()
+    for notice in NOTICES:
+        checked(notice.check_room)()
+    prepare_jobs()
+    if AWAITED:
+        again_after_downloads(prepare_jobs)
     if CONFIG.shard_storage:
         keep_bucket(storage, CONFIG.shard_storage)
-    keep_defaults()
     if on_cluster():
         cancel_orphans(Path.cwd())
     else:
@@ -72,11 +73,17 @@ onsuccess:
 RULES_OF_OTHERS = set(workflow.rules)
 
 
+include: "workflow/rules/downloads.smk"
+
+
 # Without a target: the report of the first data set.
 rule all:
     default_target: True
     input:
-        [bind_wildcards(tables.target, dataset=name) for name in list(CONFIG.listed_datasets)[:1]],
+        [
+            after_downloads("eval", name, bind_wildcards(tables.target, dataset=name))
+            for name in list(CONFIG.listed_datasets)[:1]
+        ],
 
 
 include: "workflow/rules/targets.smk"

@@ -7,7 +7,7 @@
 #   datasets:
 #     mine: {kind: folder, recipe: small, shards: 1, videos: /path/to/videos, table: /path/to/table.csv}
 
-include: [config/paper.yaml]   # data sets and recipes of the paper: ucf101, hmdb51, kinetics400; r18_128, ...
+include: [config/paper.yaml, config/hmdb51_small.yaml]   # ucf101, hmdb51, kinetics400 and the paper's recipes; hmdb51_small
 
 results: results               # folder for everything that is computed
 shard_storage: ""              # s3://bucket/folder for the shards; empty: among the results

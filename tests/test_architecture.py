@@ -147,7 +147,7 @@ def test_extractors_import_only_the_shard_format_and_small_helpers(repository: P
 
 def test_what_the_workflow_imports_is_light(repository: Path) -> None:
     """The Snakefile is read by every job's parent: neither torch nor OpenCV nor numba."""
-    rules = (repository / "workflow" / "rules" / "common.smk").read_text()
+    rules = "".join(path.read_text() for path in (repository / "workflow" / "rules").glob("*.smk"))
     code = "".join(re.findall(r"^from cocon.*\n", rules, re.M)) + "import sys, cocon.cli, cocon.video\n"
     assert "cocon.workflow.project" in code
     code += "print([m for m in ('torch', 'cv2', 'numba', 'sklearn') if m in sys.modules])"

@@ -10,7 +10,6 @@ import re
 import shutil
 import signal
 import sys
-import textwrap
 import threading
 import time
 from collections import Counter
@@ -24,6 +23,7 @@ from tqdm.utils import disp_len, disp_trim
 
 from cocon.text.messages import level
 from cocon.text.terminal import printable, say
+from cocon.workflow.plain_errors import sentence
 
 #: the rules of each stage. Those that render have the data set's name behind theirs. A rule without a stage
 #: is a target, which runs nothing.
@@ -49,9 +49,6 @@ _OF_GPU = re.compile(r"^warning: (.*(?:the GPU|fused kernels).*)$", re.M)
 #: how programs of this project log how far they are: a training, an extraction, the renderer
 _POSITION = re.compile(r"(?P<unit>epoch |\[|rendered )(?P<done>\d+)(?:/| of )(?P<total>\d+)")
 _UNITS = {"epoch ": "epoch", "[": "video", "rendered ": "clip"}
-#: before and after the sentence that counts, in what Snakemake says of an error
-_BEFORE = re.compile(r"\A\w+(?:Error|Exception)(?: in (?:file|rule) [^\n]*)?:\n(?:Error:\n  \w+:\n)?")
-_AFTER = re.compile(r"\n(?:Wildcards:|Traceback:|  File \").*", re.S)
 
 
 @dataclass
@@ -144,9 +141,7 @@ class Progress:
         event, fields = str(getattr(record, "event", None) or ""), record.__dict__
         with self._lock:
             if event == "run_info":
-                for rule, count in fields["stats"].items():
-                    if stage := stage_of(rule):
-                        self.total[stage] += count
+                self._planned(fields["stats"])
             elif event == "job_info":
                 self._started(fields)
             elif event == "job_finished":
@@ -172,6 +167,13 @@ class Progress:
                 self._say(text)
         elif severity == logging.INFO and not text.endswith("..."):
             self.said.append(text)
+
+    def _planned(self, jobs_by_rule: dict[str, int]) -> None:
+        """Take all jobs of the run; after a download they are counted again."""
+        self.total = Counter()
+        for rule, count in jobs_by_rule.items():
+            if stage := stage_of(rule):
+                self.total[stage] += count
 
     def _started(self, fields: dict[str, Any]) -> None:
         rule = fields["rule_name"]
@@ -258,11 +260,6 @@ def roughly(seconds: float) -> str:
     if seconds < 90:
         return f"{max(10, round(seconds, -1)):.0f} s"
     return f"{seconds / 60:.0f} min" if seconds < 5400 else f"{seconds / 3600:.1f} h"
-
-
-def sentence(text: str) -> str:
-    """What Snakemake says of an error, without the place in the rules, wildcards and traceback."""
-    return textwrap.dedent(_AFTER.sub("", _BEFORE.sub("", text))).strip()
 
 
 @contextlib.contextmanager

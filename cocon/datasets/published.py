@@ -88,6 +88,7 @@ class Download:
         parts: the archives with the videos; its argument gets a file that names them, where there is one.
         is_replacement: whether a file or folder, by its path, replaces a broken one of the same name.
         bytes_per_video: on average, to check the free space beforehand where archives have no pinned size.
+        size: bytes of all archives, about; the videos take as many.
     """
 
     list_name: re.Pattern[str]
@@ -95,6 +96,7 @@ class Download:
     parts: Callable[[Callable[[Archive], Path]], Sequence[Part]]
     is_replacement: Callable[[PurePath], bool] = lambda path: False
     bytes_per_video: int = 0
+    size: int = 0
 
 
 @dataclass(frozen=True)

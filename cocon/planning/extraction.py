@@ -5,7 +5,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -17,34 +17,10 @@ from cocon.datasets.registry import source
 from cocon.errors import CoConError
 from cocon.files.hub import is_cached
 from cocon.machine.host import environment_for_others
+from cocon.planning.costs import ExtractionCosts, ViewCost
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.video.decoder import share_kept
 from cocon.workflow.extraction import backend_of, passes, settings_of_extraction
-
-
-@dataclass(frozen=True)
-class ViewCost:
-    """What one frame of a view costs.
-
-    Attributes:
-        seconds: on one core, or on a GPU together with cores, without the work that another view's pass does
-            for it.
-        bytes: that are stored.
-        on_gpu: whether its network runs on a GPU.
-    """
-
-    seconds: float
-    bytes: float
-    on_gpu: bool
-
-
-@dataclass(frozen=True)
-class ExtractionCosts:
-    """Per view the cost of a frame; the frames of all videos; what was assumed."""
-
-    views: dict[str, ViewCost]
-    frames: int
-    assumed: tuple[str, ...]
 
 
 def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> ExtractionCosts:

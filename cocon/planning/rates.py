@@ -3,7 +3,6 @@
 import time
 import warnings
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
 from functools import partial
 
 import numpy as np
@@ -19,6 +18,7 @@ from cocon.data.clips import Clips
 from cocon.evaluation.retrieval import KEPT_NEIGHBOURS, nearest
 from cocon.features.clips.table import ARRAYS
 from cocon.models.network import ViewNetwork
+from cocon.planning.costs import Rate, Rates
 from cocon.training.memory import Footprint, footprint_of, need_of
 from cocon.training.trainer import Trainer
 from cocon.training.trial import trainer_on_noise
@@ -29,44 +29,6 @@ _CPU_BATCH = 2
 _PATIENCE = 3.0
 #: rows and iterations that the cheap protocols are measured with
 _ROWS, _ITERATIONS = 2000, 5
-
-
-@dataclass(frozen=True)
-class Rate:
-    """What one clip costs.
-
-    Attributes:
-        seconds: as measured.
-        flops: floating point operations, a multiplication and an addition being two.
-    """
-
-    seconds: float
-    flops: float
-
-
-@dataclass(frozen=True)
-class Rates:
-    """What the networks and the protocols cost.
-
-    Attributes:
-        alone: a clip of stage 1, per view.
-        evaluated: inference on a clip, per view.
-        together: a clip of stage 2, all views.
-        probe: seconds per training video and iteration of the linear probe.
-        search: seconds per pair of a query and a gallery video.
-        parameters: weights of a network, per view.
-        measured_on: the hardware in words, for instance "4 threads".
-        footprints: the memory of a training, per view.
-    """
-
-    alone: dict[str, Rate]
-    evaluated: dict[str, Rate]
-    together: Rate
-    probe: float
-    search: float
-    parameters: dict[str, int]
-    measured_on: str
-    footprints: dict[str, Footprint] = field(default_factory=dict)
 
 
 def measure_rates(

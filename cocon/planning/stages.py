@@ -11,14 +11,13 @@ from functools import cached_property
 
 from cocon.config.keys_read import mirror_settings, running_settings
 from cocon.config.schema import Config, Finetune, Linear, Recipe, Stage
-from cocon.data.clips import eval_windows
+from cocon.data.windows import eval_windows
 from cocon.errors import ConfigError
 from cocon.features.clips.table import ARRAYS
 from cocon.features.steps.components import COMPONENTS
 from cocon.features.steps.encode import STEP
 from cocon.planning.amount import Roles
-from cocon.planning.extraction import ExtractionCosts
-from cocon.planning.rates import Rate, Rates
+from cocon.planning.costs import ExtractionCosts, Rate, Rates
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import ENSEMBLES

@@ -3,6 +3,7 @@
 import os
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
+from importlib.util import find_spec
 from typing import Any
 
 from cocon.config import merged
@@ -11,7 +12,7 @@ from cocon.config.schema.extraction import DECODING
 from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.datasets.splits import ANY
 from cocon.errors import AssetError, CoConError, ConfigError
-from cocon.files import assets
+from cocon.files import assets, weights
 from cocon.files.hub import check_available, model_files
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import PUBLISHED, published_model
@@ -65,7 +66,7 @@ def get(project: Project, dataset: str) -> Job:
     """The videos of a public data set: where they come from, and where they go."""
     section = project.config.datasets[dataset]
     depends = {"version": STAGES["get"], "datasets": chosen_keys(section, _SOURCE)}
-    path = f"{project.paths.dataset(dataset)}/received.json"
+    path = project.paths.received(dataset)
     return project.job(path, f"videos of {dataset}", {}, depends, settings=changed_keys(section))
 
 
@@ -139,25 +140,55 @@ def announce_models(config: Config, jobs: Iterable[tuple[str, str, str]]) -> Ite
         yield f"published model {model.title}: {size}licence: {model.licence}; downloaded once, then cached"
 
 
-def fetch_weights(config: Config, jobs: Iterable[tuple[str, str, str]]) -> None:
-    """Before the first job: fetch the weights for mask and pose. Arguments as of :func:`announce_models`.
+def fetch_weights(config: Config, jobs: Iterable[tuple[str, str, str]], *, conda: bool = False) -> None:
+    """Before the first job: fetch the weights for mask and pose.
+
+    Args:
+        config: the configuration.
+        jobs: as of :func:`announce_models`.
+        conda: whether backends get their environments; then the weights of MMPose are fetched too, whose
+            server has been down for days.
 
     Raises:
         AssetError: they are neither cached nor reachable.
     """
-    views = {(dataset, view) for rule, dataset, view in jobs if rule == "extract" and view in VIEWS}
-    views |= {
-        (dataset, view) for rule, dataset, _ in jobs if rule == "extract_persons" for view in ("mask", "pose")
-    }
-    backends = [backend_named(view, backend_of(config.recipe_of(dataset), view)) for dataset, view in views]
-    for name in sorted({name for backend in backends for name in backend.assets}):
-        try:
+    recipes = [(config.recipe_of(dataset), view) for dataset, view in _extracted(jobs)]
+    backends = [backend_named(view, backend_of(recipe, view)) for recipe, view in recipes]
+    mmpose = [r.extraction.pose.mmpose for r, view in recipes if conda and backend_of(r, view) == "mmpose"]
+    try:
+        for name in sorted({name for backend in backends for name in backend.assets}):
             assets.fetch(name)
-        except AssetError as error:
-            raise AssetError(
-                f"the weights for mask and pose are not in the cache and out of reach ({error.message})",
-                f"add `--config 'views=[rgb,flow]'` to run without these views; or {error.hint}",
-            ) from error
+        for name in sorted({name for own in mmpose for name in (own.model, own.detector)} - {"frame"}):
+            weights.fetch(name)
+    except AssetError as error:
+        raise AssetError(
+            f"the weights for mask and pose are not in the cache and out of reach ({error.message})",
+            f"add `--config 'views=[rgb,flow]'` to run without these views; or {error.hint}",
+        ) from error
+
+
+def _extracted(jobs: Iterable[tuple[str, str, str]]) -> list[tuple[str, str]]:
+    """Data set and view of what some jobs extract with a backend."""
+    found = set()
+    for rule, dataset, view in jobs:
+        views = {"extract": [view], "extract_persons": ["mask", "pose"]}.get(rule, [])
+        found |= {(dataset, each) for each in views if each in VIEWS}
+    return sorted(found)
+
+
+def check_environments(config: Config, jobs: Iterable[tuple[str, str, str]]) -> None:
+    """Before the first job of a run without conda: make sure that its backends are installed.
+
+    Raises:
+        ConfigError: one needs an environment of its own.
+    """
+    for dataset, view in _extracted(jobs):
+        backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
+        if backend.advice and backend.name not in config.interpreters and not find_spec(backend.package):
+            raise ConfigError(
+                f"the backend {backend.name}, for {view} of {dataset}, is not installed",
+                "add `--sdm conda`, which creates its environment; or name its Python under `interpreters`",
+            )
 
 
 def source_of(config: Config, dataset: str, view: str) -> str:

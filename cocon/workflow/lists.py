@@ -246,11 +246,12 @@ class VideoLists:
 
 @contextlib.contextmanager
 def _named(dataset: str) -> Iterator[None]:
-    """Name the data set in errors."""
+    """Name the data set in errors, and in the targets that their hints advise."""
     try:
         yield
     except CoConError as error:
-        raise CoConError(f"data set '{dataset}': {error.message}", error.hint) from error
+        hint = error.hint.replace("get_NAME", f"get_{dataset}")
+        raise CoConError(f"data set '{dataset}': {error.message}", hint) from error
 
 
 def _difference(then: FileState, now: FileState) -> str:

@@ -64,6 +64,10 @@ class Paths:
         settings = self.config.datasets[dataset]
         return settings.pretrained_on(_parts(run)[1] or settings.first_split)
 
+    def received(self, dataset: str = "{dataset}") -> str:
+        """The receipt of the download of a public data set."""
+        return f"{self.dataset(dataset)}/received.json"
+
     def manifest(self, dataset: str = "{dataset}", suffix: str = "") -> str:
         """The table of the videos, with labels; see :meth:`Project.table_suffix`."""
         return f"{self.dataset(dataset)}/manifest{suffix}.csv"

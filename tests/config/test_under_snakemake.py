@@ -77,8 +77,7 @@ def test_configurations_of_earlier_releases_mean_what_they_meant(
     with tarfile.open(repository / "tests" / "releases" / f"{release}.tar.gz") as archive:
         member = next(each for each in archive.getmembers() if Path(each.name).name == name)
         Path(name).write_bytes(archive.extractfile(member).read())  # type: ignore[union-attr]
-    program = (
-        [repository / "config" / "paper.yaml", repository / "config.yaml"] if name == "mine.yaml" else []
-    )
+    included = [repository / "config" / file for file in ("paper.yaml", "hmdb51_small.yaml")]
+    program = [*included, repository / "config.yaml"] if name == "mine.yaml" else []
     then = merged(*map(as_snakemake_reads, [*program, Path(name)]))
-    assert Config.model_validate(stacked([*program[1:], Path(name)])[0]) == Config.model_validate(then)
+    assert Config.model_validate(stacked([*program[-1:], Path(name)])[0]) == Config.model_validate(then)

@@ -8,7 +8,15 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.workflow.conftest import REPOSITORY, document_with, jobs_in, write_table
+from tests.workflow.conftest import (
+    REPOSITORY,
+    document_with,
+    jobs_in,
+    official_lists,
+    shipped_with_few_shards,
+    stand_in_videos,
+    write_table,
+)
 
 OWN = {"raft": "torchvision", "torchvision": "torchvision", "mmpose": "mmpose", "detectron2": "detectron2"}
 
@@ -109,6 +117,21 @@ def test_a_backend_has_its_conda_environment(configured, conda, repository: Path
     assert resolved == {Path("workflow/envs") / f"{name}.yml" for name in OWN.values()}
 
 
+def test_one_file_gives_the_paper_masks_of_detectron2_and_poses_of_mmpose(workflow, conda):
+    workflow.configure(shipped_with_few_shards())
+    official_lists(workflow.folder, "data/{}/lists")
+    stand_in_videos(workflow.folder, ["hmdb51"])
+    file = REPOSITORY / "config" / "detectron2_mmpose.yaml"
+    with_raft = workflow.folder / "with_raft.yaml"
+    with_raft.write_text(file.read_text().replace("# flow:", "flow:"))
+    output = workflow.run("extract_hmdb51", "-n", "--sdm", "conda", "--configfile", str(with_raft))
+    created = re.findall(r"Conda environment \S+/(\w+).yml will be created", output)
+    assert sorted(created) == ["detectron2", "mmpose", "torchvision"]
+    without_conda = workflow.fail("extract_hmdb51", "--configfile", str(file))
+    assert "error: the backend detectron2, for mask of hmdb51, is not installed" in without_conda
+    assert "Execute" not in without_conda
+
+
 def test_with_conda_a_backend_runs_in_the_python_of_its_environment(configured, conda):
     """With conda's base active, a bare `python` would be the one beside Snakemake."""
     workflow = configured({"mask": "detectron2", "pose": "mmpose"}, interpreters={"mmpose": "/opt/python"})
@@ -130,7 +153,7 @@ def test_only_commands_that_use_an_environment_name_one(repository: Path):
     """With --sdm conda `python` is that of the environment; `cocon` is the one beside Snakemake."""
     rules = 0
     for path in (repository / "workflow" / "rules").glob("*.smk"):
-        for text in re.split(r"^ *rule(?: \w+)?:$", path.read_text(), flags=re.M)[1:]:
+        for text in re.split(r"^ *(?:rule|checkpoint)(?: \w+)?:$", path.read_text(), flags=re.M)[1:]:
             if "shell:" not in text:
                 continue
             expected = ["bind_wildcards(extraction.environment)"] if "python=bind_wildcards(" in text else []

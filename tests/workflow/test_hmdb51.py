@@ -1,62 +1,60 @@
-"""`eval_hmdb51` for real: the demo's clips, in archives of HMDB51's structure under its names."""
+"""`snakemake eval_hmdb51` from a fresh clone: what it says first, and the way from archives to the table."""
 
 import json
+from pathlib import Path
 
 import pytest
 
-from cocon.config.schema import DemoDataset
-from cocon.datasets.demo import list_videos
-from cocon.datasets.manifest import Video
-from cocon.renderer.demo import render
+from benchmarks.video_files import moving, write
 from tests.datasets.rar import hmdb51_archives
-from tests.tiny import DEMO, HMDB51, RECIPE
-
-pytestmark = pytest.mark.e2e
-
-CLASSES = {
-    "walk": "walk",
-    "run": "run",
-    "jump": "jump",
-    "jumping_jack": "cartwheel",
-    "wave": "wave",
-    "squat": "sit",
-    "bow": "stand",
-    "clap": "clap",
-    "box": "punch",
-    "kick": "kick",
-}
+from tests.tiny import HMDB51, RECIPE
+from tests.workflow.conftest import FEW_VIDEOS, jobs_in, with_keys
 
 
-def archives(videos: list[Video]) -> tuple[bytes, bytes]:
-    """The clips under names of HMDB51's; each of the three splits tests another person."""
-    people = sorted({video.group for video in videos})
+def archives(folder: Path) -> tuple[bytes, bytes]:
+    """Two classes of three films each, under names of HMDB51's form; every split tests another film."""
     contents, lists = {}, {}
-    for action, label in CLASSES.items():
-        clips = {
-            f"film_of_{video.group}_{label}_u_cm_np1_fr_med_0.avi": video
-            for video in videos
-            if video.label == action
-        }
-        contents |= {f"{label}/{name}": video.path.read_bytes() for name, video in clips.items()}
-        for split, tested in enumerate(people, 1):
-            rows = (f"{name} {2 if video.group == tested else 1} \r\n" for name, video in clips.items())
+    for number, label in enumerate(("cartwheel", "wave")):
+        names = [f"film_{film}_{label}_u_cm_np1_fr_med_0.avi" for film in range(3)]
+        for film, name in enumerate(names):
+            clip = write(folder / "clip.mp4", moving(18 + 3 * number + film, 48, 64))
+            contents[f"{label}/{name}"] = clip.read_bytes()
+        for split, tested in enumerate(names, 1):
+            rows = (f"{name} {2 if name == tested else 1} \r\n" for name in names)
             lists[f"{label}_test_split{split}.txt"] = "".join(rows).encode()
     return hmdb51_archives(contents, lists)
 
 
+def test_a_dry_run_in_a_fresh_clone_says_what_it_takes(workflow) -> None:
+    output = workflow.run("-n", "eval_hmdb51", "eval_hmdb51_small", "--config", "device=cpu")
+    assert "download: 9.0 GB (HMDB51 2.1 GB, UCF101 6.9 GB)" in output
+    assert "The target eval_hmdb51_small takes roughly" in output
+    assert jobs_in(output) == {"get": 2, "eval_hmdb51": 1, "eval_hmdb51_small": 1}, "HMDB51 comes once"
+    assert not (workflow.folder / "data").exists()
+
+
+def test_kinetics_is_asked_for_before_anything_is_downloaded(workflow) -> None:
+    output = workflow.fail("-n", "eval_hmdb51_by_kinetics")
+    assert "error: data set 'kinetics400'" in output
+    assert "`cocon run get_kinetics400`" in output
+    assert "Exception" not in output
+    assert "File " not in output
+
+
+@pytest.mark.e2e
 def test_from_archives_to_the_table(workflow, tmp_path_factory: pytest.TempPathFactory) -> None:
-    demo = DemoDataset(root=tmp_path_factory.mktemp("demo"), **DEMO)
-    render(demo, 2)
-    (workflow.folder / "given").mkdir()
-    for name, content in zip(HMDB51["from_archives"], archives(list_videos(demo)), strict=True):
-        (workflow.folder / "given" / name).write_bytes(content)
-    section = HMDB51 | {"from_archives": ["given"]}
-    workflow.configure({"views": ["rgb"], "datasets": {"hmdb51": section}, "recipes": {"tiny": RECIPE}})
-    assert "run `cocon data get` for this data set" in workflow.fail("eval_hmdb51")
-    workflow.run("get_hmdb51")
-    workflow.run("eval_hmdb51")
+    given = tmp_path_factory.mktemp("given")
+    for name, content in zip(HMDB51["from_archives"], archives(given), strict=True):
+        (given / name).write_bytes(content)
+    folders = {"videos": "data/hmdb51/videos", "lists": "data/hmdb51/lists"}
+    section = HMDB51 | folders | {"from_archives": [str(given)], "splits": ["1", "3"]}
+    recipe = with_keys(RECIPE, FEW_VIDEOS | {"evaluation.pretrainings": ["random"]})
+    workflow.configure({"views": ["rgb"], "datasets": {"hmdb51": section}, "recipes": {"tiny": recipe}})
+    output = workflow.run("eval_hmdb51")
+    assert output.index("disk:") < output.index("unpacking the videos of hmdb51") < output.index("Extracting")
+    assert jobs_in(output)["page"] == 1, "the jobs are counted again after the download"
     results = workflow.folder / "results" / "hmdb51"
     (mean,) = json.loads((results / "summary.json").read_text())["means"]
-    assert (mean["splits"], mean["n"], mean["coverage"]) == (["1", "2", "3"], 30, 1.0)
-    page = (results / "report.html").read_text()
-    assert "cartwheel" in page
+    assert (mean["splits"], mean["n"], mean["coverage"]) == (["1", "3"], 4, 1.0)
+    assert "cartwheel" in (results / "report.html").read_text()
+    assert workflow.plan("eval_hmdb51") == {}

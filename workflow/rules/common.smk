@@ -34,10 +34,13 @@ from cocon.workflow import ablations, encoders, evaluation, extraction, model, o
 from cocon.workflow import wildcards as values
 from cocon.workflow.former import take_over
 from cocon.workflow.jobs import cli_options
+from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project
 from cocon.workflow.resources import Gpus
 
 put_commands_on_path()
+if not workflow.output_settings.verbose:
+    PlainErrors(lambda: [rule.name for rule in workflow.rules]).install(logger)
 
 
 def checked(function):
@@ -134,6 +137,11 @@ def changed(job):
     tell(f"{job.title}: {', '.join(reasons)}")
     if "videos" in job.depends:
         tell_changed_files(job.dataset)
+    return newer_than_all()
+
+
+def newer_than_all():
+    """An input that repeats any job."""
     CHANGED.parent.mkdir(exist_ok=True)
     CHANGED.write_text(str(time_ns()))  # of a small input the content has to differ, too
     return [str(CHANGED)]
@@ -170,7 +178,17 @@ def prepare_downloads():
     for line in checked(list)(extraction.announce_models(CONFIG, jobs)):
         logger.warning(printable(line))
     if not on_cluster() and not CONFIG.container:  # their jobs may have another cache and network
-        checked(extraction.fetch_weights)(CONFIG, jobs)
+        if not USES_CONDA:
+            checked(extraction.check_environments)(CONFIG, jobs)
+        checked(extraction.fetch_weights)(CONFIG, jobs, conda=USES_CONDA)
+
+
+def prepare_jobs():
+    """What is settled before the planned jobs start."""
+    if not workflow.touch:
+        prepare_downloads()
+        prepare_device()
+    keep_defaults()
 
 
 def keep_defaults():

@@ -48,30 +48,6 @@ for name, suffix in values.rendering(CONFIG).items():
             "cocon render --persons 2 {params.options:q} --processes {threads} > {log:q} 2>&1 && {params.record}"
 
 
-# Only the targets get_<data set> need its output: a run never starts a download by itself.
-rule get:
-    input:
-        unpack(inputs(extraction.get)),
-    output:
-        f"{RESULTS}/{{dataset}}/received.json",
-    log:
-        f"{RESULTS}/{{dataset}}/logs/get.log",
-    benchmark:
-        f"{RESULTS}/{{dataset}}/benchmarks/get.tsv"
-    wildcard_constraints:
-        dataset=values.any_of(values.published(CONFIG)),
-    localrule: True
-    resources:
-        mem_mb=2000,
-    params:
-        **parameters(extraction.get),
-    message:
-        "Downloading and unpacking a public data set"
-    shell:
-        "cocon data get {wildcards.dataset:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
-        " && {params.record}"
-
-
 # Of one split, or of all: a change of one split of your own table does not affect the results of the others.
 rule index:
     input:

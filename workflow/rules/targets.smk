@@ -2,15 +2,21 @@
 
 TARGETS = {}
 for name in CONFIG.datasets:
-    TARGETS[f"eval_{name}"] = bind_wildcards(tables.target, dataset=name)
-    TARGETS[f"pretrain_{name}"] = bind_wildcards(encoders.target, dataset=name)
-    TARGETS[f"model_{name}"] = bind_wildcards(model.target, dataset=name)
-    TARGETS[f"extract_{name}"] = stored(extraction.target(PROJECT, name))
-    TARGETS[f"export_{name}"] = f"{RESULTS}/{name}/export/{CONFIG.recipe_of(name).evaluation.chosen}"
-for name in CONFIG.ablations:
-    TARGETS[f"ablation_{name}"] = ablations.target(PROJECT, name)
+    files_by_verb = {
+        "eval": bind_wildcards(tables.target, dataset=name),
+        "pretrain": bind_wildcards(encoders.target, dataset=name),
+        "model": bind_wildcards(model.target, dataset=name),
+        "extract": stored(extraction.target(PROJECT, name)),
+        "export": f"{RESULTS}/{name}/export/{CONFIG.recipe_of(name).evaluation.chosen}",
+    }
+    for verb, files in files_by_verb.items():
+        TARGETS[f"{verb}_{name}"] = after_downloads(verb, name, files)
+for name, ablation in CONFIG.ablations.items():
+    TARGETS[f"ablation_{name}"] = after_downloads(
+        "ablation", ablation.dataset, ablations.target(PROJECT, name)
+    )
 for name in values.published(CONFIG):
-    TARGETS[f"get_{name}"] = f"{RESULTS}/{name}/received.json"
+    TARGETS[f"get_{name}"] = PATHS.received(name)
 for name in values.rendered(CONFIG):
     TARGETS[f"score_{name}"] = PATHS.scores_of_backends(name)
 # What was set aside for a fault keeps its targets, which name the fault.

@@ -28,6 +28,8 @@ from cocon.files.download import bytes_in, download, partial_path
 log = logging.getLogger(__name__)
 
 _BLOCK = 1 << 20
+#: lies among the archives from the start of a download to its end
+_UNFINISHED = ".unfinished"
 Place = Callable[[str], Path | None]
 """From the name of a file, without any folder, to where it belongs; None if it is not needed."""
 
@@ -59,6 +61,7 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
     store.mkdir(parents=True, exist_ok=True)
     try:
         with file_lock(store / ".lock", blocking=False):
+            (store / _UNFINISHED).touch()
             if own:
                 receipts = _take_own(settings, known.download, own)
             else:
@@ -74,13 +77,32 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
             f"{len(missing):,} of {len(videos):,} listed videos were in no archive, for example {missing[0]}",
             f"remove *.json from {store} to have the archives unpacked again, or give others with --from",
         )
+    (store / _UNFINISHED).unlink(missing_ok=True)
     return {"videos": len(videos) - len(missing), "listed": len(videos), "archives": receipts}
+
+
+def is_lacking(settings: Any) -> bool:
+    """Whether a public data set has no lists or no videos, or lacks some since :func:`get` was cut off."""
+    if _is_empty(settings.lists) or _is_empty(settings.videos):
+        return True
+    return (archive_folder(settings) / _UNFINISHED).exists() and not _is_whole(settings)
+
+
+def _is_empty(folder: Path) -> bool:
+    return not any(folder.glob("[!.]*"))
+
+
+def _is_whole(settings: Any) -> bool:
+    try:
+        return all(video.path.is_file() for video in source(settings.kind).list_videos(settings))
+    except DatasetError:
+        return False
 
 
 def _take_published(settings: Any, published: Download, store: Path, keep: bool) -> list[dict[str, Any]]:
     """Lists first: they decide what is wanted of the archives."""
     lists = _Taking(_list_place(settings, published))
-    receipts = [_receive(part, store, settings.lists, lists, keep) for part in published.lists]
+    receipts = _receive_all(published.lists, store, settings.lists, lists, keep)
     if published.bytes_per_video:
         known = source(settings.kind)
         listed = known.list_videos(settings)
@@ -88,7 +110,9 @@ def _take_published(settings: Any, published: Download, store: Path, keep: bool)
         _need_room(settings.videos, int(to_get * published.bytes_per_video), known.title)
     parts = published.parts(lambda archive: _obtain((archive,), store)[0])
     videos = _Taking(_video_place(settings), published.is_replacement)
-    receipts += [_receive(part, store, settings.videos, videos, keep) for part in parts]
+    begun = any(any(store.glob(f"{archive.name}*")) for part in parts for archive in part)
+    if begun or not _is_whole(settings):  # else the videos are the user's, and only their lists were missing
+        receipts += _receive_all(parts, store, settings.videos, videos, keep)
     for pair in videos.conflicts.values():
         log.warning("two files with the same name differ, the first is taken: %s", pair)
     return receipts
@@ -135,6 +159,16 @@ def _video_place(settings: Any) -> Place:
     for name, path in wanted.items():
         alike[name.lower()] = None if name.lower() in alike else path
     return lambda name: wanted.get(name) or alike.get(name.lower())
+
+
+def _receive_all(
+    parts: Sequence[Part], store: Path, folder: Path, taking: _Taking, keep: bool
+) -> list[dict[str, Any]]:
+    """Unpack all parts into a folder; those that are noted as unpacked too, if the folder was deleted."""
+    for archive in (archive for part in parts for archive in part) if _is_empty(folder) else ():
+        if (receipt := _receipt(store / archive.name)).pop("files", 0):
+            write_json(_receipt_path(store / archive.name), receipt)
+    return [_receive(part, store, folder, taking, keep) for part in parts]
 
 
 def _receive(part: Part, store: Path, folder: Path, taking: _Taking, keep: bool) -> dict[str, Any]:

@@ -132,7 +132,7 @@ def _rows(path: Path) -> Iterator[tuple[int, tuple[str, ...]]]:
     if not path.is_file():
         raise DatasetError(
             f"the table {path} is missing",
-            "run `cocon data get` for this data set, or put the official train.csv and val.csv of "
+            "get them with `cocon run get_NAME`, or put the official train.csv and val.csv of "
             f"Kinetics-400 into {path.parent}",
         )
     with open_table(path, COLUMNS) as table:

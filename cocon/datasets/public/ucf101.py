@@ -54,7 +54,7 @@ _VIDEOS: Part = (
         Pin(6_960_400_115, "dabf56f573cd19c79e096563529fec8126a2a34e18e10c72eb621dd687532b0d"),
     ),
 )
-_DOWNLOAD = Download(_LIST_NAME, ((_LISTS,),), lambda fetch: [_VIDEOS])
+_DOWNLOAD = Download(_LIST_NAME, ((_LISTS,),), lambda fetch: [_VIDEOS], size=_VIDEOS[0].pin.size)
 _NAME = re.compile(r"(?P<label>[^/]+)/v_\w+_(?P<group>g\d+)_c\d+")
 
 
@@ -70,7 +70,7 @@ def list_videos(settings: Ucf101Dataset) -> list[Video]:
         if not path.is_file():
             raise DatasetError(
                 f"the split list {path} is missing",
-                f"run `cocon data get` for this data set, or unpack {_ZIP} "
+                f"get them with `cocon run get_NAME`, or unpack {_ZIP} "
                 f"(https://www.crcv.ucf.edu/data/UCF101.php) so that its files are in {path.parent}",
             )
         # Lines are "Class/name.avi 1" (train) or "Class/name.avi" (test), with CRLF.

@@ -1,6 +1,7 @@
 """From archives of the official structure to videos under official names, with a server that fails."""
 
 import hashlib
+import shutil
 import sys
 from collections.abc import Iterator
 from dataclasses import replace
@@ -13,7 +14,7 @@ from cocon.cli import main
 from cocon.config.schema import Hmdb51Dataset
 from cocon.datasets.public import get as module
 from cocon.datasets.public import hmdb51, kinetics400, ucf101
-from cocon.datasets.public.get import get
+from cocon.datasets.public.get import get, is_lacking
 from cocon.datasets.published import Archive
 from cocon.datasets.registry import list_videos
 from cocon.files import download, read_json
@@ -340,3 +341,19 @@ def test_a_data_set_that_was_written_for_0_2_0_is_downloaded(
     published = Download(hmdb51.SOURCE.download.list_name, (of_lists,), lambda fetch: [of_videos])
     monkeypatch.setattr(hmdb51, "SOURCE", Source("mine", hmdb51.list_videos, download=published))
     assert get(public("hmdb51", tmp_path))["videos"] == 6
+
+
+def test_deleted_videos_are_downloaded_again(hmdb: Hmdb51Dataset) -> None:
+    get(hmdb)
+    assert not is_lacking(hmdb)
+    shutil.rmtree(hmdb.videos)
+    assert is_lacking(hmdb)
+    get(hmdb)
+    assert contents(hmdb.videos) == HMDB_VIDEOS
+
+
+def test_beside_own_videos_only_the_lists_are_downloaded(hmdb: Hmdb51Dataset, server: FileServer) -> None:
+    for name, content in HMDB_VIDEOS.items():
+        put(hmdb.videos / name, content)
+    assert get(hmdb)["videos"] == len(HMDB_VIDEOS)
+    assert [path for path, _ in server.asked] == ["/test_train_splits.rar"]

@@ -1,0 +1,169 @@
+"""What the first run of a public data set says before its first job: downloads, disk, device and time."""
+
+import shutil
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+
+from cocon.config.schema import Config
+from cocon.datasets.registry import source
+from cocon.errors import ConfigError, OutputError
+from cocon.files.hub import is_cached
+from cocon.planning.stages import PlannedJobs, hours
+from cocon.planning.typical import GPU_TFLOPS, typical_plan
+from cocon.registry.published_models import published_model
+from cocon.workflow.downloads import has_begun, is_awaited, read_by
+
+#: by the first word of a target, how the rows of its jobs in a plan begin
+_ROWS = {"extract": ("extract",), "pretrain": ("extract", "pretrain"), "export": ("extract", "pretrain")}
+#: the share of the estimated size of the results without which a run does not start
+_SURELY = 0.5
+_DAYS = 36  # hours
+
+
+@dataclass(frozen=True)
+class Notice:
+    """The estimate for the target ``<verb>_<dataset>``.
+
+    Attributes:
+        config: the configuration.
+        verb: eval, extract, pretrain, model, export or ablation.
+        dataset: name of the data set.
+        cores: that jobs may use; None: they go to a cluster.
+        gpus: that jobs may use here.
+    """
+
+    config: Config
+    verb: str
+    dataset: str
+    cores: int | None
+    gpus: int
+
+    def lines(self) -> list[str]:
+        """The notice; nothing unless the target begins with a public data set."""
+        if not self._new:
+            return []
+        source_name = self.config.trained_on(self.dataset)
+        pretrained = source_name != self.dataset and self.verb not in _ROWS
+        title = self._title(self.dataset) + f", pretrained on {self._title(source_name)}" * pretrained
+        rows = {"download": self._download(), "disk": self._disk(), "device": self._device()}
+        rows["time"] = self._time()
+        return [
+            f"{title}, recipe {self.config.datasets[self.dataset].recipe}:",
+            *(f"  {name + ':':<10}{text}" for name, text in rows.items() if text),
+            *(f"  {line}" for line in self._smaller()),
+        ]
+
+    def check_room(self) -> None:
+        """Stop a run that cannot fit.
+
+        Raises:
+            OutputError: a disk lacks the room for the downloads and for half of the estimated results.
+        """
+        whole = self._bytes_by_disk(1.0)
+        for folder, needed in self._bytes_by_disk(_SURELY).items():
+            if needed > (free := shutil.disk_usage(folder).free):
+                raise OutputError(
+                    f"{self.dataset} needs about {_gb(whole[folder])} on the disk of {folder.resolve()}, "
+                    f"where {_gb(free)} are free",
+                    "make room, or use another disk: `--config results=FOLDER`, and a link in place of data/",
+                )
+
+    @cached_property
+    def _new(self) -> list[str]:
+        """The public data sets that the target reads, and of which nothing is made yet."""
+        read = read_by(self.config, self.verb, self.dataset)
+        return [n for n in read if self.config.datasets[n].published and not has_begun(self.config, n)]
+
+    @cached_property
+    def _archives(self) -> dict[str, int]:
+        """Bytes of the archives of the data sets that are awaited."""
+        awaited = (name for name in self._new if is_awaited(self.config, name))
+        downloads = {name: source(self.config.datasets[name].kind).download for name in awaited}
+        return {name: download.size for name, download in downloads.items() if download}
+
+    @cached_property
+    def _stages(self) -> list[list[PlannedJobs]]:
+        """The jobs, stage by stage; of another data set only those that give its shards or encoders."""
+        config, rows = self.config, dict.fromkeys(self._new, _ROWS["extract"])
+        if self.verb not in _ROWS and config.owner_of_shards(config.trained_on(self.dataset)) in self._new:
+            rows[config.trained_on(self.dataset)] = _ROWS["pretrain"]
+        rows[self.dataset] = _ROWS.get(self.verb, ("",))
+        return [
+            kept
+            for name, beginnings in rows.items()
+            for stage in typical_plan(config, name, self.gpus).stages()
+            if (kept := [jobs for jobs in stage if jobs.row.startswith(beginnings)])
+        ]
+
+    @cached_property
+    def _hours(self) -> float | None:
+        """None on a cluster, and where jobs ask for more GPUs than there are."""
+        try:
+            return sum(hours(stage, self.cores, self.gpus) for stage in self._stages) if self.cores else None
+        except ConfigError:
+            return None
+
+    def _title(self, dataset: str) -> str:
+        return source(self.config.datasets[dataset].kind).title
+
+    def _download(self) -> str:
+        datasets, models = self.config.datasets, self.config.datasets[self.dataset].published_models
+        sizes = {self._title(n): size for n, size in self._archives.items() if not datasets[n].from_archives}
+        sizes |= {m.title: m.size for m in map(published_model, models) if m.size and not is_cached(m.view)}
+        each = ", ".join(f"{title} {_gb(size)}" for title, size in sizes.items())
+        return f"{_gb(sum(sizes.values()))} ({each})" if len(sizes) > 1 else each
+
+    def _bytes_by_disk(self, share: float) -> Counter[Path]:
+        """By a folder on each disk, the bytes of the videos and of a share of the results."""
+        jobs = [jobs for stage in self._stages for jobs in stage]
+        elsewhere = _ROWS["extract"] if self.config.shard_storage else ()
+        needs = [(self.config.results, share * sum(j.bytes for j in jobs if not j.row.startswith(elsewhere)))]
+        for name, size in self._archives.items():  # an archive lies beside its videos until it is unpacked
+            needs.append((Path("data", self.config.datasets[name].kind), 2 * size))
+        disks: dict[int, Path] = {}
+        found: Counter[Path] = Counter()
+        for path, needed in needs:
+            folder = next(each for each in (path, *path.parents) if each.exists())
+            found[disks.setdefault(folder.stat().st_dev, folder)] += round(needed)
+        return found
+
+    def _disk(self) -> str:
+        return "; ".join(
+            f"about {_gb(needed)} in {folder.resolve()}, where {_gb(shutil.disk_usage(folder).free)} are free"
+            for folder, needed in self._bytes_by_disk(1.0).items()
+        )
+
+    def _device(self) -> str:
+        if self.cores is None:
+            return "the nodes of the cluster"
+        gpus = f"{self.gpus} GPU{'s' * (self.gpus > 1)}" if self.gpus else "no GPU"
+        return f"{self.cores} CPU core{'s' * (self.cores > 1)}, {gpus}"
+
+    def _time(self) -> str:
+        if self._hours is None or self.verb == "ablation":
+            return f"`cocon plan {self.dataset} --cpus N --gpus N` measures that of eval_{self.dataset}"
+        speed = f" ({GPU_TFLOPS:g} TFLOP/s a GPU)" if self.gpus else ""
+        measure = f"cocon plan {self.dataset} --cpus {self.cores}" + f" --gpus {self.gpus}" * bool(self.gpus)
+        return f"roughly {_duration(self._hours)} at typical speeds{speed}; `{measure}` measures yours"
+
+    def _smaller(self) -> Iterator[str]:
+        """Name the data set's small twin, if it has one and takes days."""
+        twin = f"{self.dataset}_small"
+        if (self._hours or 0) >= _DAYS and twin in self.config.datasets:
+            time = Notice(self.config, self.verb, twin, self.cores, self.gpus)._hours
+            takes = f" takes roughly {_duration(time)}" if time else " is far smaller"
+            yield f"The target {self.verb}_{twin}{takes}: {self._title(twin)} alone, with small networks."
+
+
+def _gb(size: float) -> str:
+    return f"{size / 1e9:,.{1 if size < 1e10 else 0}f} GB"
+
+
+def _duration(time: float) -> str:
+    """Hours, to about two digits."""
+    if time >= _DAYS:
+        return f"{float(f'{time / 24:.2g}'):,.0f} days"
+    return f"{time:.0f} hours" if time >= 1.5 else f"{max(5, 5 * round(12 * time))} minutes"

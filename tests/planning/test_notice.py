@@ -1,0 +1,67 @@
+import shutil
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+import torch
+from torch.utils.flop_counter import FlopCounterMode
+
+from cocon.config.schema import Config
+from cocon.errors import OutputError
+from cocon.models.network import build_network
+from cocon.planning.notice import Notice
+from cocon.planning.typical import forward_flops
+from tests.workflow.conftest import shipped_with_few_shards, with_keys
+
+
+@pytest.fixture
+def config(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Config:
+    """That of a fresh clone, on a machine that has downloaded no model."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COCON_CACHE", str(tmp_path / "cache"))
+    shards = {f"datasets.{name}.shards": 50 for name in ("hmdb51", "hmdb51_small", "ucf101")}
+    return Config.model_validate(with_keys(shipped_with_few_shards(), shards))
+
+
+def said(config: Config, target: str, cores: int | None = 8, gpus: int = 0) -> str:
+    verb, _, dataset = target.partition("_")
+    return "\n".join(Notice(config, verb, dataset, cores, gpus).lines())
+
+
+def test_the_paper_takes_days_and_its_twin_hours(config: Config) -> None:
+    paper, twin = said(config, "eval_hmdb51", gpus=1), said(config, "eval_hmdb51_small", cores=2)
+    assert "device:   8 CPU cores, 1 GPU" in paper
+    assert " days at typical speeds" in paper
+    assert "The target eval_hmdb51_small takes roughly" in paper
+    assert "download: 3.0 GB (HMDB51 2.1 GB, X-CLIP B/32 0.8 GB, DINOv2 S/14 0.1 GB)" in twin
+    assert " hours at typical speeds" in twin
+
+
+def test_an_extraction_needs_no_other_data_set(config: Config) -> None:
+    assert "UCF101" not in said(config, "extract_hmdb51")
+
+
+def test_the_time_of_a_cluster_is_not_guessed(config: Config) -> None:
+    assert "roughly" not in said(config, "eval_hmdb51", cores=None)
+
+
+def test_nothing_is_said_of_what_has_begun_or_is_not_public(config: Config) -> None:
+    Path("results/hmdb51_small/shards").mkdir(parents=True)
+    assert said(config, "eval_hmdb51_small") == said(config, "eval_demo") == ""
+
+
+def test_too_little_disk_stops_a_run(config: Config, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(shutil, "disk_usage", lambda folder: SimpleNamespace(free=20e9))
+    Notice(config, "eval", "hmdb51_small", 8, 0).check_room()
+    with pytest.raises(OutputError, match=r"hmdb51 needs about \d\d GB .*, where 20 GB are free"):
+        Notice(config, "eval", "hmdb51", 8, 0).check_room()
+
+
+@pytest.mark.parametrize("name", ["small", "r18_128", "r34_224"])
+def test_the_operations_are_about_those_that_torch_counts(config: Config, name: str) -> None:
+    recipe = config.recipes[name]
+    clip, side = recipe.clip, recipe.clip.crop["rgb"]
+    with torch.device("meta"), FlopCounterMode(display=False) as counter:
+        x_BNCKHW = torch.empty(1, clip.blocks, 3, clip.frames_per_block, side, side)
+        build_network("rgb", recipe.network).eval().encode(x_BNCKHW)
+    assert forward_flops(recipe, "rgb") == pytest.approx(counter.get_total_flops(), rel=0.4)
