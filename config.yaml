@@ -78,7 +78,7 @@ recipes:
         reference_fps: 30         # default since 0.5.0; flow per 1/30 s, whatever the frame rate
         compute_short_side: 120   # px at which the flow is computed; 0: the video's own size
         bound: 8                  # default since 0.5.0; flow is clipped to +-8 px at stored size
-        tvl1: {preset: fast}      # or exact: see docs/flow.md
+        tvl1: {preset: fast}      # or exact: see docs/extraction.md
       mask:
         short_side: 72            # default since 0.5.0
         selfie:

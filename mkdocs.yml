@@ -1,6 +1,6 @@
 # The pages of docs/ as a site: make docs
 site_name: CoCon
-site_description: From a folder of videos to predictions, timelines and search
+site_description: A Snakemake pipeline from raw videos to multi-view representations, predictions and timelines
 docs_dir: docs
 site_dir: site
 hooks: [docs/site_hooks.py]
@@ -11,38 +11,29 @@ use_directory_urls: false # the site also opens from a disk
 
 nav:
   - Overview: index.md
-  - Tutorial: own_videos.md
   - Results: results.md
-  - Train on your videos:
+  - The paper's pipeline:
+      - Reproduce the paper: reproduce_paper.md
+      - Run a stage again: reruns.md
+      - Clusters and large data sets: cluster.md
+      - GPUs: gpu.md
+      - The method: method.md
+  - Your own videos:
+      - Tutorial: own_videos.md
       - Data sets: datasets.md
       - Events in recordings: events.md
       - Annotation formats: annotations.md
-      - Few labels: few_labels.md
+      - Active learning: few_labels.md
+      - Use a model: predict.md
+  - The stages:
+      - Extraction: extraction.md
+      - Backends: backends.md
+      - Add a backend: add_backend.md
+      - Pretrained models: published_models.md
+      - Shards: shard_format.md
       - Training: training.md
       - Evaluation: evaluation.md
       - The report: report.md
-      - What is recomputed: reruns.md
-      - Published models: published_models.md
-  - Use a model:
-      - Predictions and timelines: predict.md
-      - Search: search.md
-      - Embed any video: export.md
-  - Extract views:
-      - Extraction: extraction.md
-      - Backends: backends.md
-      - Optical flow: flow.md
-      - Damaged videos: decoding.md
-      - Add a backend: add_backend.md
-  - Reproduce the paper:
-      - Step by step: reproduce_paper.md
-      - The method: method.md
-  - GPUs and clusters:
-      - GPUs: gpu.md
-      - SLURM: cluster.md
-      - Large data sets: large_data.md
-  - Read stored views:
-      - In Python: read_shards.md
-      - The format: shard_format.md
   - Reference:
       - Commands: commands.md
       - Configuration: configuration.md

@@ -1,6 +1,6 @@
 """The table of unusual videos: each file, and the decoder's result for it.
 
-The tests check every row, ``docs/decoding.md`` shows the same rows, and ``benchmarks.decode`` gives the
+The tests check every row, ``docs/extraction.md`` shows the same rows, and ``benchmarks.decode`` gives the
 files to other decoders.
 """
 

@@ -2,7 +2,7 @@
 # The paper: CoCon on UCF101, HMDB51 and Kinetics-400 (Rai et al., CVPR workshop 2021, arXiv 2104.14764). config.yaml
 # includes this file. To change something, give the key in a file of your own, for instance
 #   datasets: {ucf101: {videos: /data/ucf101, lists: /data/ucf101/lists}}
-# and add `--configfile mine.yaml`. Downloads: docs/datasets.md; commands and expected figures: docs/reproduce_paper.md.
+# and add `--configfile mine.yaml`. Downloads, commands and expected results: docs/reproduce_paper.md.
 
 # Data sets that fill the paper's table of results: `snakemake --cores all reproduce_paper` makes <results>/paper.json and
 # .csv, by fine-tuning on all their splits, next to the published figures of the same setting.

@@ -12,6 +12,7 @@ import shlex
 import shutil
 import subprocess
 import tomllib
+from collections import defaultdict
 from collections.abc import Iterator
 from importlib.util import find_spec
 from pathlib import Path
@@ -52,8 +53,11 @@ PLACEHOLDERS = {
     "table FILE": "table labels.csv",
 }
 PLACEHOLDER = re.compile(rf"\b({'|'.join(PLACEHOLDERS)})\b")
-#: a dry run of these would need a bucket, Apptainer or finished results
-NOT_PLANNED = re.compile(r"shard_storage|apptainer|--report")
+#: a dry run of these would need a bucket, Apptainer, conda or finished results
+NOT_PLANNED = re.compile(r"shard_storage|apptainer|conda|--report")
+#: options that do not change a plan
+NO_MATTER = re.compile(r" (-n|-p|--cores \w+)(?= |$)")
+TARGET = re.compile(r" ((?:eval|model|get|extract|pretrain|export|score|ablation|reproduce)_\w+)(?= |$)")
 
 
 def blocks(language: str) -> Iterator[tuple[str, str]]:
@@ -178,21 +182,33 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
+def test_snakemake_gets_its_targets_and_cores() -> None:
+    for line in (line for line in RUNS if line.startswith("snakemake")):
+        options = get_argument_parser().parse_args(shlex.split(line)[1:])
+        assert options.targets, f"an option has taken the target for one of its values: {line}"
+        needs_none = options.workflow_profile or options.dryrun or options.touch or options.report
+        assert options.cores or needs_none, f"Snakemake runs nothing without --cores: {line}"
+
+
+def dry_runs() -> list[str]:
+    """Commands that differ only in their targets are planned together: most of a dry run is its start."""
+    together: dict[tuple[str, str], set[str]] = defaultdict(set)
+    for line in (NO_MATTER.sub("", line) for line in RUNS if not NOT_PLANNED.search(line)):
+        start, dashes, options = line.partition(" --")
+        together[TARGET.sub("", start), dashes + options] |= set(TARGET.findall(start))
+    lines = (f"{' '.join([start, *sorted(names)])}{options}" for (start, options), names in together.items())
+    return sorted(lines)
+
+
 @pytest.mark.parametrize(
-    "line", [pytest.param(line, marks=[pytest.mark.slurm] * ("slurm" in line)) for line in sorted(RUNS)]
+    "line", [pytest.param(line, marks=[pytest.mark.slurm] * ("slurm" in line)) for line in dry_runs()]
 )
 def test_runs_are_planned(clone: Path, line: str) -> None:
     program, *arguments = shlex.split(line)
-    if program == "snakemake":
-        options = get_argument_parser().parse_args(arguments)
-        assert options.targets, "an option has taken the target for one of its values"
-        needs_none = options.workflow_profile or options.dryrun or options.touch or options.report
-        assert options.cores or needs_none, "Snakemake runs nothing without --cores"
-    if not NOT_PLANNED.search(line):
-        arguments.insert(1 if program == "cocon" else 0, "--dry-run")
-        done = subprocess.run([warm.folder() / program, *arguments], cwd=clone, capture_output=True)
-        assert done.returncode == 0, done.stderr.decode()
-        assert b"Job stats" in done.stdout + done.stderr
+    arguments.insert(1 if program == "cocon" else 0, "--dry-run")
+    done = subprocess.run([warm.folder() / program, *arguments], cwd=clone, capture_output=True)
+    assert done.returncode == 0, done.stderr.decode()
+    assert b"Job stats" in done.stdout + done.stderr
 
 
 def test_settings_are_understood(tmp_path: Path) -> None:

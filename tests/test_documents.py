@@ -120,7 +120,8 @@ def test_a_guided_way_names_files_that_exist(repository: Path, way: str) -> None
 
 def test_the_page_on_shards_shows_the_script(repository: Path) -> None:
     script = (repository / "examples" / "read_a_shard.py").read_text()
-    blocks = re.findall(r"```python\n(.*?)```", (repository / "docs" / "read_shards.md").read_text(), re.S)
+    section = (repository / "docs" / "shard_format.md").read_text().partition("## User block")[0]
+    blocks = re.findall(r"```python\n(.*?)```", section, re.S)
     assert [block in script for block in blocks] == [True, True]
 
 

@@ -43,7 +43,7 @@ STORED_SIDE, BOUND = 150, 20.0
 SECONDS = 3.0
 #: pairs of the smaller batches
 SMALLER = (30, 120)
-#: bytes that a pixel moves in an iteration: four per launch, see docs/flow.md
+#: bytes that a pixel moves in an iteration: four per launch, see docs/extraction.md
 TRAFFIC = 12
 Pictures = list[np.ndarray]
 

@@ -1,4 +1,4 @@
-"""Download a published model once, verify it, and prepare it for jobs without a network."""
+"""Download a pretrained model once, verify it, and prepare it for jobs without a network."""
 
 import argparse
 import json

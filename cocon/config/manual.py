@@ -82,7 +82,7 @@ You name data sets, recipes, ablations, protocols and splits; the names become p
 All keys follow, with their defaults, or an example where a value must be given. The allowed values are in
 brackets. A repeated key is explained once, and "as in" names the keys that a section has as well,
 with the same defaults. `config/config.default.yaml` is the same as a file. The background is in
-[data sets](datasets.md), [backends](backends.md), [optical flow](flow.md), [the method](method.md),
+[data sets](datasets.md), [backends](backends.md), [extraction](extraction.md), [the method](method.md),
 [training](training.md) and [evaluation](evaluation.md).
 """
 

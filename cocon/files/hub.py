@@ -1,4 +1,4 @@
-"""The files of published models: found in a folder, or downloaded once into the Hugging Face cache.
+"""The files of pretrained models: found in a folder, or downloaded once into the Hugging Face cache.
 
 Files are hashed once. A record in our own cache keeps the revision and the hashes, and stays valid while
 sizes and times are unchanged, so that later calls need neither the network nor a second reading.
@@ -33,7 +33,7 @@ _PACKAGES = ("torch", "transformers", "huggingface_hub", "onnx", "onnxruntime")
 
 @dataclass(frozen=True)
 class ModelFiles:
-    """A published model on this machine.
+    """A pretrained model on this machine.
 
     Attributes:
         source: names exactly this model: a short name, ``owner/name@commit``, or an absolute folder.
@@ -105,7 +105,7 @@ def check_available(sources: Iterable[str]) -> None:
     for source in map(_normalised, sources):
         if missing := [package for package in _PACKAGES if not importlib.util.find_spec(package)]:
             raise AssetError(
-                f"published models need the package {missing[0]}, which is not installed",
+                f"pretrained models need the package {missing[0]}, which is not installed",
                 f"{how_to_install('transformers')}; {WITHOUT}",
             )
         if os.path.isabs(source):
@@ -127,7 +127,7 @@ def _normalised(source: str) -> str:
     if os.path.isdir(folder):
         return os.path.abspath(folder)
     if not re.fullmatch(r"\w[\w.-]*/\w[\w.-]*(@[\w./-]+)?", source, re.ASCII):
-        raise AssetError(f"'{source}' is neither a folder nor the name of a published model", _SOURCES)
+        raise AssetError(f"'{source}' is neither a folder nor the name of a pretrained model", _SOURCES)
     return source
 
 

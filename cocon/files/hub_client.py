@@ -13,7 +13,7 @@ log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
-WITHOUT = "`cocon run --published-models none` (or `published_models: []`) runs without published models"
+WITHOUT = "`cocon run --published-models none` (or `published_models: []`) runs without pretrained models"
 #: of each attempt; the first is short, since a firewall that drops packets never answers
 _TIMEOUT_SECONDS = (5, 15, 30)
 _LONGEST_WAIT_SECONDS = 30

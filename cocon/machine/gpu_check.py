@@ -52,7 +52,7 @@ PARTS = {
     "flow": Part("TV-L1 flow"),
     "persons": Part("MoveNet with selfie segmentation"),
     "convolutions": Part("inference in half precision"),
-    "published": Part("a published model"),
+    "published": Part("a pretrained model"),
     "training": Part("a training step", "cocon.training.trial"),
 }
 #: norm of the difference over that of the CPU's result. bfloat16 rounds a product by 0.4 %; a faulty kernel

@@ -59,8 +59,8 @@ def _assumed(plan: Plan) -> Iterator[str]:
     )
     if plan.instants:
         yield (
-            f"the videos are pieces of recordings, {_hours(roles.recorded / 3600)} with {plan.instants:,} "
-            "instants; stretches of them are pretrained on, marked ranges learned from and tested on"
+            f"the videos are chunks of recordings, {_hours(roles.recorded / 3600)} with {plan.instants:,} "
+            "time steps; clips of them are pretrained on, marked ranges learned from and tested on"
         )
         yield "NOT MEASURED: the job events, which learns the timelines on one core"
     if plan.trainings > 1:

@@ -1,6 +1,6 @@
 """One streaming decoder for the check of a data set and for every extractor.
 
-``docs/decoding.md`` lists how unusual files are handled, and why.
+``docs/extraction.md`` lists how unusual files are handled, and why.
 """
 
 from cocon.former_names import in_module

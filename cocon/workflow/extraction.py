@@ -102,7 +102,7 @@ def _table(project: Project, path: str, dataset: str, split: str, *, labels: boo
 
 
 def download(project: Project, dataset: str, view: str) -> Job:
-    """A published model, fetched into the cache where there is a network."""
+    """A pretrained model, fetched into the cache where there is a network."""
     section = project.config.recipe_of(dataset).extraction.published
     depends = {
         "version": STAGES["download"],
@@ -114,13 +114,13 @@ def download(project: Project, dataset: str, view: str) -> Job:
 
 
 def _model(source: str) -> dict[str, str]:
-    """What identifies a published model; the files of a folder can change under the same name."""
+    """What identifies a pretrained model; the files of a folder can change under the same name."""
     folder = not published_model(source).repository and os.path.isdir(os.path.expanduser(source))
     return {"model": source, **({"weights": model_files(source).checksum} if folder else {})}
 
 
 def announce_models(config: Config, jobs: Iterable[tuple[str, str, str]]) -> Iterator[str]:
-    """Before the first job: a line with size and licence for every published model that is fetched.
+    """Before the first job: a line with size and licence for every pretrained model that is fetched.
 
     Args:
         config: the configuration.
@@ -137,7 +137,7 @@ def announce_models(config: Config, jobs: Iterable[tuple[str, str, str]]) -> Ite
     check_available(sorted({source for source, _ in needed}))
     for model in map(published_model, sorted(source for source, rule in needed if rule == "download")):
         size = f"{model.size / 1e6:,.0f} MB, " if model.size else ""
-        yield f"published model {model.title}: {size}licence: {model.licence}; downloaded once, then cached"
+        yield f"pretrained model {model.title}: {size}licence: {model.licence}; downloaded once, then cached"
 
 
 def fetch_weights(config: Config, jobs: Iterable[tuple[str, str, str]], *, conda: bool = False) -> None:
@@ -192,7 +192,7 @@ def check_environments(config: Config, jobs: Iterable[tuple[str, str, str]]) -> 
 
 
 def source_of(config: Config, dataset: str, view: str) -> str:
-    """The published model of a view, as the data set names it.
+    """The pretrained model of a view, as the data set names it.
 
     Raises:
         ConfigError: the data set has no such view.

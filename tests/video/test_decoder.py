@@ -75,7 +75,7 @@ def test_table_of_odd_videos(tmp_path, case):
 
 
 def test_table_stands_in_the_docs(repository):
-    text = (repository / "docs" / "decoding.md").read_text()
+    text = (repository / "docs" / "extraction.md").read_text()
     rows = re.findall(r"^\| (.+) \| (ok|repaired|skipped) \| (.+) \|$", text, re.MULTILINE)
     assert rows == [(case.name, case.outcome, case.policy) for case in CASES]
 

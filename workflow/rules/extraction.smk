@@ -109,7 +109,7 @@ rule download:
         **parameters(extraction.download),
         source=bind_wildcards(extraction.source_of),
     message:
-        "Downloading the published model {wildcards.view}"
+        "Downloading the pretrained model {wildcards.view}"
     shell:
         "cocon download {params.options:q} --output {output:q} -- {params.source:q} > {log:q} 2>&1"
         " && {params.record}"

@@ -1,6 +1,6 @@
 """TV-L1 optical flow, on a CPU by Numba and on a GPU by Triton or single torch operations.
 
-The scheme is that of docs/flow.md. The reasons for its choices:
+The scheme is that of docs/extraction.md. The reasons for its choices:
 
 - the dual is divided, not projected onto the unit disc, and steps are not those of Chambolle and Pock (2011):
   both alternatives have a larger photometric error, and the latter strays from OpenCV's flow;
