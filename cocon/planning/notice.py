@@ -14,7 +14,7 @@ from cocon.files.hub import is_cached
 from cocon.planning.stages import PlannedJobs, hours
 from cocon.planning.typical import GPU_TFLOPS, typical_plan
 from cocon.registry.published_models import published_model
-from cocon.workflow.downloads import has_begun, is_awaited, read_by
+from cocon.workflow.downloads import is_awaited, new_to
 
 #: by the first word of a target, how the rows of its jobs in a plan begin
 _ROWS = {"extract": ("extract",), "pretrain": ("extract", "pretrain"), "export": ("extract", "pretrain")}
@@ -42,9 +42,7 @@ class Notice:
     gpus: int
 
     def lines(self) -> list[str]:
-        """The notice; nothing unless the target begins with a public data set."""
-        if not self._new:
-            return []
+        """The notice, for a target that begins with a public data set."""
         source_name = self.config.trained_on(self.dataset)
         pretrained = source_name != self.dataset and self.verb not in _ROWS
         title = self._title(self.dataset) + f", pretrained on {self._title(source_name)}" * pretrained
@@ -73,9 +71,7 @@ class Notice:
 
     @cached_property
     def _new(self) -> list[str]:
-        """The public data sets that the target reads, and of which nothing is made yet."""
-        read = read_by(self.config, self.verb, self.dataset)
-        return [n for n in read if self.config.datasets[n].published and not has_begun(self.config, n)]
+        return new_to(self.config, self.verb, self.dataset)
 
     @cached_property
     def _archives(self) -> dict[str, int]:

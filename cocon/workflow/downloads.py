@@ -26,6 +26,12 @@ def has_begun(config: Config, dataset: str) -> bool:
     return (folder / "shards").exists() or any(folder.glob("*.csv"))
 
 
+def new_to(config: Config, verb: str, dataset: str) -> list[str]:
+    """The public data sets that a target reads, and of which nothing is made yet."""
+    read = read_by(config, verb, dataset)
+    return [name for name in read if config.datasets[name].published and not has_begun(config, name)]
+
+
 def is_awaited(config: Config, dataset: str) -> bool:
     """Whether a run that needs a data set downloads it; never Kinetics, with its 380 GB.
 

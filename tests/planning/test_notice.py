@@ -45,11 +45,6 @@ def test_the_time_of_a_cluster_is_not_guessed(config: Config) -> None:
     assert "roughly" not in said(config, "eval_hmdb51", cores=None)
 
 
-def test_nothing_is_said_of_what_has_begun_or_is_not_public(config: Config) -> None:
-    Path("results/hmdb51_small/shards").mkdir(parents=True)
-    assert said(config, "eval_hmdb51_small") == said(config, "eval_demo") == ""
-
-
 def test_too_little_disk_stops_a_run(config: Config, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(shutil, "disk_usage", lambda folder: SimpleNamespace(free=20e9))
     Notice(config, "eval", "hmdb51_small", 8, 0).check_room()

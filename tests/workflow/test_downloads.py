@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from cocon.config.schema import Config
-from cocon.workflow.downloads import is_awaited, read_by
+from cocon.workflow.downloads import is_awaited, new_to, read_by
 from tests.workflow.conftest import official_lists, shipped_with_few_shards, with_keys
 
 VIDEO = "wave/C{0}_wave_u_cm_np1_ba_med_0.avi"
@@ -71,3 +71,9 @@ def test_only_a_download_that_was_cut_off_is_completed(tmp_path: Path) -> None:
 def test_videos_that_were_deleted_after_their_extraction_stay_so() -> None:
     touch("results/hmdb51/shards/rgb/00000.h5")
     assert not is_awaited(shipped(), "hmdb51")
+
+
+def test_only_public_data_sets_without_results_are_new() -> None:
+    touch("results/ucf101/manifest.csv")
+    assert new_to(shipped(), "eval", "hmdb51") == ["hmdb51"]
+    assert new_to(shipped(), "eval", "demo") == []

@@ -5,11 +5,12 @@ from snakemake_interface_logger_plugins.common import LogEvent
 
 from cocon.datasets.public.get import is_lacking
 from cocon.machine.host import available_cores
-from cocon.planning.notice import Notice
 from cocon.workflow import downloads
 
 # By the folder of the videos, the data set that downloads them in this run; several may share one.
 AWAITED = {}
+# What was said of the targets that begin with a public data set.
+NOTICES = []
 
 
 @functools.cache
@@ -41,19 +42,17 @@ def after_downloads(verb, dataset, files):
     return [of_wildcards, once_received]
 
 
-NOTICES = []
-
-
 @functools.cache
 def announce(verb, dataset):
     """Before the first run of a public data set, say what it downloads and takes."""
-    if not workflow.is_main_process or workflow.touch:
+    if not workflow.is_main_process or workflow.touch or not downloads.new_to(CONFIG, verb, dataset):
         return
+    from cocon.planning.notice import Notice  # with OpenCV, which other runs need not wait for
+
     cores = min(available_cores(), workflow.resource_settings.cores or available_cores())
     notice = Notice(CONFIG, verb, dataset, None if on_cluster() else cores, GPUS.here if GPUS.of_job() else 0)
-    if lines := notice.lines():
-        NOTICES.append(notice)
-        logger.warning(printable("\n".join(lines), keep="\n"))
+    NOTICES.append(notice)
+    logger.warning(printable("\n".join(notice.lines()), keep="\n"))
 
 
 def again_after_downloads(prepare):
