@@ -33,7 +33,8 @@ _SMOKE = {
     "views": ["rgb"],
     "recipes": {"small": {"evaluation": {"pretrainings": ["random"], "protocols": ["linear"]}}},
 }
-_RUN = ("-m", "cocon", "run", "eval_tiny", "--configfile", "settings.yaml")
+_TARGET, _SMOKE_TARGET = "eval_tiny", "results/tiny/evaluation/random/rgb/linear_split1.json"
+_RUN, _OPTIONS = ("-m", "cocon", "run"), ("--configfile", "settings.yaml")
 
 
 def seconds(folder: Path, *arguments: str, forked: bool = True) -> dict[str, float]:
@@ -68,7 +69,7 @@ def fixed_cost() -> dict[str, float]:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         write_project(folder)
-        run = seconds(folder, *_RUN)["cpu"]
+        run = seconds(folder, *_RUN, _TARGET, *_OPTIONS)["cpu"]
         torch = min(seconds(folder, "-c", "import torch")["cpu"] for _ in range(2))
     return {"run_cpu_seconds": round(run, 1), "imports_of_torch": round(run / torch, 1)}
 
@@ -81,7 +82,9 @@ def run_and_round(forked: bool, smoke: bool) -> dict[str, dict[str, float]]:
         write_project(folder, smoke)
         for step in ("first_run", "round"):
             began = time.time()
-            found[step] = seconds(folder, *_RUN, forked=forked)
+            found[step] = seconds(
+                folder, *_RUN, _SMOKE_TARGET if smoke else _TARGET, *_OPTIONS, forked=forked
+            )
             logs = (folder / "results").rglob("*.log")
             found[step]["jobs"] = sum(log.stat().st_mtime > began for log in logs)
             table.write_text(table.read_text().replace("0.mp4,dark", "0.mp4,light"))
@@ -91,7 +94,7 @@ def run_and_round(forked: bool, smoke: bool) -> dict[str, dict[str, float]]:
 def main() -> None:
     """Print one JSON object."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("--smoke", action="store_true", help="one view, and no training")
+    parser.add_argument("--smoke", action="store_true", help="one view, no training and no report")
     smoke = parser.parse_args().smoke
     forked, started = run_and_round(True, smoke), run_and_round(False, smoke)
     ratio = started["round"]["cpu"] / forked["round"]["cpu"]

@@ -223,9 +223,11 @@ def test_only_a_package_that_is_missing_is_no_bug(monkeypatch: pytest.MonkeyPatc
     assert found.exit_code == 2
 
 
-def test_how_to_install() -> None:
-    assert how_to_install("h5py") == "pip install -e . in your clone of this project"
-    assert how_to_install("sklearn") == "pip install -e '.[train]' in your clone of this project"
+def test_the_advice_for_a_missing_package_installs_it(requirements: dict[str, set[str]]) -> None:
+    for package in ("h5py", "sklearn", "torch"):
+        advice = re.match(r"pip install -e '?\.(?:\[(\w+)\])?'? in your clone", how_to_install(package))
+        assert advice
+        assert DISTRIBUTIONS.get(package, package) in requirements[advice[1] or ""]
     assert how_to_install("ai_edge_litert").startswith("pip install ai-edge-litert;")
 
 

@@ -3,12 +3,19 @@
 import json
 import os
 import subprocess
+from collections.abc import Callable, Iterator
+from operator import attrgetter
+from types import ModuleType
 from typing import Any
 
 import pytest
+import torch
 
+from benchmarks import one_pass, published, threads, unchanged
 from tests import warm
 from tests.conftest import REPOSITORY
+
+Timed = Callable[[ModuleType, str, Callable[..., object]], dict[str, Any]]
 
 
 def smoke(name: str) -> dict[str, Any]:
@@ -18,6 +25,27 @@ def smoke(name: str) -> dict[str, Any]:
     done = subprocess.run(command, cwd=REPOSITORY, env=as_users_run_it, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout.splitlines()[-1])
+
+
+@pytest.fixture
+def timed(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Iterator[Timed]:
+    """As :func:`smoke`, in this process and with known times.
+
+    The function of the benchmark that measures does its work; ``clock`` gets its result and its arguments,
+    and says what it has measured.
+    """
+
+    def run(benchmark: ModuleType, measuring: str, clock: Callable[..., object]) -> dict[str, Any]:
+        work = attrgetter(measuring)(benchmark)
+        name = f"{benchmark.__name__}.{measuring}"
+        monkeypatch.setattr(name, lambda *given, **named: clock(work(*given, **named), *given, **named))
+        monkeypatch.setattr("sys.argv", [benchmark.__name__, "--smoke"])
+        benchmark.main()
+        return json.loads(capsys.readouterr().out.splitlines()[-1])
+
+    before = torch.get_num_threads()
+    yield run
+    torch.set_num_threads(before)
 
 
 def test_decode_reports_its_worst_ratio_and_hides_less_damage() -> None:
@@ -38,9 +66,9 @@ def test_flow_compares_methods_that_find_the_same_flow() -> None:
     assert methods["exact"]["error"] < 1.05 * methods["opencv"]["error"]
 
 
-def test_one_pass_is_compared_with_separate_ones() -> None:
-    found = smoke("one_pass")
-    assert found["ratio"] == pytest.approx(found["320x240"]["separate"] / found["320x240"]["one_pass"])
+def test_one_pass_is_compared_with_the_three_of_the_workflow(timed: Timed) -> None:
+    found = timed(one_pass, "Timer.seconds", lambda _, timer, video, views: 1 + len(views))
+    assert (found["320x240"]["one_pass"], found["320x240"]["separate"], found["ratio"]) == (5, 7, 1.4)
 
 
 def test_plan_counts_the_jobs_of_every_shard() -> None:
@@ -68,11 +96,11 @@ def test_startup_runs_the_same_jobs_with_the_fork_server_and_without() -> None:
     assert jobs[0][0] > jobs[0][1] > 0
 
 
-def test_threads_are_compared_with_one_thread() -> None:
-    found = smoke("threads")
-    one, ours = found["seconds"]["one thread"], found["seconds"]["views"]
-    assert found["ratio"] == pytest.approx(one["quiet"] / ours["quiet"], abs=0.01)
-    assert found["busy_ratio"] == pytest.approx(one["busy"] / ours["busy"], abs=0.01)
+def test_threads_are_compared_with_one_thread(timed: Timed) -> None:
+    clock = iter([1, 6, 3, 4, 9, 6, 12])  # to warm up; three ways quiet; three ways busy
+    found = timed(threads, "seconds_of_steps", lambda steps, *_: [next(clock)] * len(steps))
+    assert found["seconds"]["operations"] == {"quiet": 4, "busy": 12}
+    assert (found["ratio"], found["busy_ratio"]) == (2, 1.5)
 
 
 def test_both_training_steps_have_the_same_loss() -> None:
@@ -81,11 +109,10 @@ def test_both_training_steps_have_the_same_loss() -> None:
     assert found["trainer"]["loss"] == pytest.approx(found["plain"]["loss"], rel=1e-3)
 
 
-def test_published_ranks_windows() -> None:
-    assert smoke("published")["ranking_seconds"] > 0
+def test_published_times_the_search_for_ten_windows(timed: Timed) -> None:
+    assert timed(published, "_best", lambda best, *_: (len(best[1]) / 4, best[1])) == {"ranking_seconds": 2.5}
 
 
-def test_unchanged_compares_skipping_with_every_frame() -> None:
-    found = smoke("unchanged")
-    assert found["ratio"] == pytest.approx(found["every_frame"] / found["skipping"])
-    assert found["times_real_time"] == pytest.approx(found["video"] / found["skipping"])
+def test_unchanged_compares_skipping_with_every_frame(timed: Timed) -> None:
+    found = timed(unchanged, "Timer.seconds", lambda *_, skip_unchanged=False: 0.1 if skip_unchanged else 0.4)
+    assert (found["video"], found["times_real_time"], found["ratio"]) == pytest.approx((0.8, 8, 4))

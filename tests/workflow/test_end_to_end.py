@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from cocon.datasets.manifest import read_manifest
+from cocon.evaluation.scores import ClassScores
 from cocon.shards import ShardSet
 from cocon.shards.reader import verify
 from tests import tiny
@@ -83,6 +84,20 @@ def test_every_row_of_the_table_is_there(finished) -> None:
         assert 0 <= row["ci95"][0] <= row["top1"] <= row["ci95"][1] <= 1
     with (finished.folder / "results/demo/summary.csv").open() as handle:
         assert len(list(csv.DictReader(handle))) == len(rows)
+
+
+def test_an_accuracy_is_the_share_of_test_videos_that_got_their_label(finished) -> None:
+    results = finished.folder / "results" / "demo"
+    tested = {v.id: v.label for v in read_manifest(results / "manifest.csv") if v.splits["1"] == "test"}
+    rows = json.loads((results / "summary.json").read_text())["rows"]
+    for row in (row for row in rows if row["protocol"] == "linear"):
+        scores = ClassScores.load(
+            results / "evaluation" / row["pretraining"] / row["view"] / "linear_split1.npz"
+        )
+        found = dict(
+            zip(scores.ids, (scores.classes[n] for n in scores.probabilities.argmax(1)), strict=True)
+        )
+        assert row["top1"] == pytest.approx(len(found.items() & tested.items()) / 10)
 
 
 def test_all_views_show_the_same_frames(finished) -> None:
