@@ -55,6 +55,14 @@ def repository() -> Path:
     return REPOSITORY
 
 
+@pytest.fixture(scope="module")
+def warm_python() -> Iterator[None]:
+    """What the code under test starts with ``sys.executable -m`` is forked too, see tests/warm.py."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("sys.executable", str(warm.folder() / "python"))
+        yield
+
+
 @pytest.fixture
 def as_program(capsys: pytest.CaptureFixture[str]) -> Iterator[None]:
     """Messages are shown, as while a command runs."""

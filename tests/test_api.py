@@ -39,7 +39,7 @@ RECIPE = {
 
 
 @pytest.fixture(scope="module", autouse=True)
-def here(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+def here(tmp_path_factory: pytest.TempPathFactory, warm_python: None) -> Iterator[None]:
     """The working folder of the examples; ``run/config.yaml`` makes the recipe small a tiny one."""
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(tmp_path_factory.mktemp("api"))
@@ -52,7 +52,6 @@ def here(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         Path("run").mkdir()
         document = {"views": ["rgb"], "datasets": {}, "recipes": {"small": RECIPE}}
         Path("run/config.yaml").write_text(yaml.safe_dump(document))
-        patch.setattr("sys.executable", str(warm.folder() / "python"))
         yield
 
 

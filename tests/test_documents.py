@@ -104,7 +104,7 @@ def test_contributing_names_files_and_names_that_exist(repository: Path) -> None
     assert [name for name, path in inside if not defines(repository / path, name)] == []
 
 
-@pytest.mark.parametrize("way", ["one video", "one prediction"])
+@pytest.mark.parametrize("way", ["one video", "one prediction", "one label"])
 def test_a_guided_way_names_files_that_exist(repository: Path, way: str) -> None:
     section = (repository / "CONTRIBUTING.md").read_text().split(f"### Follow {way}\n")[1].partition("\n#")[0]
     _, _, *cells = re.findall(r"^\|.*\| (.+) \|$", section, re.M)

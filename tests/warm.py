@@ -1,4 +1,4 @@
-"""The project's programs as clients of its fork server, :mod:`cocon.machine.preloader`; one serves all tests.
+"""The project's programs as clients of its fork server, :mod:`cocon.machine.preloader`; all tests share it.
 
 A command spends seconds on its imports, more than a test gives it to do. :func:`programs` makes a folder with
 ``cocon``, ``view-extractors``, ``snakemake`` and ``python``. Snakemake finds the others beside itself, so the
@@ -8,6 +8,7 @@ jobs of a workflow are forked as well. conftest.py makes the folder for all test
 """
 
 import contextlib
+import functools
 import gc
 import importlib
 import os
@@ -21,19 +22,24 @@ from cocon.machine import preloader
 
 #: names the folder of this run of the tests
 FOLDER = "COCON_TESTS_WARM"
-_MODULES = {
-    "cocon": "cocon",
-    "view-extractors": "view_extractors",
-    "snakemake": "snakemake",
-    "serve": "view_extractors.serve",
-    "published": "view_extractors.published",
-}
+_MODULES = {"cocon": "cocon", "view-extractors": "view_extractors", "snakemake": "snakemake"}
+#: What a model starts to extract views and to embed texts. These have a server of their own: it imports
+#: transformers, and with it the hub's client, which would not see the ``HF_`` variables of a test.
+_WORKERS = {"serve": "view_extractors.serve", "published": "view_extractors.published"}
+_OF_WORKERS = (
+    "view_extractors.serve",
+    "view_extractors.published.networks",
+    "transformers.models.auto.modeling_auto",
+    "transformers.models.auto.tokenization_auto",
+    "transformers.models.x_clip.modeling_x_clip",
+)
 #: what Snakemake imports for a workflow
 _WORKFLOW = (
     "snakemake.cli",
     "snakemake.report.html_reporter",
     "snakemake.executors.local",
     "snakemake.executors.dryrun",
+    "smart_open",
     "cocon.commands.summary",
     "cocon.workflow.former",
     "cocon.workflow.tables",
@@ -48,10 +54,13 @@ def folder() -> Path:
 @contextlib.contextmanager
 def programs(project: Path) -> Iterator[Path]:
     """A folder of programs that run the code of a clone, until the block ends."""
-    with preloader.server([__file__], _MODULES, PYTHONPATH=str(project)) as found:
+    with (
+        preloader.server([__file__], _MODULES, PYTHONPATH=str(project)) as found,
+        preloader.server([__file__, "workers"], _WORKERS, PYTHONPATH=str(project)) as of_workers,
+    ):
         lines = ["#!/bin/sh", 'case "$1 $2 $3" in']
-        for name, module in _MODULES.items():
-            client = shlex.quote(str(found / name))
+        for name, module in (_MODULES | _WORKERS).items():
+            client = shlex.quote(str((of_workers if name in _WORKERS else found) / name))
             lines.append(f'"-m {module} "*) shift 2; exec {client} "$@";;')
             lines.append(f'"-P -m {module}") shift 3; exec {client} "$@";;')
         lines += ["esac", f'exec {shlex.quote(sys.executable)} "$@"', ""]
@@ -60,18 +69,31 @@ def programs(project: Path) -> Iterator[Path]:
         yield found
 
 
+@functools.cache
+def _prepare_workflows() -> None:
+    for name in _WORKFLOW:
+        importlib.import_module(name)
+    sys.modules["snakemake.cli"].get_argument_parser()  # searches all installed packages for plugins, once
+
+
 def _prepare(command: Sequence[str]) -> None:
-    if command[0].startswith("view_extractors"):
+    if command[0] == "view_extractors":
         importlib.import_module("view_extractors.cli")
     if command[0] == "snakemake" or command[1:2] == ["run"]:
-        for name in _WORKFLOW:
-            importlib.import_module(name)
+        _prepare_workflows()
     if command[0] == "cocon":
         preloader.import_command(command)
 
 
+def _prepare_workers(_: Sequence[str]) -> None:
+    for name in _OF_WORKERS:
+        importlib.import_module(name)
+
+
 if __name__ == "__main__":
+    gc.set_threshold(50_000)  # the commands of tests are short-lived
+    if sys.argv[1] == "workers":
+        preloader.serve(_prepare_workers)
     with socket.fromfd(int(sys.argv[-1]), socket.AF_UNIX, socket.SOCK_STREAM) as listener:
         sys.executable = str(Path(listener.getsockname()).with_name("python"))
-    gc.set_threshold(50_000)  # the commands of tests are short-lived
     preloader.serve(_prepare)

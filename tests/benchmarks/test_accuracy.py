@@ -7,13 +7,10 @@ import pytest
 import yaml
 
 from benchmarks.accuracy import main
-from tests import warm
 
 
-def test_it_prints_the_table_of_a_set(
-    tmp_path: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("sys.executable", str(warm.folder() / "python"))
+@pytest.mark.usefixtures("warm_python")
+def test_it_prints_the_table_of_a_set(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     (folder := tmp_path / "colours").mkdir()
     rows = ["video,label,split"]
     for number in range(6):

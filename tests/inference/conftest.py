@@ -8,6 +8,11 @@ from cocon.inference.views.extraction import Machine
 from tests.inference.project import Project
 
 
+@pytest.fixture(scope="module", autouse=True)
+def forked_workers(warm_python: None) -> None:
+    """Each would import transformers for the published model."""
+
+
 @pytest.fixture(scope="session")
 def project(tmp_path_factory: pytest.TempPathFactory) -> Project:
     return Project.made_in(tmp_path_factory.mktemp("colours"))

@@ -10,7 +10,6 @@ from cocon.datasets.manifest import read_manifest
 from cocon.features.clips.table import read_features
 from cocon.inference.saved_model.load import Model
 from cocon.renderer.clip import ClipKey, make_clip, write_video
-from tests import warm
 
 ACTIONS, FRAMES = ("jumping_jack", "squat"), 40
 BRIEFLY = {
@@ -26,9 +25,9 @@ def rendered(action: str, person: int) -> Path:
 
 
 @pytest.mark.e2e
+@pytest.mark.usefixtures("warm_python")
 def test_it_labels_the_actions_of_a_new_person(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("sys.executable", str(warm.folder() / "python"))
     videos = [rendered(action, person) for person in (1, 2, 3, 4, 5) for action in ACTIONS]
     settings = {"recipes": {"small": BRIEFLY}}
     with cocon.VideoClassifier(".", published_models=[], settings=settings, n_jobs=1, verbose=False) as model:

@@ -5,10 +5,8 @@ with all of them together.
 """
 
 import json
-import os
 import shutil
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -20,6 +18,7 @@ from cocon.renderer.clip import write_video
 from tests import tiny, warm
 from tests.new_parts.lines import DATASET, ENCODER, PRESET, PROTOCOL, VIEW
 from tests.releases.archives import RELEASES
+from tests.releases.test_projects import project_of
 
 pytestmark = pytest.mark.e2e
 
@@ -92,10 +91,9 @@ def finished(project: Path, programs: Path) -> Path:
     return folder
 
 
-def run(folder: Path, *command: str | Path, **environment: str) -> str:
+def run(folder: Path, *command: str | Path) -> str:
     """What a command prints that must succeed."""
-    variables = os.environ | environment
-    result = subprocess.run(command, cwd=folder, env=variables, capture_output=True, text=True, timeout=500)
+    result = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=500)
     assert result.returncode == 0, (result.stdout + result.stderr)[-6000:]
     return result.stdout + result.stderr
 
@@ -132,10 +130,12 @@ def test_the_new_view_can_be_looked_at(programs: Path, finished: Path) -> None:
     assert sheet.stat().st_size > 1000
 
 
-def test_new_parts_repeat_nothing_that_has_been_done(project: Path, repository: Path) -> None:
+@pytest.mark.parametrize("release", RELEASES)
+def test_new_parts_repeat_nothing_that_has_been_done(
+    project: Path, programs: Path, release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """What the jobs of older results depend on is the same with them."""
-    shutil.copytree(repository / "tests", project / "tests", ignore=shutil.ignore_patterns("__pycache__"))
-    tests = "tests/releases/test_projects.py::test_nothing_is_to_be_done"
-    command = (sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider")
-    output = run(project, *command, tests, PYTHONPATH=str(project))
-    assert f"{len(RELEASES)} passed" in output
+    monkeypatch.setenv(warm.FOLDER, str(programs))
+    monkeypatch.setattr("tests.workflow.conftest.REPOSITORY", project)
+    older = project_of(release, tmp_path)
+    assert older.plan(f"eval_{older.name}") == {}

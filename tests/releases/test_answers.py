@@ -12,6 +12,8 @@ import pytest
 from tests import warm
 from tests.releases.archives import unpacked
 
+pytestmark = pytest.mark.usefixtures("warm_python")
+
 #: of scores; extraction and networks round differently on another processor
 TOLERANCE = 0.005
 #: of the score of a single time step, which no mean over windows steadies

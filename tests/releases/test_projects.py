@@ -80,14 +80,15 @@ class RecordingsProject(FolderProject):
         return added
 
 
+def project_of(release: str, parent: Path) -> Project:
+    folder = unpacked(release, parent / release)
+    kinds = (Project, FolderProject, RecordingsProject)
+    return next(kind for kind in kinds if (folder / kind.table).exists())(folder)
+
+
 @pytest.fixture
 def project(tmp_path: Path) -> Callable[[str], Project]:
-    def of_release(release: str) -> Project:
-        folder = unpacked(release, tmp_path / release)
-        kinds = (Project, FolderProject, RecordingsProject)
-        return next(kind for kind in kinds if (folder / kind.table).exists())(folder)
-
-    return of_release
+    return lambda release: project_of(release, tmp_path)
 
 
 def make_all_files_new(folder: Path) -> None:
@@ -115,7 +116,7 @@ def test_nothing_is_to_be_done(project: Callable[[str], Project], release: str) 
     assert finished.plan(target) == {}
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", RELEASES[:3])  # later archives have none to begin with
 def test_nothing_is_to_be_done_without_snakemake_s_folder(
     project: Callable[[str], Project], release: str
 ) -> None:
