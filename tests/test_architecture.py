@@ -1,11 +1,11 @@
 """The rules of the house that no linter checks."""
 
 import ast
+import functools
 import graphlib
 import re
 import subprocess
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 ALLOWED_BY_EXTRACTORS = {
@@ -58,16 +58,19 @@ LAYERS = (
 LAYER = {package: number for number, layer in enumerate(LAYERS) for package in layer.split()}
 
 
-def imports(folder: Path) -> Iterator[tuple[str, str]]:
+@functools.cache
+def imports(folder: Path) -> list[tuple[str, str]]:
     """Where a module imports what, also within functions: ``file:line`` and the dotted name."""
+    found: list[tuple[str, str]] = []
     for path in sorted(folder.rglob("*.py")):
+        file = path.relative_to(folder.parent)
         for node in ast.walk(ast.parse(path.read_text())):
-            where = f"{path.relative_to(folder.parent)}:{getattr(node, 'lineno', 0)}"
             if isinstance(node, ast.Import):
-                yield from ((where, alias.name) for alias in node.names)
+                found += [(f"{file}:{node.lineno}", alias.name) for alias in node.names]
             elif isinstance(node, ast.ImportFrom):
-                assert node.module, f"{where}: a relative import"
-                yield from ((where, f"{node.module}.{alias.name}") for alias in node.names)
+                assert node.module, f"{file}:{node.lineno}: a relative import"
+                found += [(f"{file}:{node.lineno}", f"{node.module}.{alias.name}") for alias in node.names]
+    return found
 
 
 def package_of(name: str, folder: Path) -> str:
