@@ -14,6 +14,7 @@ from sklearn.utils.metadata_routing import UNUSED
 from sklearn.utils.validation import check_is_fitted
 
 from cocon.config import merged
+from cocon.config.schema import Columns
 from cocon.datasets.arrays import PathLike, Videos, listed_videos, per_video, unique_videos
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.untrimmed.listing import annotated_time
@@ -32,6 +33,7 @@ from cocon.inference.scores import Segment, check_decoding
 from cocon.inference.timeline_metrics import timeline_metrics
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.published import published_features
+from cocon.machine.host import available_cores
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.registry.views import ENSEMBLE
 from cocon.text.terminal import printable
@@ -57,7 +59,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         published_models: pretrained models that are further views, downloaded at their first use.
         settings: overrides of the configuration, for instance ``{"views": ["rgb", "flow"]}``.
         device: ``auto``, ``cpu`` or ``cuda``.
-        n_jobs: CPU cores; None or -1: all.
+        n_jobs: CPU cores; None or -1: all, -2: all but one, and so on.
         verbose: show the progress on standard error.
         interpreters: the Python of each backend that is installed in another environment, by its name.
 
@@ -100,6 +102,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         groups: Iterable[Any] | None = None,
         *,
         table: PathLike | None = None,
+        columns: Mapping[str, Any] | None = None,
     ) -> Self:
         """Run ``cocon run`` in ``workdir``, in another process, and load its model.
 
@@ -110,6 +113,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             y: a label per video; None or "" for a video that is only pretrained on.
             groups: a person or recording per video; the videos of a group are held out together.
             table: the labels or events of the folder ``videos``, as for ``cocon run FOLDER --table FILE``.
+            columns: where that table has unusual names, as ``--column`` says: ``{"label": "Verhalten"}``.
 
         Raises:
             CoConError: the videos or settings cannot be used, or a step failed.
@@ -120,6 +124,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> model.fit(paths, [path.parent.name for path in paths]).folder_.name
             'model'
         """
+        if columns and table is None:
+            raise ConfigError(
+                "columns are those of a table", 'call fit("videos/", table="events.csv", columns=...)'
+            )
         given, labels = _training_data(videos, y, groups, table)
         machine, sources = self._machine({}), self.published_models
         overrides = merged({"device": self.device}, self.settings or {})
@@ -129,6 +137,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             Path(self.workdir).absolute(),
             given,
             Path(table).absolute() if table else None,
+            columns=columns,
             recipe=self.recipe,
             published_models=[sources] if isinstance(sources, str) else sources,
             overrides=overrides,
@@ -189,7 +198,12 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         )
 
     def evaluate(
-        self, videos: Videos, y: Iterable[Any] | None = None, *, table: PathLike | None = None
+        self,
+        videos: Videos,
+        y: Iterable[Any] | None = None,
+        *,
+        table: PathLike | None = None,
+        columns: Mapping[str, Any] | None = None,
     ) -> dict[str, Any]:
         """Score the model on new labelled videos, as ``cocon predict --evaluate`` does.
 
@@ -197,6 +211,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             videos: without ``y`` a folder with a folder per class, or a table with a column ``label``.
             y: a label per video.
             table: the events of the folder ``videos``, to score timelines.
+            columns: as of :meth:`fit`.
 
         Returns:
             ``n``, ``accuracy`` with its 95 % ``interval``, ``balanced_accuracy``, and by label ``classes``:
@@ -212,7 +227,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         if table is not None:
             if y is not None or not isinstance(videos, str | os.PathLike):
                 raise ConfigError(_TABLE, 'call evaluate("new/", table="events.csv")')
-            annotated, names = annotated_time(Path(videos), Path(table)), list(self._labels)
+            annotated = annotated_time(Path(videos), Path(table), Columns().changed_by(columns))
+            names = list(self._labels)
             listed = [video for video in listed if video.path.resolve() in annotated]
             timelines = _results(model, listed, dict(zip(names, names, strict=True)), timeline=True)
             return timeline_metrics(annotated, timelines, names).model.model_dump(mode="json")
@@ -366,7 +382,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
 
     def _machine(self, interpreters: Mapping[str, Path]) -> Machine:
         own = {backend: _executable(python) for backend, python in (self.interpreters or {}).items()}
-        threads = self.n_jobs if self.n_jobs and self.n_jobs > 0 else None
+        threads = None if self.n_jobs in (None, 0, -1) else self.n_jobs
+        if threads and threads < 0:
+            threads = max(1, available_cores() + 1 + threads)
         return Machine(self.device, threads, {**interpreters, **own}, quiet=not self.verbose)
 
     def _open(

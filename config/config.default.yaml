@@ -175,6 +175,16 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # every text in the column label is a class, also 'talk;walk' and 'nan'; true for results made before 0.5.0 [true or
     # false]
     literal_labels: false
+    columns:  # how the table is read, where its names are unusual; --column sets it
+      video: ''  # the column with the video [text]
+      # the columns, tiers or Label Studio's tags with the labels; tier: the names of ELAN's tiers are the labels [list,
+      # each text]
+      label: []
+      start: ''  # the column with the start, or with the time of each row [text]
+      end: ''  # the column with the end [text]
+      duration: ''  # the column with the duration, in place of the end [text]
+      # of times that are bare numbers; auto: as the column's name says, else seconds [auto, s, ms, min or frames]
+      unit: auto
 
 recipes:  # by name; how the videos of a data set become views, encoders and accuracies
   r18_128:  # The settings of extraction, pretraining and evaluation; the defaults are the paper's.

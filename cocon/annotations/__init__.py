@@ -5,7 +5,7 @@
 
 from cocon.annotations.annotation import NONE, Annotation
 from cocon.annotations.elan import write_elan
-from cocon.annotations.label_studio import write_label_studio
+from cocon.annotations.label_studio_writer import write_label_studio
 from cocon.annotations.read import annotation_files, read_annotations
 from cocon.annotations.video_names import VideoNames
 

@@ -12,15 +12,21 @@ from functools import lru_cache
 from itertools import accumulate, pairwise
 from pathlib import Path
 
-from cocon.annotations.annotation import Export
+from cocon.annotations.annotation import Annotation, Context, Export
+from cocon.annotations.columns import named
 from cocon.annotations.video_names import VideoNames
+from cocon.config.schema import Columns
 from cocon.errors import DatasetError
 from cocon.text.tables import Rows, cell_text
 from cocon.text.times import parse_time
+from cocon.text.words import listed
 
 _MEDIA = ("mediafilename", "mediafilepath", "mediafile")
 _PLAYER = re.compile(r"\|?\s*player #(\d+):?\s*", re.IGNORECASE)
 _NO_FILE = ("", "NA", "Not found")
+#: these stand before the independent variables, which may have any name; all other columns behind them
+_FIRST = ("observationid", "source", "timeoffsets", "mediadurations", "totallength", "mediafile")
+_NOBODY = "No focal subject"
 #: s by which programs disagree on the length of a file
 _SLACK = 1.0
 _NEWER = "export it with BORIS 8 or later, which lists all files and their lengths"
@@ -35,7 +41,7 @@ class _Observation:
 
     rows: list[tuple[str, _Row]] = field(default_factory=list)
     players: dict[str, list[str]] = field(default_factory=dict)
-    offset: float = 0.0
+    offset: float | None = None
     where: str = ""
 
 
@@ -53,20 +59,22 @@ def is_header(cells: Sequence[str]) -> bool:
     return "behavior" in keys and has_times and bool(keys & {*_MEDIA, "observationid"}) and not is_plain
 
 
-def read_boris(place: str, rows: Rows, names: VideoNames) -> Export:
+def read_boris(place: str, rows: Rows, context: Context) -> Export:
     """The events of all observations of a table; ``place`` names it in messages.
 
     Raises:
         DatasetError: a time is none, starts and stops do not pair, a video is not found, or it is not known
             where one media file ends and the next begins.
     """
-    above, columns = _preamble(place, rows)
-    export = Export(f"BORIS, {'aggregated' if 'starts' in columns else 'tabular'} events")
+    above, titles = _preamble(place, rows)
+    columns = _keys(titles)
+    export = Export(f"BORIS, {'aggregated' if 'starts' in columns else 'tabular'} events", place)
+    labels = _label_columns(titles, context.columns, export)
     observations: dict[str, _Observation] = {}
     for line, cells in rows:
         where = f"{place}, line {line}"
         if is_header(cells):  # of exports that were joined
-            columns = list(map(_key, cells))
+            columns = _keys(cells)
             continue
         if any(map(cell_text, cells[len(columns) :])):
             raise DatasetError(f"{where}: more cells than columns", "correct the line")
@@ -77,8 +85,21 @@ def read_boris(place: str, rows: Rows, names: VideoNames) -> Export:
         new = _Observation([], above.players, above.offset, above.where or where)
         observations.setdefault(name, new).rows.append((where, row))
     for observation in observations.values() or [above] * bool(above.players):
-        _read_observation(observation, names, export)
+        _read_observation(observation, labels, context.names, export)
     return export
+
+
+def _keys(titles: Sequence[str]) -> list[str]:
+    """Of two columns with one name the later counts, unless BORIS has its own first."""
+    keys = list(map(_key, titles))
+    return ["" if key in _FIRST and key in keys[:number] else key for number, key in enumerate(keys)]
+
+
+def _label_columns(titles: Sequence[str], columns: Columns, export: Export) -> list[str]:
+    asked = named(titles, columns.label)
+    export.named |= asked.keys()
+    export.notes.append(f"{listed(asked.values() or ['Behavior'])} gives the label")
+    return list(map(_key, asked.values())) or ["behavior"]
 
 
 def _preamble(place: str, rows: Rows) -> tuple[_Observation, list[str]]:
@@ -86,7 +107,7 @@ def _preamble(place: str, rows: Rows) -> tuple[_Observation, list[str]]:
     above = _Observation()
     for line, cells in rows:
         if is_header(cells):
-            return above, list(map(_key, cells))
+            return above, list(map(cell_text, cells))
         name, value, *_ = [*filter(None, map(cell_text, cells)), "", ""]
         if (player := _PLAYER.fullmatch(name)) and value:
             above.players.setdefault(player[1], []).append(value)
@@ -96,32 +117,46 @@ def _preamble(place: str, rows: Rows) -> tuple[_Observation, list[str]]:
     raise AssertionError("the caller has seen the header")
 
 
-def _read_observation(observation: _Observation, names: VideoNames, export: Export) -> None:
+def _read_observation(
+    observation: _Observation, labels: Sequence[str], names: VideoNames, export: Export
+) -> None:
     where, first = observation.rows[0] if observation.rows else (observation.where, {})
-    offset = _seconds(first["timeoffsets"], where) if first.get("timeoffsets") else observation.offset
+    offset = _seconds(first["timeoffsets"], where) if first.get("timeoffsets") else observation.offset or 0.0
     if offset:
         export.notes.append("the time offset is subtracted")
+    elif "timeoffsets" not in first and observation.offset is None:
+        export.notes.append(
+            "it does not say the time offset, which is taken for 0 (if there is one, export with BORIS "
+            "8.22.17 or later)"
+        )
     videos, begins = _files(observation, first, names, export)
     for video in videos:
         export.watched.setdefault(video, observation.where)
-    for start, end, label, where in _events(observation.rows):
-        if not label:
+    for start, end, row, where in _events(observation.rows):
+        if not row["behavior"]:
             raise DatasetError(f"{where}: the behavior is empty", "correct the line, or delete it")
+        who = row.get("observationid", ""), row.get("subject", "").replace(_NOBODY, "")
         start, end = round(start - offset, 6), round(end - offset, 6)
         for video, (begin, until) in zip(videos, pairwise([-math.inf, *begins[1:], math.inf]), strict=True):
             if begin <= start < until or start < begin < end:
                 zero = max(begin, 0.0)
-                export.add(video, max(start, begin) - zero, min(end, until) - zero, label, where)
+                times = max(start, begin) - zero, min(end, until) - zero
+                for label in filter(None, (row.get(column) for column in labels)):
+                    export.add(Annotation(video, *times, label, where, *who))
 
 
 def _files(
     observation: _Observation, first: _Row, names: VideoNames, export: Export
 ) -> tuple[list[str], list[float]]:
     """The videos of the first player in their order, and when each begins (s)."""
-    _, *listed = _PLAYER.split(first.get("source", ""))
-    players = observation.players or {
-        player: files.split(";") for player, files in zip(listed[::2], listed[1::2], strict=True)
-    }
+    _, *parts = _PLAYER.split(first.get("source", ""))
+    players = (
+        observation.players
+        or {
+            player: [file for file in files.split(";") if file.strip()]  # some versions end each with "; "
+            for player, files in zip(parts[::2], parts[1::2], strict=True)
+        }
+    )
     if len(players) > 1:
         export.notes.append("of several players the first is labelled")
     if players:
@@ -135,7 +170,7 @@ def _files(
         raise DatasetError(
             f"{observation.where}: the observation has no media file", "export observations of videos only"
         )
-    stated = first.get("mediadurations", "").split("|")[0].split(";")
+    stated = first.get("mediadurations", "").split("|")[0].rstrip("; ").split(";")
     total = first.get("totallength", "") if not players and "observationid" in first else ""
     if len(videos) == 1 and total in _NO_FILE:
         return videos, [0.0]
@@ -161,8 +196,8 @@ def _length(video: Path, where: str) -> float:
         raise DatasetError(f"{where}: the length of {video} is needed: {error.message}", _NEWER) from None
 
 
-def _events(rows: Sequence[tuple[str, _Row]]) -> Iterator[tuple[float, float, str, str]]:
-    """Start, end, behaviour and place; a stop ends the start with its subject, behaviour and modifiers."""
+def _events(rows: Sequence[tuple[str, _Row]]) -> Iterator[tuple[float, float, _Row, str]]:
+    """Start, end, row and place; a stop ends the start with its subject, behaviour and modifiers."""
     begun: dict[tuple[str, ...], tuple[float, str]] = {}
     # A spreadsheet may have sorted the rows by another column.
     for where, row in sorted(rows, key=lambda row: _start(*row)):
@@ -170,14 +205,14 @@ def _events(rows: Sequence[tuple[str, _Row]]) -> Iterator[tuple[float, float, st
         kind = (row.get("behaviortype") or row.get("status", "")).upper()
         key = label, row.get("subject", ""), *(row[name] for name in row if name.startswith("modifier"))
         if kind == "POINT":
-            yield time, time, label, where
+            yield time, time, row, where
         elif "stops" in row:
-            yield time, _seconds(row["stops"], where), label, where
+            yield time, _seconds(row["stops"], where), row, where
         elif kind == "START" and key not in begun:
             begun[key] = time, where
         elif kind == "STOP" and key in begun:
             start, there = begun.pop(key)
-            yield start, time, label, there
+            yield start, time, row, there
         elif kind == "START":
             raise _unpaired(begun[key][1], label, "START", "STOP")
         elif kind == "STOP":

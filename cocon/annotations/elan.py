@@ -4,30 +4,31 @@ import datetime
 import mimetypes
 import os
 from collections.abc import Iterable, Sequence
+from itertools import pairwise
 from pathlib import Path
 from urllib.parse import quote, unquote
 from xml.etree import ElementTree
 from xml.etree.ElementTree import SubElement
 
-from cocon.annotations.annotation import UNWATCHED, Export, Segment, lanes
+from cocon.annotations.annotation import AUTHOR, UNWATCHED, Annotation, Context, Export, Segment, lanes
+from cocon.annotations.columns import REMARKS
 from cocon.annotations.documents import Element, read_xml, write_xml
-from cocon.annotations.video_names import VideoNames
+from cocon.annotations.tiers import Tiers
 from cocon.errors import DatasetError
+from cocon.text.terminal import printable
 
 _ALIGNED, _REFERRING = "ALIGNABLE_ANNOTATION", "REF_ANNOTATION"
 _EVENT, _SCORE = "event", "score"
-#: names of tiers, or of their types, that hold no behaviours
-_REMARKS = {_SCORE, "comment", "comments", "note", "notes", "remark", "remarks"}
-#: values that only say that the behaviour of their tier is there
-_MARKS = {"", "x", "+", "yes", "true"}
+#: ms; ELAN has no annotation without a length, so this is a point event
+_POINT = 1
 _SCHEMA = {
     "xmlns:xsi": "http://www.w3.org/2001/XMLSchema-instance",
     "xsi:noNamespaceSchemaLocation": "http://www.mpi.nl/tools/elan/EAFv3.0.xsd",
 }
 
 
-def read_elan(path: Path, names: VideoNames, *, alone: bool) -> Export:
-    """The annotations of all tiers; a label is the value, or the name of the tier where there is no value.
+def read_elan(path: Path, context: Context) -> Tiers:
+    """The annotations of the tiers, for :func:`~cocon.annotations.tiers.label_tiers`.
 
     Raises:
         DatasetError: the file is no EAF, its video is not found, or an annotation has no times.
@@ -35,52 +36,67 @@ def read_elan(path: Path, names: VideoNames, *, alone: bool) -> Export:
     root = read_xml(path)
     if root.tag != "ANNOTATION_DOCUMENT":
         raise DatasetError(f"{path} is no file of ELAN: it begins with <{root.tag}>", "save it in ELAN")
-    export = Export("ELAN")
-    video, origin = _recording(path, root, names, export, alone)
-    tiers = []
-    for tier in root.below("TIER"):
-        if _REMARKS.isdisjoint({tier.get("TIER_ID").lower(), tier.get("LINGUISTIC_TYPE_REF").lower()}):
-            tiers.append(tier)
-        elif tier.get("LINGUISTIC_TYPE_REF") != _SCORE:
-            export.notes.append(f"the tier '{tier.get('TIER_ID')}' is not read")
-    times = _times(path, root)
-    named = {each.get("ANNOTATION_REF") for tier in tiers for each in tier.below(_REFERRING) if _value(each)}
-    for tier in tiers:
+    scores = [tier for tier in root.below("TIER") if _has_our_scores(tier)]
+    own = {tier.get("PARENT_REF") for tier in scores}
+    export = Tiers("ELAN", str(path), ours=root.get("AUTHOR") == AUTHOR or bool(own), own=own)
+    tiers = {tier.get("TIER_ID"): tier for tier in root.below("TIER") if not _has_our_scores(tier)}
+    remarks = [name for name, tier in tiers.items() if name not in own and _is_remark(tier)]
+    export.choose(list(tiers), remarks, context.columns)
+    video, origin = _recording(path, root, context, export)
+    times, read = _times(path, root), [tiers[name] for name in export.values]
+    named = {each.get("ANNOTATION_REF") for tier in read for each in tier.below(_REFERRING) if _value(each)}
+    for tier in read:
         for each in tier.below(_ALIGNED, _REFERRING):
-            label, own = _value(each), each.get("ANNOTATION_ID")
-            if not label and (each.tag == _REFERRING or own in named):
+            value, key, where = _value(each), each.get("ANNOTATION_ID"), f"{path}, line {each.line}"
+            if not value and (each.tag == _REFERRING or key in named):
                 continue  # a field that was not filled in, or a segment whose label stands in another tier
-            label = tier.get("TIER_ID") if label.lower() in _MARKS else label
-            where = f"{path}, line {each.line}"
-            if own not in times:
+            if key not in times:
                 raise DatasetError(f"{where}: the annotation has no times", "align it in ELAN")
-            export.add(video, origin + times[own][0], origin + times[own][1], label, where)
+            start, end = (origin + time for time in times[key])
+            end = start if round(1000 * (end - start)) == _POINT else end
+            who = tier.get("ANNOTATOR"), tier.get("PARTICIPANT")
+            export.values[tier.get("TIER_ID")].append(Annotation(video, start, end, value, where, *who))
     return export
+
+
+def _has_our_scores(tier: Element) -> bool:
+    is_ours = tier.get("PARENT_REF") and tier.get("TIER_ID").endswith(f" ({_SCORE})")
+    return bool(is_ours) and tier.get("LINGUISTIC_TYPE_REF") == _SCORE
+
+
+def _is_remark(tier: Element) -> bool:
+    """Whether its name or type says so; a behaviour may be called score, and then is its tier's value."""
+    name, values = tier.get("TIER_ID"), set(map(_value, tier.below(_ALIGNED, _REFERRING)))
+    words = name, tier.get("LINGUISTIC_TYPE_REF")
+    return values != {name} and any(REMARKS.fullmatch(word) or word.lower() == _SCORE for word in words)
 
 
 def _value(annotation: Element) -> str:
     return "".join(value.text for value in annotation.below("ANNOTATION_VALUE")).strip()
 
 
-def _recording(
-    path: Path, root: Element, names: VideoNames, export: Export, alone: bool
-) -> tuple[str, float]:
+def _recording(path: Path, root: Element, context: Context, export: Export) -> tuple[str, float]:
     """The first video of the header, and the time in it (s) at which the annotations' clock begins."""
     media = [each for each in root.below("MEDIA_DESCRIPTOR") if not each.get("MIME_TYPE").startswith("audio")]
     if not media:
-        video = names.of_file(path, alone=alone)
+        video = context.names.of_file(path, alone=context.alone)
         export.watched[video] = str(path)
         return video, 0.0
     if len(media) > 1:
         export.notes.append("of several linked videos the first is labelled")
     first, where = media[0], f"{path}, line {media[0].line}"
-    relative, url = (
-        unquote(first.get(key), errors="surrogateescape") for key in ("RELATIVE_MEDIA_URL", "MEDIA_URL")
-    )
-    beside = os.path.abspath(path.parent / relative.removeprefix("file:"))
-    video = names.find(beside if relative and os.path.exists(beside) else url or relative, where)
+    relative, url = first.get("RELATIVE_MEDIA_URL").removeprefix("file:"), first.get("MEDIA_URL")
+    # ELAN writes paths as they are; other programs percent-encode them.
+    beside = [os.path.abspath(path.parent / form) for form in (relative, _decoded(relative)) if form]
+    there = next(filter(os.path.exists, beside), "")
+    name = there or url or relative
+    video = context.names.match(name, where) or context.names.find(there or _decoded(name), where)
     export.watched[video] = where
     return video, _seconds(path, first, "TIME_ORIGIN") if first.get("TIME_ORIGIN") else 0.0
+
+
+def _decoded(link: str) -> str:
+    return unquote(link, errors="surrogateescape")
 
 
 def _seconds(path: Path, element: Element, name: str) -> float:
@@ -93,7 +109,7 @@ def _seconds(path: Path, element: Element, name: str) -> float:
 
 
 def _times(path: Path, root: Element) -> dict[str, tuple[float, float]]:
-    """Start and end (s) of each annotation, by its id; one that refers to another has the times of that."""
+    """Start and end (s) of each annotation, by its id; those of a tier that refer to one share its time."""
     slots = {
         slot.get("TIME_SLOT_ID"): _seconds(path, slot, "TIME_VALUE")
         for slot in root.below("TIME_SLOT")
@@ -107,16 +123,30 @@ def _times(path: Path, root: Element) -> dict[str, tuple[float, float]]:
         }
         _subdivide(dict(ends.values()), slots)
         times |= {own: (slots[a], slots[b]) for own, (a, b) in ends.items() if a in slots and b in slots}
-    children: dict[str, list[str]] = {}
-    for each in root.below(_REFERRING):
-        children.setdefault(each.get("ANNOTATION_REF"), []).append(each.get("ANNOTATION_ID"))
+    children: dict[str, list[list[str]]] = {}
+    for tier in root.below("TIER"):
+        siblings: dict[str, list[Element]] = {}
+        for each in tier.below(_REFERRING):
+            siblings.setdefault(each.get("ANNOTATION_REF"), []).append(each)
+        for parent, own in siblings.items():
+            children.setdefault(parent, []).append(_in_order(own))
     parents = list(times)
     while parents:
-        parent = parents.pop()
-        for child in children.pop(parent, ()):
-            times[child] = times[parent]
-            parents.append(child)
+        start, end = times[parent := parents.pop()]
+        for parts in children.pop(parent, ()):
+            cuts = [start + (end - start) * number / len(parts) for number in range(len(parts))]
+            times |= zip(parts, pairwise([*cuts, end]), strict=True)
+            parents += parts
     return times
+
+
+def _in_order(siblings: Sequence[Element]) -> list[str]:
+    """The ids of a symbolic subdivision, in which each annotation names the one before it."""
+    following = {each.get("PREVIOUS_ANNOTATION"): each.get("ANNOTATION_ID") for each in siblings}
+    chain = [""]
+    while chain[-1] in following:
+        chain.append(following.pop(chain[-1]))
+    return chain[1:] if len(chain) > len(siblings) else [each.get("ANNOTATION_ID") for each in siblings]
 
 
 def _subdivide(following: dict[str, str], slots: dict[str, float]) -> None:
@@ -141,7 +171,7 @@ def write_elan(path: Path, video: Path, segments: Iterable[Segment], classes: Se
     """
     now = datetime.datetime.now().astimezone().isoformat(timespec="seconds")
     root = ElementTree.Element(
-        "ANNOTATION_DOCUMENT", _SCHEMA, AUTHOR="CoCon", DATE=now, FORMAT="3.0", VERSION="3.0"
+        "ANNOTATION_DOCUMENT", _SCHEMA, AUTHOR=AUTHOR, DATE=now, FORMAT="3.0", VERSION="3.0"
     )
     header = SubElement(root, "HEADER", MEDIA_FILE="", TIME_UNITS="milliseconds")
     video = video.parent.resolve() / video.name
@@ -150,20 +180,24 @@ def write_elan(path: Path, video: Path, segments: Iterable[Segment], classes: Se
     SubElement(
         header,
         "MEDIA_DESCRIPTOR",
-        MEDIA_URL=video.as_uri(),
+        MEDIA_URL=f"file://{_link(str(video))}",
         MIME_TYPE=kind if kind.startswith("video/") else "video/*",
-        RELATIVE_MEDIA_URL=quote(os.fsencode(relative if relative.startswith("../") else f"./{relative}")),
+        RELATIVE_MEDIA_URL=_link(relative if relative.startswith("../") else f"./{relative}"),
     )
     order, slots = SubElement(root, "TIME_ORDER"), list[int]()
-    for label, events in lanes(segments, classes).items():
+    by_label = lanes(segments, classes)
+    taken = set(by_label)
+    for label, events in by_label.items():
+        name = f"{label} ({_SCORE})"
+        while name in taken:
+            name += f" ({_SCORE})"
+        taken.add(name)
         tier = SubElement(root, "TIER", LINGUISTIC_TYPE_REF=_EVENT, TIER_ID=label)
-        scores = ElementTree.Element(
-            "TIER", LINGUISTIC_TYPE_REF=_SCORE, PARENT_REF=label, TIER_ID=f"{label} (score)"
-        )
+        scores = ElementTree.Element("TIER", LINGUISTIC_TYPE_REF=_SCORE, PARENT_REF=label, TIER_ID=name)
         if label != UNWATCHED:
             root.append(scores)
         for start, end, score in events:
-            slots += [round(start * 1000), max(round(end * 1000), round(start * 1000) + 1)]  # none is empty
+            slots += [round(start * 1000), max(round(end * 1000), round(start * 1000) + _POINT)]
             count = len(slots)
             ends = {"TIME_SLOT_REF1": f"ts{count - 1}", "TIME_SLOT_REF2": f"ts{count}"}
             _annotate(tier, _ALIGNED, count - 1, ends, label)
@@ -178,6 +212,11 @@ def write_elan(path: Path, video: Path, segments: Iterable[Segment], classes: Se
     )
     SubElement(root, "CONSTRAINT", STEREOTYPE=one_to_one, DESCRIPTION="one for each annotation of the parent")
     write_xml(path, root)
+
+
+def _link(path: str) -> str:
+    """ELAN does not decode a link, so only one that XML cannot hold is encoded."""
+    return path if printable(path) == path else quote(os.fsencode(path))
 
 
 def _annotate(tier: ElementTree.Element, tag: str, number: int, links: dict[str, str], value: str) -> None:

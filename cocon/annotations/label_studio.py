@@ -5,105 +5,164 @@ configuration, which an export does not hold.
 """
 
 import math
-import os
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
-from urllib.parse import parse_qs, quote, unquote, urlsplit
-from xml.etree import ElementTree
-from xml.etree.ElementTree import SubElement
+from urllib.parse import parse_qs, unquote, urlsplit
 
-from cocon.annotations.annotation import UNWATCHED, Export, Segment, lanes
-from cocon.annotations.documents import read_json, read_xml, write_xml
-from cocon.annotations.video_names import VideoNames
+from cocon.annotations.annotation import (
+    Annotation,
+    Context,
+    Export,
+)
+from cocon.annotations.columns import named
+from cocon.annotations.documents import read_xml
+from cocon.annotations.label_studio_export import (
+    TIMELINE,
+    Json,
+    Task,
+    is_full,
+    malformed,
+    tags_to_read,
+    tasks_of,
+)
 from cocon.errors import DatasetError
-from cocon.files import write_json
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES
 
+LABEL_STUDIO = "Label Studio"
 #: frames per second of a configuration that names none
 DEFAULT_RATE = 24
 #: in place of ``.json``, the name of the labeling configuration beside an export
 CONFIGURATION = ".labeling.xml"
 _RATE_KEYS = ("fps", "framerate", "frame_rate")
-_TIMELINE = "timelinelabels"
 #: s that an event may end behind its video; the sound may be longer
 _BEHIND = 1.0
 
-_Task = dict[str, Any]
+#: frames per second from which a single frame is a moment
+_FLUENT = 10
+#: in the data of our own tasks: the exact times of the predictions, which frames would round
+EXACT = "cocon"
 
 
-def read_label_studio(path: Path, names: VideoNames) -> Export | None:
-    """The annotations of an export as JSON or JSON-MIN; None if the file is other JSON.
+def read_label_studio(path: Path, content: Any, context: Context) -> Export | None:
+    """The annotations of an export as JSON or JSON-MIN; None if ``content``, the file's, is other JSON.
 
     Raises:
-        DatasetError: a task is malformed, its video is not found, or the frame rate cannot be right.
+        DatasetError: a task is malformed, its video is not found, the frame rate cannot be right, or what is
+            annotated is no event.
     """
-    content = read_json(path)
-    tasks = content if isinstance(content, list) else [content]
-    if not any(isinstance(task, dict) and ("data" in task or "annotation_id" in task) for task in tasks):
+    entries = content if isinstance(content, list) else [content]
+    if not any(isinstance(each, dict) and ("annotation_id" in each or is_full(each)) for each in entries):
         return None
-    export, configured = Export("Label Studio"), _configured_rate(path)
-    key = "annotations"
-    if not any(isinstance(task, dict) and (task.get(key) or "data" not in task) for task in tasks):
-        key = "predictions"
-        export.notes.append("no task is annotated, so the predictions are read")
-    for number, task in enumerate(tasks, start=1):
-        where = f"{path}, task {number}"
-        try:
-            _read_task(task, key, configured, path, where, names, export)
-        except (AttributeError, KeyError, TypeError, ValueError) as error:
-            fault = f"it lacks {error}" if isinstance(error, KeyError) else str(error)
-            raise DatasetError(
-                f"{where} is not as Label Studio writes it: {fault}", "export the project again, as JSON"
-            ) from None
+    export = Export(LABEL_STUDIO, str(path))
+    export.predicted = not any(
+        isinstance(e, dict) and (e.get("annotations") or not is_full(e)) for e in entries
+    )
+    tasks = tasks_of(path, entries, context, export)
+    export.ours = any(EXACT in task.data for task in tasks) or export.predicted
+    tags = tags_to_read(tasks, context, export)
+    read = [task._replace(values=task.values and [v for v in task.values if v[0] in tags]) for task in tasks]
+    rate, moments = _configured_rate(path), _single_frames(read)
+    for task in read:
+        with malformed(task.where):
+            name = _video_name(task.data, context, export)
+            if task.values is None or (not task.values and "choices" in tags.values()):
+                if video := context.names.match(name, task.where):
+                    export.add(Annotation(video, 0.0, math.inf, "", task.where))
+                continue
+            video = context.names.find(name, task.where)
+            export.watched.setdefault(video, task.where)
+            events = [
+                *_in_seconds(task),
+                *_in_frames(task, rate, moments, context.names.folder / video, export),
+            ]
+            for start, end, label in events:
+                export.add(Annotation(video, start, end, label, task.where, task.where.rpartition(", ")[2]))
     return export
 
 
-def _read_task(
-    task: _Task, key: str, configured: str | None, path: Path, where: str, names: VideoNames, export: Export
-) -> None:
-    data = task.get("data", task)
-    name, values = _video_name(data), _values(task, key, export)
-    if values is None:
-        if video := names.match(name, where):
-            export.add(video, 0.0, math.inf, "", where)
-        return
-    video = names.find(name, where)
-    export.watched.setdefault(video, where)
-    timed = [value for value in values if "labels" in value and "start" in value]  # on the sound, in seconds
-    for value in timed:
-        for label in value["labels"]:
-            export.add(video, float(value["start"]), float(value["end"]), _text(label), where)
-    ranges = [
+def _ranges(task: Task) -> list[tuple[float, float, str]]:
+    return [
         (float(each["start"]), float(each["end"]), _text(label))
-        for value in values
-        for label in value.get(_TIMELINE, ())
+        for _, value in task.values or ()
+        for label in value.get(TIMELINE, ())
         for each in value["ranges"]
     ]
-    if not (timed or ranges) and any("sequence" in value for value in values):
-        raise DatasetError(f"{where} has boxes, and no events", "mark events with the tag TimelineLabels")
-    if not ranges:
+
+
+def _single_frames(tasks: Sequence[Task]) -> set[str]:
+    """The labels that only ever mark one frame, or of which we have predicted point events."""
+    single, longer, predicted = set[str](), set[str](), set[str]()
+    for task in tasks:
+        with malformed(task.where):
+            for first, last, label in _ranges(task):
+                (single if first == last else longer).add(label)
+            predicted |= {label for start, end, label in _predicted(task) if start == end}
+    return (single - longer) | predicted
+
+
+def _predicted(task: Task) -> list[tuple[float, float, str]]:
+    return [
+        (float(start), float(end), label) for start, end, label in task.data.get(EXACT, {}).get("events", ())
+    ]
+
+
+def _in_seconds(task: Task) -> Iterator[tuple[float, float, str]]:
+    """The labels on the sound, and the choices of the whole video."""
+    for _, value in task.values or ():
+        if "labels" in value and "start" in value:
+            yield from (
+                (float(value["start"]), float(value["end"]), _text(label)) for label in value["labels"]
+            )
+        elif not value.keys() & {"start", "ranges"}:
+            yield from ((0.0, math.inf, _text(label)) for label in value.get("choices", ()))
+
+
+def _in_frames(
+    task: Task, configured: str | None, moments: set[str], video: Path, export: Export
+) -> Iterator[tuple[float, float, str]]:
+    """The labels of the timeline; a prediction of ours that was not moved has its exact times again."""
+    if not (ranges := _ranges(task)):
         return
-    rate, how = _rate(data, configured, where)
+    rate, how = _rate(task.data, configured, task.where)
     if how is None:
-        advice = f'write <Video frameRate="30"/>, with the rate of your project, into {_configuration(path)}'
-        _check_end(names.folder / video, max(last for _, last, _ in ranges) / rate, where, advice)
+        file = configuration_of(Path(export.place))
+        advice = f'write <Video frameRate="30"/>, with the rate of your project, into {file}'
+        _check_end(video, max(last for _, last, _ in ranges) / rate, task.where, advice)
         export.notes.append(f"frames are counted at {rate:g} per second, its default (if not, {advice})")
     else:
         export.notes.append(f"frames are counted at {rate:g} per second, as {how} says")
+    exact: dict[tuple[float, float], list[tuple[float, float, str]]] = {}
+    for event in _predicted(task) if rate == DEFAULT_RATE else ():
+        exact.setdefault(frames_of(*event[:2]), []).append(event)
     firsts = {first for first, _, _ in ranges}
     for first, last, label in ranges:
-        # One drags a range up to where the next begins; that frame does not show both.
-        shared = first < last and last in firsts
-        export.add(video, (first - 1) / rate, (last - shared) / rate, label, where)
+        if written := exact.get((first, last)):
+            written.remove(event := min(written, key=lambda event: event[2] != label))
+            yield event[0], event[1], label
+        elif first == last and label in moments and rate >= _FLUENT:
+            yield (first - 1) / rate, (first - 1) / rate, label
+        else:
+            # One drags a range up to where the next begins; that frame does not show both.
+            shared = first < last and last in firsts
+            yield (first - 1) / rate, (last - shared) / rate, label
+
+
+def frames_of(start: float, end: float) -> tuple[int, int]:
+    """The first and the last frame of an event of ours."""
+    first = round(start * DEFAULT_RATE) + 1
+    return first, max(first, round(end * DEFAULT_RATE))
 
 
 def _text(label: object) -> str:
     return f"{label:g}" if isinstance(label, float) else str(label)
 
 
-def _video_name(data: _Task) -> str:
+def _video_name(data: Json, context: Context, export: Export) -> str:
     """The path in the address of the task's video: an upload, a local file, or one in a storage."""
+    for name, key in named(data, [context.columns.video]).items():
+        export.named.add(name)
+        data = {"video": data[key]}
     texts = [value for value in (data.get("video"), *data.values()) if isinstance(value, str)]
     for url in map(urlsplit, texts):
         local = parse_qs(url.query, errors="surrogateescape").get("d")
@@ -113,25 +172,14 @@ def _video_name(data: _Task) -> str:
     raise KeyError("video")
 
 
-def _values(task: _Task, key: str, export: Export) -> list[_Task] | None:
-    """The regions of the task's annotation; None if it has none, or was skipped."""
-    if "data" not in task:  # JSON-MIN
-        lists = (value for value in task.values() if isinstance(value, list))
-        return [region for regions in lists for region in regions if isinstance(region, dict)]
-    done = [each for each in task.get(key) or () if not each.get("was_cancelled")]
-    if len(done) > 1:
-        export.notes.append(f"of several {key} of a task, the ground truth or else the newest is read")
-    done.sort(key=lambda each: (bool(each.get("ground_truth")), each.get("updated_at") or ""))
-    return [result["value"] for result in done[-1]["result"] if "value" in result] if done else None
-
-
-def _configuration(path: Path) -> Path:
+def configuration_of(path: Path) -> Path:
+    """The labeling configuration beside an export."""
     return path.with_suffix(CONFIGURATION)
 
 
 def _configured_rate(path: Path) -> str | None:
     """The ``frameRate`` of the configuration beside the export: a number, or ``$key``. None: no such file."""
-    if not (file := _configuration(path)).is_file():
+    if not (file := configuration_of(path)).is_file():
         return None
     root = read_xml(file)
     for video in [root] if root.tag == "Video" else root.below("Video"):
@@ -140,7 +188,7 @@ def _configured_rate(path: Path) -> str | None:
     raise DatasetError(f"{file} has no tag Video", 'write <Video frameRate="30"/>, with your rate')
 
 
-def _rate(data: _Task, configured: str | None, where: str) -> tuple[float, str | None]:
+def _rate(data: Json, configured: str | None, where: str) -> tuple[float, str | None]:
     """The frames per second of a task, and what says so; None: nothing does."""
     if configured is None:
         key = next((key for key in data if key.lower() in _RATE_KEYS), None)
@@ -172,48 +220,3 @@ def _check_end(video: Path, end: float, where: str, advice: str) -> None:
             f"{end:.1f} s, but {video} lasts {length:.1f} s",
             advice,
         )
-
-
-def write_label_studio(
-    path: Path, timelines: Mapping[Path, Iterable[Segment]], classes: Sequence[str] = ()
-) -> Path:
-    """Write timelines as tasks with predictions, and beside them the labeling configuration that shows them.
-
-    Frames are counted at Label Studio's default rate, so that a project with another configuration shows
-    them in their place as well. Videos are local files, named from the folder that holds them all on.
-
-    Args:
-        path: the ``.json`` file.
-        timelines: the segments of each recording; those of different labels may overlap. Background is left
-            out.
-        classes: they can be chosen even without an event.
-
-    Returns:
-        The path of the configuration.
-    """
-    videos = [video.parent.resolve() / video.name for video in timelines]
-    root = Path(os.path.commonpath([video.parent for video in videos] or [Path(os.sep)])).parent
-    labels, tasks = dict.fromkeys(lanes((), classes)), []
-    for video, segments in zip(videos, timelines.values(), strict=True):
-        events = lanes(segments, classes)
-        labels |= dict.fromkeys(events)
-        address = f"/data/local-files/?d={quote(os.fsencode(video.relative_to(root)))}"
-        prediction = {"model_version": "CoCon", "result": list(_regions(events))}
-        tasks.append({"data": {"video": address, "fps": DEFAULT_RATE}, "predictions": [prediction]})
-    view = ElementTree.Element("View")
-    choices = SubElement(view, "TimelineLabels", name="videoLabels", toName="video")
-    for label in labels | {UNWATCHED: None}:
-        SubElement(choices, "Label", value=label)
-    SubElement(view, "Video", name="video", value="$video", frameRate=str(DEFAULT_RATE), timelineHeight="120")
-    write_xml(_configuration(path), view, declared=False)
-    write_json(path, tasks)
-    return _configuration(path)
-
-
-def _regions(events: Mapping[str, Sequence[tuple[float, float, float]]]) -> Iterator[_Task]:
-    in_order = sorted((*event, label) for label, lane in events.items() for event in lane)
-    for number, (start, end, score, label) in enumerate(in_order, start=1):
-        first = round(start * DEFAULT_RATE) + 1
-        frames = {"start": first, "end": max(first, round(end * DEFAULT_RATE))}
-        region = {"id": f"event{number}", "from_name": "videoLabels", "to_name": "video", "type": _TIMELINE}
-        yield region | {"value": {"ranges": [frames], _TIMELINE: [label]}, "score": round(float(score), 4)}

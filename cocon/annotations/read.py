@@ -1,68 +1,141 @@
-"""Tells the format of a file of annotations, and joins those of a folder."""
+"""Tells the format of each file of annotations, reads them all, and says what was understood."""
 
 import contextlib
 import logging
-import math
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
 from functools import cache
-from itertools import chain, islice
+from itertools import islice
 from pathlib import Path
 
-from cocon.annotations import boris, per_frame
-from cocon.annotations.annotation import NONE, Annotation, Export
+from cocon.annotations import boris, foreign, per_frame
+from cocon.annotations.annotation import NONE, Annotation, Context, Export, NoAnnotationsError
+from cocon.annotations.columns import check_found
+from cocon.annotations.documents import read_json
 from cocon.annotations.elan import read_elan
+from cocon.annotations.elan_text import read_elan_text
+from cocon.annotations.event_columns import NoTimesError
+from cocon.annotations.event_table import TABLE, read_event_table
 from cocon.annotations.label_studio import CONFIGURATION, read_label_studio
+from cocon.annotations.opinions import drop_predictions, joined
 from cocon.annotations.subtitles import read_subtitles
+from cocon.annotations.tiers import Tiers, label_tiers
 from cocon.annotations.video_names import VideoNames
+from cocon.annotations.written import is_unchanged
+from cocon.config.schema import Columns
 from cocon.errors import DatasetError
-from cocon.text.tables import open_sheets
+from cocon.text.tables import Sheet, open_sheets
 from cocon.text.terminal import printable
-from cocon.text.words import counted
+from cocon.text.words import counted, listed
 
 log = logging.getLogger(__name__)
 
-_SUFFIXES = (".csv", ".tsv", ".xlsx", ".eaf", ".json", ".vtt", ".srt")
-#: DeepEthogram keeps what it has predicted beside the labels, in the same form
-_PREDICTED = "_predictions.csv"
+#: of files that are mostly something else, so that in a folder they need not even be text
+_SELDOM = (".txt", ".xls")
+_SUFFIXES = (
+    ".csv",
+    ".tsv",
+    ".xlsx",
+    ".xlsm",
+    ".eaf",
+    ".json",
+    ".vtt",
+    ".srt",
+    ".xml",
+    *_SELDOM,
+    *foreign.SUFFIXES,
+)
 #: rows among which the names of the columns are looked for; BORIS lists files and variables above them
 _FIRST_ROWS = 200
 _FORMATS = "BORIS, ELAN, Label Studio, a 0/1 column per behaviour, WebVTT or SRT"
+#: so many classes, most of them with one event, are remarks or speech
+_MANY_CLASSES = 50
+#: lines on what was read, and on what was not
+_MOST_LINES = 12
 
 
-def read_annotations(source: Path, videos: Path) -> list[Annotation] | None:
-    """Read what an annotation tool has exported, and log one line on it.
+@dataclass(frozen=True)
+class Reading:
+    """What a file or a folder says.
+
+    Attributes:
+        annotations: file by file. A recording that was annotated and has no event has one from 0 to
+            ``math.inf`` with the label :data:`NONE`; time that was not watched has one with an empty label.
+        classes: labels that are one class each; others were typed, and may be several.
+        timelines: the recordings whose annotations began as a timeline of ours, with unmarked background.
+        is_table: all of it is tables of events.
+    """
+
+    annotations: list[Annotation]
+    classes: set[str]
+    timelines: set[str]
+    is_table: bool
+
+
+@dataclass
+class _Found:
+    """What is read of some files, what is not and why, and the names of those of no known format."""
+
+    exports: list[Export] = field(default_factory=list)
+    refused: list[NoAnnotationsError] = field(default_factory=list)
+    unknown: list[str] = field(default_factory=list)
+
+
+def read_annotations(
+    source: Path,
+    videos: Path,
+    columns: Columns | None = None,
+    *,
+    literal: bool = False,
+    maybe_clips: bool = False,
+) -> Reading | None:
+    """Read tables of events and the exports of annotation tools, and log what was taken from where.
 
     Args:
         source: a file, or a folder with such files at any depth.
         videos: the folder of the recordings.
+        columns: the columns or tiers to read, where they have no usual names.
+        literal: ``nan`` in a table is a label.
+        maybe_clips: a table with a row per video and a single column of times is not taken for events.
 
     Returns:
-        The annotations by recording and time. A recording that was annotated and has no event gets one from
-        0 to ``math.inf`` with the label :data:`NONE`; time that was not watched gets one with an empty label.
-        None if ``source`` is missing, or is a table of another kind.
+        None if ``source`` is missing, or is a table without times.
 
     Raises:
         DatasetError: with file and line, where something cannot be read or is in doubt.
     """
     if not (source.is_file() or source.is_dir()):
         return None
-    names, is_folder = VideoNames(videos), source.is_dir()
     files = [path for path in annotation_files(source) if not path.name.endswith(CONFIGURATION)]
-    exports = {path: list(_read(path, names, alone=len(files) == 1)) for path in files}
-    others = [path.name for path, found in exports.items() if not found]
-    if len(others) == len(files):
-        if is_folder or source.suffix.lower() == ".json":
-            raise DatasetError(
-                f"{source} holds no annotations", f"give an export of {_FORMATS}, or one table"
-            )
+    alone = sum(path.suffix.lower() not in (*_SELDOM, ".xml", *foreign.SUFFIXES) for path in files) <= 1
+    context = Context(VideoNames(videos), columns or Columns(), source.is_dir(), alone, literal, maybe_clips)
+    found = _Found()
+    for path in files:
+        _read(path, context, found)
+    if not (exports := found.exports):
+        _check_is_table(source, found)
         return None
-    _check_one_source(exports)
-    annotations = _joined(list(chain(*exports.values())))
-    if not any(each.label for each in annotations):
+    check_found(source, context.columns, {name for export in exports for name in export.named})
+    label_tiers([export for export in exports if isinstance(export, Tiers)], context.columns)
+    dropped = list(drop_predictions(exports))
+    annotations = joined(exports)
+    is_table = all(export.form == TABLE for export in exports)
+    if not is_table and not any(each.label for each in annotations):
         raise DatasetError(f"{source} has no annotated recording", "annotate one, and export again")
-    _say_once(source.absolute(), _summary(source, list(chain(*exports.values())), annotations, others))
-    return annotations
+    if not context.columns.label:
+        _check_classes(source, annotations)
+    for level, text in _said(source, found, annotations, dropped):
+        _say_once(source.absolute(), level, printable(text, keep="\n"))
+    return Reading(
+        annotations,
+        classes={label for export in exports for label in export.classes},
+        timelines={
+            video for export in exports if export.ours and export.form != TABLE for video in export.watched
+        },
+        is_table=is_table,
+    )
 
 
 def annotation_files(source: Path) -> list[Path]:
@@ -76,93 +149,135 @@ def annotation_files(source: Path) -> list[Path]:
         found += [
             Path(folder, name)
             for name in files
-            if name.lower().endswith((*_SUFFIXES, CONFIGURATION))
-            and not name.startswith((".", "~$"))  # the second: Excel has the workbook open
-            and not name.endswith(_PREDICTED)
+            if name.lower().endswith(_SUFFIXES) and not name.startswith((".", "~$"))  # Excel has it open
         ]
     return sorted(path for path in found if path.is_file())
 
 
-def _read(path: Path, names: VideoNames, *, alone: bool) -> Iterator[Export]:
-    """What a file holds: nothing if it is of no known format, and one export for each sheet of a workbook."""
+def _read(path: Path, context: Context, found: _Found) -> None:
+    """Add what a file holds; a workbook has an export for each sheet."""
+
+    def add(export: Export | None, place: str) -> None:
+        if export is None:
+            found.unknown.append(place)
+        else:
+            export.predicted |= export.ours and is_unchanged(path)
+            found.exports.append(export)
+
     suffix = path.suffix.lower()
-    if suffix == ".eaf":
-        yield read_elan(path, names, alone=alone)
-    elif suffix in (".vtt", ".srt"):
-        yield read_subtitles(path, names, alone=alone)
-    elif suffix == ".json":
-        yield from filter(None, [read_label_studio(path, names)])
+    with _refusals_kept(found):
+        foreign.check_file(path)
+        if suffix == ".eaf":
+            add(read_elan(path, context), str(path))
+        elif suffix in (".vtt", ".srt"):
+            add(read_subtitles(path, context), str(path))
+        elif suffix == ".json":
+            foreign.check_json(path, content := read_json(path))
+            add(read_label_studio(path, content, context), str(path))
+        elif context.in_folder and (suffix == ".xml" or (suffix in _SELDOM and not _is_text(path))):
+            add(None, str(path))
+        else:
+            with open_sheets(path) as sheets:
+                for sheet in sheets:
+                    with _refusals_kept(found):
+                        add(_read_sheet(sheet, context), sheet.place)
+
+
+@contextlib.contextmanager
+def _refusals_kept(found: _Found) -> Iterator[None]:
+    try:
+        yield
+    except NoAnnotationsError as error:
+        found.refused.append(error)
+
+
+def _is_text(path: Path) -> bool:
+    with contextlib.suppress(DatasetError), open_sheets(path):
+        return True
+    return False
+
+
+def _read_sheet(sheet: Sheet, context: Context) -> Export | None:
+    top = []
+    with contextlib.suppress(DatasetError):  # raised again by whoever reads all rows
+        for row in islice(sheet.rows(), _FIRST_ROWS):
+            top.append(row)
+    if any(boris.is_header(cells) for _, cells in top):
+        return boris.read_boris(sheet.place, sheet.rows(), context)
+    foreign.check_table(sheet.place, top)
+    if export := read_elan_text(sheet, top, context):
+        return export
+    if header := per_frame.header_of(sheet, top, context.columns):
+        return per_frame.read_per_frame(sheet, header, context)
+    return read_event_table(sheet, context)
+
+
+def _check_is_table(source: Path, found: _Found) -> None:
+    """Raise DatasetError unless a source without annotations may be a table of videos."""
+    is_table = source.is_file() and source.suffix.lower() != ".json"
+    if is_table and (not found.refused or any(isinstance(error, NoTimesError) for error in found.refused)):
+        return
+    for error in found.refused[:1]:
+        others = f"; {source} holds no other annotations" * source.is_dir()
+        raise DatasetError(error.message + others, error.hint)
+    raise DatasetError(
+        f"{source} holds no annotations", f"give an export of {_FORMATS}, or a table of events"
+    )
+
+
+def _check_classes(source: Path, annotations: Sequence[Annotation]) -> None:
+    counts = Counter(each.label for each in annotations if each.label not in ("", NONE))
+    single = [label for label, count in counts.items() if count == 1]
+    if len(single) >= max(_MANY_CLASSES, len(counts) / 2):
+        raise DatasetError(
+            f"{source} has {len(counts):,} classes, and {len(single):,} of them have one event, as "
+            f"{listed(label[:40] for label in single[:3])}",
+            "name the column or tier that holds the behaviours: --column label=NAME",
+        )
+
+
+def _said(
+    source: Path, found: _Found, annotations: Sequence[Annotation], dropped: Sequence[str]
+) -> Iterator[tuple[int, str]]:
+    """The messages on a reading, each with its level."""
+
+    def short(place: str) -> str:
+        return place.removeprefix(f"{source if source.is_dir() else source.parent}/")
+
+    events = {each[:4] for each in annotations if each.label not in ("", NONE)}
+    recordings = {each.video for each in annotations if each.label}
+    read = [export for export in found.exports if export.watched or export.annotations]
+    classes = {event[3] for event in events}
+    head = (
+        f"{source.name}: {counted(len(events), 'event')} of "
+        f"{counted(len(classes), 'behaviour')} in {counted(len(recordings), 'recording')}"
+    )
+    alike: dict[str, list[str]] = defaultdict(list)
+    for export in read:
+        alike["; ".join(dict.fromkeys([f"read as {export.form}", *export.notes]))].append(short(export.place))
+    if len(read) == 1 and read[0].place == str(source):
+        lines = [f"{head}, {next(iter(alike))}"]
     else:
-        with open_sheets(path) as sheets:
-            for sheet, read in sheets:
-                top = []
-                with contextlib.suppress(DatasetError):  # raised again by whoever reads all rows
-                    for row in islice(read(), _FIRST_ROWS):
-                        top.append(row)
-                if any(boris.is_header(cells) for _, cells in top):
-                    yield boris.read_boris(f"{path} {sheet}".strip(), read(), names)
-                elif header := per_frame.header_of(top):
-                    yield per_frame.read_per_frame(path, header, read(), names, alone=alone)
-
-
-def _check_one_source(exports: dict[Path, list[Export]]) -> None:
-    """Two files may share the behaviours or the time of a recording, but not be two opinions on the same."""
-    marked: dict[tuple[str, str], list[tuple[Annotation, float]]] = {}
-    for found in exports.values():
-        own: dict[tuple[str, str], list[Annotation]] = {}
-        for each in (each for export in found for each in export.annotations if each.label):
-            own.setdefault((each.video, each.label), []).append(each)
-        for key, events in own.items():
-            first, end = min(events), max(each.end for each in events)
-            for other, other_end in marked.setdefault(key, []):
-                if first.start < other_end and other.start < end:
-                    raise DatasetError(
-                        f"{first.origin}: '{first.label}' in {first.video} is also marked in {other.origin}",
-                        "keep one of the two files in the folder",
-                    )
-            marked[key].append((first, end))
-
-
-def _joined(exports: Sequence[Export]) -> list[Annotation]:
-    """All annotations once, and one for each recording in which nothing happens."""
-    watched = {video: where for export in exports for video, where in export.watched.items()}
-    found = {each[:4]: each for export in reversed(exports) for each in reversed(export.annotations)}
-    for export in exports:  # a task that is open in one export and done in another
-        for each in export.annotations:
-            if each.video in watched and each.video not in export.watched:
-                found.pop((each.video, 0.0, math.inf, ""), None)
-    eventful = {each.video for each in found.values() if each.label}
-    quiet = [
-        Annotation(video, 0.0, math.inf, NONE, where)
-        for video, where in watched.items()
-        if video not in eventful and (video, 0.0, math.inf, "") not in found
-    ]
-    return sorted([*found.values(), *quiet])
-
-
-def _summary(
-    source: Path, exports: Sequence[Export], annotations: Sequence[Annotation], others: Sequence[str]
-) -> str:
-    events = [each for each in annotations if each.label not in ("", NONE)]
-    counts = (
-        f"{counted(len(events), 'event')} of {counted(len({each.label for each in events}), 'behaviour')} in "
-        f"{counted(len({each.video for each in annotations if each.label}), 'recording')}"
-    )
-    notes = [note for export in exports for note in export.notes]
-    if others:
-        notes.append(f"{counted(len(others), 'file')} of no known format left out: {_some(others, ', ')}")
-    forms = _some((export.form for export in exports), " and ")
-    return printable(
-        "; ".join(filter(None, [f"{source.name}: {counts}, read as {forms}", _some(notes, "; ")]))
-    )
-
-
-def _some(texts: Iterable[str], between: str) -> str:
-    different = list(dict.fromkeys(texts))
-    return between.join(different[:6] + ["..."] * (len(different) > 6))
+        lines = [head, *(f"{listed(places, 3, quoted=False)}: {how}" for how, places in alike.items())]
+        lines[_MOST_LINES + 1 :] = [f"and {len(alike) - _MOST_LINES:,} more"] * (len(alike) > _MOST_LINES)
+    if found.unknown:
+        names = listed(map(short, found.unknown), quoted=False)
+        lines.append(f"{counted(len(found.unknown), 'file')} of no known format left out: {names}")
+    yield logging.INFO, "\n  ".join(lines)
+    left_out = [*dropped, *(f"{error.message} ({error.hint})" for error in found.refused)]
+    yield from ((logging.WARNING, f"left out: {sentence}") for sentence in left_out[:_MOST_LINES])
+    if len(left_out) > _MOST_LINES:
+        yield logging.WARNING, f"{len(left_out) - _MOST_LINES:,} more are left out; -v names them"
+        yield from ((logging.DEBUG, f"left out: {sentence}") for sentence in left_out[_MOST_LINES:])
+    if predicted := [short(export.place) for export in read if export.predicted]:
+        names = listed(predicted, quoted=False)
+        yield (
+            logging.WARNING,
+            f"nobody has changed the predictions in {names}: these events are model-labelled",
+        )
 
 
 @cache
-def _say_once(source: Path, text: str) -> None:
+def _say_once(source: Path, level: int, text: str) -> None:
     """A command may read annotations several times; ``source`` tells equal lines of different ones apart."""
-    log.info("%s", text)
+    log.log(level, "%s", text)

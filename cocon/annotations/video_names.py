@@ -11,10 +11,14 @@ from pathlib import Path
 
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
+from cocon.text.tables import Sheet
 from cocon.text.words import from_latin_1
 
 #: what tools append to the name of a recording in that of its annotations; a language, as in a.en.vtt
-_APPENDED = re.compile(r"([_. -](labels?|annotations?|events|timeline)|\.[a-z]{2,3}(-[a-z]{2,4})?)$", re.I)
+_APPENDED = re.compile(
+    r"([_. -](labels?|annotations?|events|timeline|no focal subject)|\.old\d*|\.[a-z]{2,3}(-[a-z]{2,4})?)$",
+    re.I,
+)
 #: Label Studio puts this before the name of an uploaded file
 _HASH = re.compile(r"^[0-9a-f]{8}-")
 
@@ -57,7 +61,7 @@ class VideoNames:
             return video
         raise self._missing(name, where)
 
-    def of_file(self, path: Path, *, alone: bool) -> str:
+    def named_like(self, path: Path, *, alone: bool) -> str | None:
         """The video that a file of annotations is named after: ``a.mp4`` for ``a_labels.csv``.
 
         Args:
@@ -65,7 +69,7 @@ class VideoNames:
             alone: there are no other annotations; then the only video of the folder may have any name.
 
         Raises:
-            DatasetError: there is no such video, or several may be meant.
+            DatasetError: several videos may be meant.
         """
         shorter = _APPENDED.sub("", path.stem)
         for stem in (path.stem, shorter, _APPENDED.sub("", shorter)):
@@ -73,9 +77,22 @@ class VideoNames:
             named = self._named.get(parts[-1]) or self._stems.get(parts[-1])
             if named:
                 return self._nearest(named, parts, stem, str(path))
-        if alone and len(self._videos) == 1:
-            return self._videos[0]
-        raise self._missing(shorter, str(path), "give the file the name of its video: a.mp4 has a.vtt")
+        return self._videos[0] if alone and len(self._videos) == 1 else None
+
+    def none_like(self, path: Path) -> DatasetError:
+        """The error for a file that is named after no video."""
+        hint = f"give the file the name of its video: a.mp4 has a{path.suffix}"
+        return self._missing(_APPENDED.sub("", path.stem), str(path), hint)
+
+    def of_file(self, path: Path, *, alone: bool) -> str:
+        """As :meth:`named_like`; that there is no such video is an error as well."""
+        if video := self.named_like(path, alone=alone):
+            return video
+        raise self.none_like(path)
+
+    def of_sheet(self, sheet: Sheet) -> str | None:
+        """The video that one of several sheets is named after."""
+        return self.match(sheet.name, sheet.place) if sheet.name else None
 
     def _exact(self, name: str) -> str | None:
         for form in (name, name.replace("\\", "/")):
@@ -99,7 +116,14 @@ class VideoNames:
         return self._nearest(named, parts, name, where) if named else None
 
     def _nearest(self, videos: list[str], parts: _Parts, name: str, where: str) -> str:
-        shared = {video: _shared(_parts(video)[:-1], parts[:-1]) for video in videos}
+        roots = self.folder.absolute(), self.folder.resolve()
+        shared = {
+            video: (
+                max(_shared(_parts(f"{root}/{video}")[:-1], parts[:-1]) for root in roots),
+                f"/{name}".endswith(f"/{Path(video).name}"),  # A.mp4 beside a.mp4
+            )
+            for video in videos
+        }
         most = max(shared.values())
         best = [video for video in videos if shared[video] == most]
         if len(best) > 1:

@@ -8,7 +8,7 @@ import os
 import re
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from cocon.config import PROGRAM
 from cocon.errors import ConfigError
@@ -24,6 +24,35 @@ log = logging.getLogger(__name__)
 
 CONFIG = Path("config.yaml")
 _SHARDS = "folder with one folder of shards per view"
+
+
+def add_columns(parser: argparse.ArgumentParser) -> None:
+    """``--column``; see :func:`columns_of`."""
+    parser.add_argument(
+        "--column",
+        action="append",
+        metavar="KEY=NAME",
+        help="where the names of --table are unusual: the column or tier with the video, label, start, end "
+        "or duration, as label=Verhalten; or unit=s, ms, min or frames. May be repeated",
+    )
+
+
+def columns_of(args: argparse.Namespace) -> dict[str, Any]:
+    """The keys of ``columns`` that ``--column`` gives; one without a name has its default."""
+    from cocon.config.schema import Columns
+
+    keys: dict[str, Any] = {}
+    for given in getattr(args, "column", None) or ():
+        key, equals, name = given.partition("=")
+        if key not in Columns.model_fields or not equals:
+            hint = f"write KEY=NAME; the keys are {', '.join(Columns.model_fields)}"
+            raise ConfigError(f"--column {given} is not understood", hint)
+        if key == "label":
+            keys[key] = list(dict.fromkeys(filter(None, [*keys.get(key, ()), name])))
+        else:
+            keys[key] = name or Columns.model_fields[key].default
+    Columns().changed_by(keys)
+    return keys
 
 
 def add_shards(parser: argparse.ArgumentParser, *, required: bool = True, help: str = _SHARDS) -> None:

@@ -15,7 +15,15 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cocon.commands.arguments import add_inference, add_interpreters, add_shards, machine_of, warn_if_given
+from cocon.commands.arguments import (
+    add_columns,
+    add_inference,
+    add_interpreters,
+    add_shards,
+    columns_of,
+    machine_of,
+    warn_if_given,
+)
 from cocon.commands.embed import IncompleteError
 from cocon.errors import ConfigError
 from cocon.files import output_file, prepare_for_spreadsheets, write_csv
@@ -60,6 +68,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--table", type=Path, metavar="FILE", help="for --evaluate: the folder's events, as for `cocon run`")
     about = ".csv with count, total and mean duration, and latency per video and class"
     add("--summary", type=output_file, metavar="FILE", help=about)
+    add_columns(parser)
     add_interpreters(parser)
     add_inference(parser)
     add = parser.add_argument_group("with fine-tuned classifiers, from --shards").add_argument
@@ -106,13 +115,15 @@ def _check(args: argparse.Namespace) -> None:
         )
     if args.output and all(path.suffix.lower() != ".csv" for path in args.output):
         warn_if_given(args, "--top-k", "a file of scores has all classes")
+    if columns_of(args) and not args.table:
+        warn_if_given(args, "--column", "it is about --table")
     warn_if_given(args, "--workers --settings --shard-count", "it is an option of --classifiers")
     if args.summary and args.summary.suffix.lower() != ".csv":
         raise ConfigError(f"--summary {args.summary}: unknown format", "use .csv")
     if args.summary and args.summary.resolve() in {path.resolve() for path in args.output}:
         raise ConfigError(f"--summary {args.summary} is also an --output", "give it another name")
     for path in filter(None, [*args.output, args.summary]):
-        if path.resolve() in {Path(given).resolve() for given in args.videos}:
+        if path.resolve() in {Path(given).resolve() for given in filter(None, [*args.videos, args.table])}:
             raise ConfigError(f"{path} is one of the inputs", "give the output another name")
 
 
@@ -164,12 +175,13 @@ def _evaluation(
     args: argparse.Namespace, videos: Sequence[Video], classes: Sequence[str]
 ) -> Callable[[Results], str]:
     """What compares results with the true labels. These are read now, so that a fault shows at once."""
+    from cocon.config.schema import Columns
     from cocon.datasets.own.untrimmed.listing import annotated_time
     from cocon.inference.metrics import classification_metrics, describe, true_labels
     from cocon.inference.timeline_metrics import timeline_metrics
 
     if args.timeline:
-        annotated = annotated_time(Path(args.videos[0]), args.table)
+        annotated = annotated_time(Path(args.videos[0]), args.table, Columns().changed_by(columns_of(args)))
         return lambda results: timeline_metrics(annotated, results, classes).describe()
     true = true_labels(videos, classes)
     return lambda results: describe(classification_metrics(true, [each.label for each in results], classes))
@@ -225,7 +237,7 @@ def _from_shards(args: argparse.Namespace) -> None:
             "--classifiers needs --shards and --output, and takes no videos, model, labels or timeline",
             "to label video files: cocon predict VIDEO ... --model results/<name>/model",
         )
-    unread = "--threshold --min-duration --summary --fast --evaluate --table --interpreter"
+    unread = "--threshold --min-duration --summary --fast --evaluate --table --column --interpreter"
     warn_if_given(args, unread, "it is no option of --classifiers")
     from cocon.commands.ensemble import parse_inputs
     from cocon.config.load import parse_settings

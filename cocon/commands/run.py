@@ -17,7 +17,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.commands.arguments import CONFIG, first_file, model_names
+from cocon.commands.arguments import CONFIG, add_columns, columns_of, first_file, model_names
 from cocon.commands.run_folder import Choices, chosen_keys, describe_folder
 from cocon.commands.run_progress import Progress, errors_held_back, register
 from cocon.commands.summary import say_results
@@ -79,6 +79,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "and optionally start, end, group and split; or a file or folder of annotations from BORIS, ELAN, "
         "Label Studio, DeepEthogram or SimBA, or of subtitles; later runs keep it",
     )
+    add_columns(parser)
     parser.add_argument(
         "--unmarked",
         choices=("auto", "background", "unknown"),
@@ -139,6 +140,7 @@ def run(args: argparse.Namespace) -> None:
         table=args.table,
         subjects=args.subjects,
         unmarked=args.unmarked,
+        columns=columns_of(args),
     )
     config = _with_settings_of_targets(snakemake, options, choices)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
@@ -321,7 +323,9 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
         if keys := chosen_keys(section, choices):
             overrides[name] |= keys
             if not choices.dry_run:
-                flags = " and ".join(f"--{key}" for key in keys if key != "untrimmed") or "untrimmed"
+                flags = (
+                    " and ".join(f"--{key.rstrip('s')}" for key in keys if key != "untrimmed") or "untrimmed"
+                )
                 log.warning("%s applies to this run only; to keep it, change the settings of %s", flags, name)
         elif choices.table and not (table and table.resolve() == choices.table.resolve()):
             raise ConfigError(

@@ -4,7 +4,7 @@ import json
 import os
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -35,6 +35,7 @@ class Choices:
         table: the user's table of the videos; None: that of the settings, or one is written.
         subjects: what the videos show; None: as the settings have it, or a few frames tell.
         unmarked: what the unmarked time of recordings is; None: as the settings say.
+        columns: the keys of ``columns`` that change.
     """
 
     recipe: str | None = None
@@ -43,6 +44,7 @@ class Choices:
     table: Path | None = None
     subjects: Subjects | None = None
     unmarked: str | None = None
+    columns: Mapping[str, Any] = field(default_factory=dict)
 
 
 def describe_folder(
@@ -87,6 +89,7 @@ def describe_folder(
             settings,
             say,
             table=choices.table,
+            columns=choices.columns,
             recipe=recipe,
             published_models=models,
             subjects=choices.subjects,
@@ -129,13 +132,17 @@ def chosen_keys(section: Dataset, choices: Choices) -> dict[str, Any]:
 
     A project of clips becomes one of recordings with the first table that has times.
     """
-    if not isinstance(section, FolderDataset) or not takes_any_table(section):
+    if not isinstance(section, FolderDataset):
         return {}
     keys: dict[str, Any] = {}
+    if (columns := section.columns.changed_by(choices.columns)) != section.columns:
+        keys["columns"] = columns.model_dump(mode="json", exclude_defaults=True)
+    if not takes_any_table(section):
+        return keys
     if choices.table and not (section.table and section.table.resolve() == choices.table.resolve()):
         keys["table"] = str(choices.table)
     if not section.untrimmed and has_times(
-        section.model_copy(update={"table": choices.table or section.table})
+        section.model_copy(update={"table": choices.table or section.table, "columns": columns})
     ):
         keys["untrimmed"] = True
     if choices.unmarked not in (None, section.unmarked) and (section.untrimmed or "untrimmed" in keys):

@@ -1,6 +1,7 @@
 """What ``cocon run`` says about the table of a folder, and checks of it, before anything is planned."""
 
 import math
+import textwrap
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -11,10 +12,11 @@ from cocon.datasets.manifest import Video, read_manifest
 from cocon.datasets.own.folder_table import unlisted
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
+from cocon.datasets.own.untrimmed.events import NONE, Event
 from cocon.datasets.registry import Listing
 from cocon.errors import DatasetError
 from cocon.machine.host import available_cores
-from cocon.text.terminal import duration, say
+from cocon.text.terminal import aligned, duration, printable, say
 from cocon.text.words import counted
 
 
@@ -29,6 +31,8 @@ def review_table(config: Config, name: str, section: FolderDataset, listing: Lis
         _check_new_rows(videos, results / "manifest.csv")
     if listing.untrimmed:
         say(f"{section.table}: {listing.untrimmed.summary}")
+        if listing.has_events:
+            say(textwrap.indent(_by_class(listing.untrimmed.events), "  "))
         if not (results / "shards").exists():
             say(_forecast(config, name, *listing.untrimmed.seconds))
     elif line := unlisted(section, videos):
@@ -36,6 +40,17 @@ def review_table(config: Config, name: str, section: FolderDataset, listing: Lis
     idle = [video.id for video in videos if video.label and not any(video.splits.values())]
     if idle and uses_unlabelled(section):
         say(f"{section.table}: the labels of {named(idle)} are not used; the split 'train' uses them")
+
+
+def _by_class(events: Sequence[Event]) -> str:
+    """A line for each class: its events, their time, and the recordings that show it."""
+    rows = [["class", "events", "time", "recordings"]]
+    for label in sorted({event.label for event in events} - {NONE}):
+        own = [event for event in events if event.label == label]
+        seconds, recordings = sum(e.end - e.start for e in own), {event.recording for event in own}
+        time = duration(seconds) if seconds else "points"
+        rows.append([printable(label), f"{len(own):,}", time, f"{len(recordings):,}"])
+    return aligned(rows)
 
 
 def _forecast(config: Config, name: str, seconds: float, stored: float) -> str:

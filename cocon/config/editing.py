@@ -26,7 +26,7 @@ def set_value(file: Path, keys: Sequence[str], value: Any) -> bool:
         return False
     written = json.dumps(value, ensure_ascii=False)
     if key in values:
-        start, end = values[key].start_mark.index, values[key].end_mark.index
+        start, end = values[key].start_mark.index, _end_of(values[key])
         written = " " * (start == end) + written  # behind the colon of an empty value
     else:
         first = node.value[0][0].start_mark
@@ -34,6 +34,13 @@ def set_value(file: Path, keys: Sequence[str], value: Any) -> bool:
         written = f"{key}: {written}" + (", " if node.flow_style else "\n" + " " * first.column)
     write_text(file, text[:start] + written + text[end:])
     return True
+
+
+def _end_of(node: yaml.Node) -> int:
+    """A block reaches up to the next key; its text ends with its last value."""
+    while isinstance(node, yaml.CollectionNode) and not node.flow_style:
+        node = node.value[-1][1] if isinstance(node, yaml.MappingNode) else node.value[-1]
+    return int(node.end_mark.index)
 
 
 def _values_of(node: yaml.Node | None) -> dict[str, yaml.Node]:

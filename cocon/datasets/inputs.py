@@ -7,9 +7,11 @@ from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
 
+from cocon.annotations.columns import COLUMNS, read_rows
+from cocon.annotations.time_columns import range_columns
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.folder import COLUMNS, place_of, read_rows
-from cocon.datasets.own.ranges import check_ends, range_columns, with_ranges
+from cocon.datasets.own.folder import place_of
+from cocon.datasets.own.ranges import check_ends, with_ranges
 from cocon.errors import DatasetError
 from cocon.files.videos import is_picture_folder, left_out_in_words, videos_below
 from cocon.text.tables import open_table

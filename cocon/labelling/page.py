@@ -9,8 +9,8 @@ from urllib.parse import quote
 
 import numpy as np
 
+from cocon.annotations.columns import EMPTY
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.labels import EMPTY
 from cocon.files import fingerprint, write_text
 from cocon.labelling.table import LabelTable, name_of
 from cocon.report.pictures import spaced, thumbnail

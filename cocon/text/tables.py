@@ -7,6 +7,7 @@ import difflib
 import logging
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from functools import cache, partial
 from itertools import chain, dropwhile, islice
 from operator import itemgetter
@@ -15,7 +16,7 @@ from string import digits, whitespace
 from typing import Any
 
 from cocon.errors import CoConError, DatasetError
-from cocon.text.words import from_latin_1, look_alike
+from cocon.text.words import counted, from_latin_1, look_alike
 from cocon.text.workbooks import Uncalculated, read_sheets
 
 log = logging.getLogger(__name__)
@@ -83,10 +84,11 @@ def read_list(path: Path) -> Iterator[tuple[int, str, str]]:
 
 
 class Table:
-    """A table whose columns have names. Its rows can be read once; then a line on what is unusual is logged.
+    """A table whose columns have names. Its rows can be read once.
 
     Attributes:
         path: the file.
+        place: the same, with the sheet if each sheet is a table; for messages.
         columns: their names as they are written, known ones as they are known.
         unread: the columns that do not matter to the reader, see :meth:`read_only`.
         notes: on how the table is read, for the line that is logged.
@@ -96,12 +98,13 @@ class Table:
         self, path: Path, names: Names, line: int, columns: list[str], rows: Rows, form: str = ""
     ) -> None:
         plain = list(map(_unquoted, columns))
-        self.path = path
+        self.path, self.place = path, str(path)
         self.columns = [name.lower() if name.lower() in names else name for name in plain]
         # As another program leaves quotation marks that it took for text.
         self._quoted = any(name != column.strip() for name, column in zip(plain, columns, strict=True))
         self._names, self._line, self._first, self._rows = names, line, line + 1, rows
         self._form, self.notes, self.unread = form and f", {form}", list[str](), list[str]()
+        self._count: int | None = None
         for name in names:
             if (count := self.columns.count(name)) > 1:
                 raise DatasetError(
@@ -147,9 +150,14 @@ class Table:
                 f"rename one of them to '{name}'",
             )
         for column in found:
-            self.columns[self.columns.index(column)] = name
-            self.notes.append(f"'{column}' is read as {name}")
+            self.rename(column, name)
         return bool(found)
+
+    def rename(self, column: str, name: str) -> None:
+        """Give a column a known name; another that has it loses it."""
+        if column != name:
+            self.columns = [{column: name, name: name.title()}.get(each, each) for each in self.columns]
+            self.notes.append(f"'{column}' is read as {name}")
 
     def name_columns(self, names: Sequence[str]) -> None:
         """Give names to the columns where none are written: the line in their place is a row."""
@@ -192,9 +200,13 @@ class Table:
                 del row[width:]
             count += 1
             yield line, list(map(_unquoted, row)) if self._quoted else row
+        self._count = count
+
+    def say(self) -> None:
+        """Log a line on what is unusual, if all rows were read."""
         where = f" from line {self._first}" if self._first != 2 else ""
-        if where or self._form or self.notes:
-            rows = f"{self.path.name}: {count:,} row{'s' * (count != 1)}{where}{self._form}"
+        if self._count is not None and (where or self._form or self.notes):
+            rows = f"{self.path.name}: {counted(self._count, 'row')}{where}{self._form}"
             _say_once(self.path.absolute(), "; ".join([rows, *self.notes]))
 
     def _without_formulas(self, row: list[str]) -> list[str]:
@@ -207,9 +219,43 @@ class Table:
         return ["" if isinstance(cell, Uncalculated) else cell for cell in row]
 
 
+@dataclass(frozen=True)
+class Sheet:
+    """A sheet of a workbook, or a CSV file, whose columns are not known yet.
+
+    Attributes:
+        path: the file.
+        name: of the sheet; empty unless the file has several.
+        rows: reads all rows with any text.
+        forms: the ways in which it may be read.
+    """
+
+    path: Path
+    name: str
+    rows: Callable[[], Rows]
+    forms: _Forms
+
+    @property
+    def place(self) -> str:
+        """File and sheet, for messages."""
+        return f"{self.path} {_in_sheet(self.name)}".rstrip()
+
+    def table(self, names: Names) -> Table:
+        """As :func:`open_table` finds it."""
+        table = _table(self.path, names, self.forms)
+        table.place = self.place
+        return table
+
+    def lines(self) -> int:
+        """How many lines a CSV file has, with the empty ones at its end; 0 of a workbook."""
+        with contextlib.suppress(DatasetError):
+            return len(read_text(self.path).splitlines()) if len(self.forms) > 1 else 0
+        return 0
+
+
 @contextlib.contextmanager
 def open_table(path: Path, names: Names) -> Iterator[Table]:
-    """Find the table in a CSV file or an Excel workbook.
+    """Find the table in a CSV file or an Excel workbook; at the end, a line on what is unusual is logged.
 
     CSV may be in UTF-8, UTF-16 or UTF-32 and separated by commas, semicolons, tabs or ``|``. The names of the
     columns are in the row that has the most known ones, mostly the first. Bytes that are no UTF-8 pass
@@ -224,12 +270,13 @@ def open_table(path: Path, names: Names) -> Iterator[Table]:
             column is there twice.
     """
     with _opened(path) as (forms, _):
-        yield _table(path, names, forms)
+        yield (table := _table(path, names, forms))
+        table.say()
 
 
 @contextlib.contextmanager
-def open_sheets(path: Path) -> Iterator[_Forms]:
-    """All rows of a file whose columns are not known: for each sheet, its name in words and what reads it.
+def open_sheets(path: Path) -> Iterator[list[Sheet]]:
+    """The sheets of a file whose columns are not known.
 
     CSV is one sheet without a name. Its separator is the one that gives the most words in one row.
 
@@ -244,26 +291,32 @@ def open_sheets(path: Path) -> Iterator[_Forms]:
                 best = max(best, (sum(cell.lower() != cell.upper() for cell in row), len(row)))
         return best
 
-    with _opened(path) as (forms, is_workbook):
-        yield forms if is_workbook else [("", max((read for _, read in forms), key=words))]
+    with _opened(path) as (forms, sheets):
+        if sheets:
+            yield [Sheet(path, name, form[1], [form]) for name, form in zip(sheets, forms, strict=True)]
+        else:
+            yield [Sheet(path, "", max((read for _, read in forms), key=words), forms)]
 
 
 @contextlib.contextmanager
-def _opened(path: Path) -> Iterator[tuple[_Forms, bool]]:
-    """The ways to read a file, and whether they are the sheets of a workbook."""
+def _opened(path: Path) -> Iterator[tuple[_Forms, list[str]]]:
+    """The ways to read a file and, if they are the sheets of a workbook, the names of these."""
     with path.open("rb") as raw:
         start = raw.read(_START)
     if start.startswith(_ZIP):
-        yield _sheets(path), True
+        sheets = _sheets(path)
+        yield [(_in_sheet(name), partial(iter, rows)) for name, rows in sheets.items()], list(sheets)
         return
     encoding = _encoding(path, start, DatasetError)
     with path.open(newline="", encoding=encoding, errors="surrogateescape") as handle:
 
         def read(separator: str, blanks: bool) -> Rows:
             handle.seek(0)
-            return _rows(path, csv.reader(handle, delimiter=separator, skipinitialspace=blanks, strict=True))
+            yield from _rows(
+                path, csv.reader(handle, delimiter=separator, skipinitialspace=blanks, strict=True)
+            )
 
-        yield [(how, partial(read, *form)) for form, how in _FORMS.items()], False
+        yield [(how, partial(read, *form)) for form, how in _FORMS.items()], []
 
 
 def _unquoted(cell: str) -> str:
@@ -301,7 +354,12 @@ def _table(path: Path, names: Names, forms: _Forms) -> Table:
         raise DatasetError(
             f"{path} has several tables: {' and '.join([how, *sorted(others)])}", "delete all but one of them"
         )
-    return Table(path, names, line, columns, dropwhile(lambda row: row[0] <= line, read()), how)
+    table = Table(path, names, line, columns, dropwhile(lambda row: row[0] <= line, read()), how)
+    sheets = (other for (other, _), top in zip(forms, tops, strict=True) if top[0][0] > 1)
+    table.notes += [
+        f"the table {other} is not read" for other in sheets if other not in (how, *_FORMS.values())
+    ]
+    return table
 
 
 def _top(rows: Rows, names: Names) -> tuple[tuple[int, int, int], int, list[str]]:
@@ -341,11 +399,14 @@ def _rows(path: Path, reader: Any) -> Rows:
         raise DatasetError(f"{path}, line {begin}: {fault}", hint) from None
 
 
-def _sheets(path: Path) -> _Forms:
-    """The sheets of an Excel workbook that have any text."""
-    full = {name: rows for name, rows in read_sheets(path).items() if rows} or {"": []}
-    several = len(full) > 1
-    return [(f"in the sheet '{name}'" * several, partial(iter, rows)) for name, rows in full.items()]
+def _sheets(path: Path) -> dict[str, list[tuple[int, list[str]]]]:
+    """The rows of the sheets of an Excel workbook that have any text; an only one needs no name."""
+    full = {name: rows for name, rows in read_sheets(path).items() if rows}
+    return full if len(full) > 1 else {"": next(iter(full.values()), [])}
+
+
+def _in_sheet(name: str) -> str:
+    return name and f"in the sheet '{name}'"
 
 
 def cell_text(cell: str) -> str:

@@ -1,4 +1,4 @@
-"""Reads times in a recording as people and annotation tools write them."""
+"""Times in a recording as people and annotation tools write them."""
 
 import re
 
@@ -37,6 +37,12 @@ def parse_time(text: str, unit: float = 1.0) -> float:
         hours, minutes, seconds, milliseconds = map(_number, parts.groups())
         return (hours * 60 + minutes) * 60 + seconds + milliseconds / 1000
     raise ValueError(f"'{text}' is not a time")
+
+
+def timestamp(seconds: float) -> str:
+    """``hh:mm:ss.mmm``."""
+    minutes, milliseconds = divmod(round(max(seconds, 0) * 1000), 60_000)
+    return f"{minutes // 60:02d}:{minutes % 60:02d}:{milliseconds / 1000:06.3f}"
 
 
 def _number(text: str | None) -> float:

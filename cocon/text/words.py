@@ -2,6 +2,7 @@
 
 import re
 import unicodedata
+from collections.abc import Iterable
 from decimal import Decimal
 
 _BYTE = re.compile("[\udc80-\udcff]")
@@ -42,6 +43,12 @@ def _by_value(number: str) -> str:
     whole, fraction = whole.lstrip("0") or "0", fraction.rstrip("0")
     value = f"{whole}.{fraction}" if fraction else whole
     return value if value == "0" or number[0] != "-" else f"-{value}"
+
+
+def listed(names: Iterable[str], most: int = 8, *, quoted: bool = True) -> str:
+    """``'a', 'b' and 3 more``."""
+    every = [f"'{name}'" if quoted else name for name in names]
+    return ", ".join(every[:most]) + f" and {len(every) - most:,} more" * (len(every) > most)
 
 
 def counted(number: int, noun: str) -> str:

@@ -10,7 +10,7 @@ import yaml
 
 from cocon.config import merged
 from cocon.config.defaults import release_of
-from cocon.config.schema import Config, FolderDataset
+from cocon.config.schema import Columns, Config, FolderDataset
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.folder_table import table_from_folder, table_from_videos
 from cocon.datasets.own.unlabelled import has_report
@@ -42,6 +42,7 @@ def start_project(
     tell: Callable[[str], object],
     *,
     table: Path | None = None,
+    columns: Mapping[str, Any] | None = None,
     recipe: str = RECIPE,
     published_models: Sequence[str] = PUBLISHED_MODELS,
     overrides: Mapping[str, Any] | None = None,
@@ -58,6 +59,7 @@ def start_project(
         settings: the YAML file to write. The workflow runs in its folder; the table gets its name, as CSV.
         tell: is given each sentence on what was found and written.
         table: the user's table of the folder; then none is written.
+        columns: the keys of ``columns`` for that table.
         recipe: its name.
         published_models: that are further views.
         overrides: of the configuration, to be written into the settings.
@@ -76,7 +78,9 @@ def start_project(
     if new_settings:  # before anything is written
         check_recipe(config, recipe)
     folder, found = (videos, None) if isinstance(videos, Path) else table_from_videos(videos)
-    own = {"auto_split": True} if table else {}
+    chosen = Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True)
+    read: dict[str, Any] = {"columns": chosen} if chosen else {}
+    own = read | ({"auto_split": True} if table else {})
     # Beside given videos there may be others that must not be learned from.
     is_new = release_of(workdir / config.results / name) == __version__
     if not found and is_new:
@@ -91,7 +95,7 @@ def start_project(
         return []
     section = FolderDataset(kind="folder", recipe=recipe, shards=1, videos=folder, table=table, **own)
     if section.use_unlabelled and _shows_recordings(section):
-        own = {"untrimmed": True}
+        own = read | {"untrimmed": True}
         section = FolderDataset(kind="folder", recipe=recipe, shards=1, videos=folder, table=table, **own)
     listing = listing_of(section)
     listed = listing.stored

@@ -4,6 +4,7 @@ import pytest
 
 from benchmarks.video_files import moving, write
 from cocon.annotations import read_annotations
+from cocon.config.schema import Columns
 
 
 @pytest.fixture(scope="session")
@@ -25,11 +26,11 @@ def videos(tmp_path, four_seconds):
 def read(tmp_path, videos):
     """Writes a file, if a text is given, and reads video, start, end and label of its annotations."""
 
-    def events(name, text=None):
+    def events(name, text=None, **columns):
         if text is not None:
             (tmp_path / name).parent.mkdir(exist_ok=True)
             (tmp_path / name).write_text(text)
-        found = read_annotations(tmp_path / name, videos)
-        return found and [annotation[:4] for annotation in found]
+        found = read_annotations(tmp_path / name, videos, Columns(**columns))
+        return found and sorted(annotation[:4] for annotation in found.annotations)
 
     return events

@@ -76,7 +76,10 @@ def test_starts_and_stops_pair_by_subject_behaviour_and_modifier(read, tmp_path,
         *("m2,rear,,STOP,1.5", "m1,rear,,STOP,2.0", "m1,rear,wall,STOP,3.0"),
     )
     assert [event[1:3] for event in read("events.csv", text)] == [(0.5, 2), (1, 1.5), (1.2, 3)]
-    assert read_annotations(tmp_path / "events.csv", videos)[1].origin == f"{tmp_path}/events.csv, line 3"
+    assert (
+        read_annotations(tmp_path / "events.csv", videos).annotations[1].origin
+        == f"{tmp_path}/events.csv, line 3"
+    )
 
 
 def test_a_spreadsheet_may_have_saved_it(read):
@@ -112,3 +115,26 @@ def test_each_sheet_of_a_workbook_is_an_observation(read, tmp_path):
 def test_faults_name_their_line(read, text, message):
     with pytest.raises(DatasetError, match=message):
         read("events.csv", text)
+
+
+def test_two_observations_of_one_video_are_two_opinions_unless_of_two_subjects(read):
+    rows = "one\ta.mp4\t4\tm1\trear\tSTATE\t1\t2\ntwo\ta.mp4\t4\t{}\trear\tSTATE\t1.2\t2.5"
+    with pytest.raises(DatasetError, match=r"'rear' in a.mp4 is also marked in .* by 'two' and by 'one'"):
+        read("events.tsv", AGGREGATED_7 + rows.format("m1"))
+    assert len(read("events.tsv", AGGREGATED_7 + rows.format("m2"))) == 2
+
+
+def test_independent_variables_may_have_the_names_of_columns(read):
+    text = (
+        "Observation id,Source,Media duration (s),Source,Behavior,Subject,Behavior,Start (s),Stop (s)\n"
+        "one,Player #1: a.mp4; b.mp4; ,4;4,farm,calm,m1,rear,5,6"
+    )
+    assert read("events.csv", text) == [("a.mp4", 0, inf, NONE), ("b.mp4", 1, 2, "rear")]
+
+
+def test_a_missing_offset_is_said_and_another_column_may_be_the_label(read, caplog):
+    caplog.set_level("INFO")
+    assert read("events.csv", tabular_8("m1,rear,wall,POINT,1"), label="Modifier #1") == [
+        ("a.mp4", 1, 1, "wall")
+    ]
+    assert "it does not say the time offset" in caplog.text

@@ -110,3 +110,33 @@ def test_timelines_are_corrected_and_read_again(read, tmp_path, videos):
     assert tasks[1]["data"]["video"] == "/data/local-files/?d=videos/day%202/c.mp4"
     tasks[1]["annotations"] = [{"result": tasks[1]["predictions"][0]["result"][:2]}]
     assert read("export.json", json.dumps(tasks)) == [("a.mp4", 0, inf, ""), *expected[1:3]]
+
+
+def test_the_short_form_has_an_entry_per_annotation_and_per_open_task(read):
+    def entry(number, video, **more):
+        return {"id": number, "video": video, "annotation_id": None, "updated_at": None} | more
+
+    short = [
+        entry(1, "a.mp4", annotation_id=5, updated_at="2025-02", marks=[region(1, 24)]),
+        entry(2, "b.mp4"),
+        entry(1, "a.mp4", annotation_id=4, updated_at="2025-01", marks=[region(1, 48, "groom")]),
+    ]
+    assert read("export.json", json.dumps(short)) == [("a.mp4", 0, 1, "rear"), ("b.mp4", 0, inf, "")]
+
+
+def test_choices_label_whole_videos_where_there_are_no_events(read):
+    def chosen(**tags):
+        return {"result": [{"from_name": tag, "value": {"choices": [each]}} for tag, each in tags.items()]}
+
+    tasks = [task(chosen(kind="rear")), task(chosen(), video="b.mp4")]
+    assert read("export.json", json.dumps(tasks)) == [("a.mp4", 0, inf, "rear"), ("b.mp4", 0, inf, "")]
+    short = [{"video": "a.mp4", "annotation_id": 1, "kind": "rear"}]
+    for content in ([task(chosen(kind="rear", light="dim"))], short):
+        with pytest.raises(DatasetError, match=r"name the choices .* --column label=kind"):
+            read("export.json", json.dumps(content))
+        assert read("export.json", label="kind") == [("a.mp4", 0, inf, "rear")]
+
+
+def test_a_label_of_single_frames_marks_moments(read):
+    tasks = [task(done(region(25, 25, "peck"), region(49, 49), region(73, 96)))]
+    assert [event[1:3] for event in read("export.json", json.dumps(tasks))] == [(1, 1), (2, 2.042), (3, 4)]

@@ -26,7 +26,8 @@ def test_runs_of_ones_are_events_and_the_rest_was_not_watched(read):
 
 def test_behaviours_are_the_columns_behind_the_measurements(read):
     text = frames(
-        ",nose_p,nose_x,Low_prob_detections_0.1,attack", lambda n: (n, 1, n / 3, n % 2, int(n >= 75))
+        ",nose_p,nose_x,Low_prob_detections_0.1,Nest Animal_1 facing,attack",
+        lambda n: (n, 1, n / 3, n % 2, n % 2, int(n >= 75)),
     )
     assert read("b.csv", text) == [("b.mp4", 3, 4, "attack")]
 
@@ -48,8 +49,25 @@ def test_frames_that_the_table_leaves_out_were_not_watched(read):
         frames("Frame,groom", lambda n: (n + 1, 25 <= n < 50)),
         frames("time,groom", lambda n: (n / 2, float(2 <= n < 4)), range(8)),
         frames("groom,Notes", lambda n: (int(25 <= n < 50), "checked")),
+        frames("Time (ms),groom", lambda n: (n * 500, int(2 <= n < 4)), range(8)),
+        frames("t,groom", lambda n: (f"0:0{n}", "x" * (n == 1)), range(4)),
+        frames("groom,rear", lambda n: ("1" * (25 <= n < 50), "")) + "\n",
+        frames("Time,Behaviour", lambda n: (n / 5, "groom" * (5 <= n < 10)), range(20)),
+        frames("Time,Posture", lambda n: (n / 5, "groom" * (5 <= n < 10)), range(20)),
+        frames("video,frame,label", lambda n: ("a", n, "groom" if 25 <= n < 50 else "none")),
     ],
-    ids=["no counter", "from 1", "times", "notes"],
+    ids=[
+        "no counter",
+        "from 1",
+        "times",
+        "notes",
+        "ms",
+        "marks",
+        "empty rows",
+        "names",
+        "any column",
+        "videos",
+    ],
 )
 def test_rows_are_counted_in_several_ways(read, text):
     assert read("a.csv", text) == [("a.mp4", 1, 2, "groom")]
@@ -62,12 +80,32 @@ def test_rows_are_counted_in_several_ways(read, text):
         (frames("groom,rear", lambda n: (11 * (n == 70), 0)), "line 72: '11' in the column 'groom'"),
         (frames("groom,rear", lambda n: (0, n / 100)), "line 3: '0.01' in the column 'rear'"),
         (frames("frame,rear", lambda n: (n % 50, 0)), "line 52: '0' is not a frame or time behind"),
+        (frames("frame,sit,peck,run", lambda n: (n, n % 2, n % 3, 0)), "'2' in the column 'peck'"),
+        (frames("frame,peck,run", lambda n: (n, n % 3, 0)), "'2' in the column 'peck'"),
+        (frames("Zeit,run", lambda n: (n / 2, 0), range(12)), "--column start=Zeit"),
+        (frames("run", lambda n: [n % 2], range(4)), "--column unit=s"),
     ],
-    ids=range(4),
+    ids=range(8),
 )
 def test_faults_of_a_table_of_frames_name_their_line(read, text, message):
     with pytest.raises(DatasetError, match=message):
         read("a.csv", text)
+
+
+def test_time_without_a_row_was_not_watched_and_the_last_row_ends_with_the_video(read):
+    text = frames("time,groom", lambda n: (n / 4, 1), [*range(2, 7), *range(11, 17)])
+    assert [event[1:] for event in read("a_No focal subject.csv", text)] == [
+        (0, 0.5, ""),
+        (0.5, 1.75, "groom"),
+        (1.75, 2.75, ""),
+        (2.75, 4, "groom"),
+    ]
+    assert read("a.csv", "time,groom\n0,0\n1.9,0\n3.8,1") == [("a.mp4", 3.8, 4, "groom")]
+
+
+def test_columns_of_a_table_of_frames_can_be_named(read):
+    text = frames("Zeit,who,groom,speed", lambda n: (n, "m1", int(n == 1), n * 7), range(4))
+    assert read("a.csv", text, start="Zeit", label="groom") == [("a.mp4", 1, 2, "groom")]
 
 
 def test_cues_are_events(read):
@@ -164,3 +202,69 @@ def test_a_timeline_for_elan_is_corrected_and_read_again(read, tmp_path, videos)
     assert read(path.name, corrected)[1] == ("day 2/c.mp4", 1.25, 3, "jump")
     write_elan(path, videos / "a.mp4", segments[:1])
     assert read(path.name) == [("a.mp4", 0, inf, NONE)]
+
+
+def tiers_of(**values):
+    """Each value of a tier lasts from 0.5 to 1.5 s, the next one second more."""
+    return eaf(
+        {
+            tier: [
+                annotation(f"{tier}{n}", value, f"t{n % 3}", f"t{n % 3 + 1}") for n, value in enumerate(own)
+            ]
+            for tier, own in values.items()
+        }
+    )
+
+
+def labels(events):
+    return sorted(event[3] for event in events)
+
+
+def test_speech_is_no_behaviour(read):
+    said = [f"Could you pass piece {number}?" for number in range(9)]
+    with pytest.raises(DatasetError, match=r"(?s)values of 'Anna' seem to be speech.*--column label=hands"):
+        read("a.eaf", tiers_of(Anna=said, hands=["point"]))
+    assert labels(read("a.eaf", label="hands")) == ["point"]
+
+
+def test_tiers_with_one_value(read):
+    read("marks/a.eaf", tiers_of(nod=["1"], shrug=[]))
+    read("marks/b.eaf", tiers_of(nod=[], shrug=["1"]))
+    assert labels(read("marks")) == ["nod", "shrug"]
+    assert labels(read("a.eaf", tiers_of(mouse1=["groom"], mouse2=["", "groom"]))) == [
+        "groom",
+        "groom",
+        "mouse2",
+    ]
+    with pytest.raises(DatasetError, match=r"(?s)'nod', 'shrug' have only the value 'seen'.*label=tier"):
+        read("a.eaf", tiers_of(nod=["seen"], shrug=["seen"]))
+    assert labels(read("a.eaf", label="tier")) == ["nod", "shrug"]
+
+
+def test_the_tiers_of_two_coders_are_not_added_up(read):
+    with pytest.raises(DatasetError, match="by 'coder2' and by 'coder1'"):
+        read("a.eaf", tiers_of(coder1=["nod", "bow"], coder2=["nod"]))
+    assert labels(read("a.eaf", label="coder2")) == ["nod"]
+
+
+def test_a_symbolic_subdivision_shares_its_parent(read):
+    second = annotation("a2", "grasp", "a0").replace(
+        "ANNOTATION_REF", 'PREVIOUS_ANNOTATION="a1" ANNOTATION_REF'
+    )
+    tiers = {"bouts": [annotation("a0", "", "t0", "t2")], "phases": [second, annotation("a1", "reach", "a0")]}
+    assert [event[1:] for event in read("a.eaf", eaf(tiers))] == [(0.5, 1.5, "reach"), (1.5, 2.5, "grasp")]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "hands\t\t1.000\t2.500\t1.500\tpoint",
+        "hands\tAnna\t00:00:01.000\t1.0\t00:00:02.500\t2.5\t00:00:01.500\t1.5\tpoint",
+        "point\t1000\t2500\t1500\t\nnotes\t0\t500\t500\tdark",
+        "hands\t\t1.000\t2.500\tpoint\ta.eaf",
+        "Begin Time - msec\tEnd Time - msec\thands\thead\n1000\t2500\tpoint\t",
+    ],
+    ids=range(5),
+)
+def test_the_tab_delimited_text_of_elan(read, text):
+    assert read("all.txt" if ".eaf" in text else "a.txt", text) == [("a.mp4", 1, 2.5, "point")]

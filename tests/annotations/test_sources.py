@@ -15,16 +15,15 @@ CUE = "1\n00:00:01,000 --> 00:00:02,000\n{}\n"
 @pytest.mark.parametrize(
     "text",
     [
-        "video,start,end,label\na.mp4,1,2,rear",
+        "video,start,end,label\na.mp4,,,rear",
         "clip,label\n001,1\n002,0",
         "video,label,split\na.mp4,rear,train\n,1,",
         "a.mp4,rear,train\nb.mp4,rear,test",
-        "video,label,Behavior,Media file,Start (s),Stop (s)\na.mp4,rear,r,a.mp4,1,2",
         'video,label\n"a.mp4,rear',
         "",
     ],
 )
-def test_a_plain_table_is_left_to_its_reader(read, text):
+def test_a_table_without_times_is_left_to_its_reader(read, text):
     assert read("table.csv", text) is None
     assert read("missing.csv") is None
 
@@ -43,6 +42,40 @@ def test_a_folder_may_mix_formats_and_hold_the_videos(read, videos, caplog):
             ("day 2/c.mp4", 0, inf, NONE),
         ]
     assert "1 file of no known format left out: mice.csv" in caplog.text
+
+
+def test_what_other_programs_left_among_the_videos_is_named(read, videos, caplog):
+    (videos / "a.vtt").write_text("WEBVTT\n\n" + CUE.format("rear"))
+    others = {
+        "b.SRT": CUE.format("ISO 100, GPS(8.54, 47.37, 12)"),
+        "b.csv": "frame,x,y\n" + "0,1.5,2.5\n" * 9,
+        "weights.csv": "gram,treated\n20,0\n21,1",
+        "cuts.csv": "video,start,end\nb.mp4,1,2",
+        "videos.csv": "video,label\nb.mp4,calm",
+        "cage.boris": "{}",
+    }
+    for name, text in others.items():
+        (videos / name).write_text(text)
+    (videos / "log.txt").write_bytes(bytes(64))
+    assert read("videos") == [("a.mp4", 1, 2, "rear")]
+    assert all(name in caplog.text for name in others)
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "message"),
+    [
+        ("p.boris", "", "a project of BORIS"),
+        ("p.json", '{"behaviors_conf": {}}', "a project of BORIS"),
+        ("p.json", '{"_via_img_metadata": {}}', "VIA"),
+        ("p.csv", "# Exported using VGG Image Annotator\n1,2", "VIA"),
+        ("p.txt", "Time_Relative_hms;Duration_sf;Behavior;Event_Type\n0:01;2;rear;State start", "Observer"),
+        ("p.csv", "annotation_id,lead_time,video\n1,2,a.mp4", "(?s)Label Studio.*as JSON"),
+    ],
+    ids=range(6),
+)
+def test_a_format_that_is_not_read_is_named(read, name, text, message):
+    with pytest.raises(DatasetError, match=message):
+        read(name, text)
 
 
 def test_two_opinions_on_one_recording_are_doubt(read):

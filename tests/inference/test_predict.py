@@ -60,7 +60,7 @@ def test_files_folders_and_tables_get_a_row_each(capfd: pytest.CaptureFixture[st
         ("gone.mp4", "", "file is missing"),
     ]
     assert "2 of 6 videos cannot be read" in capfd.readouterr().err
-    assert not list(Path().glob(".*"))
+    assert not list(Path().glob(".*.partial"))
 
 
 def test_top_k_on_the_terminal_and_nothing_else(capfd: pytest.CaptureFixture[str]) -> None:

@@ -154,7 +154,9 @@ def test_overlapping_segments_and_point_events_are_written_and_summed_up(tmp_pat
     segments = [Segment(2, 5, "a", 1), Segment(3, 3, "b", 1), Segment(5, 7, None, 1), Segment(7, 8, "a", 1)]
     results = results_of(tmp_path / "v.mp4", segments, begin=1)
     results.save(tmp_path / "a.vtt")
-    assert "00:00:05.000\na\n\n00:00:03.000 --> 00:00:03.500\nb\n" in (tmp_path / "a.vtt").read_text()
+    assert (
+        "00:00:05.000\na\n\npoint-2\n00:00:03.000 --> 00:00:03.500\nb\n" in (tmp_path / "a.vtt").read_text()
+    )
     results.save_summary(tmp_path / "a.csv")
     assert [list(row.values()) for row in read_csv(tmp_path / "a.csv")] == [
         ["v.mp4", "a", "2", "4.000", "2.000", "1.000"],
@@ -167,7 +169,7 @@ def test_overlapping_segments_and_point_events_are_written_and_summed_up(tmp_pat
 def test_a_timeline_of_a_range_is_read_back_as_annotations(suffix: str, tmp_path: Path) -> None:
     video = write_video(tmp_path / "videos" / "v.mp4", [0] * 90)
     results_of(video, [Segment(2, 5, "a", 1), Segment(3, 4, "b", 1)], begin=2).save(tmp_path / f"a{suffix}")
-    read = read_annotations(tmp_path / f"a{suffix}", video.parent) or []
+    read = read_annotations(tmp_path / f"a{suffix}", video.parent).annotations
     assert [(round(row.start), round(row.end), row.label) for row in read] == [
         (0, 2, ""),
         (2, 5, "a"),

@@ -16,6 +16,7 @@ from cocon.config.schema.datasets import (
     EACH,
     FIRST_VALIDATION_SUBJECT,
     AnyDataset,
+    Columns,
     Dataset,
     DemoDataset,
     FolderDataset,

@@ -1,11 +1,13 @@
 """Section ``datasets``: one class per kind."""
 
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal, Self
 
-from pydantic import BeforeValidator, Field, RootModel, model_validator
+from pydantic import BeforeValidator, Field, RootModel, ValidationError, model_validator
 
 from cocon.config.schema.base import Name, Place, PositiveInt, Section, ViewName, by_kind
+from cocon.errors import ConfigError
 
 #: of the demo; people with smaller numbers are trained on or tested on
 FIRST_VALIDATION_SUBJECT = 501
@@ -185,6 +187,39 @@ class Kinetics400Dataset(_PublicDataset):
     )
 
 
+class Columns(Section):
+    """Which columns of a table, or tiers of ELAN, hold what; an empty key takes the usual names."""
+
+    video: str = Field("", description="the column with the video")
+    label: tuple[str, ...] = Field(
+        (),
+        description="the columns, tiers or Label Studio's tags with the labels; tier: the names of ELAN's "
+        "tiers are the labels",
+    )
+    start: str = Field("", description="the column with the start, or with the time of each row")
+    end: str = Field("", description="the column with the end")
+    duration: str = Field("", description="the column with the duration, in place of the end")
+    unit: Literal["auto", "s", "ms", "min", "frames"] = Field(
+        "auto", description="of times that are bare numbers; auto: as the column's name says, else seconds"
+    )
+
+    @property
+    def names(self) -> dict[str, str]:
+        """The names that are given, each with its key."""
+        single = {
+            getattr(self, key): key for key in ("video", "start", "end", "duration") if getattr(self, key)
+        }
+        return single | dict.fromkeys(self.label, "label")
+
+    def changed_by(self, changes: Mapping[str, Any] | None) -> Self:
+        """With other values for some keys; raises ConfigError if one is wrong."""
+        try:
+            return self.model_validate(self.model_dump(exclude_defaults=True) | dict(changes or {}))
+        except ValidationError as error:
+            fault = error.errors()[0]
+            raise ConfigError(f"columns: '{fault['loc'][0]}': {fault['msg'].lower()}") from None
+
+
 class FolderDataset(_Dataset):
     """Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...)."""
 
@@ -197,6 +232,9 @@ class FolderDataset(_Dataset):
         examples=["/path/to/table.csv"],
         description="CSV or Excel with the columns video, label, split (or split_1, ...), group; null: the "
         "folders are the classes",
+    )
+    columns: Columns = Field(
+        Columns(), description="how the table is read, where its names are unusual; `--column` sets it"
     )
     splits: tuple[Name, ...] = Field((), description="those to evaluate on; empty: all of the table")
     pretrain_split: str = Field(

@@ -8,46 +8,42 @@ folders say what a video shows.
 import contextlib
 import logging
 import os
-import re
 import unicodedata
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
 
-from cocon.annotations import read_annotations
-from cocon.config.schema import FolderDataset
+from cocon.annotations.columns import (
+    COLUMNS,
+    Row,
+    check_found,
+    known_names,
+    named,
+    read_rows,
+    split_number,
+    to_type,
+    usual_column,
+)
+from cocon.annotations.read import Reading, read_annotations
+from cocon.annotations.time_columns import RangeColumns, range_columns
+from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.datasets.own.folder_table import deal_splits, on_both_sides, table_from_folder
-from cocon.datasets.own.labels import EMPTY, check_one_label
-from cocon.datasets.own.ranges import RangeColumns, range_columns, with_ranges
+from cocon.datasets.own.labels import check_one_label
+from cocon.datasets.own.ranges import with_ranges
 from cocon.datasets.own.unlabelled import with_unlabelled
 from cocon.datasets.published import Source
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.errors import DatasetError
-from cocon.files import from_spreadsheet_cell
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, left_out_in_words, video_id
-from cocon.text.tables import Table, cell_text, check_text, open_table
-from cocon.text.words import from_latin_1, look_alike
+from cocon.text.tables import Table, check_text, open_table
+from cocon.text.words import from_latin_1
 
 log = logging.getLogger(__name__)
 
 _ADVICE = "put the files below {videos}, or correct the column 'video' of the table"
-#: with what else people call them; a column that a table may lack has no other name
-COLUMNS = {
-    "video": (
-        *("videos", "video file", "video name", "video path", "path", "clip", "clip name", "clip path"),
-        *("file", "files", "file name", "file path"),
-    ),
-    "label": ("labels", "label name", "class", "class name", "category", "action", "activity"),
-    "split": ("splits", "subset", "set", "partition", "role", "phase"),
-    "group": (),
-}
-_NUMBERED = re.compile(r"split (\d+)")
 #: in a list of roles before the folds are dealt: the cell is empty, so the video is one to be divided
 _DIVIDED = "divided"
-
-Row = tuple[str, dict[str, str]]
-"""Where it stands, and its cells by column."""
 
 
 def list_videos(settings: FolderDataset) -> list[Video]:
@@ -90,10 +86,10 @@ def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: 
 
 
 def unread_columns(settings: FolderDataset) -> str:
-    """A sentence on the columns of the table that are not read; empty if there are none."""
-    if not settings.table or (settings.untrimmed and read_annotations(settings.table, settings.videos)):
+    """A sentence on the columns of the table that are not read; of recordings, their reader says it."""
+    if not settings.table or settings.untrimmed:
         return ""
-    with open_table(settings.table, COLUMNS) as table:
+    with open_table(settings.table, known_names(settings.columns)) as table:
         _name_columns(settings, table)
     if not table.unread:
         return ""
@@ -107,6 +103,18 @@ def unread_columns(settings: FolderDataset) -> str:
     return sentence
 
 
+def annotations_of(settings: FolderDataset) -> Reading | None:
+    """What the table says about events; None if there is none, or it has no times that are read."""
+    reading = settings.table and read_annotations(
+        settings.table,
+        settings.videos,
+        settings.columns,
+        literal=settings.literal_labels,
+        maybe_clips=not settings.untrimmed,
+    )
+    return reading if reading and (settings.ranges or not reading.is_table) else None
+
+
 def in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row], RangeColumns | None]:
     """The columns and the rows of the table, and the columns of its ranges."""
     if not path.is_file():
@@ -115,7 +123,7 @@ def in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row],
             "write a CSV file with the header 'video,label,split' and one line per video, or leave out "
             "'table:' if the folders are the classes",
         )
-    with open_table(path, COLUMNS) as table:
+    with open_table(path, known_names(settings.columns)) as table:
         ranges = _name_columns(settings, table)
         return table.columns, read_rows(table, literal=settings.literal_labels), ranges
 
@@ -124,7 +132,8 @@ def _name_columns(settings: FolderDataset, table: Table) -> RangeColumns | None:
     """Find the columns that are read; returns those of ranges."""
     if names := _columns_by_content(table.columns):
         table.name_columns(names)
-    if settings.folds or any(map(_split_number, table.columns)):
+    _take_named(table, settings.columns)
+    if settings.folds or any(map(split_number, table.columns)):
         table.need("video", "label")
     elif settings.untrimmed:
         table.find("split")
@@ -140,33 +149,34 @@ def _name_columns(settings: FolderDataset, table: Table) -> RangeColumns | None:
             hint="it needs video,label,split; or split_1, split_2, ... for several splits; or no split, "
             "and 'folds: 5' or 'auto_split: true' in the settings of the data set",
         )
-    read = [*COLUMNS, *filter(_split_number, table.columns)]
-    if ranges := range_columns(table) if settings.ranges else None:
+    read = [*COLUMNS, *filter(split_number, table.columns)]
+    if ranges := range_columns(table, settings.columns) if settings.ranges else None:
         table.notes.append(str(ranges))
         read += [ranges.start, ranges.end]
     table.read_only(read)
+    if settings.untrimmed and table.unread:
+        table.notes.append(f"not read: {', '.join(table.unread)}")
     return ranges
 
 
-def read_rows(table: Table, *, literal: bool = False) -> list[Row]:
-    """Where each row stands, and its cells by column; pandas' ``nan`` is an empty cell, unless ``literal``.
+def _take_named(table: Table, columns: Columns) -> None:
+    """Give the columns of video and label these names.
 
     Raises:
-        DatasetError: there is no row.
+        DatasetError: a name of the user's is not there, or none says where the label is.
     """
-    rows = []
-    for line, cells in table.rows():
-        texts = [from_spreadsheet_cell(cell_text(cell)) for cell in cells]
-        row = dict(zip(table.columns, texts, strict=True))
-        for column in () if literal or EMPTY.isdisjoint(texts) else row.keys() - table.unread:
-            if row[column] in EMPTY:
-                if (note := f"'{row[column]}' is read as an empty cell") not in table.notes:
-                    table.notes.append(note)
-                row[column] = ""
-        rows.append((f"{table.path}, line {line}", row))
-    if not rows:
-        raise DatasetError(f"{table.path} has no rows", "add one line per video: 'walk/a.mp4,walk,train'")
-    return rows
+    asked = named(table.columns, columns.names)
+    check_found(table.path, columns, asked)
+    if len(columns.label) > 1:
+        raise DatasetError(f"a video of {table.path} has one label", "name one column of labels")
+    for key, name in (("video", columns.video), ("label", "".join(columns.label))):
+        if column := asked.get(name) or usual_column(table, key):
+            table.rename(column, key)
+    others = [column for column in table.columns if column and column not in COLUMNS]
+    for key in ("video", "label") if others else ():
+        table.need(
+            key, hint=f"it needs video,label; or add {' or '.join(to_type(key, c) for c in others[:3])}"
+        )
 
 
 def _columns_by_content(cells: Sequence[str]) -> list[str]:
@@ -201,20 +211,14 @@ def _in_folder(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
     return columns, [(str(settings.videos / row.video), vars(row) | emptied) for row in table.rows], None
 
 
-def _split_number(column: str) -> str:
-    """The number of a column such as ``split_2``; empty for others."""
-    match = _NUMBERED.fullmatch(look_alike(column))
-    return match[1] if match else ""
-
-
 def columns_of_splits(settings: FolderDataset, columns: Sequence[str]) -> dict[str, str]:
     """The column that assigns the videos to a split, by the split's name.
 
     Raises:
         DatasetError: splits defined in two ways, or columns that are not counted from split_1 on.
     """
-    numbered = [column for column in columns if _split_number(column)]
-    found = {_split_number(column): column for column in numbered}
+    numbered = [column for column in columns if split_number(column)]
+    found = {split_number(column): column for column in numbered}
     if not found:
         return {"1": "split"}
     table, first = settings.table, min(found.values())

@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path, PurePosixPath
 
+from cocon.annotations.columns import EMPTY
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role_of
-from cocon.datasets.own.labels import EMPTY
 from cocon.errors import DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.files.videos import left_out_in_words, video_id, videos_below

@@ -4,11 +4,10 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
+from cocon.annotations.columns import EMPTY
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 
-#: what pandas and NumPy write for an empty cell
-EMPTY = frozenset({"nan", "NaN", "<NA>"})
 _BETWEEN = re.compile(r"[;|,+&/\n]")
 _AROUND = " \t\r[](){}'\""
 

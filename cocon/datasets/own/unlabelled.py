@@ -4,9 +4,10 @@ import os
 from collections.abc import Callable, Sequence
 from pathlib import Path, PurePath
 
+from cocon.annotations.columns import Row, is_total
+from cocon.annotations.time_columns import RangeColumns
 from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, Video, role_of
-from cocon.datasets.own.ranges import RangeColumns
 from cocon.files.videos import video_id, videos_below
 
 FEWEST_TESTED = 20
@@ -14,11 +15,6 @@ FEWEST_TESTED = 20
 
 #: Labels of a smaller share of the videos may have been chosen, by `cocon suggest` or by eye.
 _NEARLY_ALL = 0.9
-#: what spreadsheets call a last row of sums
-_TOTALS = ("total", "totals", "grand total", "sum")
-
-Row = tuple[str, dict[str, str]]
-"""Where it stands, and its cells by column."""
 
 
 def uses_unlabelled(settings: Dataset) -> bool:
@@ -61,7 +57,7 @@ def with_unlabelled(
     """
     folder = settings.videos
     last = rows[-1][1]["video"]
-    if last.lower().rstrip(": ") in _TOTALS and not os.path.lexists(folder / last):
+    if is_total(last) and not os.path.lexists(folder / last):
         rows = rows[:-1]
     if ranges and any(row[ranges.start] or row[ranges.end] for _, row in rows):
         return list(columns), list(rows)

@@ -1,10 +1,12 @@
 """The answer of a model, the same in Python and in the shell: a result per video, and its files."""
 
+import contextlib
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, Self, overload
 
+from cocon.annotations.written import refuse_corrected, replacing
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.inference.outputs.result import Result
@@ -18,6 +20,8 @@ KEPT = ".npz"
 #: what holds the timeline of a single video, by suffix
 _OF_ONE_TIMELINE = {".vtt": write_subtitles, ".html": write_page, ".eaf": write_elan}
 _LABEL_STUDIO = ".json"
+#: what people correct, and train on
+_CORRECTED = (".csv", ".vtt", ".eaf", _LABEL_STUDIO)
 _SUMMARY = ["video", "label", "count", "total_duration", "mean_duration", "latency"]
 
 
@@ -96,10 +100,15 @@ class Results(Sequence[Result]):
             top_k: rows per video of a CSV.
 
         Raises:
-            CoConError: the format is unknown or holds one video, or that video could not be read.
+            CoConError: the format is unknown or holds one video, that video could not be read, or the file
+                is a timeline that somebody has corrected.
         """
         path = Path(path)
         check_format(path, self.timeline, len(self))
+        with replacing(path) if path.suffix.lower() in _CORRECTED else contextlib.nullcontext():
+            self._write(path, top_k)
+
+    def _write(self, path: Path, top_k: int) -> None:
         if (suffix := path.suffix.lower()) == ".csv":
             write_table(path, self.rows(top_k))
         elif suffix == KEPT:
@@ -121,7 +130,7 @@ class Results(Sequence[Result]):
 
 
 def check_format(path: Path, timeline: bool, videos: int) -> None:
-    """Raise ConfigError unless a file of this name can hold the results of so many videos."""
+    """Raise CoConError unless a file of this name can hold the results of so many videos, and may."""
     suffix = path.suffix.lower()
     of_timelines = [*_OF_ONE_TIMELINE, _LABEL_STUDIO]
     if suffix not in (".csv", KEPT, *of_timelines * timeline):
@@ -129,6 +138,8 @@ def check_format(path: Path, timeline: bool, videos: int) -> None:
         raise ConfigError(f"{path}: unknown format", hint)
     if suffix in _OF_ONE_TIMELINE and videos != 1:
         raise ConfigError(f"{path} holds one video, not {videos}", "write a .csv, or name one video")
+    if timeline and suffix in _CORRECTED:
+        refuse_corrected(path)
 
 
 def as_text(rows: Sequence[Row]) -> str:

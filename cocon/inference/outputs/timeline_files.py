@@ -1,7 +1,6 @@
 """Timelines as subtitles (WebVTT), as a page that plays the video, and for ELAN and Label Studio."""
 
 import contextlib
-import html
 import logging
 import os
 from collections.abc import Sequence
@@ -9,30 +8,25 @@ from importlib.resources import files
 from pathlib import Path
 from urllib.parse import quote
 
-from cocon.annotations import elan, label_studio
+from cocon.annotations import elan, label_studio_writer, subtitles
+from cocon.annotations.label_studio import configuration_of
+from cocon.annotations.written import replacing
 from cocon.files import write_text
 from cocon.inference.outputs.result import Result
 from cocon.inference.scores import NONE, Segment
 from cocon.text.terminal import printable
+from cocon.text.times import timestamp
 from cocon.video import VideoError, browser_offset, duration, picture_start
 
 log = logging.getLogger(__name__)
 
 #: s; less time without scores is the rounding of frames
 _UNSEEN = 1.0
-#: s for which the subtitle of a point event is shown
-_POINT = 0.5
 
 
 def write_subtitles(path: Path, result: Result) -> None:
     """Write WebVTT with a cue for every segment that has a class; players stack those that overlap."""
-    cues = [
-        f"{timestamp(start)} --> {timestamp(end if end > start else start + _POINT)}\n"
-        f"{html.escape(printable(str(label)), quote=False)}\n"
-        for start, end, label, _ in result.segments
-        if label is not None
-    ]
-    write_text(path, "\n".join(["WEBVTT\n", *cues]))
+    subtitles.write_subtitles(path, result.path, _to_correct([result]))
 
 
 def write_page(path: Path, result: Result) -> None:
@@ -63,7 +57,7 @@ def write_page(path: Path, result: Result) -> None:
             length=max(end - begin, 1e-3),
             lanes=lanes,
             offset=browser_offset(video),
-            point=_POINT,
+            point=subtitles.POINT_SHOWN,
             clock=clock,
         )
     )
@@ -81,8 +75,14 @@ def write_label_studio(path: Path, results: Sequence[Result]) -> None:
     for result in results:
         by_file.setdefault(result.path, []).append(result)
     timelines = {video: _to_correct(of_file) for video, of_file in by_file.items()}
-    configuration = label_studio.write_label_studio(path, timelines, _classes(results[0]))
+    with replacing(configuration := configuration_of(path)):
+        label_studio_writer.write_label_studio(path, timelines, _classes(results[0]))
     log.info("wrote %s, the labeling configuration", configuration)
+    log.info(
+        "Label Studio needs LABEL_STUDIO_LOCAL_FILES_DOCUMENT_ROOT=%s, and a source storage 'Local files' "
+        "with the videos' folder",
+        label_studio_writer.document_root(timelines),
+    )
 
 
 def _classes(result: Result) -> list[str]:
@@ -90,24 +90,20 @@ def _classes(result: Result) -> list[str]:
 
 
 def _to_correct(results: Sequence[Result]) -> list[Segment]:
-    """The segments of ranges of one file. The rest of it gets the empty label: it is no background."""
+    """The segments of ranges of one file. Time without scores gets the empty label: it is no background."""
     segments = [
         s._replace(label=None if s.label is None else str(s.label)) for r in results for s in r.segments
     ]
+    scored = sorted(span for r in results if r.over_time for span in r.over_time.times.tolist())
+    seen, end = 0.0, 0.0
     with contextlib.suppress(VideoError):  # kept scores outlive their video
         seen, end = picture_start(results[0].path), duration(results[0].path)
-        for start, stop in [*sorted(r.over_time.span for r in results if r.over_time), (end, end)]:
-            segments += [Segment(seen, start, "", 0.0)] * (start - seen > _UNSEEN)
-            seen = max(seen, stop)
+    for start, stop in [*scored, (end, end)]:
+        segments += [Segment(seen, start, "", 0.0)] * (start - seen > _UNSEEN)
+        seen = max(seen, stop)
     return sorted(segments, key=lambda segment: segment.start)
 
 
 def clock(seconds: float) -> str:
     """``mm:ss.t``, with the hours from the first on."""
     return timestamp(seconds).removeprefix("00:")[:-2]
-
-
-def timestamp(seconds: float) -> str:
-    """``hh:mm:ss.mmm``."""
-    minutes, milliseconds = divmod(round(max(seconds, 0) * 1000), 60_000)
-    return f"{minutes // 60:02d}:{minutes % 60:02d}:{milliseconds / 1000:06.3f}"

@@ -107,13 +107,18 @@ function save() {
 }
 
 function onKey(event) {
-  if (event.ctrlKey || event.metaKey || event.altKey || event.isComposing) return;
+  // Safari ends a composition before its last key, which then has the code 229.
+  const composing = event.isComposing || (event.keyCode === 229 && event.target === field);
+  if (event.ctrlKey || event.metaKey || event.altKey || composing) return;
   let act;
   if (event.target === field) {
     const first = field.value && matches()[0];
     act = { Escape: () => go(state.current), Tab: first && (() => label(first)) }[event.key];
   } else {
-    const name = event.key === "-" ? data.background : classes()[DIGITS.indexOf(event.key)];
+    // On a French keyboard the key 6 gives "-"; its letters, as "é", may begin the name of a class.
+    const digit = !event.shiftKey && !/^\p{L}$/u.test(event.key) && /^Digit(\d)$/.exec(event.code);
+    const key = digit ? digit[1] : event.key;
+    const name = key === "-" ? data.background : classes()[DIGITS.indexOf(key)];
     act = name ? () => label(name) : {
       ArrowLeft: () => go(state.current - 1),
       ArrowRight: () => go(state.current + 1),

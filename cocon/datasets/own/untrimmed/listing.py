@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 
 from cocon.annotations import NONE
-from cocon.config.schema import FolderDataset
+from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.own.folder import with_dealt_roles
 from cocon.datasets.own.ranges import by_file, overlapping
@@ -65,7 +65,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     """
     if not settings.videos.is_dir():
         raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this data set")
-    table = read_table(settings)
+    table = read_table(settings, needs_event=True)
     recordings = recordings_of(settings, table.rows)
     if not recordings:
         raise DatasetError(f"{settings.videos} has no videos", "put the recordings there")
@@ -105,10 +105,10 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     )
 
 
-def annotated_time(folder: Path, table: Path) -> dict[Path, list[Event]]:
+def annotated_time(folder: Path, table: Path, columns: Columns | None = None) -> dict[Path, list[Event]]:
     """The events and the background of each annotated recording of a folder, by its resolved path.
 
-    The table is read as for training, and its rows count whatever their split.
+    The table is read as for training, with these ``columns``, and its rows count whatever their split.
 
     Raises:
         DatasetError: the folder or the table has a fault, or nothing in the folder is annotated.
@@ -118,6 +118,7 @@ def annotated_time(folder: Path, table: Path) -> dict[Path, list[Event]]:
             f"{folder} is no folder", "a table of events goes with the folder of its recordings"
         )
     settings = FolderDataset(kind="folder", recipe="", shards=1, videos=folder, table=table, untrimmed=True)
+    settings = settings.model_copy(update={"columns": columns or Columns()})
     recordings = recordings_of(settings, read_table(settings).rows)
     if lost := [name for name, each in recordings.items() if each.rows and not each.extent]:
         log.warning("%s of %s cannot be read, such as %s", counted(len(lost), "recording"), table, lost[0])

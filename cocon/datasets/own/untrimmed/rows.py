@@ -4,16 +4,19 @@ import math
 from dataclasses import replace
 from typing import NamedTuple
 
-from cocon.annotations import NONE, VideoNames, read_annotations
+from cocon.annotations import NONE, VideoNames
+from cocon.annotations.annotation import as_meant
+from cocon.annotations.columns import Row
+from cocon.annotations.read import Reading
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video
 from cocon.datasets.own import folder
 from cocon.datasets.own.labels import combined_labels
-from cocon.datasets.own.ranges import END, RangeColumns, check_ends, with_ranges
+from cocon.datasets.own.ranges import check_ends
+from cocon.errors import DatasetError
 from cocon.video import Span
 
-#: in the column label, like an empty cell
-_UNKNOWN = "not annotated"
+_WHOLE = Span(0.0, math.inf)
 
 
 class Rows(NamedTuple):
@@ -24,71 +27,80 @@ class Rows(NamedTuple):
     has_groups: bool
 
 
-def read_table(settings: FolderDataset) -> Rows:
+def read_table(settings: FolderDataset, *, needs_event: bool = False) -> Rows:
     """The rows of a data set's table. One of a whole file has no span, and a moment ends when it starts.
+
+    Args:
+        settings: of the data set.
+        needs_event: annotations must have one, unless rows of a table say that nothing happens.
 
     Raises:
         DatasetError: the table is missing or has a fault, with its line.
     """
     if not settings.table:
         return Rows([], False, False)
-    columns, cells, ranges = _cells(settings)
+    if reading := folder.annotations_of(settings):
+        if needs_event:
+            _check_event(settings, reading)
+        columns, cells, spans = _of_annotations(settings, reading)
+    else:
+        columns, cells, _ = folder.in_table(settings, settings.table)
+        names, spans = VideoNames(settings.videos), [_WHOLE] * len(cells)
+        for where, row in cells:
+            row |= {
+                "video": names.match(row["video"], where) or row["video"],
+                "label": as_meant(row["label"]),
+            }
     column_of = folder.columns_of_splits(settings, columns)
-    for _, row in cells:
-        row["label"] = {NONE: NONE, _UNKNOWN: ""}.get(row["label"].lower(), row["label"])
     for column in ("label", "group"):
         folder.spell_alike(cells, column, settings.table)
-    names, rows = VideoNames(settings.videos), []
-    for where, row in cells:
+    rows = []
+    for (where, row), span in zip(cells, spans, strict=True):
         roles = {column: row.get(column) or TRAIN for column in column_of.values() if not settings.folds}
-        name = names.match(row["video"], where) or row["video"]
         # Unlike a clip, a row may be one to test and have no label.
-        video = folder.video_of(
-            settings, row | roles | {"video": name, "label": row["label"] or NONE}, where, column_of
-        )
-        rows.append(replace(video, label=row["label"], splits=_roles(settings, video)))
-    if ranges:
-        timed = with_ranges(rows, [row for _, row in cells], ranges, points=True)
-        check_ends(timed)
-        rows = [
-            replace(row, span=None if v.span == Span(0, math.inf) else v.span)
-            for row, v in zip(rows, timed, strict=True)
-        ]
+        video = folder.video_of(settings, row | roles | {"label": row["label"] or NONE}, where, column_of)
+        splits = _roles(settings, video)
+        rows.append(replace(video, label=row["label"], splits=splits, span=None if span == _WHOLE else span))
+    # The rest of a recording may be unknown from its very end on.
+    check_ends(row for row in rows if row.label or (row.span or _WHOLE).end < math.inf)
     several = {} if settings.literal_labels else combined_labels(row.label for row in rows)
+    several = {label: parts for label, parts in several.items() if not (reading and label in reading.classes)}
     rows = [replace(row, label=label) for row in rows for label in several.get(row.label, [row.label])]
     return Rows(rows, column_of["1"] in columns and not settings.folds, "group" in columns)
 
 
 def has_times(settings: FolderDataset) -> bool:
     """Whether a data set's table says when something happens; errors as of :func:`read_table`."""
-    if not settings.table:
-        return False
-    _, cells, ranges = _cells(settings)
-    return ranges is not None and any(row[ranges.start] or row[ranges.end] for _, row in cells)
+    return folder.annotations_of(settings) is not None
 
 
-def _cells(settings: FolderDataset) -> tuple[list[str], list[folder.Row], RangeColumns | None]:
-    assert settings.table
-    annotations = read_annotations(settings.table, settings.videos)
-    if annotations is None:
-        return folder.in_table(settings.model_copy(update={"untrimmed": True}), settings.table)
+def _check_event(settings: FolderDataset, reading: Reading) -> None:
+    labels = {each.label for each in reading.annotations} - {""}
+    if not labels or (labels == {NONE} and not reading.is_table):
+        raise DatasetError(
+            f"{settings.table} has no event",
+            "mark one, or name the column or tier that has them: --column label=NAME",
+        )
+
+
+def _of_annotations(settings: FolderDataset, reading: Reading) -> tuple[list[str], list[Row], list[Span]]:
+    """Columns, cells and times. A timeline was predicted from end to end, wherever its events stop."""
+    annotations = list(reading.annotations)
+    if settings.unmarked == "auto":
+        first = {each.video: each for each in reversed(annotations) if each.video in reading.timelines}
+        annotations += [each._replace(start=0.0, end=math.inf, label=NONE) for each in first.values()]
+    columns = ["video", "label", *dict.fromkeys(column for each in annotations for column in each.cells)]
+    # A recording keeps the split and the group that a table gives it when another file adds events.
+    usual = {each.video: each.cells for each in reversed(annotations) if each.cells}
     cells = [
         (
-            origin,
-            {
-                "video": video,
-                "start": f"{start:.3f}",
-                "end": END if end == math.inf else f"{end:.3f}",
-                "label": label,
-            },
+            each.origin,
+            dict.fromkeys(columns, "")
+            | {"video": each.video, "label": each.label, **(each.cells or usual.get(each.video, {}))},
         )
-        for video, start, end, label, origin in annotations
+        for each in annotations
     ]
-    return (
-        ["video", "start", "end", "label"],
-        cells,
-        RangeColumns("start", "end", False, ("seconds", "seconds")),
-    )
+    return columns, cells, [Span(each.start, each.end) for each in annotations]
 
 
 def _roles(settings: FolderDataset, video: Video) -> dict[str, str]:

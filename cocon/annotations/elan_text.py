@@ -1,0 +1,126 @@
+"""ELAN's export as tab-delimited text: a row per annotation, or a column per tier.
+
+Each of begin, end and duration may be there in up to three forms: 0:01:02.500, 62.5 and 62500.
+"""
+
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from cocon.annotations.annotation import Annotation, Context
+from cocon.annotations.columns import REMARKS, named
+from cocon.annotations.tiers import Tiers
+from cocon.annotations.time_columns import SECONDS_OF, UNITS, is_time
+from cocon.errors import DatasetError
+from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES
+from cocon.text.tables import Sheet, cell_text
+from cocon.text.times import parse_time
+
+_TIME_COLUMN = re.compile(r"(Begin Time|End Time|Duration) - (.+)")
+_FILE_COLUMNS = ("File", "File Path")
+#: above the rows: "#file:///lab/a.mp4 -- offset: 500, duration: ..."
+_MEDIA = re.compile(r"#(.+?) -- offset")
+_VIDEOS = (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
+#: s by which the forms of one time differ
+_SAME = 0.0015
+
+_Entry = tuple[int, str, str, str, str, str]
+"""Line, tier, begin, end, value, and the ``.eaf`` file if the export is of several."""
+
+
+def read_elan_text(sheet: Sheet, top: Sequence[tuple[int, list[str]]], context: Context) -> Tiers | None:
+    """The annotations of such an export, of which ``top`` are the first rows; None if it is another table.
+
+    Raises:
+        DatasetError: the video is not found, or a row is not like the first ones.
+    """
+    first = [list(map(cell_text, cells)) for _, cells in top if not cells[0].startswith("#")]
+    if first and _is_header(first[0]):
+        entries, scale = list(_by_columns(sheet)), 0.001 if first[0][0].endswith("- msec") else 1.0
+    elif first and (places := _places(first)):
+        entries = list(_by_rows(sheet, *places))
+        scale = 0.001 if all((entry[2] + entry[3]).isdecimal() for entry in entries) else 1.0
+    else:
+        return None
+    scale = SECONDS_OF.get(UNITS.get(context.columns.unit, ""), scale)
+    export = Tiers("ELAN, tab-delimited text", sheet.place)
+    tiers = list(dict.fromkeys(entry[1] for entry in entries))
+    export.choose(tiers, list(filter(REMARKS.fullmatch, tiers)), context.columns)
+    export.notes += ["times are milliseconds"] * (scale == 0.001)
+    media = (found for _, cells in top if (found := _MEDIA.match(cells[0])))
+    linked = next((found[1] for found in media if found[1].lower().endswith(_VIDEOS)), "")
+    videos: dict[str, str] = {}
+    for line, tier, begin, end, value, file in entries:
+        where = f"{sheet.place}, line {line}"
+        if file not in videos:
+            by_link = linked and not file and context.names.match(linked, where)
+            videos[file] = by_link or context.video_of(Path(file.replace("\\", "/")) if file else sheet.path)
+            export.watched.setdefault(videos[file], where)
+        if not (is_time(begin) and is_time(end)):
+            raise DatasetError(f"{where}: '{begin}' and '{end}' are not begin and end", "correct the line")
+        if tier in export.values:
+            times = parse_time(begin, scale), parse_time(end, scale)
+            export.values[tier].append(Annotation(videos[file], *times, value, where))
+    return export
+
+
+def _is_header(cells: Sequence[str]) -> bool:
+    """With a column ``label`` or ``video`` it has become a table of events."""
+    has_times = cells[0].startswith("Begin Time - ") and any(cell.startswith("End Time - ") for cell in cells)
+    return has_times and not named(cells, ["label", "video"])
+
+
+def _body(sheet: Sheet) -> Iterator[tuple[int, list[str]]]:
+    return (
+        (line, list(map(cell_text, cells))) for line, cells in sheet.rows() if not cells[0].startswith("#")
+    )
+
+
+def _by_columns(sheet: Sheet) -> Iterator[_Entry]:
+    rows = _body(sheet)
+    _, titles = next(rows)
+    end = next(title for title in titles if title.startswith("End Time - "))
+    tiers = [
+        title for title in titles if title and not _TIME_COLUMN.match(title) and title not in _FILE_COLUMNS
+    ]
+    for line, cells in rows:
+        row = dict.fromkeys(titles, "") | dict(zip(titles, cells, strict=False))
+        file = row.get("File Path") or row.get("File", "")
+        yield from ((line, tier, cells[0], row[end], row[tier], file) for tier in tiers if row[tier])
+
+
+def _by_rows(sheet: Sheet, begin: int, end: int, value: int) -> Iterator[_Entry]:
+    for line, cells in _body(sheet):
+        file = next((cell for cell in reversed(cells[value + 1 :]) if cell.lower().endswith(".eaf")), "")
+        cells += [""] * (value + 1 - len(cells))
+        yield line, cells[0], cells[begin], cells[end], cells[value], file
+
+
+def _places(rows: Sequence[Sequence[str]]) -> tuple[int, int, int] | None:
+    """The columns of begin, end and value, if the rows are tier, perhaps participant, times and value."""
+    if any(not row[0] or is_time(row[0]) or row[0].lower().endswith(_VIDEOS) for row in rows):
+        return None
+    found = []
+    for begin in (2, 1):
+        forms = 1
+        while forms < 3 and all(_are_same(row[begin : begin + forms + 1 : forms]) for row in rows):
+            forms += 1
+        end, rest = begin + forms, begin + 2 * forms
+        if not all(len(row) > end and is_time(row[begin]) and is_time(row[end]) for row in rows):
+            continue
+        lengths = [parse_time(row[end]) - parse_time(row[begin]) for row in rows]
+        stated = [parse_time(row[rest]) if len(row) > rest and is_time(row[rest]) else -1 for row in rows]
+        if all(b >= 0 and abs(a - b) < _SAME for a, b in zip(lengths, stated, strict=True)):
+            return begin, end, rest + forms
+        # Without a duration, only the empty participant or ELAN's three decimals tell it from other tables.
+        is_elan = all(re.search(r"\.\d{3}$", row[begin]) for row in rows) or not any(row[1] for row in rows)
+        if is_elan and min(lengths) >= 0 and all(len(row) > rest for row in rows):
+            found.append((begin, end, rest))
+    return found[-1] if found else None
+
+
+def _are_same(cells: Sequence[str]) -> bool:
+    """Whether two cells are one time in two forms."""
+    if len(cells) < 2 or cells[0] == cells[1] or not all(map(is_time, cells)):
+        return False
+    return abs(parse_time(cells[0]) - parse_time(cells[1], 0.001 if cells[1].isdecimal() else 1.0)) < _SAME

@@ -1,0 +1,217 @@
+"""Finds out what the columns of a table of events are, and which of its rows are events."""
+
+import contextlib
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from cocon.annotations.annotation import Context, NoAnnotationsError
+from cocon.annotations.columns import (
+    COLUMNS,
+    REMARKS,
+    Row,
+    is_total,
+    known_names,
+    named,
+    rows_of,
+    split_number,
+    to_type,
+    usual_column,
+)
+from cocon.annotations.runs import are_frames
+from cocon.annotations.time_columns import (
+    SECONDS,
+    UNITS,
+    RangeColumns,
+    clock_unit,
+    is_time,
+    lone_column,
+    range_columns,
+    unit_of,
+)
+from cocon.config.schema import Columns
+from cocon.errors import DatasetError
+from cocon.text.tables import Sheet, Table
+from cocon.text.times import parse_time
+from cocon.text.words import listed
+
+#: the columns of a timeline of ours
+_OURS = {"video", "start", "end", "label", "score", "reason"}
+_CODER = ("coder", "observer", "rater", "annotator", "scorer")
+_SUBJECT = ("subject", "animal", "individual", "participant", "subject id", "animal id")
+_UNIT = re.compile(
+    r"\W*(in )?(m?s|m?secs?|(milli)?seconds?|min(ute)?s?|frames?|(hh?:)?mm?:ss[.\w]*)\W*", re.I
+)
+
+
+class NoTimesError(NoAnnotationsError):
+    """A table gives labels to whole videos."""
+
+
+@dataclass(frozen=True)
+class Layout:
+    """The columns that are read; an empty name: there is no such column.
+
+    Attributes:
+        video: empty if the table is about one recording.
+        labels: each gives an event.
+        times: when it is.
+        coder: who has marked it.
+        subject: who shows it.
+        roles: those of splits and groups.
+        ours: the table is a timeline that we wrote.
+        unclear: the cells of times whose comma may stand between thousands.
+    """
+
+    video: str
+    labels: Sequence[str]
+    times: RangeColumns
+    coder: str
+    subject: str
+    roles: Sequence[str]
+    ours: bool
+    unclear: set[str] = field(default_factory=set)
+
+    def times_of(self, row: Mapping[str, str]) -> tuple[str, str]:
+        """The cells of start and end."""
+        return row[self.times.start], row[self.times.end] if self.times.end else ""
+
+    def described(self, table: Table) -> Iterator[str]:
+        """What is taken from which column."""
+        if self.video != "video":
+            yield f"'{self.video}' is read as video" if self.video else "its name gives the video"
+        yield f"{listed(self.labels)} is read as label"
+        yield str(self.times)
+        if unread := [c for c in table.unread if c not in (self.video, self.coder, self.subject)]:
+            yield f"not read: {listed(unread)}"
+
+
+def layout_of(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, list[Row]] | None:
+    """The columns of a sheet's table, and its rows of events; None if it has no column of times.
+
+    Raises:
+        NoTimesError: it has videos and labels, but no times.
+        NoAnnotationsError: it has no column of labels.
+        DatasetError: several columns may be meant.
+    """
+    ours = set(table.columns) >= _OURS
+    columns = Columns() if ours else context.columns
+    pair = range_columns(table, columns)
+    times = pair or lone_column(table, columns)
+    with _only_named(context.in_folder and not times):
+        video = next(iter(named(table.columns, [columns.video]).values()), "") or usual_column(table, "video")
+        may_be_clips = video and context.maybe_clips and not (pair or named(table.columns, [columns.start]))
+        if may_be_clips or not times:
+            if not (video and (labels := _labels(table, columns, events=False))):
+                return None
+            if not _has_times(sheet, context, video, labels[0], times) or not times:
+                raise NoTimesError(f"{sheet.place} has no times", "add the columns start and end")
+    layout = _layout(table, video, times, columns, ours)
+    with _only_named(context.in_folder and not layout.labels):
+        rows = rows_of(table, literal=context.literal or ours)
+    layout, rows = _without_units_and_sums(layout, rows, context, table)
+    if video and not context.in_folder and not any(any(layout.times_of(row)) for _, row in rows):
+        raise NoTimesError(f"{sheet.place} has no times", "fill in start and end")
+    labels = list(layout.labels) or _columns_of_names(table, layout, rows)
+    return replace(layout, labels=labels, unclear=times.unclear(row for _, row in rows)), rows
+
+
+@contextlib.contextmanager
+def _only_named(is_other: bool) -> Iterator[None]:
+    """The faults of a table that is something else do not stop anything."""
+    try:
+        yield
+    except DatasetError as error:
+        if is_other:
+            raise NoAnnotationsError(error.message, error.hint) from None
+        raise
+
+
+def _labels(table: Table, columns: Columns, *, events: bool) -> list[str]:
+    asked = list(named(table.columns, columns.label).values())
+    return asked or list(filter(None, [usual_column(table, "label", events=events)]))
+
+
+def _has_times(sheet: Sheet, context: Context, video: str, label: str, times: RangeColumns | None) -> bool:
+    """Whether a table that may be of clips is one of events: a video has labels at several times.
+
+    Raises:
+        DatasetError: it is, and the names of the columns do not say where the times are.
+    """
+    table = sheet.table(known_names(context.columns, events=True))
+    # The likeliest classes of a video, as we write them, have a row and a score each.
+    others = [column for column in table.columns if column not in ("", video, label, "group", "score")]
+    if not others:
+        return False
+    table.read_only([video, label])
+    first: dict[str, dict[str, str]] = {}
+    for _, row in rows_of(table, literal=context.literal):
+        other = first.setdefault(row[video], row) if row[label] else row
+        if differing := [c for c in others if row[c] != other[c] and is_time(row[c]) and is_time(other[c])]:
+            if times:
+                return True
+            options = " ".join(map(to_type, ("start", "end"), differing))
+            raise DatasetError(
+                f"{sheet.place} has several rows of {row[video]}, and no column 'start'",
+                f"if {listed(differing[:2])} says when, add {options}",
+            )
+    return False
+
+
+def _layout(table: Table, video: str, times: RangeColumns, columns: Columns, ours: bool) -> Layout:
+    labels = _labels(table, columns, events=True)
+    if not any(map(split_number, table.columns)) and not named(labels, COLUMNS["split"]):
+        table.find("split")
+    roles = [column for column in table.columns if column in ("split", "group") or split_number(column)]
+    free = [column for column in table.columns if column not in (video, *labels)]
+    coder, subject = (next(iter(named(free, names).values()), "") for names in (_CODER, _SUBJECT))
+    table.read_only([video, *(labels or table.columns), times.start, times.end, *roles])
+    return Layout(video, labels, times, coder, subject, roles, ours)
+
+
+def _without_units_and_sums(
+    layout: Layout, rows: list[Row], context: Context, table: Table
+) -> tuple[Layout, list[Row]]:
+    """A first row may give the units, and a last one sums."""
+    if rows and _UNIT.fullmatch((cells := layout.times_of(rows[0][1]))[0]):
+        units = unit_of(cells[0]), unit_of(cells[1] or cells[0])
+        if context.columns.unit not in UNITS and layout.times.units == (SECONDS, SECONDS):
+            layout = replace(layout, times=replace(layout.times, units=units))
+        table.notes.append("the first row gives units")
+        rows = rows[1:]
+    for where, row in rows[-1:]:
+        word = next(filter(None, row.values()), "")
+        is_event = (
+            context.names.match(row[layout.video], where)
+            if layout.video
+            else is_time(row[layout.times.start])
+        )
+        if is_total(word) and not is_event:
+            table.notes.append(f"the last row, '{word}', is left out")
+            rows = rows[:-1]
+    return layout, rows
+
+
+def _columns_of_names(table: Table, layout: Layout, rows: Sequence[Row]) -> list[str]:
+    """Without a usual name: all other columns of a row per frame, if they hold words, as of Solomon Coder.
+
+    Raises:
+        NoAnnotationsError: it is another table.
+    """
+    times = layout.times
+    taken = ("", layout.video, times.start, times.end, layout.coder, layout.subject, *layout.roles)
+    others = [c for c in table.columns if c not in taken and not clock_unit(c) and not REMARKS.fullmatch(c)]
+    words = [column for column in others if not any(is_time(row[column].lstrip("-")) for _, row in rows)]
+    starts = [row[times.start] for _, row in rows]
+    if (
+        words
+        and words == others
+        and not times.end
+        and all(map(is_time, starts))
+        and are_frames(list(map(parse_time, starts)))
+    ):
+        return words
+    raise NoAnnotationsError(
+        f"{table.place} has no column 'label'; it has {listed(filter(None, table.columns))}",
+        f"add {' or '.join(to_type('label', column) for column in (words or others or ['NAME'])[:3])}",
+    )

@@ -1,0 +1,67 @@
+"""Recognises annotations in formats that are not read, to say what can be exported instead."""
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from cocon.annotations.annotation import NoAnnotationsError
+from cocon.text.tables import cell_text
+
+_TABLE = "export its events, and give them as a table with the columns video, start, end and label"
+_BORIS = "a project of BORIS", "in BORIS, export the aggregated events of its observations"
+_OBSERVER = "a file of Observer XT", "keep a row per event, in the columns video, start, duration and label"
+_VIA = "a file of the VGG Image Annotator (VIA)", _TABLE
+_LABEL_STUDIO = "Label Studio's export as a table", "export the project as JSON"
+_SUBTITLES = "a file of subtitles that is neither WebVTT nor SRT", "save it as one of these"
+#: what each is, and the advice
+SUFFIXES = {
+    ".boris": _BORIS,
+    **dict.fromkeys((".odx", ".vop"), _OBSERVER),
+    **dict.fromkeys((".ass", ".ssa", ".sbv"), _SUBTITLES),
+    ".anvil": ("a file of ANVIL", _TABLE),
+    ".annot": ("a file of Bento", _TABLE),
+    ".opf": ("a file of Datavyu", _TABLE),
+    ".textgrid": ("a TextGrid of Praat", "import it into ELAN, and save it there"),
+    ".ods": ("a workbook of LibreOffice", "save it as .xlsx, or as CSV in UTF-8"),
+}
+_CVAT = re.compile(rb"<annotations>\s*<version>")
+
+
+def check_file(path: Path) -> None:
+    """Raise NoAnnotationsError if the name or the beginning of a file tells such a format."""
+    if (suffix := path.suffix.lower()) in SUFFIXES:
+        raise _refusal(path, *SUFFIXES[suffix])
+    if suffix == ".xml":
+        with path.open("rb") as handle:
+            if _CVAT.search(handle.read(200)):
+                raise _refusal(path, "an export of CVAT", _TABLE)
+
+
+def check_json(path: Path, content: Any) -> None:
+    """The same, by the value of a JSON file."""
+    keys = content.keys() if isinstance(content, dict) else set()
+    if "behaviors_conf" in keys:
+        raise _refusal(path, *_BORIS)
+    if {"attribute", "file", "metadata"} <= keys or "_via_img_metadata" in keys:
+        raise _refusal(path, *_VIA)
+
+
+def check_table(place: str, top: Sequence[tuple[int, list[str]]]) -> None:
+    """The same, by the first rows of a table."""
+    for _, cells in top:
+        names = {cell_text(cell).lower().replace(" ", "_") for cell in cells}
+        if {"video", "label"} <= names:
+            return
+        if "event_type" in names and any(
+            name.startswith(("time_relative", "relative_time")) for name in names
+        ):
+            raise _refusal(place, *_OBSERVER)
+        if {"annotation_id", "lead_time"} <= names:
+            raise _refusal(place, *_LABEL_STUDIO)
+        if "VGG Image Annotator" in cells[0] or {"file_list", "temporal_segment_start"} <= names:
+            raise _refusal(place, *_VIA)
+
+
+def _refusal(place: Path | str, what: str, advice: str) -> NoAnnotationsError:
+    return NoAnnotationsError(f"{place} is {what}, which is not read", advice)

@@ -1,0 +1,69 @@
+"""Writes timelines as tasks of Label Studio, with the labeling configuration that shows them."""
+
+import os
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+from xml.etree import ElementTree
+from xml.etree.ElementTree import SubElement
+
+from cocon.annotations.annotation import AUTHOR, UNWATCHED, Segment, lanes
+from cocon.annotations.documents import write_xml
+from cocon.annotations.label_studio import DEFAULT_RATE, EXACT, configuration_of, frames_of
+from cocon.annotations.label_studio_export import TIMELINE
+from cocon.files import write_json
+
+
+def write_label_studio(
+    path: Path, timelines: Mapping[Path, Iterable[Segment]], classes: Sequence[str] = ()
+) -> Path:
+    """Write timelines as tasks with predictions, and beside them the labeling configuration that shows them.
+
+    Frames are counted at Label Studio's default rate, so that a project with another configuration shows
+    them in their place as well. Videos are local files, named from :func:`document_root` on.
+
+    Args:
+        path: the ``.json`` file.
+        timelines: the segments of each recording; those of different labels may overlap. Background is left
+            out.
+        classes: they can be chosen even without an event.
+
+    Returns:
+        The path of the configuration.
+    """
+    videos = [video.parent.resolve() / video.name for video in timelines]
+    root = document_root(videos)
+    labels, tasks = dict.fromkeys(lanes((), classes)), []
+    for video, segments in zip(videos, timelines.values(), strict=True):
+        events = lanes(segments, classes)
+        labels |= dict.fromkeys(events)
+        address = f"/data/local-files/?d={quote(os.fsencode(video.relative_to(root)))}"
+        exact = [
+            [float(start), float(end), label] for label, lane in events.items() for start, end, _ in lane
+        ]
+        data = {"video": address, "fps": DEFAULT_RATE, EXACT: {"events": exact}}
+        tasks.append(
+            {"data": data, "predictions": [{"model_version": AUTHOR, "result": list(_regions(events))}]}
+        )
+    view = ElementTree.Element("View")
+    choices = SubElement(view, "TimelineLabels", name="videoLabels", toName="video")
+    for label in labels | {UNWATCHED: None}:
+        SubElement(choices, "Label", value=label)
+    SubElement(view, "Video", name="video", value="$video", frameRate=str(DEFAULT_RATE), timelineHeight="120")
+    write_xml(configuration_of(path), view, declared=False)
+    write_json(path, tasks)
+    return configuration_of(path)
+
+
+def document_root(videos: Iterable[Path]) -> Path:
+    """The parent of the folder that holds all videos: Label Studio takes no storage at its root itself."""
+    return Path(os.path.commonpath([video.parent.resolve() for video in videos] or [Path(os.sep)])).parent
+
+
+def _regions(events: Mapping[str, Sequence[tuple[float, float, float]]]) -> Iterator[dict[str, Any]]:
+    in_order = sorted((*event, label) for label, lane in events.items() for event in lane)
+    for number, (start, end, score, label) in enumerate(in_order, start=1):
+        frames = dict(zip(("start", "end"), frames_of(start, end), strict=True))
+        region = {"id": f"event{number}", "from_name": "videoLabels", "to_name": "video", "type": TIMELINE}
+        yield region | {"value": {"ranges": [frames], TIMELINE: [label]}, "score": round(float(score), 4)}

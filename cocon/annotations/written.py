@@ -1,0 +1,67 @@
+"""Knows the files that we wrote, so that none that a person has changed since is lost.
+
+A hidden file in their folder has a line for each: the sha256 of its content, and a fingerprint of its name.
+"""
+
+import contextlib
+import logging
+import shutil
+from collections.abc import Iterator
+from itertools import count
+from pathlib import Path
+
+from cocon.errors import OutputError
+from cocon.files import atomic_path, fingerprint, sha256_of
+
+log = logging.getLogger(__name__)
+
+RECORD = ".cocon_written"
+
+
+def is_unchanged(path: Path) -> bool:
+    """Whether a file is as we wrote it."""
+    record = _record(path)
+    return bool(record) and sha256_of(path) in record
+
+
+def refuse_corrected(path: Path) -> None:
+    """Raise OutputError if we wrote a file of this name, and it has been changed."""
+    if _is_somebodys(path) and fingerprint(path.name) in _record(path):
+        raise OutputError(
+            f"{path} has been changed since it was written, and is not overwritten",
+            "give the output another name, or move this file away",
+        )
+
+
+@contextlib.contextmanager
+def replacing(path: Path) -> Iterator[None]:
+    """For a block that writes a file. One that is there, and not as we wrote it, is kept as ``a.old.csv``."""
+    copy = _copied(path) if _is_somebodys(path) else None
+    try:
+        yield
+    finally:
+        if copy and sha256_of(copy) == sha256_of(path):
+            copy.unlink()
+        elif copy:
+            log.warning("%s may have been somebody's work: it is kept as %s", path, copy.name)
+    # Without its line, the file only gets a copy the next time. Lines of parallel runs do not mix.
+    with contextlib.suppress(OSError), path.with_name(RECORD).open("a", encoding="ascii") as record:
+        record.write(f"{sha256_of(path)} {fingerprint(path.name)}\n")
+
+
+def _is_somebodys(path: Path) -> bool:
+    return path.is_file() and path.stat().st_size > 0 and not is_unchanged(path)
+
+
+def _record(path: Path) -> list[str]:
+    with contextlib.suppress(OSError):
+        return path.with_name(RECORD).read_text(encoding="ascii", errors="replace").split()
+    return []
+
+
+def _copied(path: Path) -> Path:
+    names = (path.with_stem(f"{path.stem}.old{number if number > 1 else ''}") for number in count(1))
+    copy = next(name for name in names if not name.exists())
+    with atomic_path(copy) as temporary:
+        shutil.copyfile(path, temporary)
+    return copy
