@@ -43,7 +43,7 @@ Row = tuple[str, dict[str, str]]
 
 def known_names(columns: Columns, *, events: bool = False) -> Names:
     """By which the row with the names of the columns is found."""
-    names = COLUMNS | {"behaviour": BEHAVIOUR} | {name.lower(): () for name in columns.names}
+    names = dict.fromkeys(columns.names, ()) | COLUMNS | {"behaviour": BEHAVIOUR}
     times = {"start": ("start time", "begin", "onset", "time", "frame"), "end": ("end time", "stop")}
     return times | {"recording": _RARER["video"]} | names if events else names
 
@@ -73,6 +73,8 @@ def usual_column(table: Table, key: str, *, events: bool = False) -> str:
     usual = {key, *COLUMNS[key]}
     if events and key == "label" and named(table.columns, BEHAVIOUR):
         usual = usual - {"category"} | set(BEHAVIOUR)
+    elif events and key == "label" and named(table.columns, ["category"]):
+        usual |= {"event", "event name", "gesture"}
     meant = set(map(look_alike, usual))
     found = [column for column in table.columns if look_alike(column) in meant]
     if len(found) > 1:

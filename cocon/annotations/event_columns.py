@@ -18,8 +18,9 @@ from cocon.annotations.columns import (
     to_type,
     usual_column,
 )
-from cocon.annotations.runs import are_frames
+from cocon.annotations.runs import SLACK, are_frames, frame_times_of
 from cocon.annotations.time_columns import (
+    FRAMES,
     SECONDS,
     UNITS,
     RangeColumns,
@@ -37,6 +38,8 @@ from cocon.text.words import listed
 
 #: the columns of a timeline of ours
 _OURS = {"video", "start", "end", "label", "score", "reason"}
+#: stands for the column of frames in a table that has none
+_LINE = "the line"
 _CODER = ("coder", "observer", "rater", "annotator", "scorer")
 _SUBJECT = ("subject", "animal", "individual", "participant", "subject id", "animal id")
 _UNIT = re.compile(
@@ -101,8 +104,10 @@ def layout_of(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, lis
     with _only_named(context.in_folder and not times):
         video = next(iter(named(table.columns, [columns.video]).values()), "") or usual_column(table, "video")
         may_be_clips = video and context.maybe_clips and not (pair or named(table.columns, [columns.start]))
+        if not (times or video):
+            return _by_line(sheet, table, context)
         if may_be_clips or not times:
-            if not (video and (labels := _labels(table, columns, events=False))):
+            if not (labels := _labels(table, columns, events=False)):
                 return None
             if not _has_times(sheet, context, video, labels[0], times) or not times:
                 raise NoTimesError(f"{sheet.place} has no times", "add the columns start and end")
@@ -114,6 +119,26 @@ def layout_of(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, lis
         raise NoTimesError(f"{sheet.place} has no times", "fill in start and end")
     labels = list(layout.labels) or _columns_of_names(table, layout, rows)
     return replace(layout, labels=labels, unclear=times.unclear(row for _, row in rows)), rows
+
+
+def _by_line(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, list[Row]] | None:
+    """A table of labels alone that is named after a video, and has a line for each of its frames."""
+    names = context.names
+    labels = _labels(table, context.columns, events=True)
+    if not labels or not (video := names.of_sheet(sheet) or names.named_like(sheet.path, alone=False)):
+        return None
+    table.read_only(labels)
+    written = {int(where.rpartition(" ")[2]): row for where, row in rows_of(table, literal=context.literal)}
+    lines = range(table.first_line, max([sheet.lines(), *written]) + 1)
+    frames = len(frame_times_of(names.folder / video, sheet.place)) - 1
+    if abs(len(lines) - frames) > SLACK:
+        raise NoAnnotationsError(
+            f"{sheet.place} has no times, and {len(lines):,} rows for the {frames:,} frames of {video}",
+            f"add a column frame or time, or start and end; or name one: {to_type('start', 'NAME')}",
+        )
+    empty = dict.fromkeys(table.columns, "")
+    rows = [(f"{sheet.place}, line {n}", written.get(n, empty) | {_LINE: str(n - lines[0])}) for n in lines]
+    return Layout("", labels, RangeColumns(_LINE, "", False, (FRAMES, FRAMES)), "", "", [], ours=False), rows
 
 
 @contextlib.contextmanager
@@ -173,7 +198,8 @@ def _without_units_and_sums(
     layout: Layout, rows: list[Row], context: Context, table: Table
 ) -> tuple[Layout, list[Row]]:
     """A first row may give the units, and a last one sums."""
-    if rows and _UNIT.fullmatch((cells := layout.times_of(rows[0][1]))[0]):
+    if rows and _are_units(rows[0][1], layout):
+        cells = layout.times_of(rows[0][1])
         units = unit_of(cells[0]), unit_of(cells[1] or cells[0])
         if context.columns.unit not in UNITS and layout.times.units == (SECONDS, SECONDS):
             layout = replace(layout, times=replace(layout.times, units=units))
@@ -190,6 +216,11 @@ def _without_units_and_sums(
             table.notes.append(f"the last row, '{word}', is left out")
             rows = rows[:-1]
     return layout, rows
+
+
+def _are_units(row: Mapping[str, str], layout: Layout) -> bool:
+    has_only_dashes = not any(re.search(r"\w", cell) for cell in row.values())
+    return has_only_dashes or bool(_UNIT.fullmatch(row[layout.times.start]))
 
 
 def _columns_of_names(table: Table, layout: Layout, rows: Sequence[Row]) -> list[str]:

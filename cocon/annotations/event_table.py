@@ -162,7 +162,8 @@ def _frames(
     export.notes.append("a row lasts until the next")
     export.watched[recording] = rows[0][0]
     cells = _roles(rows[0][1], layout)
-    return [event._replace(cells=cells) for event in steps.events(recording, tracks, export.place)]
+    events = steps.events(recording, tracks, export.place)
+    return [each._replace(start=round(each.start, 3), end=round(each.end, 3), cells=cells) for each in events]
 
 
 def _changes(label: str, rows: Sequence[tuple[str, set[str]]]) -> list[Change]:

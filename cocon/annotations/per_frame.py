@@ -78,7 +78,7 @@ class _Column:
 
 def header_of(sheet: Sheet, top: Sequence[tuple[int, list[str]]], columns: Columns) -> int | None:
     """The line with the names of the columns, if the first rows of a table are those of frames."""
-    for (line, names), (_, cells) in pairwise(top):
+    for number, ((line, names), (_, cells)) in enumerate(pairwise(top)):
         words, values = ([cell_text(cell).lower() for cell in row] for row in (names, cells))
         if any(map(_PLAIN.fullmatch, words)) or (
             has_pair(words, columns) and not any(map(clock_unit, words))
@@ -89,6 +89,13 @@ def header_of(sheet: Sheet, top: Sequence[tuple[int, list[str]]], columns: Colum
         values = [value for word, value in row if (word in asked if asked else not REMARKS.fullmatch(word))]
         if all(_NUMBER.fullmatch(value) or value in _STATES or is_time(value) for value in values):
             is_named = not all(map(_NUMBER.fullmatch, words))
+            if (
+                number
+                and len(top[number - 1][1]) == len(names)
+                and {"0", "1"} & set(words)
+                and not clock_unit(words[0])
+            ):
+                line = top[number - 1][0]  # this is a first row with a faulty cell
             has_state = any(value in _STATES for value in values)
             return line if is_named and has_state and not _has_names(sheet, line, words, columns) else None
     return None

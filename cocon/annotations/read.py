@@ -118,8 +118,8 @@ def read_annotations(
         _check_is_table(source, found)
         return None
     check_found(source, context.columns, {name for export in exports for name in export.named})
-    label_tiers([export for export in exports if isinstance(export, Tiers)], context.columns)
-    dropped = list(drop_predictions(exports))
+    dropped = label_tiers([export for export in exports if isinstance(export, Tiers)], context.columns)
+    dropped += drop_predictions(exports)
     annotations = joined(exports)
     is_table = all(export.form == TABLE for export in exports)
     if not is_table and not any(each.label for each in annotations):

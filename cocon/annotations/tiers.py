@@ -56,30 +56,29 @@ class Tiers(Export):
                 )
             read = [tier for tier in tiers if tier in asked.values()]
         self.values = {tier: [] for tier in read}
-        self.notes.append(f"the tiers {listed(read)}")
         if others := [tier for tier in tiers if tier not in read]:
             self.notes.append(f"not read: {listed(others)}")
 
 
-def label_tiers(exports: Sequence[Tiers], columns: Columns) -> None:
-    """Give the exports their annotations.
+def label_tiers(exports: Sequence[Tiers], columns: Columns) -> list[str]:
+    """Give the exports their annotations; returns a sentence on the tiers of speech, which are left out.
 
     Raises:
-        DatasetError: a tier that the user has not named holds speech, or has the one value of other tiers.
+        DatasetError: the user has named no tier, and all hold speech, or several have one word as only value.
     """
     foreign: dict[str, list[Annotation]] = defaultdict(list)
     for export in exports:
-        for tier in export.values.keys() - export.own:
+        for tier in (tier for tier in export.values if tier not in export.own):
             foreign[tier] += export.values[tier]
     is_said = bool(set(columns.label) - {TIER})
-    if TIER in columns.label and not named(foreign, [TIER]):
-        by_name = set(foreign)
-    else:
-        if not is_said:
-            _check_speech(dict(sorted(foreign.items())))
-        by_name = _marked(dict(sorted(foreign.items())), is_said)
+    spoken = [] if is_said else _spoken(foreign)
+    left_out = [_on_speech(foreign, spoken, has_own=any(e.own for e in exports))] if spoken else []
+    foreign = {tier: annotations for tier, annotations in foreign.items() if tier not in spoken}
+    by_name = set(foreign) if TIER in columns.label and TIER not in foreign else _marked(foreign, is_said)
     for export in exports:
-        for tier, annotations in export.values.items():
+        read = {tier: own for tier, own in export.values.items() if tier in export.own or tier not in spoken}
+        export.notes.insert(0, f"the tiers {listed(read)}" if read else "no tier")
+        for tier, annotations in read.items():
             for each in annotations:
                 is_mark = each.label.lower() in _MARKS and each.label not in export.own
                 label = tier if is_mark or (tier in by_name and tier not in export.own) else each.label
@@ -87,30 +86,39 @@ def label_tiers(exports: Sequence[Tiers], columns: Columns) -> None:
                 export.add(each._replace(label=label, coder=coder), typed=label != tier)
         if by_name & export.values.keys() - export.own:
             export.notes.append("the names of tiers are the labels")
+    return left_out
 
 
-def are_sentences(texts: Sequence[str], fewest: int = 6) -> bool:
+def are_sentences(texts: Sequence[str]) -> bool:
     """Whether these are things that somebody says: hardly one is there twice, and they have several words."""
-    if len(texts) < fewest or len(set(texts)) < 0.8 * len(texts):
+    if not _all_differ(texts, 6):
         return False
     punctuated = statistics.mean(text.endswith(tuple(".?!。\uff1f\uff01")) for text in texts)
     return punctuated >= 0.5 or statistics.mean(len(text.split()) for text in texts) >= 3
 
 
-def _check_speech(tiers: dict[str, list[Annotation]]) -> None:
-    spoken = []
-    for tier, annotations in tiers.items():
-        texts = [each.label for each in annotations if each.label]
-        by_name = _SPEECH.search(tier) and len(set(texts)) > max(2, len(texts) / 2)
-        if by_name or are_sentences(texts):
-            spoken.append(tier)
-    if spoken:
-        first = next(each for each in tiers[spoken[0]] if each.label)
-        others = [tier for tier in tiers if tier not in spoken] or spoken
-        raise DatasetError(
-            f"{first.origin}: the values of {listed(spoken)} seem to be speech, as '{first.label[:40]}'",
-            f"name the tiers that hold behaviours, of these: {to_type('label', *others[:12])}",
-        )
+def _all_differ(texts: Sequence[str], fewest: int) -> bool:
+    return len(texts) >= fewest and len(set(texts)) >= 0.8 * len(texts)
+
+
+def _spoken(tiers: dict[str, list[Annotation]]) -> list[str]:
+    """The tiers of sentences and, beside such, those of words and glosses, which seldom repeat either."""
+    texts = {tier: [each.label for each in annotations if each.label] for tier, annotations in tiers.items()}
+    spoken = [
+        tier
+        for tier, own in texts.items()
+        if are_sentences(own) or (_SPEECH.search(tier) and len(set(own)) > max(2, len(own) / 2))
+    ]
+    return [tier for tier, own in texts.items() if tier in spoken or (spoken and _all_differ(own, 10))]
+
+
+def _on_speech(tiers: dict[str, list[Annotation]], spoken: Sequence[str], *, has_own: bool) -> str:
+    first = next(each for each in tiers[spoken[0]] if each.label)
+    sentence = f"{first.origin}: the values of {listed(spoken)} seem to be speech, as '{first.label[:40]}'"
+    hint = f"if they are behaviours, name all tiers to read: {to_type('label', *list(tiers)[:12])}"
+    if not has_own and not any(annotations for tier, annotations in tiers.items() if tier not in spoken):
+        raise DatasetError(sentence, hint)
+    return f"{sentence} ({hint})"
 
 
 def _marked(tiers: dict[str, list[Annotation]], is_said: bool) -> set[str]:

@@ -90,6 +90,7 @@ class Table:
         path: the file.
         place: the same, with the sheet if each sheet is a table; for messages.
         columns: their names as they are written, known ones as they are known.
+        first_line: the one behind the names of the columns.
         unread: the columns that do not matter to the reader, see :meth:`read_only`.
         notes: on how the table is read, for the line that is logged.
     """
@@ -102,7 +103,7 @@ class Table:
         self.columns = [name.lower() if name.lower() in names else name for name in plain]
         # As another program leaves quotation marks that it took for text.
         self._quoted = any(name != column.strip() for name, column in zip(plain, columns, strict=True))
-        self._names, self._line, self._first, self._rows = names, line, line + 1, rows
+        self._names, self._line, self.first_line, self._rows = names, line, line + 1, rows
         self._form, self.notes, self.unread = form and f", {form}", list[str](), list[str]()
         self._count: int | None = None
         for name in names:
@@ -162,7 +163,7 @@ class Table:
     def name_columns(self, names: Sequence[str]) -> None:
         """Give names to the columns where none are written: the line in their place is a row."""
         self._rows = chain([(self._line, self.columns)], self._rows)
-        self._first, self.columns = self._line, list(names)
+        self.first_line, self.columns = self._line, list(names)
         self.notes.append(f"there are no names of columns, they are read as {','.join(names)}")
 
     def read_only(self, columns: Collection[str]) -> None:
@@ -204,7 +205,7 @@ class Table:
 
     def say(self) -> None:
         """Log a line on what is unusual, if all rows were read."""
-        where = f" from line {self._first}" if self._first != 2 else ""
+        where = f" from line {self.first_line}" if self.first_line != 2 else ""
         if self._count is not None and (where or self._form or self.notes):
             rows = f"{self.path.name}: {counted(self._count, 'row')}{where}{self._form}"
             _say_once(self.path.absolute(), "; ".join([rows, *self.notes]))

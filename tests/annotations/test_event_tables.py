@@ -33,7 +33,7 @@ def section(table, videos, **keys):
         "file,time,duration,behaviour\na.mp4,1,1,rear",
         "video,label,Behavior,Media file,Start (s),Stop (s)\na.mp4,rear,r,b.mp4,1,2",
         "video,start,end,label\n,(ms),(ms),\na.mp4,1000,2000,rear\nTotal:,,1000,",
-        "video,start_frame,end_frame,label\na.mp4,25,50,rear",
+        "video,start_frame,end_frame,label\n-,-,-,-\na.mp4,25,50,rear",
     ],
     ids=range(7),
 )

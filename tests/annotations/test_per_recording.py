@@ -55,6 +55,7 @@ def test_frames_that_the_table_leaves_out_were_not_watched(read):
         frames("Time,Behaviour", lambda n: (n / 5, "groom" * (5 <= n < 10)), range(20)),
         frames("Time,Posture", lambda n: (n / 5, "groom" * (5 <= n < 10)), range(20)),
         frames("video,frame,label", lambda n: ("a", n, "groom" if 25 <= n < 50 else "none")),
+        frames("behaviour", lambda n: ["groom" * (25 <= n < 50)]) + "\n",
     ],
     ids=[
         "no counter",
@@ -67,6 +68,7 @@ def test_frames_that_the_table_leaves_out_were_not_watched(read):
         "names",
         "any column",
         "videos",
+        "lines",
     ],
 )
 def test_rows_are_counted_in_several_ways(read, text):
@@ -84,8 +86,9 @@ def test_rows_are_counted_in_several_ways(read, text):
         (frames("frame,peck,run", lambda n: (n, n % 3, 0)), "'2' in the column 'peck'"),
         (frames("Zeit,run", lambda n: (n / 2, 0), range(12)), "--column start=Zeit"),
         (frames("run", lambda n: [n % 2], range(4)), "--column unit=s"),
+        (frames("sit,run", lambda n: (n % 2, 0 if n else "?")), "line 2: '.' in the column 'run'"),
     ],
-    ids=range(8),
+    ids=range(9),
 )
 def test_faults_of_a_table_of_frames_name_their_line(read, text, message):
     with pytest.raises(DatasetError, match=message):
@@ -220,11 +223,13 @@ def labels(events):
     return sorted(event[3] for event in events)
 
 
-def test_speech_is_no_behaviour(read):
+def test_speech_is_no_behaviour(read, caplog):
     said = [f"Could you pass piece {number}?" for number in range(9)]
-    with pytest.raises(DatasetError, match=r"(?s)values of 'Anna' seem to be speech.*--column label=hands"):
-        read("a.eaf", tiers_of(Anna=said, hands=["point"]))
-    assert labels(read("a.eaf", label="hands")) == ["point"]
+    assert labels(read("a.eaf", tiers_of(Anna=said, hands=["point"]))) == ["point"]
+    assert "the values of 'Anna' seem to be speech" in caplog.text
+    with pytest.raises(DatasetError, match="--column label=Anna"):
+        read("a.eaf", tiers_of(Anna=said))
+    assert labels(read("a.eaf", label="Anna")) == said
 
 
 def test_tiers_with_one_value(read):

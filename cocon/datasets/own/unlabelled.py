@@ -138,9 +138,14 @@ def why_no_accuracy(settings: Dataset, videos: Sequence[Video]) -> str:
     if not uses_unlabelled(settings) or settings.evaluate_on != TEST:
         return ""
     mostly_unlabelled = 2 * sum(bool(video.label) for video in videos) < len(videos)
-    if tested >= (FEWEST_TESTED if mostly_unlabelled else 1):
+    if not tested:
+        have = "there are no test videos"
+    elif mostly_unlabelled and tested < FEWEST_TESTED:
+        have = f"it needs {FEWEST_TESTED} test videos, not {tested}"
+    elif len({video.label for video in videos if TEST in video.splits.values()} - {""}) < 2:
+        have = "all test videos are of one class"
+    else:
         return ""
-    have = f"it needs {FEWEST_TESTED} test videos, not {tested}" if tested else "there are no test videos"
     return (
         f"There is no accuracy yet: {have}. Label videos that are drawn at random and give them the split "
         "'test'; `cocon suggest` draws them."

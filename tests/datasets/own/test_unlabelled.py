@@ -65,13 +65,19 @@ def test_nobody_is_told_to_delete_a_table(tmp_path: Path, table: str, keys: dict
     ("tested", "count", "reason"),
     [
         (0, 4, "there are no test videos"),
-        (1, 4, ""),
+        (1, 4, "all test videos are of one class"),
+        (2, 4, ""),
         (FEWEST_TESTED - 1, 50, "it needs 20 test videos, not 19"),
         (FEWEST_TESTED, 50, ""),
     ],
 )
 def test_an_accuracy_waits_for_test_videos(tmp_path: Path, tested: int, count: int, reason: str) -> None:
-    rows = ["video,label,split", "0.mp4,a,", "1.mp4,b,", *(f"{n + 2}.mp4,new,test" for n in range(tested))]
+    rows = [
+        "video,label,split",
+        "0.mp4,a,",
+        "1.mp4,b,",
+        *(f"{n + 2}.mp4,new{n % 2},test" for n in range(tested)),
+    ]
     settings = folder_with(tmp_path, "\n".join(rows), count)
     videos = list_videos(settings)
     assert why_no_accuracy(settings, videos).partition(": ")[2].partition(".")[0] == reason
