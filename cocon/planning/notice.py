@@ -90,6 +90,7 @@ class Notice:
         return [
             kept
             for name, beginnings in rows.items()
+            if config.datasets[name].published  # the length of other videos is unknown
             for stage in typical_plan(config, name, self.gpus).stages()
             if (kept := [jobs for jobs in stage if jobs.row.startswith(beginnings)])
         ]

@@ -11,7 +11,7 @@ from cocon.errors import OutputError
 from cocon.models.network import build_network
 from cocon.planning.notice import Notice
 from cocon.planning.typical import forward_flops
-from tests.workflow.conftest import shipped_with_few_shards, with_keys
+from tests.workflow.conftest import MINE, shipped_with_few_shards, with_keys
 
 
 @pytest.fixture
@@ -43,6 +43,12 @@ def test_an_extraction_needs_no_other_data_set(config: Config) -> None:
 
 def test_the_time_of_a_cluster_is_not_guessed(config: Config) -> None:
     assert "roughly" not in said(config, "eval_hmdb51", cores=None)
+
+
+def test_own_videos_may_be_pretrained_on_a_public_data_set(config: Config) -> None:
+    mine = MINE | {"recipe": "r18_128", "pretrain_on": "ucf101"}
+    config = Config.model_validate(with_keys(shipped_with_few_shards(), {"datasets.mine": mine}))
+    assert "download: UCF101 6.9 GB" in said(config, "eval_mine")
 
 
 def test_too_little_disk_stops_a_run(config: Config, monkeypatch: pytest.MonkeyPatch) -> None:

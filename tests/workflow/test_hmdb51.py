@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from benchmarks.video_files import moving, write
+from tests.datasets.public.test_get import ucf_lists, ucf_zip
 from tests.datasets.rar import hmdb51_archives
 from tests.tiny import HMDB51, RECIPE
 from tests.workflow.conftest import FEW_VIDEOS, jobs_in, with_keys
@@ -46,13 +47,19 @@ def test_from_archives_to_the_table(workflow, tmp_path_factory: pytest.TempPathF
     given = tmp_path_factory.mktemp("given")
     for name, content in zip(HMDB51["from_archives"], archives(given), strict=True):
         (given / name).write_bytes(content)
-    folders = {"videos": "data/hmdb51/videos", "lists": "data/hmdb51/lists"}
-    section = HMDB51 | folders | {"from_archives": [str(given)], "splits": ["1", "3"]}
+    (given / "ucf_lists.zip").write_bytes(ucf_lists())
+    (given / "ucf_videos.zip").write_bytes(ucf_zip())
+    datasets = {
+        kind: HMDB51 | {"kind": kind, "videos": f"data/{kind}/videos", "lists": f"data/{kind}/lists"}
+        for kind in ("hmdb51", "ucf101")
+    }
+    datasets["hmdb51"] |= {"from_archives": [str(given)], "splits": ["1", "3"], "pretrain_on": "ucf101"}
+    datasets["ucf101"] |= {"from_archives": [str(given)]}
     recipe = with_keys(RECIPE, FEW_VIDEOS | {"evaluation.pretrainings": ["random"]})
-    workflow.configure({"views": ["rgb"], "datasets": {"hmdb51": section}, "recipes": {"tiny": recipe}})
+    workflow.configure({"views": ["rgb"], "datasets": datasets, "recipes": {"tiny": recipe}})
     output = workflow.run("eval_hmdb51")
     assert output.index("disk:") < output.index("unpacking the videos of hmdb51") < output.index("Extracting")
-    assert jobs_in(output)["page"] == 1, "the jobs are counted again after the download"
+    assert (jobs_in(output)["get"], jobs_in(output)["page"]) == (2, 1), "counted again after the downloads"
     results = workflow.folder / "results" / "hmdb51"
     (mean,) = json.loads((results / "summary.json").read_text())["means"]
     assert (mean["splits"], mean["n"], mean["coverage"]) == (["1", "3"], 4, 1.0)
