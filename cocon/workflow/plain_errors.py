@@ -19,6 +19,10 @@ _OF_USERS = re.compile(
     r"WorkflowError|(Missing(Rule|Input|Output)|AmbiguousRule|IncompleteFiles|ProtectedOutput|Lock"
     r"|CreateCondaEnvironment)Exception|(CoCon|Config|Dataset|Shard|Asset|Checkpoint|Output)Error"
 )
+#: of Snakemake's parsers of options such as --config, which raise a ValueError
+_OF_AN_OPTION = re.compile(
+    r'\ATraceback.*snakemake/cli.py", line \d+, in parse_.*\nValueError: ([^\n]+)\s*\Z', re.S
+)
 _PREFIX = "error: "
 
 
@@ -28,18 +32,20 @@ def sentence(text: str) -> str:
 
 
 class PlainErrors(logging.Filter):
-    """Rewrites the errors that pass Snakemake's logger.
+    """Rewrites the errors that pass Snakemake's logger; with ``--verbose`` it logs their tracebacks besides.
 
     Args:
         targets: gives the names that a mistyped target is compared with.
     """
 
-    def __init__(self, targets: Callable[[], Collection[str]]) -> None:
+    def __init__(self, targets: Callable[[], Collection[str]] = tuple) -> None:
         super().__init__()
         self._targets = targets
 
-    def install(self, logger: logging.Logger) -> None:
-        """Filter a logger, in place of the filter of an earlier workflow of this process."""
+    def install(self) -> None:
+        """Filter Snakemake's logger, in place of an earlier filter: the profiles install the first."""
+        from snakemake.logging import logger
+
         logger.filters = [each for each in logger.filters if not isinstance(each, PlainErrors)]
         logger.addFilter(self)
 
@@ -50,6 +56,9 @@ class PlainErrors(logging.Filter):
         text = record.getMessage()
         if (found := _BEFORE.match(text)) and _OF_USERS.fullmatch(found["cause"] or found["outer"]):
             record.msg, record.args = _PREFIX + _NO_RULE.sub(self._with_nearest, sentence(text)), ()
+        elif found := _OF_AN_OPTION.match(text):
+            hint = "an option takes all words up to the next one as its values, so name the targets first"
+            record.msg, record.args = f"{_PREFIX}{found[1]}\n  hint: {hint}", ()
         return not _FAILED_COMMAND.match(text)
 
     def _with_nearest(self, found: re.Match[str]) -> str:

@@ -1,10 +1,11 @@
 # Found by itself by a Snakefile in the folder above. Every entry can be overridden on the command line.
 
-# Snakemake reads your configuration before our rules do, and ends with a traceback if it cannot. This names the line.
+# Snakemake reads your options and configuration before our rules, and ends with a traceback if it cannot. These say why.
 __use_yte__: true
 __definitions__:
   - from contextlib import suppress
   - "with suppress(ImportError): from cocon.config import under_snakemake; under_snakemake.check_command_line()"
+  - "with suppress(ImportError): from cocon.workflow import plain_errors; plain_errors.PlainErrors().install()"
 
 # GPUs that jobs may use at the same time on this machine, each of them a device of its own: all that it has, unless
 # you say otherwise. Jobs ask for a GPU only if config.yaml's `device` lets them.

@@ -1,11 +1,12 @@
 # snakemake --workflow-profile profiles/slurm eval_ucf101: the rules become jobs of a SLURM cluster; see docs/cluster.md.
 # Snakemake itself runs on a login node, in tmux or screen, and needs one core and 1 GB at most.
 
-# Snakemake reads your configuration before our rules do, and ends with a traceback if it cannot. This names the line.
+# Snakemake reads your options and configuration before our rules, and ends with a traceback if it cannot. These say why.
 __use_yte__: true
 __definitions__:
   - from contextlib import suppress
   - "with suppress(ImportError): from cocon.config import under_snakemake; under_snakemake.check_command_line()"
+  - "with suppress(ImportError): from cocon.workflow import plain_errors; plain_errors.PlainErrors().install()"
 
 executor: slurm
 # jobs in the queue at the same time, running and pending

@@ -1,4 +1,4 @@
-"""The texts are those that Snakemake 9 logs."""
+"""Errors as Snakemake 9 logs them, and as they are shown."""
 
 import logging
 
@@ -50,3 +50,10 @@ def test_a_bug_keeps_its_traceback() -> None:
 
 def test_a_failed_command_is_left_to_the_report_of_its_job() -> None:
     assert shown('RuleException:\nCalledProcessError in file "/a/b.smk", line 3:\nCommand ...') is None
+
+
+def test_an_option_that_has_taken_the_target(workflow) -> None:
+    output = workflow.fail("-n", "--config", "seed=1", "eval_demo")
+    assert "error: Invalid config definition" in output
+    assert "name the targets first" in output
+    assert "Traceback" not in output

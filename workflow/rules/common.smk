@@ -39,8 +39,7 @@ from cocon.workflow.project import Project
 from cocon.workflow.resources import Gpus
 
 put_commands_on_path()
-if not workflow.output_settings.verbose:
-    PlainErrors(lambda: [rule.name for rule in workflow.rules]).install(logger)
+PlainErrors(lambda: [rule.name for rule in workflow.rules]).install()
 
 
 def checked(function):
