@@ -108,7 +108,8 @@ class Notice:
 
     def _download(self) -> str:
         datasets, models = self.config.datasets, self.config.datasets[self.dataset].published_models
-        sizes = {self._title(n): size for n, size in self._archives.items() if not datasets[n].from_archives}
+        own = [name for name in self._archives if getattr(datasets[name], "from_archives", ())]
+        sizes = {self._title(name): size for name, size in self._archives.items() if name not in own}
         sizes |= {m.title: m.size for m in map(published_model, models) if m.size and not is_cached(m.view)}
         each = ", ".join(f"{title} {_gb(size)}" for title, size in sizes.items())
         return f"{_gb(sum(sizes.values()))} ({each})" if len(sizes) > 1 else each

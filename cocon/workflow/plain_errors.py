@@ -44,8 +44,7 @@ class PlainErrors(logging.Filter):
 
     def install(self) -> None:
         """Filter Snakemake's logger, in place of an earlier filter: the profiles install the first."""
-        from snakemake.logging import logger
-
+        logger = logging.getLogger("snakemake.logging")
         logger.filters = [each for each in logger.filters if not isinstance(each, PlainErrors)]
         logger.addFilter(self)
 
