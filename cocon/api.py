@@ -75,7 +75,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     """
 
     # scikit-learn takes every argument but X and y for metadata
-    __metadata_request__fit: ClassVar = {"videos": UNUSED}
+    __metadata_request__fit: ClassVar = {"videos": UNUSED, "columns": UNUSED}
     __metadata_request__predict: ClassVar = {"videos": UNUSED}
     __metadata_request__predict_proba: ClassVar = {"videos": UNUSED}
 

@@ -221,6 +221,14 @@ def test_it_is_an_estimator() -> None:
     assert model.get_metadata_routing().fit.requests == {"groups": None, "table": None}
 
 
+@pytest.mark.parametrize(("n_jobs", "threads"), [(-1, None), (-2, 7), (-99, 1), (3, 3)])
+def test_negative_jobs_leave_cores_free(
+    n_jobs: int, threads: int | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("cocon.api.available_cores", lambda: 8)
+    assert cocon.VideoClassifier(n_jobs=n_jobs)._machine({}).threads == threads
+
+
 def test_mistakes_get_a_sentence() -> None:
     model = cocon.VideoClassifier("other", published_models=[], verbose=False)
     with pytest.raises(ConfigError, match="there are 2 videos and 3 labels"):

@@ -13,6 +13,7 @@ from cocon.config.editing import set_value
         ("# ü\na:\n  b: old  # why\n", '# ü\na:\n  b: "x: ü"  # why\n'),
         ("a:\n  b:\n  c: 1\n", 'a:\n  b: "x: ü"\n  c: 1\n'),
         ("a:\n  c: 1\n", 'a:\n  b: "x: ü"\n  c: 1\n'),
+        ("a:\n  b:\n    d:\n    - 1\n  c: 1\n", 'a:\n  b:\n    "x: ü"\n  c: 1\n'),
         ("a: {c: 1}\n", 'a: {b: "x: ü", c: 1}\n'),
         ("c: 1\n", "c: 1\n"),
     ],

@@ -51,7 +51,9 @@ def test_clips_move_and_keys_label_them_across_a_reload(results: Results, tmp_pa
             keyboard.type(text)
             keyboard.press("Enter")
 
-        keyboard.press("1")
+        page.dispatch_event("body", "keydown", {"key": "&", "code": "Digit1"})  # of a French keyboard
+        page.dispatch_event("body", "keydown", {"key": "-", "code": "Digit6"})  # there is no sixth class
+        keyboard.press("Escape")
         enter(HOSTILE)
         keyboard.press("ArrowRight")
         enter("run; jump")
