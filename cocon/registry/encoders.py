@@ -104,4 +104,11 @@ ENCODERS: dict[str, EncoderEntry] = {
         stride=2**16,  # one location, whatever the crop
         reads=("width",),
     ),
+    "convnet": EncoderEntry(
+        "cocon.models.convnet:ConvNet",
+        "2D ConvNet",
+        "projection head of Chen et al. 2020, arXiv 2002.05709",
+        stride=2**16,
+        reads=("width",),
+    ),
 }
