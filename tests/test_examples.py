@@ -82,3 +82,21 @@ def test_a_shard_of_dct_is_read_with_cocon(tmp_path: Path) -> None:
     done = run("read_a_shard.py", str(recorded("dct", tmp_path / "00000.h5")))
     assert done.stdout.startswith("45x70 (2, 45, 70, 3) mean ")
     assert done.stdout.endswith("docs/shard_format.md describes dct\n")
+
+
+def test_the_table_of_jigsaws(tmp_path: Path) -> None:
+    task = tmp_path / "Needle_Passing"
+    for folder in ("video", "transcriptions"):
+        (task / folder).mkdir(parents=True)
+    for trial, cameras in {"B001": "12", "C002": "1"}.items():
+        (task / "transcriptions" / f"Needle_Passing_{trial}.txt").write_bytes(
+            b"31 90 G1 \r\n91 105 G5 \r\n\r\n"
+        )
+        for camera in cameras:
+            (task / "video" / f"Needle_Passing_{trial}_capture{camera}.avi").write_text(camera)
+    assert run("jigsaws.py", str(task), "--output", str(tmp_path)).returncode == 0
+    assert [link.read_text() for link in sorted((tmp_path / "videos").iterdir())] == ["2", "1"]
+    assert (tmp_path / "events.csv").read_text().splitlines()[2:4] == [
+        "Needle_Passing_B001.avi,3.000,3.500,G5,B",
+        "Needle_Passing_C002.avi,1.000,3.000,G1,C",
+    ]

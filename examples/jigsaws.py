@@ -1,0 +1,63 @@
+"""Writes a folder of recordings and a table of events from one task of JIGSAWS.
+
+    python examples/jigsaws.py JIGSAWS/Suturing --output suturing
+
+The JHU-ISI Gesture and Skill Assessment Working Set (Gao et al. 2014) is handed out by Johns Hopkins
+University after a registration. A task's folder has video/<trial>_capture1.avi and _capture2.avi, of the left
+and the right camera, and transcriptions/<trial>.txt. The script writes:
+
+- videos/: a link to the right camera's video of each trial, or to the left one where that is missing;
+- events.csv: the gestures, with the surgeon as the group. Time without a gesture is not scored in the
+  literature, so run it with ``--unmarked unknown``.
+"""
+
+import argparse
+import sys
+from pathlib import Path
+
+from cocon.files import write_csv
+
+_FPS = 30
+
+
+def rows(transcription: Path) -> list[dict[str, str]]:
+    """One row per line ``first last gesture``; frames count from 1, and the last one belongs to it."""
+    trial = transcription.stem
+    return [
+        {
+            "video": f"{trial}.avi",
+            "start": f"{(int(first) - 1) / _FPS:.3f}",
+            "end": f"{int(last) / _FPS:.3f}",
+            "label": gesture,
+            "group": trial.rpartition("_")[2][0],  # Suturing_B001 is a trial of the surgeon B
+        }
+        for first, last, gesture in map(str.split, filter(str.strip, transcription.read_text().splitlines()))
+    ]
+
+
+def main() -> None:
+    """Write the links and the table."""
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("task", type=Path, help="the folder of a task, such as Suturing")
+    parser.add_argument("--output", type=Path, default=Path(), help="folder for videos/ and events.csv")
+    args = parser.parse_args()
+    videos = {}
+    for transcription in sorted(args.task.glob("transcriptions/*.txt")):
+        cameras = sorted(args.task.glob(f"video/{transcription.stem}_capture[12].avi"))
+        if not cameras:
+            sys.exit(f"{args.task / 'video'} has no video of {transcription.stem}")
+        videos[transcription] = cameras[-1].absolute()
+    if not videos:
+        sys.exit(f"{args.task} has no transcriptions/<trial>.txt")
+    (args.output / "videos").mkdir(parents=True, exist_ok=True)
+    for transcription, video in videos.items():
+        link = args.output / "videos" / f"{transcription.stem}.avi"
+        if not link.exists():
+            link.symlink_to(video)
+    table = [row for transcription in videos for row in rows(transcription)]
+    write_csv(args.output / "events.csv", table, list(table[0]))
+    print(f"{args.output}: {len(table)} gestures in {len(videos)} recordings")
+
+
+if __name__ == "__main__":
+    main()
