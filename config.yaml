@@ -138,6 +138,64 @@ recipes:
         standardise: true         # default since 0.3.0; false: as in published figures
       relations: {neighbours: 3, shared: 2}
 
+  # ---- For long recordings of a fixed camera, on two cores: small encoders see the whole picture, and keep where things are.
+  # Command:   cocon run recordings/ --table events.csv
+  # Expected:  see docs/results.md
+  recordings:
+    extraction:
+      fps: 5                      # a frame per time step
+      brighten: true
+      as_displayed: true
+      skip_unchanged: true
+      scale_early: true
+      rgb: {short_side: 72, jpeg_quality: 85}
+      flow: {backend: dis, short_side: 72, compute_short_side: 96, reference_fps: 5, bound: 12}
+      mask: {short_side: 72, selfie: {movenet: *followed}}
+      pose: {short_side: 36, sigma: 1.0, movenet: *followed}
+    clip:
+      blocks: 4                   # single frames, a second apart
+      frames_per_block: 1
+      stride: 5
+      predicted_blocks: 2
+      crop: {rgb: 64, flow: 64, mask: 32, pose: 32}
+      framing: whole
+    network: {encoder: convnet, width: 16, features: 64, keypoint_encoder: true}
+    pretraining:
+      # Up to half an hour of video trains for this many steps, more for min_epochs.
+      stage1: {steps: 150, min_epochs: 5, batch_size: 12, learning_rate: 5.0e-3}
+      stage2: {steps: 450, min_epochs: 15, batch_size: 12, learning_rate: 5.0e-3}
+      optimiser: muon
+      decoupled_weight_decay: true
+      schedule: cosine
+      warmup_steps: 40
+      loss: {temperature: 0.1, contrast_temperature: 0.1, cooperation: 1, earned: 20}
+      augmentation:
+        resized_crop: [rgb, flow, mask]
+        crop_area: [0.6, 1.0]
+        crop_candidates: 1
+        rgb_flip: 0               # left and right count; the skeleton ignores them
+        pose_flip: 0.5
+        grey: 0.1
+        brightness: 0.3
+        contrast: 0.3
+        saturation: 0.3
+        hue: 0
+      validation_fraction: 0.0
+    evaluation:
+      pretrainings: [random, cmc]
+      protocols: [segmentation]
+      skeleton: true
+      self_training: true
+
+  # ---- For long recordings of persons or of a small animal, which are cropped: the encoders of `small`.
+  recordings_cropped:
+    <<: *small
+    evaluation:
+      pretrainings: [random, cmc_sync]
+      protocols: [segmentation]
+      skeleton: true
+      self_training: true
+
   # ---- Contrast between views, at the paper's size of network and frames, for a thousand videos or more.
   # Command:   cocon run eval_<name> of your own data set, with `recipe: large`
   # Hardware:  one GPU; no run of ours

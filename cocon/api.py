@@ -38,7 +38,6 @@ from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.registry.views import ENSEMBLE
 from cocon.text.terminal import printable
 from cocon.workflow.fit import origin_of, trained
-from cocon.workflow.new_project import PUBLISHED_MODELS, RECIPE
 
 log = logging.getLogger(__name__)
 
@@ -55,8 +54,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     Args:
         workdir: where :meth:`fit` keeps its results and the report. A second fit reuses what it can; fits
             at the same time, as in cross-validation, take turns.
-        recipe: ``small`` for up to some hundred videos on a CPU, ``large`` for more on a GPU.
-        published_models: pretrained models that are further views, downloaded at their first use.
+        recipe: ``small`` for up to some hundred videos on a CPU, ``large`` for more on a GPU, ``recordings``
+            for long ones of a fixed camera; None: as ``cocon run`` chooses.
+        published_models: pretrained models that are further views, downloaded at their first use; None:
+            X-CLIP and DINOv2 for clips, and none for recordings.
         settings: overrides of the configuration, for instance ``{"views": ["rgb", "flow"]}``.
         device: ``auto``, ``cpu`` or ``cuda``.
         n_jobs: CPU cores; None or -1: all, -2: all but one, and so on.
@@ -83,8 +84,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         self,
         workdir: PathLike = "cocon_run",
         *,
-        recipe: str = RECIPE,
-        published_models: Sequence[str] = PUBLISHED_MODELS,
+        recipe: str | None = None,
+        published_models: Sequence[str] | None = None,
         settings: Mapping[str, Any] | None = None,
         device: str = "auto",
         n_jobs: int | None = None,

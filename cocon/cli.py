@@ -49,7 +49,18 @@ _GROUPS = {
     },
 }
 #: steps of ablations and of timelines, wrappers of jobs and a tool of developers; only the manual lists them
-_UNLISTED = ("relations", "neighbours", "sizes", "instants", "events", "lease", "launch", "rank", "schema")
+_UNLISTED = (
+    "relations",
+    "neighbours",
+    "sizes",
+    "instants",
+    "events",
+    "segmentation",
+    "lease",
+    "launch",
+    "rank",
+    "schema",
+)
 COMMANDS = (*(name for group in _GROUPS.values() for name in group), *_UNLISTED)
 _ABOUT = "CoCon: action recognition, timelines and search, learned from your own videos."
 _START = """To begin, with a folder for each class in videos/:

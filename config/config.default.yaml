@@ -163,6 +163,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # plainly begin late or stop early [auto, background or unknown]
     unmarked: auto
     max_hours: 10  # largest number of hours that are extracted; pieces with events come first [number > 0]
+    # beyond max_hours, the class with the fewest rows comes first, and not each in turn; true for results made before
+    # 0.7.0 [true or false]
+    budget_by_rows: false
     # the table's times count from the first picture, not as in a player; true for results made before 0.6.0, whose
     # shards must be deleted after a change [true or false]
     from_picture: false
@@ -335,7 +338,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       pooling: plain
     network:  # An encoder, a one-layer ConvGRU and a predictor.
       # resnet2d3d: 2D3D-ResNet (Han et al. 2019); r2plus1d_18: R(2+1)D-18 (Tran et al. 2018); s3d: S3D (Xie et al.
-      # 2018); keypoint_mlp: Keypoint MLP (after Yang et al. 2019) [resnet2d3d, r2plus1d_18, s3d or keypoint_mlp]
+      # 2018); keypoint_mlp: Keypoint MLP (after Yang et al. 2019); convnet: 2D ConvNet (projection head of Chen et al.
+      # 2020) [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp or convnet]
       encoder: resnet2d3d
       # residual blocks per stage, of resnet2d3d only: 2 2 2 2 is ResNet-18, 3 4 6 3 ResNet-34 [list of 4, each whole
       # number ≥ 1]
@@ -350,7 +354,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       keypoint_encoder: false
       views:  # encoder, layers and width of single views, where they differ
         rgb:  # What the network of one view has instead; D is common to all views, since L_sim compares them.
-          encoder: null  # null: that of all views [resnet2d3d, r2plus1d_18, s3d or keypoint_mlp or null]
+          encoder: null  # null: that of all views [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp or convnet or null]
           # residual blocks per stage, of resnet2d3d only; null: that of all views [list of 4, each whole number ≥ 1 or
           # null]
           layers: null
@@ -448,8 +452,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # encoders that are evaluated [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
       # cocon_nce or coclr]
       pretrainings: [random, stage1, cocon]
-      # ways to evaluate: linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc, finetune_coclr, and
-      # the names under own [list, each text]
+      # ways to evaluate: linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc, finetune_coclr,
+      # segmentation, and the names under own [list, each text]
       protocols: [linear, retrieval, finetune]
       # encoders that the protocols which train on frames (linear_sgd, finetune...) evaluate; they take long [list, each
       # random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce or coclr]
@@ -482,6 +486,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # compare mean and maximum of the features, standardised on the training videos; false: the plain mean, as in
         # published figures [true or false]
         standardise: false
+      segmentation: {}  # Kernel ridge regression on the time steps of untrimmed recordings; it has no settings.
       finetune:  # The encoder and the aggregator trained further with labels, as in CoCon (Rai et al. 2021).
         # as in r18_128.pretraining: weight_decay, warmup_epochs, warmup_steps, clip_gradient, amp, compile,
         # channels_last_3d
@@ -550,7 +555,7 @@ ablations:  # by name; each gives the target ablation_<name>
     # cocon_nce or coclr]
     pretrainings: [random, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce, coclr]
     seeds: 3  # number of repetitions, with the seeds seed, seed + 1, ... [whole number ≥ 1]
-    # ways to evaluate them [list, each linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc or
-    # finetune_coclr]
+    # ways to evaluate them [list, each linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc,
+    # finetune_coclr or segmentation]
     protocols: [linear, retrieval]
     splits: []  # splits of the data set; empty: all that it is evaluated on [list, each text]

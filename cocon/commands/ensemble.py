@@ -18,13 +18,18 @@ from cocon.evaluation.scores import ClassScores, Scores, write_result
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import check_view, read_views
 from cocon.files import output_file
-from cocon.registry.protocols import PROTOCOLS
+from cocon.registry.protocols import FEATURES, FRAMES, PROTOCOLS, protocols_on
 from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.add_argument("--protocol", required=True, choices=list(PROTOCOLS), help="whose results are fused")
+    parser.add_argument(
+        "--protocol",
+        required=True,
+        choices=[*protocols_on(FEATURES), *protocols_on(FRAMES)],
+        help="whose results are fused",
+    )
     parser.add_argument(
         "--inputs",
         required=True,

@@ -19,12 +19,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--instants", nargs="+", required=True, metavar="VIEW=FILE", help="files of `cocon instants`")
     add("--framing", default="centre", help="clip.framing of the encoders: what crops follow has a cost")
     add("--self-training", action="store_true", help="also learn from unknown time, as the model labels it")
+    add("--events-first", action="store_true", help="only a part is stored, and events were preferred")
     add("--output", type=output_folder, required=True, help="folder for the classifiers and events.json")
 
 
 def run(args: argparse.Namespace) -> None:
     """Write the classifiers and their evaluation, and print that."""
     instants = {view: Instants.read(file) for view, file in parse_inputs(args.instants, "--instants").items()}
-    evaluation, classifiers = train(read_events(args.table), instants, args.framing, args.self_training)
+    rows = read_events(args.table)
+    evaluation, classifiers = train(rows, instants, args.framing, args.self_training, args.events_first)
     write_trained(args.output, evaluation, classifiers)
     say(format_evaluation(evaluation))

@@ -2,6 +2,7 @@
 
 import argparse
 import contextlib
+from dataclasses import replace
 from pathlib import Path
 
 from cocon.commands.arguments import add_device, add_shards
@@ -12,7 +13,8 @@ from cocon.errors import ConfigError
 from cocon.evaluation.settings import FeaturesSettings
 from cocon.features.clips.selection import videos_to_encode
 from cocon.features.steps.components import Instants
-from cocon.features.steps.encode import instant_features, instant_times, source_of
+from cocon.features.steps.encode import instant_features, instant_frames, instant_times, source_of
+from cocon.features.steps.presence import presence_of
 from cocon.files import fingerprint, output_file
 from cocon.registry.views import VIEWS, shards_of
 from cocon.shards import ShardSet
@@ -55,5 +57,9 @@ def run(args: argparse.Namespace) -> None:
             {video: instant_times(shards.times(video)) for video in ids},
             lambda video: instant_features(view, shards, video, clip, network, settings.mirror),
             fit_on,
+            standardise=not (network and network.settings.encoder == "convnet"),
         )
-    instants.write(args.output)
+    told = {video: presence_of(shards, video, instant_frames(shards.times(video))) for video in ids}
+    replace(instants, presence={video: own for video, own in told.items() if own is not None}).write(
+        args.output
+    )

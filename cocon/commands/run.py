@@ -32,7 +32,7 @@ from cocon.errors import CoConError, ConfigError
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.text.messages import level
 from cocon.text.terminal import say
-from cocon.workflow.new_project import PUBLISHED_MODELS
+from cocon.workflow.recipe_choice import PUBLISHED_MODELS
 
 log = logging.getLogger(__name__)
 
@@ -89,8 +89,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--recipe",
         metavar="NAME",
-        help="for a new folder of videos: small, for up to some hundred on a laptop (the default); large, "
-        "for a thousand or more on a GPU; r18_128, the paper's",
+        help="for a new folder of videos: small, for up to some hundred clips on a laptop (the default); "
+        "recordings or recordings_cropped, for long ones (the size of the subject chooses); large, for a "
+        "thousand or more on a GPU; r18_128, the paper's",
     )
     parser.add_argument(
         "--subjects",
@@ -104,7 +105,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="NAMES",
         help="frozen models that are further views, separated by commas: xclip, dinov2, a name on the "
         "Hugging Face Hub or a folder; none: run without them. A new folder of videos gets "
-        + ",".join(PUBLISHED_MODELS),
+        + f"{','.join(PUBLISHED_MODELS)}; for recordings, none",
     )
     parser.add_argument(
         "--new-defaults",
@@ -315,6 +316,7 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
                 *(choices.recipe, name, section.recipe),
             )
         by_motion = config.recipe_of(name).extraction.mask.backend == "motion"
+        by_motion |= not {"mask", "pose"} & {*config.views_of(name)}
         if choices.subjects and (choices.subjects == "other") != by_motion:
             log.warning(
                 "--subjects %s is ignored: %s has settings; delete them first", choices.subjects, name

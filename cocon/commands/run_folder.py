@@ -20,7 +20,8 @@ from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
 from cocon.files.hub import check_available
 from cocon.text.terminal import say
-from cocon.workflow.new_project import PUBLISHED_MODELS, RECIPE, check_recipe, start_project, targets_of
+from cocon.workflow.new_project import check_recipe, start_project, targets_of
+from cocon.workflow.recipe_choice import RECIPE, usual_models
 from cocon.workflow.subjects import Subjects
 
 
@@ -75,11 +76,14 @@ def describe_folder(
     table, settings = Path(f"{name}.csv"), Path(f"{name}.yaml")
     own_table = choices.table or _has_own_table(files, settings, name, table)
     new = [path for path in ([settings] if own_table else [table, settings]) if not path.exists()]
-    recipe, models = choices.recipe or RECIPE, choices.published_models
-    if models is None:  # results whose settings were deleted get no further views unasked
-        models = () if (config.results / name).exists() else PUBLISHED_MODELS
+    models = choices.published_models or ()
     if settings in new:  # before anything is written, so that other options still count
-        check_recipe(config, recipe)
+        check_recipe(config, choices.recipe or RECIPE)
+        # Results whose settings were deleted get no further views unasked.
+        if choices.published_models is None and not (config.results / name).exists():
+            models = usual_models(
+                folder, choices.table or (table if table.exists() else None), choices.columns
+            )
         check_available(() if choices.dry_run else models)
     if new:
         start_project(
@@ -90,7 +94,7 @@ def describe_folder(
             say,
             table=choices.table,
             columns=choices.columns,
-            recipe=recipe,
+            recipe=choices.recipe,
             published_models=models,
             subjects=choices.subjects,
             download=not choices.dry_run,

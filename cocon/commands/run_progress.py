@@ -32,7 +32,7 @@ STAGES = {
     "views": "download extract_in_one_pass extract extract_persons score_shards score_backends",
     "encoders": "initialise pretrain_stage1 pretrain_stage2 encoder export",
     "accuracies": "features evaluate_features finetune ensemble relations neighbours frame_size compare",
-    "timelines": "instants events",
+    "timelines": "instants segmentation events",
     "report": "audit summary page curves paper_cells reproduce_paper",
     "model": "model",
 }

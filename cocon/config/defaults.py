@@ -96,6 +96,7 @@ FORMER: tuple[Former, ...] = (
 FORMER_LISTING: dict[str, dict[str, bool]] = {
     "0.4.0": {"ranges": False, "all_formats": False, "literal_labels": True},
     "0.5.0": {"from_picture": True},
+    "0.6.0": {"budget_by_rows": True},
 }
 
 

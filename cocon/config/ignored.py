@@ -10,6 +10,7 @@ from cocon.registry.protocols import FRAMES, PROTOCOLS
 
 #: keys that the recipe ``small`` sets for the networks that most of its projects have
 _SHIPPED = ("halve_short", "follow")
+_OF_FOLDERS = ("recipes.small.", "recipes.recordings.", "recipes.recordings_cropped.")
 
 
 def notices(config: Config) -> Iterator[str]:
@@ -28,7 +29,7 @@ def ignored_keys(config: Config) -> Iterator[str]:
 
 def _is_set(section: Section, key: str, prefix: str) -> bool:
     """Whether a key, or one within it, is set, other than those of :data:`_SHIPPED`."""
-    if key not in section.model_fields_set or (key in _SHIPPED and prefix.startswith("recipes.small.")):
+    if key not in section.model_fields_set or (key in _SHIPPED and prefix.startswith(_OF_FOLDERS)):
         return False
     inner = getattr(section, key)
     return not isinstance(inner, Section) or any(_is_set(inner, k, prefix) for k in inner.model_fields_set)

@@ -131,7 +131,8 @@ def gather(
     cells = [_cell(*key, values) for key, values in figures.items()]
     for cell in cells:
         _check_repetitions(cell, cells[0])
-    hits = _all_hits(results)
+    hits, of_frames = _all_hits(results)
+    groups = {**groups, **of_frames}
     cells = [_compared(cell, hits, groups) for cell in cells] + _of_neighbours(neighbours)
     frame_sizes = [FrameSize(**_read(path, "sizes", "sizes", "top1")) for path in sizes]
     return AblationResult(cells, [result.row() for result in results.values()], found, frame_sizes, seen)
@@ -182,18 +183,20 @@ def _check_repetitions(cell: AblationCell, first: AblationCell) -> None:
             )
 
 
-def _all_hits(results: Mapping[Path, Result]) -> dict[_Key, Hits]:
-    """The hits of every encoder; nothing where the scores of some are not there."""
+def _all_hits(results: Mapping[Path, Result]) -> tuple[dict[_Key, Hits], dict[str, str]]:
+    """The hits of every encoder, and the groups that scores name; nothing where some scores are not there."""
+    groups: dict[str, str] = {}
     found: dict[_Key, dict[tuple[int, str], Any]] = defaultdict(dict)
     for path, result in results.items():
         task, file = result.task, path.with_suffix(".npz")
         if not file.exists():
             log.warning("there are no scores %s: pairwise comparisons are left out", file)
-            return {}
+            return {}, {}
         scores = read_scores(file)
         tested = scores["ids"].tolist(), hits_in(scores)
+        groups |= zip(tested[0], scores.get("groups", ()), strict=False)
         found[task.protocol, task.pretraining, task.view][task.seed, task.split] = tested
-    return {key: hits_of(repetitions) for key, repetitions in found.items()}
+    return {key: hits_of(repetitions) for key, repetitions in found.items()}, groups
 
 
 def _compared(cell: AblationCell, hits: Mapping[_Key, Hits], groups: Mapping[str, str]) -> AblationCell:

@@ -121,7 +121,7 @@ Scores = ClassScores | NeighbourScores
 def write_result(
     scores: Scores,
     output: Path,
-    bootstrap: int,
+    bootstrap: int | tuple[float, float],
     weights: Mapping[str, float] | None = None,
     tradeoffs: Mapping[str, Tradeoff] | None = None,
 ) -> Result:
@@ -130,7 +130,7 @@ def write_result(
     Args:
         scores: What a protocol returned.
         output: Path of the ``.json`` file.
-        bootstrap: Number of resamples for the 95 % interval.
+        bootstrap: Number of resamples for the 95 % interval; or the interval, where rows are not independent.
         weights: Of an ensemble, by view.
         tradeoffs: Of an ensemble whose views were chosen by their cost.
 
@@ -146,7 +146,7 @@ def write_result(
     result = Result(
         task=task,
         top1=float(hits_N.mean()),
-        ci95=interval(hits_N, bootstrap, task.seed),
+        ci95=interval(hits_N, bootstrap, task.seed) if isinstance(bootstrap, int) else bootstrap,
         coverage=len(hits_N) / scores.listed,
         n=len(hits_N),
         chance=scores.chance,

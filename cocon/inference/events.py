@@ -1,8 +1,10 @@
 """Timelines by a classifier of instants. Recordings are extracted piece by piece, so memory stays flat."""
 
+import logging
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass
-from itertools import islice
+from itertools import islice, pairwise
 from typing import ClassVar
 
 import numpy as np
@@ -14,42 +16,52 @@ from cocon.datasets.manifest import OK, REPAIRED, SKIPPED, Video
 from cocon.datasets.own.untrimmed.pieces import extent_of, pieces_of
 from cocon.datasets.own.untrimmed.unmarked import gaps
 from cocon.export.embeddings import video_status
-from cocon.features.steps.encode import instant_times, source_of
+from cocon.features.steps.encode import instant_frames, instant_times, source_of
+from cocon.features.steps.presence import ABSENT, in_any_view, presence_of
 from cocon.features.steps.tracks import tracks_of
 from cocon.inference.scores import Scores, Segment
-from cocon.inference.views.features import FeatureExtractor, Windows
+from cocon.inference.views.features import FeatureExtractor, Windows, borrowed_torch
 from cocon.inference.views.kept_pieces import KeptPieces, Piece, reasons_of, resumed_pieces
+from cocon.text.terminal import printable
 from cocon.video import Span
+
+log = logging.getLogger(__name__)
+
+#: among the arrays of a chunk; no view has such a name
+_PRESENCE = ".presence"
 
 
 @dataclass(frozen=True, eq=False)
 class InstantScores(Scores):
-    """A row per instant; ``decoding`` is the JSON of :class:`Decoding`."""
+    """A row per instant; ``decoding`` is the JSON of :class:`Decoding`.
+
+    ``absent`` says in which rows nobody is seen and nothing moves, bool (T,); scores of 0.6.0 lack it.
+    """
 
     kind: ClassVar[str] = "instants"
 
     decoding: str
+    absent: np.ndarray | None = None
 
     def curves(self) -> Iterator[Curve]:
         """The smoothed scores of each uninterrupted part of the video."""
         smoothing = Decoding.model_validate_json(self.decoding).smoothing
         breaks = np.flatnonzero(self.times[1:, 0] > self.times[:-1, 1] + 1e-6) + 1
-        for times_T2, p_TC in zip(
-            np.split(self.times, breaks), np.split(self.probabilities, breaks), strict=True
-        ):
-            yield Curve.of([TrackScores(times_T2[0, 0], times_T2[-1, 1], times_T2[:, 0], p_TC)], smoothing)
+        for first, stop in pairwise([0, *breaks, len(self.times)]):
+            times_T2, p_TC = self.times[first:stop], self.probabilities[first:stop]
+            absent_T = None if self.absent is None else self.absent[first:stop]
+            track = TrackScores(times_T2[0, 0], times_T2[-1, 1], times_T2[:, 0], p_TC, absent_T)
+            yield Curve.of([track], smoothing)
 
     def at(self, times_N: np.ndarray) -> np.ndarray:
         """The smoothed scores at any times, (N, C)."""
-        times_M, p_MC = map(np.concatenate, zip(*self.curves(), strict=True))
+        times_M, p_MC, _ = map(np.concatenate, zip(*self.curves(), strict=True))
         return interpolated(times_N, times_M, p_MC)
 
     def segments(self, threshold: float | None = None, min_duration: float | None = None) -> list[Segment]:
         """The events, which may overlap, and the time without any; the arguments count for all classes."""
-        settings = Decoding.model_validate_json(self.decoding)
-        given = {"thresholds": threshold, "shortest": min_duration}
-        changed = {key: (value,) * len(self.classes) for key, value in given.items() if value is not None}
-        settings, segments = settings.model_copy(update=changed), []
+        settings = Decoding.model_validate_json(self.decoding).overridden(threshold, min_duration)
+        segments = []
         for curve in self.curves():
             extent = Span(float(curve.times_N[0]), float(curve.times_N[-1]))
             found = [
@@ -90,10 +102,10 @@ class EventSegmenter:
         """See :class:`~cocon.inference.scores.Segmenter`. Time that cannot be read has no rows."""
         pieces = [pieces_of(video, extent_of(video.path)) for video in videos]
         encoded = resumed_pieces(pieces, self._encoded, self.kept)
-        for own in pieces:
+        for video, own in zip(videos, pieces, strict=True):
             read = list(islice(encoded, len(own)))
             yield (
-                self._scores([p.arrays for p in read if p.arrays]),
+                self._scores(video, [p.arrays for p in read if p.arrays]),
                 reasons_of(own, [p.reason for p in read]),
             )
 
@@ -106,23 +118,35 @@ class EventSegmenter:
                 highest_C = np.max([curve.p_NC.max(0) for curve in scores.curves()], axis=0)
                 yield Windows(video.id, REPAIRED if reason else OK, reason), highest_C
 
-    def _scores(self, pieces: Sequence[Mapping[str, np.ndarray]]) -> InstantScores | None:
-        if not (
-            tracks := tracks_of(
-                (piece["times"], {v: piece[v] for v in self.classifier.projections}) for piece in pieces
+    def _scores(self, video: Video, pieces: Sequence[Mapping[str, np.ndarray]]) -> InstantScores | None:
+        views = list(self.classifier.projections)
+        tracks = tracks_of(
+            (
+                piece["times"],
+                {view: piece[view] for view in views},
+                in_any_view([piece.get(_PRESENCE)], len(piece["times"]) - 1),
             )
-        ):
-            return None
-        times = [np.c_[track.times_T, np.append(track.times_T[1:], track.end)] for track in tracks]
-        p_TC = np.concatenate([self.classifier.scores(track).p_TC for track in tracks])
-        return InstantScores(
-            self.classes, np.concatenate(times), p_TC, self.classifier.decoding.model_dump_json()
+            for piece in pieces
         )
+        if not tracks:
+            return None
+        if unfamiliar := self.classifier.unfamiliar_views(tracks):
+            text = "%s is unlike the training recordings (in %s): check its timeline"
+            log.warning(text, printable(video.id), ", ".join(unfamiliar))
+        times = [np.c_[track.times_T, np.append(track.times_T[1:], track.end)] for track in tracks]
+        with borrowed_torch(self.features.machine.threads) if self.classifier.network else nullcontext():
+            p_TC = np.concatenate([self.classifier.scores(track).p_TC for track in tracks])
+        absent_T = np.concatenate(
+            [track.presence(slice(0, len(track.times_T))) == ABSENT for track in tracks]
+        )
+        decoding = self.classifier.decoding.model_dump_json()
+        return InstantScores(self.classes, np.concatenate(times), p_TC, decoding, absent_T)
 
     def _encoded(self, pieces: Sequence[Video], at_once: int) -> Iterator[Piece]:
         projections = self.classifier.projections
         sources = {name: source_of(name, self.features.clip) for name in projections}
-        _, framed = next(iter(sources.values()))  # all see crops, or all the whole picture
+        # Crops need the view that they follow; the whole picture does not.
+        framed = max((clip for _, clip in sources.values()), key=lambda clip: bool(clip.follows))
         for part, shards in self.features.extracted(pieces, self.views, at_once, framed):
             for piece in part:
                 status = video_status(shards, piece.id)
@@ -135,4 +159,7 @@ class EventSegmenter:
                         name: projections[name](self.features.instants(view, shards, piece.id, clip))
                         for name, (view, clip) in sources.items()
                     }
+                    frames_T = instant_frames(times)
+                    told = [presence_of(own, piece.id, frames_T) for own in shards.values()]
+                    components[_PRESENCE] = in_any_view(told, len(frames_T))
                     yield Piece({"times": instant_times(times), **components}, status.reason)

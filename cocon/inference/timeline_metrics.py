@@ -10,8 +10,8 @@ import numpy as np
 
 from cocon.classifiers.timelines.intervals import are_moments, merged, within
 from cocon.datasets.own.untrimmed.events import NONE, Event
-from cocon.evaluation.timelines.metrics import Figures, figures_of, frames_in
-from cocon.evaluation.timelines.summary import class_table, figures_table
+from cocon.evaluation.timelines.metrics import Figures, always, figures_of, frames_in, most_frequent
+from cocon.evaluation.timelines.summary import always_in_words, class_table, figures_table
 from cocon.inference.outputs.result import Result
 from cocon.text.terminal import aligned, duration, printable
 from cocon.text.words import counted
@@ -23,17 +23,23 @@ _APART = 10.0
 
 
 class TimelineMetrics(NamedTuple):
-    """The figures of the model, those of "always background", and of how many recordings they are."""
+    """The metrics of the model and of a baseline, and of how many recordings they are.
+
+    The baseline always says the most frequent class of these recordings; None is the background.
+    """
 
     model: Figures
-    background: Figures
+    baseline: Figures
+    most_frequent: str | None
     recordings: int
 
     def describe(self) -> str:
         """Two tables for the terminal."""
         events = counted(sum(row.events for row in self.model.classes), "event")
         recordings = counted(self.recordings, "recording")
-        overview = figures_table({"this model": self.model, "always background": self.background})
+        overview = figures_table(
+            {"this model": self.model, always_in_words(self.most_frequent): self.baseline}
+        )
         return (
             f"{events} in the annotated {duration(self.model.seconds)} of {recordings}\n"
             f"{aligned(class_table(self.model))}\n\n{aligned(overview)}"
@@ -59,7 +65,7 @@ def timeline_metrics(
     labels, result_of = [*classes, *unknown], {result.path.resolve(): result for result in results}
     true: dict[str, list[np.ndarray]] = defaultdict(list)
     found: dict[str | None, list[np.ndarray]] = defaultdict(list)
-    frames, scores, offset = [], [], 0.0
+    frames, scores, known, offsets, offset = [], [], [], [], 0.0
     for path, rows in annotated.items():
         known_K2 = merged(np.array([(row.start, row.end) for row in rows]), 1e-3)
         own_N = frames_in(known_K2)
@@ -72,6 +78,8 @@ def timeline_metrics(
                 found[segment.label] += [*within(np.array([segment[:2]]), known_K2) + offset]
         frames.append(own_N + offset)
         scores.append(scores_NC)
+        known.append(known_K2 + offset)
+        offsets.append(offset)
         offset += known_K2[-1, 1] + _APART
     true_C, found_C = (
         [merged(np.array(spans)) for spans in each]
@@ -79,9 +87,11 @@ def timeline_metrics(
     )
     points = [are_moments(t_E2 if len(t_E2) else f_F2) for t_E2, f_F2 in zip(true_C, found_C, strict=True)]
     frames_N, scores_NC = np.concatenate(frames), np.concatenate(scores)
-    nothing_C = [np.zeros((0, 2))] * len(labels)
+    number = most_frequent(points, true_C, np.concatenate(known))
+    always_C = always(number, len(labels), np.concatenate(known))
     return TimelineMetrics(
-        figures_of(labels, points, true_C, found_C, frames_N, scores_NC),
-        figures_of(labels, points, true_C, nothing_C, frames_N, np.zeros_like(scores_NC)),
+        figures_of(labels, points, true_C, found_C, frames_N, scores_NC, offsets),
+        figures_of(labels, points, true_C, always_C, frames_N, np.zeros_like(scores_NC), offsets),
+        None if number is None else labels[number],
         len(annotated),
     )

@@ -10,7 +10,8 @@ from cocon.classifiers.clips.logistic import softmax
 from cocon.classifiers.clips.ridge import fit_ridge
 from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted
 from cocon.classifiers.clips.self_training import unlabelled_ids
-from cocon.classifiers.clips.weighting import HeldOut, unlabelled_weights, usable_groups
+from cocon.classifiers.clips.training_set import TrainingSet
+from cocon.classifiers.clips.weighting import unlabelled_weights
 from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.manifest import TEST, TRAIN, Video, splits_of
 from cocon.errors import DatasetError
@@ -56,8 +57,14 @@ def read_views(results: Path) -> dict[str, Features]:
 _FEATURES_OF_ALL = "run `cocon run` again, with 'use_unlabelled: true' in the settings of the data set"
 
 
-def pool_of(videos: Sequence[Video], features: Mapping[str, Features]) -> Pool:
+def pool_of(
+    videos: Sequence[Video],
+    features: Mapping[str, Features],
+    probabilities: Mapping[str, np.ndarray] | None = None,
+) -> Pool:
     """The pool of videos or stretches; of very many, a sample that changes with the number of labels.
+
+    ``probabilities`` are those of the project's classifier, by id; without them one is fitted to the labels.
 
     Raises:
         DatasetError: no training video is without a label, or none of these has features.
@@ -81,18 +88,19 @@ def pool_of(videos: Sequence[Video], features: Mapping[str, Features]) -> Pool:
     ids = candidates + others
     x = {view: table.vectors(ids) for view, table in features.items()}
     z = {view: Scaler.fit(x_ND).unit(x_ND) for view, x_ND in x.items()}
-    rows = np.flatnonzero([video in names for video in ids])
-    classes_C, labels_L = np.unique([names[ids[row]] for row in rows], return_inverse=True)
-    shares = unlabelled_weights(features)
-    if len(classes_C) > 1:
-        groups_L = np.unique([by_id[ids[row]].group or ids[row] for row in rows], return_inverse=True)[1]
-        labelled = {view: z_ND[rows] for view, z_ND in z.items()}
-        few = len(unlabelled) > len(names)
-        shares = HeldOut(labelled, labels_L, usable_groups(labels_L, groups_L), few).shares(z)
+    labels = dict(zip(names, np.unique([*names.values()], return_inverse=True)[1].tolist(), strict=True))
+    classes, shares = len(set(labels.values())), unlabelled_weights(features)
+    if classes > 1:
+        shares = TrainingSet(features, labels, {v.id: v.group for v in videos}, unlabelled).shares
     x_ND, probabilities_NC = concatenate_weighted(z, shares), None
-    if len(classes_C) > 1:
+    if probabilities:
+        probabilities_NC = np.array([probabilities[video] for video in ids])
+    elif classes > 1:
         # From labels alone: self-training is as sure of a group of videos that it got wrong.
-        ridge = fit_ridge(x_ND[rows], labels_L, len(classes_C), np.arange(len(rows)))
+        rows = [row for row, video in enumerate(ids) if video in labels]
+        ridge = fit_ridge(
+            x_ND[rows], np.array([labels[ids[row]] for row in rows]), classes, np.arange(len(rows))
+        )
         probabilities_NC = softmax(_SHARPNESS * (x_ND @ ridge.weight_DC + ridge.bias_C))
     return Pool(
         [by_id[video] for video in ids], np.arange(len(ids)) < len(candidates), x_ND, probabilities_NC

@@ -1,22 +1,24 @@
 """Cuts the recordings of a project into stretches, which are suggested as clips are."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 
+from cocon.classifiers.timelines.classifier import InstantClassifier
+from cocon.classifiers.timelines.files import EVENTS
 from cocon.classifiers.timelines.intervals import covered, merged
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.own.untrimmed.events import Event, read_events
 from cocon.datasets.own.untrimmed.pieces import PIECE, range_id
 from cocon.errors import DatasetError
-from cocon.evaluation.timelines.protocol import recordings_in
 from cocon.features.clips.table import Features
-from cocon.features.steps.components import Instants
+from cocon.features.steps.components import Instants, recordings_in
 from cocon.features.steps.tracks import Track
+from cocon.files.checked import read_npz, reading
 from cocon.shards.ranges import range_of
 from cocon.video import Span
 
@@ -35,11 +37,14 @@ class Stretches(NamedTuple):
         features: of these, by view.
         annotated: the rows of a table: all annotated time, and one for each recording that says that its
             other time is unknown.
+        probabilities: by id, the mean scores of the project's classifier of timelines, and last what they
+            leave to the background; empty before there is one.
     """
 
     videos: list[Video]
     features: dict[str, Features]
     annotated: list[Video]
+    probabilities: dict[str, np.ndarray]
 
 
 def read_stretches(results: Path) -> Stretches:
@@ -63,18 +68,33 @@ def read_stretches(results: Path) -> Stretches:
         for _, start, end, label, role, group in events[name]:
             span = Span(start, end)
             annotated.append(Video(range_id(name, span), path, label, group, {"1": role}, span=span))
-    videos, rows = [], defaultdict(list)
+    videos, rows, probabilities = [], defaultdict(list), {}
+    classifier = _classifier(results / "events" / EVENTS, instants) if events else None
     for name, tracks in recordings_in(instants).items():
         for track in tracks if name in paths and name not in tested else ():
+            p_TC = classifier.scores(track).p_TC if classifier else None
             for span, label, role, part in _stretches(track, events[name]):
                 group = f"{name}@{span.start // PIECE}"
                 videos.append(Video(range_id(name, span), paths[name], label, group, {"1": role}, span=span))
+                if p_TC is not None:
+                    p_C = p_TC[part].mean(0)
+                    probabilities[videos[-1].id] = np.append(p_C, max(0, 1 - p_C.sum()))
                 for view, z_TK in track.components.items():
                     rows[view].append(_described(z_TK[part, :_COMPONENTS].astype(np.float32)))
     ids = [video.id for video in videos]
     # Under no view's name: these are plain vectors.
     features = {view: Features.of_vectors(ids, np.array(x), "", "") for view, x in rows.items()}
-    return Stretches(videos, features, annotated)
+    return Stretches(videos, features, annotated, probabilities)
+
+
+def _classifier(path: Path, instants: Mapping[str, Instants]) -> InstantClassifier | None:
+    """None if there is none, or one of other features."""
+    if not path.exists():
+        return None
+    hint = "delete its folder, and run `cocon run` in the project"
+    with reading(path, "classifier of timelines", DatasetError, missing=hint, damaged=hint):
+        classifier = InstantClassifier.from_arrays(read_npz(path))
+    return classifier if classifier.projections.keys() <= instants.keys() else None
 
 
 def _stretches(track: Track, events: Sequence[Event]) -> Iterator[tuple[Span, str, str, slice]]:

@@ -87,14 +87,14 @@ def suggest(
         (results / "instants").is_dir(),
     )
     if of_recordings:
-        videos, features, rows = read_stretches(results)
+        videos, features, rows, known = read_stretches(results)
     else:
         videos = rows = read_manifest(results / "manifest.csv")
-        features = read_views(results)
+        features, known = read_views(results), {}
     labels, history = sum(bool(video.label) for video in rows), _history(results)
     skipped = {video for video, then in history.items() if then < labels}
     # All stretches of an empty room are copies by their pictures, and the test needs its share of them.
-    chosen = choose(videos, pool_of(videos, features), n, None if of_recordings else pictures, skipped)
+    chosen = choose(videos, pool_of(videos, features, known), n, None if of_recordings else pictures, skipped)
     if path:
         suggested = [replace(video, group="") if of_recordings else video for video, _ in chosen]
         table = LabelTable.of(rows, suggested)

@@ -248,6 +248,9 @@ class Plan:
     def _protocols(self) -> Iterator[PlannedJobs]:
         counts = Counter((cell.protocol, cell.view) for cell in self.cells if cell.view not in ENSEMBLES)
         for (protocol, view), count in counts.items():
+            if self.recipe.evaluation.reads_steps(protocol):
+                yield PlannedJobs(f"{protocol} {view}", "segmentation", count, 0.0, 1, 0)
+                continue
             jobs = self._on_features if self._reads_features(protocol) else self._on_frames
             yield jobs(protocol, view, count)
 

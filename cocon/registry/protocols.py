@@ -8,8 +8,11 @@ from dataclasses import dataclass
 from pkgutil import resolve_name
 from typing import Any
 
-FEATURES, FRAMES = "features", "frames"
-"""What a protocol reads: the features of ``cocon features``, or the clips of shards, which it trains on."""
+FEATURES, FRAMES, STEPS = "features", "frames", "steps"
+"""What a protocol reads: the features of ``cocon features``; the clips of shards, which it trains on; or the
+features of the time steps of untrimmed recordings."""
+
+SEGMENTATION = "segmentation"
 
 
 @dataclass(frozen=True)
@@ -22,10 +25,11 @@ class Protocol:
         section: the class of its settings, in ``cocon/config/schema/protocols.py``.
         evaluator: ``module:function``. Of features it is ``evaluate(task, split, features, settings)``, which
             returns scores, see :mod:`cocon.evaluation.scores`. Of frames it is ``finetune(job, device)``.
+            Of time steps it is ``evaluate(task, events, features by view)``.
         joined: ``module:function`` that evaluates the features of several views as one, with the arguments
             ``(task, split, features by view, weights by view, settings)``. Without it the ensemble is the
             weighted mean of the views' probabilities.
-        reads: ``FEATURES`` or ``FRAMES``.
+        reads: ``FEATURES``, ``FRAMES`` or ``STEPS``.
         job: the section of ``jobs`` with its threads, memory and time. Without it a job has one thread and
             no GPU.
         source: where it comes from.
@@ -92,12 +96,19 @@ PROTOCOLS: dict[str, Protocol] = {
     "finetune_dpc": _finetuning("Fine-tuning as in DPC", "FinetuneDpc", "Han et al. 2019, arXiv 1909.04656"),
     "finetune_memdpc": _finetuning("Fine-tuning as in MemDPC", "FinetuneMemdpc", _MEMDPC),
     "finetune_coclr": _finetuning("Fine-tuning as in CoCLR", "FinetuneCoclr", _COCLR),
+    SEGMENTATION: Protocol(
+        "Temporal segmentation by a probe",
+        "frame accuracy",
+        "Segmentation",
+        "cocon.evaluation.timelines.probe:evaluate",
+        reads=STEPS,
+    ),
 }
 """By name, in the order of tables."""
 
 
 def protocols_on(what: str) -> tuple[str, ...]:
-    """The names of the protocols that read ``FEATURES`` or ``FRAMES``."""
+    """The names of the protocols that read ``FEATURES``, ``FRAMES`` or ``STEPS``."""
     return tuple(name for name, protocol in PROTOCOLS.items() if protocol.reads == what)
 
 

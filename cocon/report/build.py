@@ -111,7 +111,9 @@ def render(inputs: Inputs) -> str:
     """
     script, sections = asset("report.js"), list(_SECTIONS)
     if inputs.events:  # the timelines are the result
-        sections[1] = (accuracy, "clips", "The marked ranges as clips", "Clips")
+        sections[1] = (accuracy, "views", "What each view and the pretraining add", "Views")
+        if inputs.settings.recipe.evaluation.of_clips:
+            sections[1] = (accuracy, "clips", "The marked ranges as clips", "Clips")
     return _TEMPLATES.get_template("report.html.jinja").render(
         inputs=inputs,
         sections=[(*names, body) for module, *names in sections if (body := render_section(module, inputs))],

@@ -66,6 +66,13 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         "neighbours": [paths.neighbours(dataset, *where) for where in runs],
         "sizes": [paths.frame_size(dataset, one_of(splits))],
     }
+    if all(
+        map(
+            project.config.recipe_of(dataset).evaluation.reads_steps,
+            project.config.ablations[ablation].protocols,
+        )
+    ):
+        patterns = {"metrics": patterns["metrics"]}  # the others are of clips
     files = {name: expanded(found) for name, found in patterns.items()}
     files["scores"] = expanded(paths.scores(dataset, *cell) for cell in cells)
     return project.job(

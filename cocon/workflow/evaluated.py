@@ -9,7 +9,7 @@ from typing import NamedTuple
 from cocon.config.schema import Config
 from cocon.evaluation.paper import NETWORKS, Setting, wanted
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
-from cocon.registry.protocols import FEATURES, PROTOCOLS
+from cocon.registry.protocols import FEATURES, FRAMES, PROTOCOLS
 from cocon.registry.views import ENSEMBLE, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED, ENSEMBLE_TRAINED, ENSEMBLES
 from cocon.workflow.project import Paths
 
@@ -36,7 +36,7 @@ def frozen_views(config: Config, dataset: str, pretraining: str, protocol: str =
     """
     evaluation = config.recipe_of(dataset).evaluation
     beside = [name for name in evaluation.pretrainings if name != RANDOM] or [RANDOM]
-    reads_features = PROTOCOLS[evaluation.kind(protocol)].reads == FEATURES
+    reads_features = PROTOCOLS[evaluation.kind(protocol)].reads != FRAMES
     return config.frozen_views_of(dataset) if reads_features and pretraining in beside else []
 
 
@@ -78,7 +78,7 @@ def cells_of(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
         for protocol in evaluation.protocols
         for pretraining in dict.fromkeys(evaluation.evaluated_by(protocol))
         for view in summary_rows(paths.config, dataset, pretraining, protocol)
-        for split in splits
+        for split in (splits[:1] if evaluation.reads_steps(protocol) else splits)
     ]
 
 

@@ -1,16 +1,22 @@
 """Jobs of untrimmed recordings: the features of instants, the table of events, and the classifier of both."""
 
 import os
+from pathlib import PurePath
 
 from cocon.config.keys_read import clip_settings, mirror_settings
 from cocon.config.schema import Config
 from cocon.datasets.own.unlabelled import is_untrimmed
-from cocon.registry.views import SILHOUETTE, VIEWS, WHOLE
-from cocon.versions import STAGES
+from cocon.errors import ConfigError
+from cocon.registry.protocols import SEGMENTATION
+from cocon.registry.views import ENSEMBLES, SILHOUETTE, VIEWS, WHOLE
+from cocon.versions import STAGES, version_of
 from cocon.workflow.evaluated import joined_views
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.lists import as_text
 from cocon.workflow.project import Project
+
+#: a smaller share of the recordings is stored only because of ``max_hours``
+_WHOLE = 0.99
 
 
 def views_of_instants(config: Config, dataset: str) -> dict[str, str]:
@@ -24,32 +30,70 @@ def views_of_instants(config: Config, dataset: str) -> dict[str, str]:
     return {view: view for view in views} | whole
 
 
-def instants(project: Project, dataset: str, view: str) -> Job:
-    """The features of all instants in a view; they depend on no label."""
+def instants(project: Project, dataset: str, view: str, encoders: str = "") -> Job:
+    """The features of all time steps in a view; they depend on no label. See :meth:`Paths.instants`."""
     config, paths, recipe = project.config, project.paths, project.config.recipe_of(dataset)
     pretraining, split = recipe.evaluation.delivered, project.lists.splits(dataset)[0]
     source, run = (
         views_of_instants(config, dataset).get(view, view),
         paths.run_for(dataset, pretraining, split),
     )
+    if encoders:
+        pretraining = PurePath(encoders).name
+        run = encoders.removesuffix(f"{pretraining}/")
     trained, mirror = [source] * (source in VIEWS), mirror_settings(recipe, [source])
-    encoders = paths.encoders(config.trained_on(dataset), run, pretraining, trained)
+    files = paths.encoders(config.trained_on(dataset), run, pretraining, trained)
     table = paths.training_videos(dataset, project.table_suffix(dataset, split))
     return project.job(
-        paths.instants(dataset, view),
+        paths.instants(dataset, view, encoders),
         f"instants of {dataset}",
-        {"manifest": table, "shards": paths.shards_read(dataset, [source]), "encoder": encoders},
+        {"manifest": table, "shards": paths.shards_read(dataset, [source]), "encoder": files},
         {
             "version": STAGES["instants"],
-            "encoders": [os.path.relpath(path, config.results) for path in encoders],
+            "encoders": [os.path.relpath(path, config.results) for path in files],
             "shards of": config.owner_of_shards(dataset),
             **(clip_settings(recipe.clip, trained, without={"predicted_blocks"}) if trained else {}),
             **mirror,
         },
-        checkpoint=encoders,
+        checkpoint=files,
         settings={"clip": changed_keys(recipe.clip), **mirror},
         device=config.device,
         shard_count=config.shard_count(dataset),
+    )
+
+
+def segmentation(
+    project: Project, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str
+) -> Job:
+    """The metrics of a view or an ensemble by the features of its time steps.
+
+    Raises:
+        ConfigError: the data set is one of clips.
+    """
+    config, paths, evaluation = project.config, project.paths, project.config.recipe_of(dataset).evaluation
+    if not is_untrimmed(config.datasets[dataset]):
+        raise ConfigError(
+            f"the protocol {protocol} needs recordings and a table of events, and {dataset} has clips",
+            "choose another recipe, or other evaluation.protocols",
+        )
+    of_model = (
+        paths.run_for(dataset, evaluation.delivered, project.lists.splits(dataset)[0]),
+        evaluation.delivered,
+    )
+    encoders = "" if (run, pretraining) == of_model else f"{run}{pretraining}/"
+    views = joined_views(config, dataset, pretraining, view, protocol) if view in ENSEMBLES else [view]
+    files = {name: paths.instants(dataset, name, encoders * (name in VIEWS)) for name in views}
+    return project.job(
+        paths.metrics(dataset, run, pretraining, view, protocol, split),
+        f"{protocol} of {dataset}",
+        {"table": paths.event_table(dataset), "instants": list(files.values())},
+        {"version": version_of(SEGMENTATION), "views": sorted(files)},
+        instants=[f"{name}={file}" for name, file in files.items()],
+        pretraining=pretraining,
+        view=view,
+        name=protocol,
+        split=split,
+        seed=paths.seed_of(run),
     )
 
 
@@ -68,6 +112,7 @@ def index_events(project: Project, dataset: str) -> Job:
 def events(project: Project, dataset: str) -> Job:
     """The classifiers of timelines, and their accuracy."""
     config, paths = project.config, project.paths
+    listed = project.lists.listing(dataset).untrimmed
     self_training = config.recipe_of(dataset).evaluation.self_training
     files = {view: paths.instants(dataset, view) for view in views_of_instants(config, dataset)}
     return project.job(
@@ -77,6 +122,7 @@ def events(project: Project, dataset: str) -> Job:
         {"version": STAGES["events"], "views": sorted(files), "evaluation": {"self_training": self_training}},
         instants=[f"{view}={file}" for view, file in files.items()],
         self_training=self_training,
+        events_first=bool(listed and listed.seconds[1] < _WHOLE * listed.seconds[0]),
         framing=config.recipe_of(dataset).clip.framing,
     )
 

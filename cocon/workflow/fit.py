@@ -13,13 +13,16 @@ from typing import Any
 import yaml
 
 from cocon.config import PROGRAM, merged
+from cocon.config.defaults import release_of
 from cocon.config.load import load_config
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.datasets.manifest import Video
 from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock
 from cocon.text.messages import report
+from cocon.versions import __version__
 from cocon.workflow.new_project import start_project
+from cocon.workflow.recipe_choice import PUBLISHED_MODELS, usual_models
 
 log = logging.getLogger(__name__)
 
@@ -35,15 +38,16 @@ def trained(
     table: Path | None,
     *,
     columns: Mapping[str, Any] | None,
-    recipe: str,
-    published_models: Sequence[str],
+    recipe: str | None,
+    published_models: Sequence[str] | None,
     overrides: Mapping[str, Any],
     cores: int | None,
     verbose: bool,
 ) -> Iterator[tuple[Path, dict[str, Path]]]:
     """Train, and keep other fits out of ``workdir`` until the block ends: they wait.
 
-    The arguments are those of :func:`~cocon.workflow.new_project.start_project`.
+    The arguments are those of :func:`~cocon.workflow.new_project.start_project`; without
+    ``published_models``, the usual ones are taken.
 
     Yields:
         The folder of the model, and the project's interpreters by backend.
@@ -59,6 +63,11 @@ def trained(
     own = workdir / "config.yaml"
     own = own if own.exists() else PROGRAM / own.name
     config = load_config(own, overrides=merged(as_snakemake_reads(own), overrides))
+    if published_models is None:
+        is_new = release_of(workdir / config.results / NAME) == __version__
+        published_models = (
+            usual_models(videos, table, columns) if is_new and isinstance(videos, Path) else PUBLISHED_MODELS
+        )
     sources = [os.path.abspath(source) if os.path.isdir(source) else source for source in published_models]
     with file_lock(workdir / ".fit.lock"):
         if (workdir / config.results / NAME).exists() and not (workdir / SETTINGS).exists():

@@ -23,9 +23,8 @@ def model(project: Project, dataset: str) -> Job:
     stored, manifest = TRAIN in roles or features_of_all(config, dataset), paths.manifest(dataset)
     timelines, untrimmed = events.evaluated(project, dataset), is_untrimmed(config.datasets[dataset])
     sample = {}
-    if untrimmed and not has_classes(
-        videos
-    ):  # a few stretches standardise the similarity, after every change
+    if untrimmed and not (evaluation.of_clips and has_classes(videos)):
+        # There is no classifier of clips, and a few parts of the recordings standardise the similarity.
         sample = {"sample": 32}
         stored, manifest = False, paths.training_videos(dataset, project.table_suffix(dataset, split))
     features = {view: paths.features(dataset, run, pretraining, view) for view in views if stored}

@@ -1,7 +1,6 @@
 """Starts a project, for ``cocon run FOLDER`` and for ``fit``: its table, its settings and its targets."""
 
 import copy
-import statistics
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -14,20 +13,20 @@ from cocon.config.schema import Columns, Config, FolderDataset
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.folder_table import table_from_folder, table_from_videos
 from cocon.datasets.own.unlabelled import has_report
-from cocon.datasets.own.untrimmed.pieces import extent_of
-from cocon.datasets.own.untrimmed.recording import length
-from cocon.datasets.own.untrimmed.rows import has_times
-from cocon.datasets.registry import Listing, list_videos, listing_of
+from cocon.datasets.registry import Listing, listing_of
 from cocon.errors import ConfigError
 from cocon.files import write_text
 from cocon.machine.gpu import find_gpus
 from cocon.versions import __version__
-from cocon.workflow.subjects import Subjects, settings_of_subjects
+from cocon.workflow.recipe_choice import (
+    PUBLISHED_MODELS,
+    RECIPE,
+    is_free_to_choose,
+    recipe_of_recordings,
+    shows_recordings,
+)
+from cocon.workflow.subjects import Subjects, settings_of_subjects, subjects_in
 
-RECIPE = "small"
-PUBLISHED_MODELS = ("xclip", "dinov2")
-#: s of the usual video, and the videos that tell
-_LONGEST_CLIP, _MEASURED = 30, 20
 _HEADER = """\
 # Settings for `cocon run {folder}`, on top of those of the program; yours to change.
 # The last line, without its #, is an example: another value in the recipe.
@@ -43,7 +42,7 @@ def start_project(
     *,
     table: Path | None = None,
     columns: Mapping[str, Any] | None = None,
-    recipe: str = RECIPE,
+    recipe: str | None = None,
     published_models: Sequence[str] = PUBLISHED_MODELS,
     overrides: Mapping[str, Any] | None = None,
     overwrite: bool = False,
@@ -60,7 +59,7 @@ def start_project(
         tell: is given each sentence on what was found and written.
         table: the user's table of the folder; then none is written.
         columns: the keys of ``columns`` for that table.
-        recipe: its name.
+        recipe: its name; None: the one that suits the videos.
         published_models: that are further views.
         overrides: of the configuration, to be written into the settings.
         overwrite: write the files even if they are there; otherwise only those that are missing.
@@ -75,6 +74,7 @@ def start_project(
         ConfigError: there is no such recipe.
     """
     new_settings, workdir = overwrite or not settings.exists(), settings.parent
+    given, recipe = recipe, recipe or RECIPE
     if new_settings:  # before anything is written
         check_recipe(config, recipe)
     folder, found = (videos, None) if isinstance(videos, Path) else table_from_videos(videos)
@@ -94,11 +94,14 @@ def start_project(
     if not new_settings:
         return []
     section = FolderDataset(kind="folder", recipe=recipe, shards=1, videos=folder, table=table, **own)
-    if section.use_unlabelled and _shows_recordings(section):
+    if section.use_unlabelled and shows_recordings(section):
         own = read | {"untrimmed": True}
         section = FolderDataset(kind="folder", recipe=recipe, shards=1, videos=folder, table=table, **own)
     listing = listing_of(section)
     listed = listing.stored
+    if listing.untrimmed and is_new and not given and is_free_to_choose(config):
+        subjects = subjects or subjects_in(config, name, recipe, listed, tell, download)
+        recipe = recipe_of_recordings(listed, persons=subjects == "persons")
     if workdir != Path():  # the workflow reads paths from there
         folder, table = folder.absolute(), Path(table.name) if table.parent == workdir else table.absolute()
     training = sum(TRAIN in video.splits.values() for video in listing.pretrained)
@@ -116,17 +119,6 @@ def start_project(
     published = f" and the published models {', '.join(published_models)}" if published_models else ""
     tell(f"{settings}: new, with the recipe '{recipe}'{published}")
     return targets_of(name, section, listing)
-
-
-def _shows_recordings(section: FolderDataset) -> bool:
-    """Whether the table has times, or the videos have no labels and are too long to be clips."""
-    if has_times(section):
-        return True
-    videos = list_videos(section)
-    if any(video.label for video in videos):
-        return False
-    some = videos[:: -(-len(videos) // _MEASURED)]
-    return statistics.median(length(extent_of(video.path)) for video in some) > _LONGEST_CLIP
 
 
 def targets_of(name: str, section: FolderDataset, listing: Listing) -> list[str]:

@@ -150,9 +150,9 @@ class Paths:
         """The features of all trained views by one pretraining."""
         return [self.features(dataset, run, pretraining, view) for view in self.config.views_of(dataset)]
 
-    def instants(self, dataset: str = "{dataset}", view: str = "{view}") -> str:
-        """Features of every instant of untrimmed recordings, by the encoders of the model."""
-        return f"{self.dataset(dataset)}/instants/{view}.npz"
+    def instants(self, dataset: str = "{dataset}", view: str = "{view}", encoders: str = "") -> str:
+        """Features of every time step; ``encoders`` is ``<run><pretraining>/``, or empty for the model's."""
+        return f"{self.dataset(dataset)}/instants/{encoders}{view}.npz"
 
     def event_table(self, dataset: str = "{dataset}") -> str:
         """The annotated time of untrimmed recordings, with their background."""

@@ -53,24 +53,37 @@ def settings_of_subjects(
         download: whether the person detector may be fetched. Without it, persons are assumed.
     """
     usual = config.recipes[recipe]
-    mask, pose = usual.extraction.mask, usual.extraction.pose
-    if subjects is None and mask.backend == "motion":
-        subjects = "other"
-    if subjects is None:
-        if "backend" in mask.model_fields_set | pose.model_fields_set or not {"mask", "pose"} & {
-            *config.views
-        }:
-            return {}
-        searched = _spread(videos, _SEARCHED)
-        if not any(is_video(video.path) for video in searched):  # the run reports that
-            return {}
-        subjects, finding = _found_in(searched, config, download)
-        opposite = "other" if subjects == "persons" else "persons"
-        tell(f"{finding}. If that is wrong, delete {name}.yaml and add --subjects {opposite}")
+    subjects = subjects or subjects_in(config, name, recipe, videos, tell, download)
     views = [view for view in config.views if view != "pose"]
-    if subjects == "persons" or not views:
+    if subjects != "other" or not views:
         return {}
+    if usual.clip.framing == "whole" and usual.extraction.mask.backend != "motion":
+        # Nothing is cropped, and flow shows what moves.
+        return {"datasets": {name: {"views": [view for view in views if view != "mask"] or views}}}
     return {"datasets": {name: {"views": views}}, "recipes": {recipe: _following_motion(usual, videos)}}
+
+
+def subjects_in(
+    config: Config,
+    name: str,
+    recipe: str,
+    videos: Sequence[Video],
+    tell: Callable[[str], object],
+    download: bool,
+) -> Subjects | None:
+    """What a few frames show; None if that changes nothing. Arguments as of :func:`settings_of_subjects`."""
+    mask, pose = config.recipes[recipe].extraction.mask, config.recipes[recipe].extraction.pose
+    if mask.backend == "motion":
+        return "other"
+    if "backend" in mask.model_fields_set | pose.model_fields_set or not {"mask", "pose"} & {*config.views}:
+        return None
+    searched = _spread(videos, _SEARCHED)
+    if not any(is_video(video.path) for video in searched):  # the run reports that
+        return None
+    subjects, finding = _found_in(searched, config, download)
+    opposite = "other" if subjects == "persons" else "persons"
+    tell(f"{finding}. If that is wrong, delete {name}.yaml and add --subjects {opposite}")
+    return subjects
 
 
 def _following_motion(recipe: Recipe, videos: Sequence[Video]) -> dict[str, Any]:
@@ -104,7 +117,7 @@ def _found_in(videos: Sequence[Video], config: Config, download: bool) -> tuple[
     counted = f"in {found['convincing']} of {found['frames']} sampled frames"
     if found["persons"]:
         return "persons", f"The videos show persons (clearly {counted})"
-    return "other", f"The videos show no persons (clearly one {counted}), so mask and crops follow what moves"
+    return "other", f"The videos show no persons (clearly one {counted}), so what moves is the subject"
 
 
 def _look_at(videos: Sequence[Video], config: Config, download: bool) -> dict[str, int]:

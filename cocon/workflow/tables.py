@@ -58,7 +58,9 @@ def summary(project: Project, dataset: str) -> Job:
     cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
     more: dict[str, Any] = {"seen": project.lists.seen(dataset), "encoders": project.paths.trainings(dataset)}
     if reason := why_no_accuracy(project.config.datasets[dataset], project.lists.videos(dataset)):
-        cells, more = [], {"no_accuracy": reason}
+        reads_steps = project.config.recipe_of(dataset).evaluation.reads_steps
+        cells = [cell for cell in cells if reads_steps(cell.protocol) and events.evaluated(project, dataset)]
+        more = more if cells else {"no_accuracy": reason}
     more["metrics"] = [project.paths.metrics(dataset, *cell) for cell in cells]
     audited = _audited(project, dataset)
     job = _summary(project, project.paths.summary(dataset), dataset, cells, audit=audited, **more)
@@ -66,9 +68,10 @@ def summary(project: Project, dataset: str) -> Job:
 
 
 def _audited(project: Project, dataset: str) -> list[str]:
-    """The audit; none for recordings whose marked ranges are not of two classes."""
+    """The audit; none for recordings whose marked ranges are not classified as clips of two classes."""
     listing = project.lists.listing(dataset)
-    return [] if listing.untrimmed and not has_classes(listing.videos) else [project.paths.audit(dataset)]
+    as_clips = has_classes(listing.videos) and project.config.recipe_of(dataset).evaluation.of_clips
+    return [] if listing.untrimmed and not as_clips else [project.paths.audit(dataset)]
 
 
 def paper_cells(project: Project, dataset: str) -> Job:

@@ -13,6 +13,7 @@ import pytest
 import cocon
 from benchmarks.video_files import write
 from cocon.cli import main
+from cocon.evaluation.ablation import read_ablation
 from cocon.inference.views.features import FeatureExtractor
 from tests.commands.test_run import cocon_run
 
@@ -22,13 +23,14 @@ SETTINGS = """
 device: cpu
 views: [rgb]
 recipes:
-  small:
+  recordings:
     extraction: {rgb: {short_side: 32}}
-    clip: {blocks: 4, crop: {rgb: 24}}
-    pretraining: {warmup_steps: 1, stage1: {steps: 2}, stage2: {steps: 2, min_epochs: 0}}
-    evaluation: {pretrainings: [stage1], protocols: [linear]}
+    clip: {blocks: 12, stride: 1, crop: {rgb: 24}}
+    network: {width: 8}
+    pretraining: {warmup_steps: 1, stage1: {steps: 2, min_epochs: 0}, stage2: {steps: 2, min_epochs: 0}}
+    evaluation: {pretrainings: [stage1]}
 """
-RUN = "rec", "--configfile", "short.yaml", "--published-models", "none", "--cores", "1"
+RUN = "rec", "--configfile", "short.yaml", "--cores", "1"
 MOVES = {"pace": (0, 1), "jump": (1, 0), "circle": (1, 1)}
 
 
@@ -107,6 +109,47 @@ def test_a_finished_model_is_scored_on_annotated_recordings(
     assert float(output.splitlines()[-1].split()[2]) == pytest.approx(75, abs=0.2), "always background"
 
 
+def test_recordings_get_one_learner_and_no_pretrained_model(project: tuple[Path, str]) -> None:
+    assert "rec.yaml: new, with the recipe 'recordings'\n" in project[1]
+    files = {path.name for path in Path("results/rec/model").glob("[!.]*")}
+    assert files == {"README.md", "events.npz", "model.json", "rgb.safetensors", "similarity.npz"}
+    assert not Path("results/rec/features").exists()
+    (row,) = json.loads(Path("results/rec/summary.json").read_text())["rows"]
+    assert row["chance"] == pytest.approx(90 / 111, abs=0.02)
+    assert row["top1"] > 0.9
+    assert "What more annotation would give" in Path("results/rec/report.html").read_text()
+
+
+def test_a_wall_is_background_and_gets_a_warning(
+    project: tuple[Path, str], caplog: pytest.LogCaptureFixture
+) -> None:
+    frames = np.random.default_rng(0).normal(60, 1, (80, 32, 32, 1)).repeat(3, axis=3).astype(np.uint8)
+    write(Path("wall.mp4"), list(frames), times=range(0, 8000, 100))
+    with cocon.load("results/rec/model") as model:
+        model.timeline("rec/day3.mp4")
+        assert "unlike" not in caplog.text
+        assert [segment.label for segment in model.timeline("wall.mp4", threshold=0.001)] == [None]
+    assert "wall.mp4 is unlike the training recordings (in rgb)" in caplog.text
+
+
+def test_an_ablation_compares_frames_by_recordings(
+    project: tuple[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(shutil.copytree(project[0], tmp_path / "copy"))
+    section = {
+        "dataset": "rec",
+        "seeds": 1,
+        "pretrainings": ["random", "stage1"],
+        "protocols": ["segmentation"],
+    }
+    Path("ablation.yaml").write_text(json.dumps({"ablations": {"rec": section}}))
+    cocon_run("ablation_rec", "--configfile", "short.yaml", "rec.yaml", "ablation.yaml", "--cores", "1")
+    untrained, trained = read_ablation(Path("results/rec/ablation_rec.json")).cells
+    (paired,) = trained.comparisons
+    assert (paired.reference, paired.groups) == ("random", 3)
+    assert paired.difference == pytest.approx(trained.mean - untrained.mean)
+
+
 def test_search_sees_unmarked_time(project: tuple[Path, str]) -> None:
     assert (
         main(["search", "rec/day1.mp4@10-13", "--in", "results/rec", "-k", "3", "--output", "hits.csv"]) == 0
@@ -115,6 +158,7 @@ def test_search_sees_unmarked_time(project: tuple[Path, str]) -> None:
         hits = [
             (Path(row["video"]).stem, float(row["start"]), float(row["end"])) for row in csv.DictReader(file)
         ]
+    assert len(hits) == 3
     assert all(
         start < (23 if day == "day0" else 13) and end > (20 if day == "day0" else 10)
         for day, start, end in hits
@@ -178,4 +222,4 @@ def test_a_timeline_is_corrected_in_elan_and_trains_again(
     assert [path.stat().st_mtime_ns for path in costly] == before
     assert cocon.load("results/rec/model").classes_.tolist() == ["jump", "leap"]
     rows = json.loads(Path("results/rec/summary.json").read_text())["rows"]
-    assert [(row["view"], row["protocol"]) for row in rows] == [("rgb", "linear")], "of the marked ranges"
+    assert [(row["view"], row["protocol"]) for row in rows] == [("rgb", "segmentation")]

@@ -1,6 +1,7 @@
-# Untrimmed recordings: features of every instant, which no label changes, and their classifier.
+# Untrimmed recordings: features of every time step, which no label changes, and their classifier.
 
-from cocon.registry.views import SILHOUETTE, WHOLE
+from cocon.registry.protocols import STEPS
+from cocon.registry.views import ENSEMBLES, SILHOUETTE, WHOLE
 from cocon.workflow import events as event_jobs
 
 
@@ -8,12 +9,13 @@ rule instants:
     input:
         unpack(inputs(event_jobs.instants)),
     output:
-        PATHS.instants(),
+        PATHS.instants(encoders="{encoders}"),
     log:
-        f"{RESULTS}/{{dataset}}/logs/instants/{{view}}.log",
+        f"{RESULTS}/{{dataset}}/logs/instants/{{encoders}}{{view}}.log",
     benchmark:
-        f"{RESULTS}/{{dataset}}/benchmarks/instants/{{view}}.tsv"
+        f"{RESULTS}/{{dataset}}/benchmarks/instants/{{encoders}}{{view}}.tsv"
     wildcard_constraints:
+        encoders=r"(\w+/)*",
         view=values.any_of(
             [*CONFIG.views, SKELETON, SILHOUETTE, *values.published_views(CONFIG), *WHOLE.values()]
         ),
@@ -26,7 +28,7 @@ rule instants:
     params:
         **parameters(event_jobs.instants),
     message:
-        "Encoding every instant of {wildcards.dataset}: {wildcards.view}"
+        "Encoding the time steps of {wildcards.dataset}: {wildcards.encoders}{wildcards.view}"
     shell:
         "cocon lease --gpus {resources.gpu} -- cocon instants --manifest {input.manifest:q}"
         " --shards {params.shards:q} --view {wildcards.view} {params.options:q}"
@@ -50,6 +52,30 @@ rule index_events:
         "Listing the events of {wildcards.dataset}"
     shell:
         "cocon index --events {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"
+
+
+rule segmentation:
+    input:
+        unpack(inputs(event_jobs.segmentation)),
+    output:
+        metrics=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.json",
+        scores=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.npz",
+    log:
+        f"{RUN}logs/evaluation/{{protocol}}_{{pretraining}}_{{view}}_split{{split}}.log",
+    benchmark:
+        f"{RUN}benchmarks/evaluation/{{protocol}}_{{pretraining}}_{{view}}_split{{split}}.tsv"
+    wildcard_constraints:
+        protocol=values.any_of(values.protocols_with_input(CONFIG, STEPS)),
+        view=values.any_of([*CONFIG.views, SKELETON, *values.published_views(CONFIG), *ENSEMBLES]),
+    resources:
+        **growing(mem_mb=4000, runtime=60),
+    params:
+        **parameters(event_jobs.segmentation),
+    message:
+        "Evaluating {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}"
+    shell:
+        "cocon segmentation --table {input.table:q} {params.options:q} --output {output.metrics:q} > {log:q} 2>&1"
+        " && {params.record}"
 
 
 rule events:

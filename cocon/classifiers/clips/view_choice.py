@@ -3,9 +3,7 @@
 from cocon.classifiers.clips.constants import CHEAPER_MARGIN
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, FAST, cheapest_views, cost_of, followed, view_sets
-
-#: of the fast classifier: its share of the delivered one's cost and the accuracy that it may lose, at most
-_FAST_COST, _FAST_LOSS = 0.6, 0.1
+from cocon.classifiers.view_choice import fast_views
 
 Shares = dict[str, float]
 
@@ -36,9 +34,8 @@ def choose_views(training: TrainingSet, framing: str) -> dict[str, Shares]:
     )
     delivered = min(every, cheapest, key=lambda shares: cost_of(shares, **crops))
     chosen = {ALL_VIEWS: every, DELIVERED: delivered}
-    budget = _FAST_COST * cost_of(delivered, **crops)
-    cheap = [some for some in view_sets(views, **crops) if cost_of(some, **crops) <= budget]
-    fast = max(map(held_out.shares, cheap), key=held_out.accuracy, default=None)
-    if fast and held_out.accuracy(fast) >= held_out.accuracy(delivered) - _FAST_LOSS:
-        chosen[FAST] = fast
+    sets = {some: held_out.shares(some) for some in view_sets(views, **crops)} | {tuple(delivered): delivered}
+    costs = {some: cost_of(some, **crops) for some in sets}
+    if fast := fast_views(costs, tuple(delivered), lambda some: held_out.accuracy(sets[some])):
+        chosen[FAST] = sets[fast]
     return chosen

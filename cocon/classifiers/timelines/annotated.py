@@ -1,28 +1,29 @@
-"""The annotated time of recordings on one clock, its folds, and a sample of its instants."""
+"""The annotated time of recordings on one clock, its folds, and a sample of its time steps."""
 
+from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import combinations
 from typing import NamedTuple, Self
 
 import numpy as np
 
-from cocon.classifiers.timelines.classifier import NO_FOLD, Sample
+from cocon.classifiers.folds import FOLDS, held_out_rows
+from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.intervals import are_moments, covered, holding, merged, within
-from cocon.datasets.manifest import TEST
+from cocon.classifiers.timelines.network import Labelled
+from cocon.classifiers.timelines.ridge import Sample
 from cocon.datasets.own.untrimmed.events import NONE, Event
-from cocon.datasets.splits import folds_of
+from cocon.datasets.own.untrimmed.unmarked import gaps
 from cocon.errors import DatasetError
 from cocon.features.steps.encode import STEP
-from cocon.features.steps.tracks import REACH, Track
+from cocon.features.steps.tracks import WINDOWS, Track
+from cocon.video import Span
 
-FOLDS = 5
 #: s; annotated time of less between unknown time is an excerpt
 _EXCERPT = 15.0
-#: s; a shorter event is brief
-_BRIEF = 0.9
 #: s between two recordings on the common clock
 _APART = 100.0
 #: s to either side of a moment in which the classifier learns it
@@ -50,6 +51,7 @@ class Annotated:
         offsets: by recording, the time on that clock of its second 0.
         stretches: in order.
         events: of each class, (E, 2), as far as they lie in the stretches.
+        points: whether most events of each class are moments.
         held_out: what a fold consists of: ``groups``, ``recordings`` or ``stretches``.
     """
 
@@ -58,6 +60,7 @@ class Annotated:
     offsets: Mapping[str, float]
     stretches: Sequence[Stretch]
     events: Sequence[np.ndarray]
+    points: tuple[bool, ...]
     held_out: str
 
     @classmethod
@@ -71,7 +74,7 @@ class Annotated:
         """Put the rows of a table of events on the tracks of their recordings, in ``folds`` or in one.
 
         Raises:
-            DatasetError: no annotated time has instants.
+            DatasetError: no annotated time has time steps.
         """
         rows_of: dict[str, list[Event]] = defaultdict(list)
         for row in rows:
@@ -83,13 +86,13 @@ class Annotated:
             offsets[recording] = offset = np.ceil(moved[-1].end + _APART) if moved else 0.0
             watched_K2 = merged(np.array([(row.start, row.end) for row in own]), STEP) + offset
             for track in tracks.get(recording, ()):
-                moved.append(Track(track.times_T + offset, track.end + offset, track.components))
+                moved.append(track._replace(times_T=track.times_T + offset, end=track.end + offset))
                 for start, end in watched_K2.clip(moved[-1].times_T[0], moved[-1].end):
                     if np.ptp(np.searchsorted(moved[-1].times_T, [start, end])) and end - start >= STEP / 2:
                         known.append((Stretch(start, end, len(moved) - 1, 0), own[0]))
         if not known:
             raise DatasetError("no annotated time could be decoded", "see `cocon shards show --status`")
-        held_out, stretches = _in_folds(known) if folds else ("", [stretch for stretch, _ in known])
+        held_out, stretches = _in_folds(known, rows) if folds else ("", [stretch for stretch, _ in known])
         spans: dict[str, list[np.ndarray]] = defaultdict(list)
         for row in rows:
             if tracks.get(row.recording):
@@ -99,7 +102,34 @@ class Annotated:
                 )
         known_K2 = np.array([stretch[:2] for stretch in stretches])
         events = [within(merged(np.array(spans[label])), known_K2) for label in classes]
-        return cls(tuple(classes), moved, offsets, stretches, events, held_out)
+        return cls(
+            tuple(classes), moved, offsets, stretches, events, tuple(map(are_moments, events)), held_out
+        )
+
+    def part(self, stretches: Sequence[Stretch]) -> Self:
+        """Only some of its time; the rest is unknown."""
+        known_K2 = np.reshape([stretch[:2] for stretch in stretches], (-1, 2))
+        return replace(self, stretches=stretches, events=[within(e_E2, known_K2) for e_E2 in self.events])
+
+    def in_turn(self) -> list[tuple[Self, Self]]:
+        """For each fold the time to learn from, which may be none, and its own."""
+        folds = sorted({stretch.fold for stretch in self.stretches})
+        return [(self._without(f), self.part([s for s in self.stretches if s.fold == f])) for f in folds]
+
+    def _without(self, number: int) -> Self:
+        """The time of the other folds, but for what would share its context with this one."""
+        gap = min(WINDOWS.reach * STEP, 0.1 * np.diff(self.known_K2).sum() / self.folds)
+        near = [Span(each.start - gap, each.end + gap) for each in self.stretches if each.fold == number]
+        return self.part(
+            [
+                stretch._replace(start=start, end=end)
+                for stretch in self.stretches
+                if stretch.fold != number
+                for start, end in (
+                    gaps(near, Span(*stretch[:2]), STEP) if self.held_out == "stretches" else [stretch[:2]]
+                )
+            ]
+        )
 
     @property
     def folds(self) -> int:
@@ -110,11 +140,6 @@ class Annotated:
     def known_K2(self) -> np.ndarray:  # noqa: N802
         """Start and end of the stretches."""
         return np.array([stretch[:2] for stretch in self.stretches])
-
-    @cached_property
-    def points(self) -> tuple[bool, ...]:
-        """Whether most events of each class are moments."""
-        return tuple(map(are_moments, self.events))
 
     @cached_property
     def overlaps(self) -> tuple[tuple[int, int], ...]:
@@ -129,8 +154,10 @@ class Annotated:
 
     @property
     def has_brief_events(self) -> bool:
-        """Whether most events of some class are moments, or last a few instants."""
-        return any(len(events_E2) and np.median(np.diff(events_E2)) < _BRIEF for events_E2 in self.events)
+        """Whether most events of some class are moments, or last a few time steps."""
+        return any(
+            len(events_E2) and np.median(np.diff(events_E2)) < constants.BRIEF for events_E2 in self.events
+        )
 
     @property
     def has_excerpts(self) -> bool:
@@ -139,38 +166,48 @@ class Annotated:
         whole = sum(track.end - track.times_T[0] for track in self.tracks)
         return bool(np.median(np.diff(parts_K2)) < _EXCERPT and 2 * np.diff(parts_K2).sum() < whole)
 
-    def fold_at(self, times_T: np.ndarray) -> np.ndarray:
-        """The fold of each of some annotated times."""
-        before_T = np.searchsorted(self.known_K2[:, 0], times_T + 1e-6).clip(1) - 1
-        return np.asarray(np.array([stretch.fold for stretch in self.stretches])[before_T])
-
     def recording_at(self, time: float) -> str:
         """The recording that a time of the common clock belongs to."""
-        begun = (name for name, offset in self.offsets.items() if offset <= time + 1e-6)
-        return [*begun][-1]
+        return list(self.offsets)[bisect_right(list(self.offsets.values()), time + 1e-6) - 1]
 
-    def sample(self, views: Sequence[str], size: int) -> tuple[Sample, np.ndarray]:
-        """About ``size`` instants at most, of rare classes first; and how many each stands for."""
-        times_N = np.concatenate([track.times_T for track in self.tracks])
-        labelled = np.flatnonzero(holding(self.known_K2, times_N + 1e-6) >= 0)
-        targets_NC, weights_N = self._targets(times_N[labelled])
-        likely_N = _inclusion(weights_N, size)
-        kept = np.flatnonzero(np.random.RandomState(0).random_sample(len(labelled)) < likely_N)
-        chosen_N = np.zeros(len(times_N), bool)
-        chosen_N[labelled[kept]] = True
-        batches = list(self._contexts(views, chosen_N))
+    def sample(self, views: Sequence[str], size: int) -> Sample:
+        """About ``size`` time steps at most, of rare classes first."""
+        labelled_L, targets_LC, weights_L = self._steps
+        likely_L = _inclusion(weights_L, size)
+        kept = np.flatnonzero(np.random.RandomState(0).random_sample(len(labelled_L)) < likely_L)
+        batches = [
+            {view: x_BPK[chosen_T[rows]] for view, x_BPK in contexts.items()}
+            for track, chosen_T in zip(
+                self.tracks, self._by_track(labelled_L[kept], np.ones(len(kept), bool)), strict=True
+            )
+            if chosen_T.any()
+            for rows, contexts in track.contexts(views)
+        ]
         contexts = {view: np.concatenate([batch.pop(view) for batch in batches]) for view in views}
-        folds_N = self._training_folds(times_N[chosen_N])
-        return Sample(contexts, targets_NC[kept], (weights_N / likely_N)[kept], folds_N), 1 / likely_N[kept]
+        return Sample(contexts, targets_LC[kept], (weights_L / likely_L)[kept])
 
-    def _contexts(self, views: Sequence[str], chosen_N: np.ndarray) -> Iterator[dict[str, np.ndarray]]:
+    def labelled(self, views: Sequence[str]) -> list[Labelled]:
+        """The tracks that have annotated time, whole."""
+        labelled_L, *values = self._steps
+        every = zip(self.tracks, *(self._by_track(labelled_L, own) for own in values), strict=True)
+        return [Labelled(track.joined(views), y_TC, w_T) for track, y_TC, w_T in every if w_T.any()]
+
+    @cached_property
+    def _steps(self) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+        """The numbers of the annotated time steps among all, (L,), with their targets and weights."""
+        times_N = np.concatenate([track.times_T for track in self.tracks])
+        labelled_L = np.flatnonzero(holding(self.known_K2, times_N + 1e-6) >= 0)
+        return labelled_L, *self._targets(times_N[labelled_L])
+
+    def _by_track(self, steps_L: np.ndarray, values_L: np.ndarray) -> list[np.ndarray]:
+        """Values of some time steps as an array per track, with zeros for the others."""
         stops = np.cumsum([len(track.times_T) for track in self.tracks])
-        for track, chosen_T in zip(self.tracks, np.split(chosen_N, stops[:-1]), strict=True):
-            for rows, contexts in track.contexts(views) if chosen_T.any() else ():
-                yield {view: x_BPK[chosen_T[rows]] for view, x_BPK in contexts.items()}
+        every_N = np.zeros((stops[-1], *values_L.shape[1:]), values_L.dtype)
+        every_N[steps_L] = values_L
+        return np.split(every_N, stops[:-1])
 
     def _targets(self, times_N: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """The share of each instant that a class covers, (N, C), and the weights of the instants, (N,).
+        """The share of each step that a class covers, (N, C), and the weights of the time steps, (N,).
 
         A class counts by the root of its rarity, and within it an event by the root of its shortness.
         """
@@ -191,39 +228,28 @@ class Annotated:
         weights_N[weights_N == 0] = max(1, (weights_N == 0).sum()) ** -0.5
         return np.stack(targets, axis=1, dtype=np.float32), weights_N
 
-    def _training_folds(self, times_N: np.ndarray) -> np.ndarray:
-        """The folds of instants; none near a border between folds, where they would share their context."""
-        folds_N = self.fold_at(times_N)
-        if self.held_out == "stretches":
-            gap = min(REACH * STEP, 0.1 * np.diff(self.known_K2).sum() / self.folds)
-            for before, after in zip(self.stretches, self.stretches[1:], strict=False):
-                if before.fold != after.fold and after.start - before.end < gap:
-                    folds_N[np.abs(times_N - after.start) < gap] = NO_FOLD
-        return folds_N
-
 
 def classes_in(rows: Sequence[Event]) -> tuple[str, ...]:
     """The classes of a table of events, sorted."""
     return tuple(sorted({row.label for row in rows} - {NONE}))
 
 
-def by_role(rows: Sequence[Event]) -> tuple[list[Event], list[Event]]:
-    """The rows to learn from, and those to test on."""
-    return [row for row in rows if row.split != TEST], [row for row in rows if row.split == TEST]
-
-
-def _in_folds(known: Sequence[tuple[Stretch, Event]]) -> tuple[str, list[Stretch]]:
+def _in_folds(known: Sequence[tuple[Stretch, Event]], rows: Sequence[Event]) -> tuple[str, list[Stretch]]:
     """Folds of whole groups; of recordings if there is one group; of stretches if there is one recording."""
-    for held_out, names in (
-        ("groups", [row.group for _, row in known]),
-        ("recordings", [row.recording for _, row in known]),
+    recordings = {row.recording: row for _, row in known}
+    for held_out, name_of in (
+        ("groups", {name: row.group for name, row in recordings.items()}),
+        ("recordings", {name: name for name in recordings}),
     ):
-        if (count := len(set(names))) > 1:
-            fold_of = folds_of([(name, "") for name in names], min(FOLDS, count))
-            whole = "recordings" if count == len({row.recording for _, row in known}) else held_out
-            return whole, [
-                s._replace(fold=int(fold_of[name]) - 1) for (s, _), name in zip(known, names, strict=True)
-            ]
+        if len(names := sorted(set(name_of.values()))) > 1:
+            events = [(row.label, name_of[row.recording]) for row in rows if row.recording in name_of]
+            # With a row for each, a group without events has a fold too.
+            labels, groups = zip(*events, *(("", name) for name in names), strict=True)
+            fold_of = {
+                groups[row]: fold for fold, own in enumerate(held_out_rows(labels, groups)) for row in own
+            }
+            stretches = [stretch._replace(fold=fold_of[name_of[row.recording]]) for stretch, row in known]
+            return "recordings" if len(names) == len(recordings) else held_out, stretches
     each, before, parts = sum(s.end - s.start for s, _ in known) / FOLDS, 0.0, []
     for stretch, _ in known:
         borders = (stretch.start - before + each * np.arange(FOLDS + 1)).clip(stretch.start, stretch.end)

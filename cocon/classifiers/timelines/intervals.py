@@ -56,6 +56,11 @@ def positive(times_T: np.ndarray, values_T: np.ndarray) -> np.ndarray:
     return np.reshape(times_T[before] + part * (times_T[before + 1] - times_T[before]), (-1, 2))
 
 
+def runs_of(flags_N: np.ndarray) -> np.ndarray:
+    """The first index and the stop of each run of true flags, (R, 2)."""
+    return np.flatnonzero(np.diff(np.r_[False, flags_N, False])).reshape(-1, 2)
+
+
 def best_overlaps(true_E2: np.ndarray, found_F2: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
     """For each found interval the true one of the largest intersection over union (or -1), and that, (F,)."""
     first_F = np.searchsorted(true_E2[:, 1], found_F2[:, 0], "right")

@@ -1,87 +1,137 @@
-"""Chooses smoothing, thresholds and shortest durations from cross-validated scores."""
+"""Learns the decoding: the order of events from the table, and thresholds from cross-validated scores."""
 
-from collections.abc import Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from itertools import combinations, pairwise
 
 import numpy as np
 
+from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.decoding import Curve, Decoding, TrackScores
-from cocon.classifiers.timelines.intervals import covered
+from cocon.classifiers.timelines.decoding import Curve, Decoding
+from cocon.classifiers.timelines.intervals import covered, holding, runs_of
 from cocon.classifiers.timelines.matching import Matches
+from cocon.classifiers.timelines.transitions import Transitions, empty_scene
+from cocon.features.steps.presence import ABSENT, MOVING
 
-_SMOOTHINGS = (0.5, 1.0, 2.0, 4.0)
+State = tuple[int, ...]
+
 _THRESHOLDS = np.arange(3, 15) / 20
-#: what is taken unless the folds show better, and the gain in F1 per doubling or tenth that shows it
-_USUAL_SMOOTHING, USUAL_THRESHOLD, _CONVINCING = 1.0, 0.45, 0.02
-#: events and pauses are kept from this share of the short annotated ones on, and always from _LONG s on
-_SHORTEST, _LONG = 0.5, 2.0
+#: a table with a smaller share of background has none: the gaps are careless annotation
+_NO_BACKGROUND = 0.02
+#: sets of overlapping classes are states, the most frequent first, up to so many: decoding takes their square
+_MOST_STATES = 256
+#: s; two peaks with less between them are one moment
+_ONE_MOMENT = 0.3
 
 
-def choose_decodings(data: Annotated, scores: Sequence[TrackScores]) -> list[Decoding]:
-    """The best decoding without each fold, and last that of all folds.
-
-    The best has the highest mean over the classes of frame F1 and segmental F1, so a rare class counts as
-    much as a frequent one.
+def decoding_of(data: Annotated, held_out: Curve | None = None) -> Decoding:
+    """The decoding that annotated time suggests.
 
     Args:
         data: the truth.
-        scores: of its stretches, by classifiers that were fitted without their folds.
+        held_out: scores of its stretches, by classifiers that have not learned from them. Without them every
+            class has the usual threshold.
     """
-    usual = _usual_decoding(data)
-    has_background = data.known_K2.size and _background_share(data) > 0.02
-    thresholds_H = _THRESHOLDS if has_background or data.overlaps or any(data.points) else np.zeros(1)
-    counts = [_counts(data, usual, Curve.of(scores, smoothing), thresholds_H) for smoothing in _SMOOTHINGS]
-    counts_SCHF22 = np.array(counts)
-    chosen = []
-    for left_out in (*range(data.folds), None):
-        sums_SCH22 = counts_SCHF22[:, :, :, [fold != left_out for fold in range(data.folds)]].sum(3)
-        f1_SCH = (2 * sums_SCH22[..., 0] / sums_SCH22[..., 1].clip(1e-9)).mean(3)
-        # Few events make the curve rough: a threshold is as good as its neighbours are.
-        padded_SCH = np.pad(f1_SCH, ((0, 0), (0, 0), (1, 1)), "edge")
-        f1_SCH = (padded_SCH[..., :-2] + 2 * f1_SCH + padded_SCH[..., 2:]) / 4
-        f1_SCH -= _CONVINCING * np.abs(thresholds_H - USUAL_THRESHOLD) / 0.1
-        best = np.argmax(
-            f1_SCH.max(2).mean(1) - _CONVINCING * np.abs(np.log2(_SMOOTHINGS) - np.log2(_USUAL_SMOOTHING))
-        )
-        thresholds = tuple(thresholds_H[f1_SCH[best].argmax(1)].tolist())
-        chosen.append(usual.model_copy(update={"smoothing": _SMOOTHINGS[best], "thresholds": thresholds}))
-    return chosen
-
-
-def _background_share(data: Annotated) -> float:
-    return float(
-        1 - sum(np.diff(events_E2).sum() for events_E2 in data.events) / np.diff(data.known_K2).sum()
-    )
-
-
-def _usual_decoding(data: Annotated) -> Decoding:
-    def short(seconds_E: np.ndarray) -> float:
-        return float(min(_LONG, _SHORTEST * np.quantile(seconds_E, 0.1))) if len(seconds_E) else _LONG
-
-    shortest = [short(e_E2[:, 1] - e_E2[:, 0]) for e_E2 in data.events]
-    # Events that touch were cut at the border of a fold.
-    pauses = [short((gaps := e_E2[1:, 0] - e_E2[:-1, 1])[gaps > 0]) for e_E2 in data.events]
-    return Decoding(
-        smoothing=_USUAL_SMOOTHING,
-        thresholds=(USUAL_THRESHOLD,) * len(data.classes),
-        shortest=tuple(shortest),
-        pauses=tuple(min(pause, max(own, 0.3)) for pause, own in zip(pauses, shortest, strict=True)),
+    transitions, count = _transitions(data), len(data.classes)
+    competing = not (transitions.has_background or data.overlaps)
+    usual = Decoding(
+        smoothing=constants.SMOOTHING,
+        thresholds=tuple(0 if competing and not point else constants.THRESHOLD for point in data.points),
+        shortest=(0,) * count,
+        pauses=tuple(_ONE_MOMENT * point for point in data.points),
         points=data.points,
         overlaps=data.overlaps,
+        transitions=transitions,
+    )
+    if held_out is None:
+        return usual
+    thresholds = (old and _threshold(data, usual, held_out, c) for c, old in enumerate(usual.thresholds))
+    return usual.model_copy(update={"thresholds": tuple(thresholds)})
+
+
+def _threshold(data: Annotated, decoding: Decoding, curve: Curve, number: int) -> float:
+    """That of the best F1 of a class: of its seconds, or of its moments."""
+    true_E2, point, f1 = data.events[number], data.points[number], []
+    for found_F2 in decoding.of_class(curve, number, _THRESHOLDS.tolist()):
+        if point:
+            right, both = len(Matches.of(true_E2, found_F2, point).hits()), len(true_E2) + len(found_F2)
+        else:
+            right, both = covered(true_E2, found_F2).sum(), np.diff(true_E2).sum() + np.diff(found_F2).sum()
+        f1.append(2 * right / max(both, 1e-9))
+    # Few events make the curve rough: a threshold is as good as its neighbours are.
+    f1_H = np.convolve(np.pad(f1, 1, "edge"), [0.25, 0.5, 0.25], "valid")
+    doubt_H = constants.CONVINCING * np.abs(_THRESHOLDS - constants.THRESHOLD) / 0.1
+    return float(_THRESHOLDS[np.argmax(f1_H - doubt_H)])
+
+
+def _transitions(data: Annotated) -> Transitions:
+    """Count which state follows which, and see what happens in an empty scene."""
+    steps = list(_annotated_steps(data))
+    sequences = [list(_runs(active_TC, data.overlaps)) for _, active_TC, _ in steps]
+    lengths: dict[State, list[int]] = defaultdict(list)
+    for state, length in (run for sequence in sequences for run in sequence):
+        lengths[state].append(length)
+    totals = Counter({state: sum(own) for state, own in lengths.items()})
+    single = [(number,) for number, point in enumerate(data.points) if not point]
+    several = [state for state, _ in totals.most_common() if len(state) > 1]
+    states = [(), *single, *several][: max(_MOST_STATES, 1 + len(single))]
+    has_background = totals[()] >= _NO_BACKGROUND * totals.total()
+    seconds = constants.EMPTY_SECONDS if has_background else constants.EMPTY_SECONDS_WITHOUT_BACKGROUND
+
+    active_NC, presence_N = (np.concatenate([own[part] for own in steps]) for part in (1, 2))
+    motionless_C = active_NC[presence_N != MOVING].sum(0) > constants.MOTIONLESS * active_NC.sum(0)
+    # For each class: the events that begin in an empty scene, less the others.
+    balance_C = np.zeros(len(data.classes))
+    for times_T, active_TC, presence_T in steps:
+        signs_T = np.where(empty_scene(times_T, presence_T == ABSENT, seconds), 1, -1)
+        balance_C += [signs_T[runs_of(active_T)[:, 0]].sum() for active_T in active_TC.T]
+    usual_S = np.array([np.median(lengths.get(state, np.inf)) for state in states])
+    usual_S[0] = usual_S[0] if has_background else np.inf
+    return Transitions(
+        states=tuple(states),
+        costs=_costs(states, sequences, usual_S).round(3).tolist(),
+        sharpness=np.maximum(constants.SHARPNESS, constants.EVIDENCE / usual_S).round(3).tolist(),
+        has_background=has_background,
+        empty_seconds=seconds,
+        going_on=constants.GOING_ON if has_background else constants.THRESHOLD,
+        motionless=tuple(np.flatnonzero(motionless_C).tolist()),
+        unattended=tuple(np.flatnonzero(balance_C > 0).tolist()),
     )
 
 
-def _counts(data: Annotated, decoding: Decoding, curve: Curve, thresholds_H: np.ndarray) -> np.ndarray:
-    """By class, threshold and fold, of events and of seconds: the right ones, and the true plus the found."""
-    counts_CHF22 = np.zeros((len(data.classes), len(thresholds_H), data.folds, 2, 2))
+def _costs(
+    states: Sequence[State], sequences: Sequence[Sequence[tuple[State, int]]], usual_S: np.ndarray
+) -> np.ndarray:
+    """Of a change (S, S), nats: how unusual the successor is, and how long the shorter of the two lasts.
 
-    def by_fold(events_E2: np.ndarray, values_E: np.ndarray | None = None) -> np.ndarray:
-        return np.bincount(data.fold_at(events_E2.mean(1)), values_E, data.folds)
+    A plain Markov chain would charge the length of the state that is left. A rare short event could then
+    never pay for interrupting a long one.
+    """
+    numbers = {state: number for number, state in enumerate(states)}
+    counts_SS = constants.UNSEEN * (1 - np.eye(len(states)))
+    for sequence in sequences:
+        for before, after in pairwise(numbers[state] for state, _ in sequence if state in numbers):
+            counts_SS[before, after] += before != after
+    unusual_SS = -np.log(counts_SS / counts_SS.sum(1, keepdims=True).clip(1e-9) + np.eye(len(states)))
+    lasting_S = np.log(np.minimum(usual_S, usual_S[np.isfinite(usual_S)].max(initial=1)))
+    return np.asarray(unusual_SS + np.minimum.outer(lasting_S, lasting_S) * (1 - np.eye(len(states))))
 
-    for number, (true_E2, point) in enumerate(zip(data.events, data.points, strict=True)):
-        for step, found_F2 in enumerate(decoding.of_class(curve, number, thresholds_H.tolist())):
-            both_N2, hits = np.concatenate([true_E2, found_F2]), Matches.of(true_E2, found_F2, point).hits()
-            events = by_fold(found_F2[hits]), by_fold(both_N2)
-            seconds = by_fold(found_F2, covered(true_E2, found_F2)), by_fold(both_N2, np.diff(both_N2)[:, 0])
-            counts_CHF22[number, step] = np.array([events, events if point else seconds]).transpose(2, 0, 1)
-    return counts_CHF22
+
+def _annotated_steps(data: Annotated) -> Iterator[tuple[np.ndarray, np.ndarray, np.ndarray]]:
+    """Of each stretch: its times (T,), whether each lasting class is happening (T, C), and the presence."""
+    for stretch in data.stretches:
+        track = data.tracks[stretch.track]
+        rows = track.rows_of(stretch.start, stretch.end)
+        times_T = track.times_T[rows]
+        active_CT = np.array([holding(events_E2, times_T + 1e-6) >= 0 for events_E2 in data.events])
+        yield times_T, active_CT.T & ~np.array(data.points), track.presence(rows)
+
+
+def _runs(active_TC: np.ndarray, overlaps: Sequence[tuple[int, int]]) -> Iterator[tuple[State, int]]:
+    """Each state in turn, with its time steps; overlaps of careless annotation are passed over."""
+    firsts = np.flatnonzero(np.r_[True, (active_TC[1:] != active_TC[:-1]).any(1)])
+    for first, stop in pairwise([*firsts.tolist(), len(active_TC)]):
+        state = tuple(np.flatnonzero(active_TC[first]).tolist())
+        if all(pair in overlaps for pair in combinations(state, 2)):
+            yield state, stop - first

@@ -270,6 +270,11 @@ class FolderDataset(_Dataset):
         gt=0,
         description="largest number of hours that are extracted; pieces with events come first",
     )
+    budget_by_rows: bool = Field(
+        False,
+        description="beyond max_hours, the class with the fewest rows comes first, and not each in turn; "
+        "true for results made before 0.7.0",
+    )
     from_picture: bool = Field(
         False,
         description="the table's times count from the first picture, not as in a player; true for results "

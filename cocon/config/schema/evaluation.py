@@ -7,7 +7,7 @@ from pydantic import Field, create_model, model_validator
 from cocon.config.schema.base import Name, PositiveFloat, PositiveInt, Section, ViewName, completed_by
 from cocon.config.schema.protocols import OwnProtocol, sections_of
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS, main_of
-from cocon.registry.protocols import FRAMES, PROTOCOLS
+from cocon.registry.protocols import FRAMES, PROTOCOLS, STEPS
 from cocon.registry.views import VIEWS
 
 if TYPE_CHECKING:
@@ -118,6 +118,15 @@ class Evaluation(BuiltIn):
     def kind(self, protocol: str) -> str:
         """The built-in protocol that a protocol is, or is like."""
         return self.own[protocol].like if protocol in self.own else protocol
+
+    def reads_steps(self, protocol: str) -> bool:
+        """Whether a protocol evaluates the time steps of recordings, and not clips."""
+        return PROTOCOLS[self.kind(protocol)].reads == STEPS
+
+    @property
+    def of_clips(self) -> bool:
+        """Whether clips are classified; not if all protocols are of time steps."""
+        return not (self.protocols and all(map(self.reads_steps, self.protocols)))
 
     def fuses_features(self, protocol: str) -> bool:
         """Whether the ensemble of a protocol reads the views' features, not their scores."""

@@ -32,6 +32,10 @@ class Retrieval(Section):
     )
 
 
+class Segmentation(Section):
+    """Kernel ridge regression on the time steps of untrimmed recordings; it has no settings."""
+
+
 Optimiser = Annotated[Literal["adam", "sgd"], Field(description="adam (Kingma and Ba 2015), or sgd")]
 Head = Annotated[
     Literal["context", "encoder"],

@@ -1,40 +1,44 @@
-"""From a table of events and the features of instants to the classifiers of timelines and their accuracy."""
+"""From a table of events and features of time steps to the classifiers of timelines and their accuracy."""
 
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
 
 import numpy as np
 
-from cocon.classifiers.timelines.annotated import Annotated, by_role, classes_in
+from cocon.classifiers.costs import cost_of, followed, view_sets
+from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import InstantClassifier
 from cocon.classifiers.timelines.files import EVALUATION, EVENTS, FAST_EVENTS
 from cocon.classifiers.timelines.fit import (
+    FAST,
+    FULL,
+    PROBE,
+    Effort,
     Prediction,
-    Trial,
-    choose_fast,
-    choose_views,
     cross_validate,
+    fit,
     predict,
-    refit,
-    try_views,
 )
 from cocon.classifiers.timelines.self_training import pseudo_labelled
+from cocon.classifiers.view_choice import fast_views
 from cocon.datasets.own.untrimmed.events import Event
-from cocon.errors import DatasetError
+from cocon.evaluation.timelines.held_out import HeldOut
+from cocon.evaluation.timelines.learning_curve import learning_curve
 from cocon.evaluation.timelines.result import (
     Classifier,
     Evaluation,
     ViewSet,
+    baseline_of,
     measure,
     timelines_of,
     worst_mistakes,
 )
-from cocon.features.steps.components import Instants
-from cocon.features.steps.tracks import Track, tracks_of
+from cocon.features.steps.components import Instants, Projection, recordings_in
 from cocon.files import atomic_path, write_json
-from cocon.shards.ranges import piece_of
+from cocon.registry.views import SILHOUETTE, SKELETON, VIEWS, WHOLE
+
+Views = tuple[str, ...]
 
 
 def train(
@@ -42,10 +46,12 @@ def train(
     instants: Mapping[str, Instants],
     framing: str,
     self_training: bool = False,
+    events_first: bool = False,
 ) -> tuple[Evaluation, dict[str, InstantClassifier]]:
-    """Choose views and decoding on folds of the training time, measure, and fit on all annotated time.
+    """Learn the decoding on folds of the training time, measure, and fit on all annotated time.
 
-    The figures are those of the table's test rows; without an event among them, of the folds.
+    The classifier has all views; cost chooses only those of the fast one. The metrics are those of the
+    table's test rows; without an event among them, of the folds.
 
     Args:
         rows: all annotated time.
@@ -53,6 +59,7 @@ def train(
         framing: of the clip; what crops follow is extracted as well.
         self_training: whether classifiers also learn from unknown time. Those of the folds never do: it
             would be labelled with what they are tested on.
+        events_first: whether only a part of the recordings is stored, and chunks with events were preferred.
 
     Returns:
         The evaluation, and the classifiers by the names of their files.
@@ -60,53 +67,61 @@ def train(
     Raises:
         DatasetError: there is no event to learn from.
     """
-    tracks, classes, (training_rows, test_rows) = recordings_in(instants), classes_in(rows), by_role(rows)
-    if not classes_in(training_rows):
-        raise DatasetError("the training rows have no event", "mark some, or give them the split 'train'")
-    training = Annotated.of(training_rows, tracks, classes)
-    has_test = bool(classes_in(test_rows))
-    tested = Annotated.of(test_rows, tracks, classes, folds=False) if has_test else training
-    trials = try_views(training, list(instants), framing)
+    tracks = recordings_in(instants)
+    held_out = HeldOut.of(rows, tracks)
+    training, tested, classes = held_out.training, held_out.tested, held_out.training.classes
+    costs, every = _view_sets(list(instants), framing), tuple(instants)
+
+    def projections(views: Views) -> dict[str, Projection]:
+        return {view: instants[view].projection for view in views}
+
+    scores: dict[Views, float] = {}
 
     @cache
-    def validated(trial: Trial) -> tuple[InstantClassifier, Prediction]:
-        return cross_validate(training, {view: instants[view].projection for view in trial.views})
+    def score(views: Views) -> float:
+        figures = measure(training, training.points, cross_validate(training, projections(views), PROBE)[1])
+        return scores.setdefault(views, (figures.frame_accuracy + figures.f1[-1]) / 2)
 
-    def f1(trial: Trial) -> float:
-        return measure(training, training.points, validated(trial)[1]).f1[-1]
-
-    def fitted(trial: Trial) -> tuple[InstantClassifier, Classifier, Prediction]:
-        classifier, prediction = validated(trial)
+    def fitted(views: Views, effort: Effort) -> tuple[InstantClassifier, Classifier, Prediction]:
+        decoding, prediction = cross_validate(training, projections(views), effort)
+        classifier = fit(training, projections(views), effort, decoding)
         guessed = pseudo_labelled(rows, tracks, classifier, classes) if self_training else []
 
         def learned_from(own: Sequence[Event]) -> InstantClassifier:
-            return refit(Annotated.of([*own, *guessed], tracks, classes, folds=False), classifier)
+            data = Annotated.of([*own, *guessed], tracks, classes, folds=False)
+            return fit(data, projections(views), effort, decoding)
 
-        of_training = learned_from(training_rows) if guessed else classifier
-        if has_test:
-            prediction = predict(tested, of_training)
+        if held_out.has_test:
+            prediction = predict(tested, learned_from(held_out.training_rows) if guessed else classifier)
         described = Classifier(
-            views=trial.views,
-            cost=trial.cost,
+            views=views,
+            cost=costs[views],
             figures=measure(tested, training.points, prediction),
             self_labelled=sum(row.end - row.start for row in guessed),
+            temporal_network=classifier.network is not None,
         )
-        return learned_from(rows) if test_rows else of_training, described, prediction
+        complete = not guessed and len(held_out.training_rows) == len(rows) and not held_out.has_test
+        return classifier if complete else learned_from(rows), described, prediction
 
-    best, cheaper = choose_views(trials, sum(map(len, training.events)))
-    classifier, delivered, prediction = fitted(best)
+    classifier, delivered, prediction = fitted(every, FULL)
     classifiers, fast = {EVENTS: classifier}, None
-    if cheaper:
-        classifiers[FAST_EVENTS], fast, _ = fitted(choose_fast(best, cheaper, f1))
+    if cheap := fast_views(costs, every, score):
+        classifiers[FAST_EVENTS], fast, _ = fitted(cheap, FAST)
     evaluation = Evaluation(
         classes=classes,
-        held_out="test" if has_test else training.held_out,
+        held_out="test" if held_out.has_test else training.held_out,
         folds=training.folds,
         excerpts=tested.has_excerpts,
+        shared_recordings=held_out.shared_recordings,
+        events_first=events_first,
         delivered=delivered,
         fast=fast,
         background=measure(tested, training.points, None),
-        view_sets=tuple(ViewSet(**trial._asdict()) for trial in trials),
+        baseline=baseline_of(tested, training),
+        view_sets=tuple(
+            ViewSet(views=v, cost=costs[v], score=scores[v]) for v in sorted(scores, key=costs.__getitem__)
+        ),
+        learning_curve=tuple(learning_curve(held_out, projections(every))),
         thresholds=classifier.decoding.thresholds,
         timelines=tuple(timelines_of(tested, prediction)),
         mistakes=tuple(worst_mistakes(tested, training.points, prediction)),
@@ -114,16 +129,15 @@ def train(
     return evaluation, classifiers
 
 
-def recordings_in(instants: Mapping[str, Instants]) -> dict[str, list[Track]]:
-    """The tracks of each recording, from the pieces that every view has."""
-    first, pieces = next(iter(instants.values())), defaultdict(list)
-    for video in sorted(first.times, key=piece_of):
-        if all(
-            len(view.components.get(video, ())) == len(first.components[video]) for view in instants.values()
-        ):
-            components = {name: view.components[video] for name, view in instants.items()}
-            pieces[piece_of(video)[0]].append((first.times[video], components))
-    return {recording: tracks_of(own) for recording, own in pieces.items()}
+def _view_sets(views: Sequence[str], framing: str) -> dict[Views, float]:
+    """The costs of all views, and of the subsets of those that need no pretrained model."""
+    whole = {view: name for view, name in WHOLE.items() if name in views}
+    local = [view for view in views if view in (*VIEWS, SKELETON, SILHOUETTE)]
+    costs = {chosen: cost_of(chosen, **followed(framing)) for chosen in view_sets(local, **followed(framing))}
+    for chosen in view_sets(list(whole)) if whole else ():
+        costs[tuple(whole[view] for view in chosen)] = cost_of(chosen)
+    paid = [view for view in views if view not in whole.values()]
+    return costs | {tuple(views): cost_of(paid, **followed(framing))}
 
 
 def write_trained(folder: Path, evaluation: Evaluation, classifiers: Mapping[str, InstantClassifier]) -> None:

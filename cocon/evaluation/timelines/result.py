@@ -7,12 +7,13 @@ from typing import Literal
 import numpy as np
 
 from cocon.classifiers.timelines.annotated import Annotated
+from cocon.classifiers.timelines.decoding import Curve
 from cocon.classifiers.timelines.files import Record
 from cocon.classifiers.timelines.fit import Prediction
 from cocon.classifiers.timelines.intervals import covered, interpolated, merged
 from cocon.classifiers.timelines.matching import Matches
 from cocon.errors import DatasetError
-from cocon.evaluation.timelines.metrics import Figures, figures_of, frames_in
+from cocon.evaluation.timelines.metrics import Figures, always, figures_of, frames_in, most_frequent
 from cocon.files.checked import read_object, reading
 
 #: mistakes that are kept
@@ -44,7 +45,7 @@ class Mistake(Record):
 
 
 class ViewSet(Record):
-    """Views, their seconds of a core per second of video, and the mean of frame mAP and F1 on folds."""
+    """Views, their seconds of a core per second of video, and a probe's score on folds, from 0 to 1."""
 
     views: tuple[str, ...]
     cost: float
@@ -58,6 +59,22 @@ class Classifier(Record):
     cost: float
     figures: Figures
     self_labelled: float
+    temporal_network: bool = False
+
+
+class Baseline(Record):
+    """A timeline of the most frequent class throughout, where that is not the background."""
+
+    label: str
+    figures: Figures
+
+
+class CurvePoint(Record):
+    """The frame accuracy and the F1@0.5 of a probe that has learned from so many recordings."""
+
+    recordings: int
+    frame_accuracy: float
+    f1: float
 
 
 class Evaluation(Record):
@@ -65,7 +82,8 @@ class Evaluation(Record):
 
     ``held_out`` is ``test`` for the table's test rows, else what the folds of a cross-validation consist of.
     ``background`` has the figures of a timeline in which nothing ever happens. With ``excerpts``, only
-    short parts of the recordings are annotated.
+    short parts of the recordings are annotated. ``shared_recordings`` have both training and test rows. With
+    ``events_first`` only a part of the recordings is stored, in which chunks with events were preferred.
     """
 
     classes: tuple[str, ...]
@@ -79,6 +97,10 @@ class Evaluation(Record):
     thresholds: tuple[float, ...]
     timelines: tuple[Timeline, ...]
     mistakes: tuple[Mistake, ...]
+    shared_recordings: int = 0
+    events_first: bool = False
+    baseline: Baseline | None = None
+    learning_curve: tuple[CurvePoint, ...] = ()
 
 
 def read_evaluation(path: Path) -> Evaluation:
@@ -90,12 +112,26 @@ def read_evaluation(path: Path) -> Evaluation:
 
 def measure(data: Annotated, points: Sequence[bool], prediction: Prediction | None) -> Figures:
     """The figures of a prediction of annotated time; without one, those of "always background"."""
-    frames_N, classes = frames_in(data.known_K2), len(data.classes)
-    found, scores_NC = [np.zeros((0, 2))] * classes, np.zeros((len(frames_N), classes))
-    if prediction:
-        (times_M, p_MC), found = prediction
-        scores_NC = interpolated(frames_N, times_M, p_MC)
-    return figures_of(data.classes, points, data.events, found, frames_N, scores_NC)
+    found = prediction.events if prediction else always(None, len(data.classes), data.known_K2)
+    return _figures(data, points, found, prediction.curve if prediction else None)
+
+
+def baseline_of(tested: Annotated, training: Annotated) -> Baseline | None:
+    """The figures of always saying what is most frequent in training; None if that is the background."""
+    if (number := most_frequent(training.points, training.events, training.known_K2)) is None:
+        return None
+    found = always(number, len(tested.classes), tested.known_K2)
+    return Baseline(label=tested.classes[number], figures=_figures(tested, training.points, found))
+
+
+def _figures(
+    data: Annotated, points: Sequence[bool], found: Sequence[np.ndarray], curve: Curve | None = None
+) -> Figures:
+    frames_N = frames_in(data.known_K2)
+    scores_NC = np.zeros((len(frames_N), len(data.classes)))
+    if curve:
+        scores_NC = interpolated(frames_N, curve.times_N, curve.p_NC)
+    return figures_of(data.classes, points, data.events, found, frames_N, scores_NC, [*data.offsets.values()])
 
 
 def timelines_of(data: Annotated, prediction: Prediction) -> Iterator[Timeline]:

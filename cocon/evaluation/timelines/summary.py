@@ -1,5 +1,6 @@
 """The evaluation of timelines in words and tables, for the terminal, the report and the model's card."""
 
+import re
 import textwrap
 from collections.abc import Mapping
 from itertools import starmap
@@ -12,7 +13,7 @@ from cocon.text.words import counted
 
 
 def held_out_in_words(evaluation: Evaluation) -> str:
-    """What the figures are of."""
+    """What the metrics are of."""
     figures, recordings = evaluation.delivered.figures, counted(len(evaluation.timelines), "recording")
     amount = f"{counted(sum(row.events for row in figures.classes), 'event')} in {duration(figures.seconds)}"
     if evaluation.held_out == "test":
@@ -26,18 +27,30 @@ def held_out_in_words(evaluation: Evaluation) -> str:
 
 
 def caveat(evaluation: Evaluation) -> str:
-    """Why the figures may flatter; empty for test recordings."""
-    if evaluation.held_out == "test":
-        return ""
-    if evaluation.excerpts:
-        return (
-            "These figures are no estimate for whole recordings: they are of chosen excerpts. Annotate time "
+    """Why the metrics may flatter; empty for test recordings that share nothing with training."""
+    reasons = []
+    if evaluation.held_out != "test" and evaluation.excerpts:
+        reasons.append(
+            "These metrics are no estimate for whole recordings: they are of chosen excerpts. Annotate time "
             "that is drawn at random, as `cocon suggest` does for the split 'test'."
         )
-    return (
-        "The encoders were pretrained on these recordings without their labels, and the views were chosen on "
-        "these folds. Rows with the split 'test' keep recordings out of both."
-    )
+    elif evaluation.held_out != "test":
+        fast = ", and the views of --fast were chosen on these folds" if evaluation.fast else ""
+        reasons.append(
+            f"The encoders were pretrained on these recordings without their labels{fast}. A recording whose "
+            "rows all have the split 'test' is kept out."
+        )
+    if shared := evaluation.shared_recordings:
+        reasons.append(
+            f"Test rows share {counted(shared, 'recording')} with training rows, so they were pretrained on "
+            "and show known scenes. New recordings may score lower."
+        )
+    if evaluation.events_first:
+        reasons.append(
+            "Only a part of the recordings is stored (max_hours), and time with events was preferred: on "
+            "whole recordings the precision will be lower."
+        )
+    return " ".join(reasons)
 
 
 def self_training_in_words(evaluation: Evaluation) -> str:
@@ -51,29 +64,45 @@ def self_training_in_words(evaluation: Evaluation) -> str:
 
 
 def overview(evaluation: Evaluation) -> list[list[str]]:
-    """A table with its headings: the classifiers beside "always background"."""
+    """A table with its headings: the classifiers beside always saying the most frequent class."""
     fast = {"with --fast": evaluation.fast.figures} if evaluation.fast else {}
-    return figures_table(
-        {"this model": evaluation.delivered.figures, **fast, "always background": evaluation.background}
-    )
+    name, figures = baseline(evaluation)
+    return figures_table({"this model": evaluation.delivered.figures, **fast, name: figures})
+
+
+def baseline(evaluation: Evaluation) -> tuple[str, Figures]:
+    """Name and metrics of always saying what is most frequent in training."""
+    if evaluation.baseline is None:
+        return always_in_words(None), evaluation.background
+    return always_in_words(evaluation.baseline.label), evaluation.baseline.figures
+
+
+def always_in_words(label: str | None) -> str:
+    """The name of the timeline that has one class throughout; None is the background."""
+    return "always background" if label is None else f"always {printable(label)}"
 
 
 def figures_table(named: Mapping[str, Figures]) -> list[list[str]]:
     """A table with its headings: a row for each name."""
 
     def row(name: str, figures: Figures) -> list[str]:
-        numbers = [f"{value:.2f}" for value in (*figures.f1, figures.frame_map)]
         return [
             name,
             f"{100 * figures.frame_accuracy:.1f} %",
-            *numbers,
+            "-" if figures.edit is None else f"{100 * figures.edit:.0f}",
+            *(f"{value:.2f}" for value in (*figures.f1, figures.frame_map)),
             f"{figures.false_alarms_per_hour:.1f}",
+            "-" if figures.false_seconds_per_hour is None else f"{figures.false_seconds_per_hour:.0f}",
         ]
 
-    return [
-        ["", "frame accuracy", *(f"F1@{overlap}" for overlap in OVERLAPS), "frame mAP", "false alarms/h"],
-        *starmap(row, named.items()),
-    ]
+    overlaps = (f"F1@{overlap}" for overlap in OVERLAPS)
+    headings = ["", "frame accuracy", "edit", *overlaps, "frame mAP", "false alarms/h", "false s/h"]
+    return [headings, *starmap(row, named.items())]
+
+
+def natural(label: str) -> list[tuple[str, int]]:
+    """A key by which G2 is sorted before G10."""
+    return [(text, int(digits or -1)) for text, digits in re.findall(r"([^0-9]*)([0-9]{0,18})", label)]
 
 
 def class_table(figures: Figures) -> list[list[str]]:
@@ -103,7 +132,7 @@ def class_table(figures: Figures) -> list[list[str]]:
                 cell(row.boundary_error, " s"),
                 f"{row.false_alarms_per_hour:.1f}",
             ]
-            for row in figures.classes
+            for row in sorted(figures.classes, key=lambda row: natural(row.label))
         ),
     ]
 

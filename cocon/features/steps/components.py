@@ -1,21 +1,27 @@
 """The stored features of all instants of a data set in one view: their principal components."""
 
 import json
+from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple, Self
 
 import numpy as np
 
 from cocon.errors import DatasetError
+from cocon.features.steps.presence import in_any_view
+from cocon.features.steps.tracks import Track, tracks_of
 from cocon.files import atomic_path
 from cocon.files.checked import check_finite, read_npz, reading
+from cocon.shards.ranges import piece_of
 
 #: principal components of a view that are kept
 COMPONENTS = 48
 #: instants that they are computed from, at most; labels play no part
 _SAMPLE = 6000
+#: in a file, in place of the presence
+_UNTOLD = -1
 
 
 class Projection(NamedTuple):
@@ -26,11 +32,11 @@ class Projection(NamedTuple):
     axes_DK: np.ndarray
 
     @classmethod
-    def fit(cls, x_ND: np.ndarray) -> Self:
+    def fit(cls, x_ND: np.ndarray, standardise: bool = True) -> Self:
         """Standardise, scale rows to length 1, and find the axes (Halko et al. 2011, arXiv 0909.4061)."""
         from sklearn.utils.extmath import randomized_svd
 
-        deviation_D = x_ND.std(0)
+        deviation_D = x_ND.std(0) if standardise else np.full(x_ND.shape[1], x_ND.std(0).mean())
         scale_D = 1 / (deviation_D + 0.01 * deviation_D.mean() + 1e-6)
         z_ND = _unit((x_ND - x_ND.mean(0)) * scale_D)
         _, lengths_K, axes_KD = randomized_svd(z_ND, min(COMPONENTS, *z_ND.shape), random_state=0)
@@ -57,15 +63,21 @@ class Instants:
         times: by id, when its T instants are and when the video ends, (T + 1,), s.
         components: by id, float16 (T, K).
         projection: that made them.
+        presence: by id, (T,), where the view can tell; see :mod:`cocon.features.steps.presence`.
     """
 
     times: Mapping[str, np.ndarray]
     components: Mapping[str, np.ndarray]
     projection: Projection
+    presence: Mapping[str, np.ndarray] = field(default_factory=dict)
 
     @classmethod
     def compute(
-        cls, times: Mapping[str, np.ndarray], features: Callable[[str], np.ndarray], fit_on: Sequence[str]
+        cls,
+        times: Mapping[str, np.ndarray],
+        features: Callable[[str], np.ndarray],
+        fit_on: Sequence[str],
+        standardise: bool = True,
     ) -> Self:
         """Compute the features of every video once; memory holds a sample of them, and the components.
 
@@ -73,6 +85,7 @@ class Instants:
             times: of all videos.
             features: float32 (T, D) of an id.
             fit_on: the ids from which the projection is learned, the first ones if there are many.
+            standardise: false for features of one unit, of which those that hardly vary are noise.
 
         Raises:
             DatasetError: features are not finite numbers.
@@ -83,18 +96,23 @@ class Instants:
             check_finite("the features of instants", [video] * len(x_TD), x_TD, "look at this video")
             return x_TD
 
-        sample: dict[str, np.ndarray] = {}
+        # An empty room has the same features for hours. They count once, or the axes would describe the room.
+        sample: dict[str, tuple[np.ndarray, np.ndarray]] = {}
         for video in fit_on:
-            if sum(map(len, sample.values())) < _SAMPLE:
-                sample[video] = checked(video)
-        projection = Projection.fit(np.concatenate(list(sample.values())))
+            if sum(len(new_ND) for new_ND, _ in sample.values()) < _SAMPLE:
+                x_TD = checked(video)
+                new_T = np.r_[True, (x_TD[1:] != x_TD[:-1]).any(1)]
+                sample[video] = x_TD[new_T], np.cumsum(new_T) - 1
+        projection = Projection.fit(np.concatenate([new_ND for new_ND, _ in sample.values()]), standardise)
         components = {
-            video: projection(sample.pop(video) if video in sample else checked(video)) for video in times
+            video: projection(np.take(*sample.pop(video), axis=0) if video in sample else checked(video))
+            for video in times
         }
         return cls(times, components, projection)
 
     def write(self, path: Path) -> None:
         """Write an ``.npz`` file, atomically."""
+        untold = {video: np.full(len(z_TK), _UNTOLD, np.int8) for video, z_TK in self.components.items()}
         with atomic_path(path) as temporary, temporary.open("wb") as file:
             np.savez(
                 file,
@@ -102,6 +120,7 @@ class Instants:
                 counts=np.array([len(self.components[video]) for video in self.times]),
                 times=np.concatenate(list(self.times.values())),
                 components=np.concatenate([self.components[video] for video in self.times]),
+                presence=np.concatenate([self.presence.get(video, untold[video]) for video in self.times]),
                 **self.projection._asdict(),
             )
 
@@ -112,8 +131,24 @@ class Instants:
         with reading(path, "file of instants", DatasetError, missing="run `cocon run` first", damaged=again):
             arrays = read_npz(path)
             ids, counts = json.loads(str(arrays["ids"])), arrays["counts"]
+            presences = np.split(
+                arrays.get("presence", np.full(counts.sum(), _UNTOLD)), np.cumsum(counts)[:-1]
+            )
             return cls(
                 dict(zip(ids, np.split(arrays["times"], np.cumsum(counts + 1)[:-1]), strict=True)),
                 dict(zip(ids, np.split(arrays["components"], np.cumsum(counts)[:-1]), strict=True)),
                 Projection(*(arrays[name] for name in Projection._fields)),
+                {video: own_T for video, own_T in zip(ids, presences, strict=True) if _UNTOLD not in own_T},
             )
+
+
+def recordings_in(instants: Mapping[str, Instants]) -> dict[str, list[Track]]:
+    """The tracks of each recording, from the chunks that every view has."""
+    first, pieces = next(iter(instants.values())), defaultdict(list)
+    for video in sorted(first.times, key=piece_of):
+        steps = len(first.components[video])
+        if all(len(view.components.get(video, ())) == steps for view in instants.values()):
+            components = {name: view.components[video] for name, view in instants.items()}
+            presence_T = in_any_view([view.presence.get(video) for view in instants.values()], steps)
+            pieces[piece_of(video)[0]].append((first.times[video], components, presence_T))
+    return {recording: tracks_of(own) for recording, own in pieces.items()}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from itertools import pairwise
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -11,6 +10,7 @@ import numpy as np
 from cocon.config.schema import Clip
 from cocon.data.framing import shards_of_box
 from cocon.features.skeleton import describe
+from cocon.features.steps.presence import changes
 from cocon.registry.views import SILHOUETTE, SKELETON, WHOLE
 from cocon.shards import ShardSet
 
@@ -62,7 +62,8 @@ def instant_features(
         shards: of that view; of ``pose`` for the skeleton, and of ``mask`` for the silhouette.
         video_id: the video; it must not have been skipped.
         clip: frames of a block, framing and crops.
-        network: of a trained view, on any device. Its features are mean and maximum of one block's map.
+        network: of a trained view, on any device. Its features are mean and maximum of one block's map;
+            of a ``convnet`` its grid of places, which is never mirrored.
         mirror: whether a mirrored video has the same features.
     """
     info, times = shards.videos[video_id], shards.times(video_id)
@@ -112,7 +113,7 @@ def _pictures(shards: ShardSet, video_id: str) -> np.ndarray:
 
 def _changed(inputs: Sequence[bytes]) -> tuple[np.ndarray, np.ndarray]:
     """The numbers of the inputs that differ from the one before, and for each input which of these it is."""
-    new_N = np.array([True, *(before != after for before, after in pairwise(inputs))])
+    new_N = changes(inputs)
     return np.flatnonzero(new_N), np.cumsum(new_N) - 1
 
 
@@ -142,13 +143,16 @@ def _encoded(x_BKHWC: np.ndarray, view: str, clip: Clip, network: ViewNetwork, m
     import torch
 
     from cocon.data import augmentation
+    from cocon.models.convnet import ConvNet
 
     block = clip.model_copy(update={"blocks": 1})
     x_BKCHW = torch.from_numpy(x_BKHWC).to(next(network.parameters()).device).permute(0, 1, 4, 2, 3)
     with torch.inference_mode():
         versions = [augmentation.unit_range(x_BKCHW)]
+        if isinstance(encoder := network.eval().encoder, ConvNet):
+            return encoder.grid(augmentation.normalise(versions[0], view, block)[:, 0]).float().cpu().numpy()
         if mirror:
             versions.append(augmentation.mirror(versions[0], view))
-        maps = [network.eval().encode(augmentation.normalise(x, view, block))[:, 0] for x in versions]
+        maps = [network.encode(augmentation.normalise(x, view, block))[:, 0] for x in versions]
         y_VBD = torch.stack([torch.cat([z_BDSS.mean((2, 3)), z_BDSS.amax((2, 3))], 1) for z_BDSS in maps])
         return y_VBD.mean(0).float().cpu().numpy()

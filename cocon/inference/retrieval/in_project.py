@@ -1,7 +1,9 @@
 """Ranks all that the shards of a project store, with or without labels."""
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -11,11 +13,11 @@ from cocon.errors import DatasetError
 from cocon.files import fingerprint
 from cocon.files.assets import cache_folder
 from cocon.inference.embedding import space_of_model
-from cocon.inference.retrieval.index import Embed, Hit, is_current, kept_index, shown
+from cocon.inference.retrieval.index import Embed, Hit, Index, is_current, kept_index, shown
 from cocon.inference.retrieval.query import Query, embed_example
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.features import stored_views
-from cocon.inference.views.published import text_view
+from cocon.inference.views.published import describe_models, published_features, text_view
 from cocon.inference.views.text import embed_texts
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.shards import ShardSet
@@ -39,47 +41,57 @@ def rank_project(
 ) -> list[Hit]:
     """An example is compared as in the reported retrieval; a text by its cosine with a pretrained view.
 
+    A project of recordings without such a view gets one at its first search by text.
+
     The arguments are those of :func:`cocon.inference.retrieval.search.search`.
 
     Raises:
         CoConError: the example cannot be read, no view has a text encoder, or shards are missing or not
             those of the model.
     """
-    embed: Embed
-    if isinstance(query, str):
-        published = model.features.published
-        hint = f"add {DEFAULT_TEXT_MODEL} to the data set's published_models and run it again"
-        kind, views = "text", [text_view(published, "this project", hint)]
-        query_E = embed_texts([query], published[views[0]])[0]
-
-        def embed(x: Mapping[str, np.ndarray]) -> np.ndarray:
-            return unit_rows(x[views[0]])
-
-    else:
-        space = space_of_model(model)
-        kind, views, embed = "example", list(model.similarity.weights), space.joined
-        query_E = embed_example(query, space, "correct its name").multi_view[0]
-
-    folder = shards or project / "shards"
-    stored = _shards_for(model, views, folder, shard_count)
-    contents = [[(row.id, row.crc32) for row in of_view.videos.values()] for of_view in stored]
-    ids, key = list(stored[0].videos), fingerprint([model.config.checksum, contents])
-    index = kept_index(
-        _index_path(project, kind, key),
-        key,
-        len(ids),
-        lambda: model.features.of_shards(folder, ids, views, shard_count),
-        embed,
-    )
-    manifest = project / "manifest.csv"
+    manifest, folder = project / "manifest.csv", shards or project / "shards"
     videos = read_manifest(manifest) if manifest.exists() else []
     root, files = _root_of(project, videos), {video.id: video.location for video in videos}
-    # Where marked ranges are not stored themselves, whole recordings are, in arbitrary pieces.
-    recordings = bool({video.id for video in videos if video.span}.difference(ids))
+    if isinstance(query, str) and not model.features.published and (project / "instants").is_dir():
+        index = _text_index(project, model, videos, root)
+        query_E = embed_texts([query], DEFAULT_TEXT_MODEL)[0]
+    else:
+        kind, views, embed, query_E = _space_of(query, model)
+        stored = _shards_for(model, views, folder, shard_count)
+        contents = [[(row.id, row.crc32) for row in of_view.videos.values()] for of_view in stored]
+        ids, key = list(stored[0].videos), fingerprint([model.config.checksum, contents])
+        windows = partial(model.features.of_shards, folder, ids, views, shard_count)
+        index = kept_index(_index_path(project, kind, key), key, len(ids), windows, embed)
+    # Where marked ranges are not stored themselves, whole recordings are, in arbitrary chunks.
+    recordings = not isinstance(query, str) and bool({v.id for v in videos if v.span}.difference(ids))
     whole = rank == "videos" if rank else not (isinstance(query, str) or query.span or recordings)
     return index.nearest(
         query_E, k, whole=whole, file_of=lambda name: shown(root / files[name]) if name in files else name
     )
+
+
+def _space_of(query: Query, model: Model) -> tuple[str, list[str], Embed, np.ndarray]:
+    """The name of the index, the stored views that it is made of and how, and the query's vector."""
+    if not isinstance(query, str):
+        space = space_of_model(model)
+        query_E = embed_example(query, space, "correct its name").multi_view[0]
+        return "example", list(model.similarity.weights), space.joined, query_E
+    published = model.features.published
+    hint = f"add {DEFAULT_TEXT_MODEL} to the data set's published_models and run it again"
+    view = text_view(published, "this project", hint)
+    return "text", [view], lambda x: unit_rows(x[view]), embed_texts([query], published[view])[0]
+
+
+def _text_index(project: Path, model: Model, videos: Sequence[Video], root: Path) -> Index:
+    """Of recordings without a pretrained view: its features are extracted from their files, once."""
+    ((view, described),) = describe_models([DEFAULT_TEXT_MODEL]).items()
+    chunks = [replace(video, path=root / video.path) for video in videos if not video.label]
+    key = fingerprint([described, [(chunk.id, chunk.source.size) for chunk in chunks]])
+    with published_features([DEFAULT_TEXT_MODEL], model.features.machine) as features:
+        windows = partial(features.of_videos, chunks, [view])
+        return kept_index(
+            _index_path(project, "text", key), key, len(chunks), windows, lambda x: unit_rows(x[view])
+        )
 
 
 def _shards_for(model: Model, views: Sequence[str], folder: Path, shard_count: int | None) -> list[ShardSet]:

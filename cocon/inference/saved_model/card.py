@@ -65,6 +65,8 @@ def model_card(
     if timelines:
         purpose = f"It marks in recordings when these happen: {', '.join(map(_text, config.classes))}."
         use = 'cocon.load("model").timeline("new.mp4")  # or: cocon predict new/ --model model --timeline'
+    shares = "Timelines use all views." if timelines else "A view without a share is not extracted."
+    of_clips = f"## Accuracy on held-out videos\n\n{_accuracy(config, summary, own)}"
     versions = ", ".join(f"{program} {version}" for program, version in config.made_with.items())
     return f"""\
 ---
@@ -81,9 +83,7 @@ import cocon
 {use}
 ```
 
-{_timelines(timelines) if timelines else ""}## Accuracy on held-out videos
-
-{_accuracy(config, summary, own)}
+{_timelines(timelines) if timelines else ""}{of_clips if config.labelled_videos or not timelines else ""}
 {_speed(config, weights, fast)}
 ## Views
 
@@ -91,7 +91,7 @@ import cocon
 | --- | --- | --- |
 {views}
 
-A view without a share is not extracted. Published models are not in this folder: they are downloaded at their
+{shares} Published models are not in this folder: they are downloaded at their
 first use and compared with their hash. Nothing in this folder is executed. Made with {versions}.
 
 ## Limits
@@ -120,7 +120,7 @@ def _timelines(evaluation: Evaluation) -> str:
         f"## Timelines of held-out time\n\n{held_out_in_words(evaluation)}. {caveat(evaluation)}".rstrip()
         + f"\n\n{table(overview(evaluation))}\n\n{table(class_table(evaluation.delivered.figures))}\n\n"
         + f"{' '.join(views)} "
-        f"{self_training_in_words(evaluation)} The sections below are about whole clips and search.\n\n"
+        f"{self_training_in_words(evaluation)}\n\n"
     )
 
 

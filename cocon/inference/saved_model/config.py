@@ -16,7 +16,8 @@ NAME, CARD, CLASSIFIER, SIMILARITY = "model.json", "README.md", "classifier.npz"
 #: of cheaper views; a model has it only if they are nearly as accurate
 FAST_CLASSIFIER = "classifier_fast.npz"
 FORMAT: Final = "cocon-model"
-VERSION = 1
+#: 2 is that of models of recordings, whose decoding earlier releases would misread; others still have 1
+VERSION = 2
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
     NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN
@@ -27,7 +28,7 @@ class ModelConfig(Section):
     """The whole of ``model.json``."""
 
     format: Literal["cocon-model"] = Field(FORMAT, description="what identifies the file")
-    version: PositiveInt = Field(VERSION, description="number of the format's version")
+    version: PositiveInt = Field(1, description="number of the format's version")
     dataset: str = Field(description="name of the training data")
     pretraining: str = Field(description="random, stage1 or the preset of the loss")
     classes: tuple[str, ...] = Field(description="in the order of the probabilities; empty: no classifier")

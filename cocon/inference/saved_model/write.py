@@ -32,6 +32,7 @@ from cocon.inference.saved_model.config import (
     FAST_CLASSIFIER,
     FOLDER,
     SIMILARITY,
+    VERSION,
     ModelConfig,
     encoder_file,
     write_config,
@@ -176,6 +177,7 @@ def write_model(
         for name, named in arrays.items():
             np.savez(folder / name, allow_pickle=False, **named)
         config = ModelConfig(
+            version=VERSION if timelines else 1,
             dataset=dataset_name(manifest),
             pretraining=first.pretraining,
             classes=timelines.classes if timelines else classes,

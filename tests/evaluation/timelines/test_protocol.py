@@ -6,17 +6,20 @@ import numpy as np
 import pytest
 
 from cocon.annotations import NONE
-from cocon.classifiers.timelines import fit
-from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.classifier import NO_FOLD, InstantClassifier
-from cocon.classifiers.timelines.decoding import Curve, Decoding, TrackScores
+from cocon.classifiers.timelines.classifier import InstantClassifier
+from cocon.classifiers.timelines.decoding import Curve
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
+from cocon.classifiers.timelines.fit import Effort
 from cocon.classifiers.timelines.self_training import pseudo_labelled
 from cocon.datasets.own.untrimmed.events import Event
 from cocon.datasets.own.untrimmed.unmarked import gaps
-from cocon.evaluation.timelines.protocol import recordings_in, train
+from cocon.evaluation.metrics import Task
+from cocon.evaluation.timelines import learning_curve, probe, protocol
+from cocon.evaluation.timelines.held_out import HeldOut
+from cocon.evaluation.timelines.protocol import train
 from cocon.evaluation.timelines.result import Evaluation
-from cocon.features.steps.components import Instants
+from cocon.evaluation.timelines.summary import caveat, overview
+from cocon.features.steps.components import Instants, recordings_in
 from cocon.video import Span
 
 CLASSES = ("groom", "jump", "peck", "rear")
@@ -52,13 +55,9 @@ def made_up(
 @pytest.fixture(autouse=True)
 def small(monkeypatch: pytest.MonkeyPatch) -> None:
     """Fewer instants than the recordings have, as of many hours."""
-    for name, value in {
-        "_INSTANTS": 900,
-        "_LANDMARKS": 300,
-        "_TRIAL_INSTANTS": 600,
-        "_TRIAL_LANDMARKS": 150,
-    }.items():
-        monkeypatch.setattr(fit, name, value)
+    for module, name in ((protocol, "FULL"), (protocol, "FAST"), (protocol, "PROBE"), (probe, "PROBE")):
+        monkeypatch.setattr(module, name, Effort(900, 300, network=False))
+    monkeypatch.setattr(learning_curve, "PROBE", Effort(300, 100, network=False))
 
 
 def f1_of(evaluation: Evaluation) -> dict[str, float | None]:
@@ -104,13 +103,41 @@ def test_test_rows_are_measured_and_change_no_choice() -> None:
     )
 
 
-def test_one_recording_has_folds_of_stretches_with_gaps() -> None:
-    rows, instants = made_up("a", seconds=200)
-    data = Annotated.of(rows, recordings_in(instants), CLASSES)
-    assert [stretch[:2] for stretch in data.stretches] == [(at, at + 40) for at in range(0, 200, 40)]
-    folds_N = data.sample(["flow"], 1000)[0].folds_N
-    assert folds_N[180:220].tolist() == [0] * 6 + [NO_FOLD] * 29 + [1] * 5
-    assert f1_of(train(rows, instants, framing="whole")[0])["groom"] == 1
+def test_one_recording_is_enough() -> None:
+    evaluation, _ = train(*made_up("a", seconds=200), framing="whole")
+    assert (evaluation.held_out, f1_of(evaluation)["groom"], evaluation.learning_curve) == (
+        "stretches",
+        1,
+        (),
+    )
+
+
+def test_test_rows_beside_training_rows_get_a_gap_and_a_caveat() -> None:
+    rows, instants = made_up("ab")
+    rows = [row._replace(split="test") if row.recording == "b" and row.start >= 85 else row for row in rows]
+    held_out = HeldOut.of(rows, recordings_in(instants))
+    assert max(row.end for row in held_out.training_rows if row.recording == "b") == pytest.approx(82.03)
+    said = caveat(train(rows, instants, framing="whole", events_first=True)[0])
+    assert "Test rows share 1 recording with training rows" in said
+    assert "on whole recordings the precision will be lower" in said
+
+
+def test_without_background_the_baseline_is_the_most_frequent_class() -> None:
+    rows, instants = made_up("ab")
+    evaluation, _ = train(
+        [row._replace(label="walk") if row.label == NONE else row for row in rows], instants, "whole"
+    )
+    assert overview(evaluation)[-1][:2] == ["always walk", "71.8 %"]
+
+
+def test_the_probe_scores_frames_and_resamples_recordings() -> None:
+    rows, instants = made_up("abc", noise={"flow": 0.15, "rgb": 30})
+    task = Task("x", "cmc", "flow", "segmentation", "1")
+    good, blind = (probe.evaluate(task, rows, {view: instants[view]}) for view in instants)
+    assert (len(good.ids), good.ids[1], set(good.groups)) == (720, "a@0.550-1.050", set("abc"))
+    assert good.classes[good.labels[20]] == "groom;rear"
+    assert good.interval()[0] > 0.93
+    assert blind.hits().mean() < good.chance + 0.03
 
 
 def test_unknown_time_is_no_background() -> None:
@@ -122,38 +149,16 @@ def test_unknown_time_is_no_background() -> None:
     assert f1_of(evaluation)["groom"] == 1
 
 
-def test_a_model_pays_for_the_views_that_help() -> None:
-    rows, instants = made_up("abc", noise={"rgb": 30, "flow": 0.15, "xclip": 0.15})
-    evaluation, classifiers = train(rows, instants, framing="whole")
-    assert (evaluation.delivered.views, list(classifiers)) == (("flow",), [EVENTS])
-    trials = [
-        fit.Trial(("rgb",), 0.04, 0.6),
-        fit.Trial(("flow",), 0.17, 0.83),
-        fit.Trial(("pose",), 0.45, 0.895),
-    ]
-    trials.append(fit.Trial(("xclip",), 0.6, 0.91))
-    assert fit.choose_views(trials, events=30) == (trials[2], [trials[1]])
-    assert fit.choose_views(trials, events=300) == (trials[3], [trials[1]]), "more events show the difference"
-    f1 = dict(zip(trials, [0.7, 0.82, 0.9, 0.85], strict=True))
-    assert fit.choose_fast(trials[3], trials[:3], f1.get) == trials[1]
-    assert fit.choose_fast(trials[2], trials[:2], f1.get) == trials[1], "none is near: the best"
-    assert FAST_EVENTS not in classifiers
+def test_a_model_has_all_views_and_cost_chooses_only_the_fast_ones() -> None:
+    evaluation, classifiers = train(*made_up("abc", noise={"rgb": 30, "flow": 0.15, "xclip": 0.15}), "whole")
+    assert evaluation.delivered.views == tuple(classifiers[EVENTS].projections) == ("rgb", "flow", "xclip")
+    assert "flow" in classifiers[FAST_EVENTS].projections
+    assert "xclip" not in classifiers[FAST_EVENTS].projections
+    assert [point.recordings for point in evaluation.learning_curve] == [1, 2]
 
 
-def test_classes_that_never_overlap_exclude_each_other() -> None:
-    times_T = np.arange(20) / 5
-    p_TC = np.stack([np.where(times_T < 3, 0.7, 0), np.where(times_T > 0.9, 0.5, 0)], axis=1)
-    curve = Curve.of([TrackScores(0, 4, times_T, p_TC)], smoothing=0)
-    keys = {
-        "smoothing": 0,
-        "thresholds": (0.25, 0.25),
-        "shortest": (0, 0),
-        "pauses": (0, 0),
-        "points": (False, False),
-    }
-    first, second = Decoding(**keys, overlaps=()).events(curve)
-    assert (first[0, 0], first[0, 1], second[0, 1]) == pytest.approx((0, second[0, 0], 4))
-    assert Decoding(**keys, overlaps=((0, 1),)).events(curve)[1][0] == pytest.approx((0.9, 4))
+def test_there_is_no_fast_classifier_that_loses_much() -> None:
+    assert list(train(*made_up("abc", noise={"rgb": 30, "flow": 0.15}), "whole")[1]) == [EVENTS]
 
 
 def test_self_training_labels_unknown_time_and_never_a_test_recording() -> None:

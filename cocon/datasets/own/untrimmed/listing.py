@@ -70,7 +70,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     if not recordings:
         raise DatasetError(f"{settings.videos} has no videos", "put the recordings there")
     pieces = {name: pieces_of(each.video, each.extent) for name, each in recordings.items()}
-    pretrained, stored = within_budget(recordings, pieces, 3600 * settings.max_hours)
+    pretrained, stored = within_budget(recordings, pieces, 3600 * settings.max_hours, settings.budget_by_rows)
     missing = {
         name: [recordings[name].span_of(p) for p in own if p.id not in stored] for name, own in pieces.items()
     }

@@ -1,0 +1,49 @@
+"""The tuning constants of the classifier of timelines, with their reasons and where they were tried.
+
+They count only while fitting: a classifier stores all that its predictions depend on. The sets are folds of
+JIGSAWS Suturing, folds of UR Fall's training takes, and the rendered animal of ``benchmarks.arena``.
+"""
+
+# ---- Kernel ridge regression. From the rendered animal and UR Fall; unchanged on Suturing.
+#: of the Gaussian kernel, for rows of variance 1, and of the regression, for weights of mean 1
+GAMMA, PENALTY = 0.4, 1.0
+#: weight in a distance of each part of a context: means, changes, deviation
+PART_WEIGHTS = (1, 1, 1, 1, 0.7, 0.7, 0.7, 0.7)
+#: the same where most events of a class last less than so many seconds: long means would drown them
+BRIEF_PART_WEIGHTS, BRIEF = (2.5, 1, 0.7, 0.7, 1, 0.7, 0.7, 1), 0.9
+
+# ---- Temporal network. First guesses after MS-TCN, not tuned; on Suturing it adds one to three points.
+NETWORK_LAYERS, NETWORK_WIDTH = 7, 64
+#: steps of AdamW; windows of a batch, and their time steps
+NETWORK_STEPS, NETWORK_BATCH = 400, (8, 192)
+NETWORK_RATE, NETWORK_DECAY, NETWORK_DROPOUT = 3e-3, 0.05, 0.3
+#: windows are played up to so many times faster or slower: people differ in pace
+NETWORK_SPEED = 1.4
+#: it needs stretches that fill its context, s, and so many events: two recordings of Suturing have them
+NETWORK_CONTEXT, NETWORK_EVENTS = 30.0, 40
+#: then the components also come less their mean over so many steps, two minutes. On Suturing that adds 1.7
+#: points to the regression, and one or five minutes do the same.
+CENTRED = 601
+
+# ---- Decoding. Compared on Suturing and UR Fall; twice or half these values differ by less than a point.
+#: of the Gaussian filter, in time steps; the order of events does the rest
+SMOOTHING = 0.5
+#: the threshold unless the folds show a better one, and the gain in F1 per tenth that shows it
+THRESHOLD, CONVINCING = 0.45, 0.02
+#: nats per unit of score: of a time step, and of a whole usual event, at least. Without the second, short
+#: events cannot pay for their transitions, and UR Fall loses most of its falls.
+SHARPNESS, EVIDENCE = 2.0, 40.0
+#: added to the count of every transition. With 0.1, short takes of UR Fall get a fall before every lying.
+UNSEEN = 2.0
+
+# ---- Empty scenes. Definitions, not tuned.
+#: s without anybody and without motion. A table without background has pauses within its events.
+EMPTY_SECONDS, EMPTY_SECONDS_WITHOUT_BACKGROUND = 2.0, 10.0
+#: score below which an event ends there: a person who is lost looks less like lying than before
+GOING_ON = 0.2
+#: a class goes on whatever its score if nothing moves in this share of its time
+MOTIONLESS = 0.05
+
+# ---- A recording is unlike the training if the components keep less than this share of what they kept there.
+#: Known rooms of UR Fall have over 0.85, and new ones over 0.6.
+FAMILIAR = 0.5

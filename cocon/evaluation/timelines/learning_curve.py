@@ -1,0 +1,37 @@
+"""What more annotation would give: the accuracy of a probe over the number of annotated recordings."""
+
+from collections.abc import Iterator
+
+import numpy as np
+
+from cocon.classifiers.timelines.annotated import Annotated
+from cocon.classifiers.timelines.fit import PROBE, Projections, fit, predict
+from cocon.evaluation.timelines.held_out import HeldOut
+from cocon.evaluation.timelines.result import CurvePoint, measure
+
+#: random choices of recordings for each number
+_DRAWS = 5
+
+
+def learning_curve(held_out: HeldOut, projections: Projections) -> Iterator[CurvePoint]:
+    """Means over random choices of 1, 3, 9, ... training recordings, and of all; nothing with only one."""
+    pairs = [(others, own) for others, own in held_out.pairs() if others.stretches]
+    most = min((len(_recordings(others)) for others, _ in pairs), default=0)
+    if most < 2:
+        return
+    for count in [*(3**power for power in range(20) if 1.5 * 3**power < most), most]:
+        draws = len(pairs) if count == most else max(_DRAWS, len(pairs))
+        measured, seconds = [], []
+        for draw in range(draws):
+            others, own = pairs[draw % len(pairs)]
+            chosen = set(np.random.RandomState(draw).permutation(_recordings(others))[:count])
+            some = others.part([s for s in others.stretches if others.recording_at(s.start) in chosen])
+            figures = measure(own, others.points, predict(own, fit(some, projections, PROBE)))
+            measured.append((figures.frame_accuracy, figures.f1[-1]))
+            seconds.append(figures.seconds)
+        accuracy, f1 = np.average(measured, 0, seconds).tolist()
+        yield CurvePoint(recordings=count, frame_accuracy=accuracy, f1=f1)
+
+
+def _recordings(data: Annotated) -> list[str]:
+    return list(dict.fromkeys(data.recording_at(stretch.start) for stretch in data.stretches))

@@ -1,0 +1,88 @@
+"""The protocol ``segmentation``: compares features by the frame accuracy of a quick classifier of timelines.
+
+The probe is the model's kernel ridge regression and decoding on fewer time steps, without the temporal
+network.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from cocon.classifiers.timelines.annotated import Annotated
+from cocon.classifiers.timelines.fit import PROBE, cross_validate, fit, predict
+from cocon.classifiers.timelines.intervals import holding
+from cocon.datasets.own.untrimmed.events import NONE, Event
+from cocon.datasets.own.untrimmed.pieces import PIECE, range_id
+from cocon.evaluation.metrics import Task
+from cocon.evaluation.paired import accuracy_interval
+from cocon.evaluation.scores import ClassScores
+from cocon.evaluation.timelines.held_out import HeldOut
+from cocon.evaluation.timelines.metrics import FRAME, frames_in
+from cocon.features.steps.components import Instants, recordings_in
+from cocon.video import Span
+
+#: one frame in so many is kept, two a second: neighbours say the same
+_EVERY = 5
+
+
+@dataclass(frozen=True)
+class FrameScores(ClassScores):
+    """Frames in the place of videos. A class is all that happens at once, and is predicted or not.
+
+    Attributes:
+        groups: of the frames, (n,); intervals resample whole ones.
+    """
+
+    groups: np.ndarray
+
+    def arrays(self) -> dict[str, np.ndarray]:
+        """What the file has of this kind of scores only."""
+        return super().arrays() | {"groups": self.groups}
+
+    def interval(self) -> tuple[float, float]:
+        """The 95 % interval of the frame accuracy."""
+        hits = {self.task.split: dict(zip(self.ids, self.hits()[:, None], strict=True))}
+        return accuracy_interval(hits, dict(zip(self.ids, self.groups.tolist(), strict=True)), self.task.seed)
+
+
+def evaluate(task: Task, rows: Sequence[Event], instants: Mapping[str, Instants]) -> FrameScores:
+    """Predict the table's test rows; without an event among them, each fold from the others.
+
+    Raises:
+        DatasetError: there is no event to learn from.
+    """
+    held_out = HeldOut.of(rows, recordings_in(instants))
+    projections, tested = {view: own.projection for view, own in instants.items()}, held_out.tested
+    decoding, prediction = cross_validate(held_out.training, projections, PROBE)
+    if held_out.has_test:
+        prediction = predict(tested, fit(held_out.training, projections, PROBE, decoding))
+    frames_N = frames_in(tested.known_K2)[::_EVERY]
+    both = [_happening(tested, events, frames_N) for events in (tested.events, prediction.events)]
+    classes_C, numbers_M = np.unique(both[0] + both[1], return_inverse=True)
+    labels_N, found_N = np.split(numbers_M, 2)
+    recordings = [tested.recording_at(time) for time in frames_N]
+    starts_N = frames_N - [tested.offsets[recording] for recording in recordings]
+    chunks = [f"{name}@{start // PIECE}" for name, start in zip(recordings, starts_N, strict=True)]
+    group_of = {row.recording: row.group for row in rows}
+    kinds = [group_of[name] for name in recordings], recordings
+    return FrameScores(
+        task,
+        [
+            range_id(name, Span(at, at + _EVERY * FRAME))
+            for name, at in zip(recordings, starts_N, strict=True)
+        ],
+        tuple(classes_C.tolist()),
+        labels_N,
+        np.eye(len(classes_C), dtype=np.float32)[found_N],
+        listed=len(frames_N),
+        chance=float(np.bincount(labels_N).max() / len(labels_N)),
+        groups=np.array(next((names for names in kinds if len(set(names)) > 1), chunks)),
+    )
+
+
+def _happening(data: Annotated, events: Sequence[np.ndarray], frames_N: np.ndarray) -> list[str]:
+    """The names of all classes at each frame, joined as in a table's cell; a moment lasts one frame."""
+    margins_C2 = np.outer(data.points, [-0.5, 0.5]) * _EVERY * FRAME
+    active_CN = [holding(e_E2 + m_2, frames_N) >= 0 for e_E2, m_2 in zip(events, margins_C2, strict=True)]
+    return [";".join(np.array(data.classes)[active_C]) or NONE for active_C in np.transpose(active_CN)]

@@ -1,0 +1,91 @@
+"""The recipe and the pretrained models of a new project, where the user names none."""
+
+import contextlib
+import statistics
+from collections.abc import Mapping, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from cocon.config import PROGRAM
+from cocon.config.load import load_config
+from cocon.config.schema import Columns, Config, FolderDataset
+from cocon.datasets.manifest import Video
+from cocon.datasets.own.untrimmed.pieces import extent_of
+from cocon.datasets.own.untrimmed.recording import length
+from cocon.datasets.own.untrimmed.rows import has_times
+from cocon.datasets.registry import list_videos
+from cocon.errors import DatasetError
+from cocon.video import VideoError
+from cocon.video.samples import spread_frames
+
+RECIPE, OF_RECORDINGS, CROPPED = "small", "recordings", "recordings_cropped"
+PUBLISHED_MODELS = ("xclip", "dinov2")
+#: s of the usual video, and the videos that tell
+_LONGEST_CLIP, _MEASURED = 30, 20
+#: files, and frames of each, in which the subject is measured; the side of these frames, px
+_FILES, _FRAMES, _SIDE = 7, 12, 64
+#: grey levels by which the subject differs from the median picture
+_CONTRAST = 25
+#: share of the picture below which a subject is cropped. Of 64 x 64 px it would have 9 x 9, or less. Persons
+#: have fine limbs and change rooms: on folds of UR Fall, at 0.06, crops give an F1 of 0.89 against 0.80.
+_SMALL, _SMALL_PERSONS = 0.02, 0.2
+
+
+def shows_recordings(section: FolderDataset) -> bool:
+    """Whether the table has times, or the videos have no labels and are too long to be clips."""
+    if has_times(section):
+        return True
+    videos = list_videos(section)
+    if any(video.label for video in videos):
+        return False
+    some = videos[:: -(-len(videos) // _MEASURED)]
+    return statistics.median(length(extent_of(video.path)) for video in some) > _LONGEST_CLIP
+
+
+def usual_models(folder: Path, table: Path | None, columns: Mapping[str, Any] | None = None) -> Sequence[str]:
+    """The pretrained models of a new project: none for recordings, whose timelines they do not improve."""
+    section = FolderDataset(
+        kind="folder",
+        recipe=RECIPE,
+        shards=1,
+        videos=folder,
+        table=table,
+        use_unlabelled=True,
+        columns=Columns().changed_by(columns),
+    )
+    with contextlib.suppress(DatasetError):  # the start of the project reports it
+        if shows_recordings(section):
+            return ()
+    return PUBLISHED_MODELS
+
+
+def is_free_to_choose(config: Config) -> bool:
+    """Whether recordings may get another recipe: a user who has changed ``small`` means it to be used."""
+    return {OF_RECORDINGS, CROPPED} <= config.recipes.keys() and config.recipes.get(RECIPE) == load_config(
+        PROGRAM / "config.yaml"
+    ).recipes[RECIPE]
+
+
+def recipe_of_recordings(videos: Sequence[Video], persons: bool) -> str:
+    """That which sees the whole picture; for a small subject the one that crops it."""
+    return (
+        CROPPED if 0 < share_of_subject(videos) < (_SMALL_PERSONS if persons else _SMALL) else OF_RECORDINGS
+    )
+
+
+def share_of_subject(videos: Sequence[Video]) -> float:
+    """The usual share of the picture that differs from its file's median picture, where any does; else 0."""
+    import cv2
+
+    paths, shares = list(dict.fromkeys(video.path for video in videos)), []
+    shrink = partial(cv2.resize, dsize=(_SIDE, _SIDE), interpolation=cv2.INTER_AREA)
+    for path in paths[:: -(-len(paths) // _FILES)]:
+        with contextlib.suppress(VideoError):  # the extraction reports it
+            grey_THW = np.mean(spread_frames(path, _FRAMES, shrink), axis=3)
+            differences_THW = grey_THW - np.median(grey_THW, axis=0)
+            differences_THW -= np.median(differences_THW, axis=(1, 2), keepdims=True)  # of the light
+            shares += (np.abs(differences_THW) > _CONTRAST).mean((1, 2)).tolist()
+    return float(np.quantile([share for share in shares if share] or 0, 0.75))

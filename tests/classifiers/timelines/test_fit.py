@@ -1,0 +1,100 @@
+import numpy as np
+import pytest
+
+from cocon.classifiers.timelines import constants, network, ridge
+from cocon.classifiers.timelines.annotated import Annotated
+from cocon.classifiers.timelines.classifier import InstantClassifier
+from cocon.classifiers.timelines.fit import Effort, fit, has_long_context, predict
+from cocon.evaluation.timelines.result import measure
+from cocon.features.steps.components import Projection
+from cocon.features.steps.tracks import Windows
+from tests.classifiers.timelines.made_up import annotated
+
+PROJECTIONS = {"flow": Projection(np.zeros(8), np.ones(8), np.eye(8))}
+
+
+@pytest.fixture(scope="module")
+def cued() -> Annotated:
+    """Two responses look alike, and only a cue 5 s before tells them apart."""
+    random, marked = np.random.default_rng(0), {}
+    for name in "vwxyz":
+        trials = zip(range(0, 120, 20), random.permutation([0, 1] * 3), strict=True)
+        marked[name] = [
+            row
+            for at, c in trials
+            for row in [(at + 1, at + 4, f"cue{c}"), (at + 9, at + 12, f"response{c}")]
+        ]
+    return annotated(marked, 120, looks_like={"response1": "response0"})
+
+
+@pytest.fixture(scope="module")
+def fitted(cued: Annotated) -> InstantClassifier:
+    with pytest.MonkeyPatch.context() as patch:
+        for name, value in {
+            "STEPS": 200,
+            "WIDTH": 24,
+            "LAYERS": 6,
+            "BATCH": (8, 128),
+            "RATE": 0.01,
+            "DROPOUT": 0.05,
+        }.items():
+            patch.setattr(constants, f"NETWORK_{name}", value)
+        return fit(cued.in_turn()[0][0], PROJECTIONS, Effort(600, 150, network=True))
+
+
+def test_the_temporal_network_learns_what_lies_beyond_the_kernels_context(
+    cued: Annotated, fitted: InstantClassifier
+) -> None:
+    others, own = cued.in_turn()[0]
+    without = fit(others, PROJECTIONS, Effort(600, 150, network=False))
+    alone, joined = (measure(own, own.points, predict(own, each)).f1[-1] for each in (without, fitted))
+    assert alone < 0.9
+    assert joined == 1
+
+
+def test_short_takes_get_no_network() -> None:
+    assert not has_long_context(annotated({str(n): [(1, 2, "a"), (3, 4, "b")] for n in range(60)}, 6))
+    assert not has_long_context(annotated({"x": [(1, 2, "a")]}, 600))
+
+
+def test_a_long_track_is_scored_in_parts_with_the_same_result(
+    cued: Annotated, fitted: InstantClassifier, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    whole_TC = fitted.scores(cued.tracks[0]).p_TC
+    monkeypatch.setattr(network, "_BATCH", 70)
+    np.testing.assert_allclose(fitted.scores(cued.tracks[0]).p_TC, whole_TC, atol=1e-5)
+    np.testing.assert_allclose(fitted.scores(cued.tracks[0], (40, 50)).p_TC, whole_TC[200:250], atol=1e-5)
+
+
+def test_a_stored_classifier_depends_on_no_constant(
+    cued: Annotated, fitted: InstantClassifier, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    before, arrays = predict(cued, fitted), fitted.arrays()
+    for name in filter(str.isupper, dir(constants)):
+        monkeypatch.delattr(constants, name)
+    monkeypatch.setattr(ridge, "WINDOWS", Windows((1,), (1,), (1,)))
+    after = predict(cued, InstantClassifier.from_arrays(arrays))
+    np.testing.assert_allclose(after.curve.p_NC, before.curve.p_NC, atol=1e-6)
+    np.testing.assert_allclose(np.concatenate(after.events), np.concatenate(before.events), atol=1e-3)
+
+
+def test_features_that_the_components_do_not_keep_are_unfamiliar(
+    cued: Annotated, fitted: InstantClassifier
+) -> None:
+    known, stored = cued.tracks[0], InstantClassifier.from_arrays(fitted.arrays())
+    strange = known._replace(components={"flow": known.components["flow"] / 2})
+    assert (stored.unfamiliar_views([known]), stored.unfamiliar_views([strange])) == ([], ["flow"])
+
+
+def test_a_rare_class_is_spread_over_the_folds() -> None:
+    for first in range(9):
+        rare = {first, (first + 5) % 10}
+        marked = {f"r{n}": [(1, 3, "walk"), (5, 6, "rare" if n in rare else "walk")] for n in range(10)}
+        assert sorted(len(own.events[0]) for _, own in annotated(marked, 8).in_turn()) == [0, 0, 0, 1, 1]
+
+
+def test_one_recording_has_folds_of_stretches_with_gaps() -> None:
+    others, own = annotated({"x": [(5, 9, "a"), (38, 45, "a")]}, 200).in_turn()[1]
+    assert own.known_K2.tolist() == [[40, 80]]
+    assert others.known_K2.tolist() == [[0, 37], [83, 120], [120, 160], [160, 200]]
+    assert (others.events[0].tolist(), own.events[0].tolist()) == ([[5, 9]], [[40, 45]])
