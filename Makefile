@@ -3,7 +3,7 @@
 # make test-slurm: those that need SLURM; its daemons are installed where apt-get can, and run for the tests alone.
 # make test-backends: the tests of the backends that need an environment of their own (6 GB).
 # make test-conda: the conda environments, created from conda-forge in .venv-conda (15 GB), with Detectron2 and MMPose.
-# make test-hub: the tests with published models, which are downloaded from huggingface.co.
+# make test-hub: the tests with pretrained models, which are downloaded from huggingface.co.
 # make test-browser: the tests of the report in Chromium, which is installed where apt-get can.
 # make test-gpu: those that need a GPU; without one they are skipped.
 # make coverage: which lines the tests run; make docs: the pages of docs/ as a site, in site/.

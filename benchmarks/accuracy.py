@@ -25,10 +25,10 @@ ROWS = (
     ("our encoders, untrained", False, ENSEMBLE),
     ("our encoders, trained without labels", True, ENSEMBLE_TRAINED),
     ("skeleton", True, SKELETON),
-    ("both: all but published models", True, ENSEMBLE_LOCAL),
+    ("both: all but pretrained models", True, ENSEMBLE_LOCAL),
     ("DINOv2", True, "dinov2"),
     ("X-CLIP", True, "xclip"),
-    ("both published models", True, ENSEMBLE_PUBLISHED),
+    ("both pretrained models", True, ENSEMBLE_PUBLISHED),
     ("all views: `cocon run`", True, ENSEMBLE),
 )
 

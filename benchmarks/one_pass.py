@@ -39,7 +39,7 @@ class Timer:
         self._networks: dict[Any, Any] = {}
 
     def seconds(self, video: Path, views: Sequence[str], **changed: Any) -> float:
-        """CPU seconds of one pass for views and published models, with other values of ``DECODING``."""
+        """CPU seconds of one pass for views and pretrained models, with other values of ``DECODING``."""
         extraction, folder = self.recipe.extraction, Path(tempfile.mkdtemp(dir=self.folder))
         began = time.process_time()
         extractors = [

@@ -1,4 +1,4 @@
-"""Published models as they are extracted, against transformers in float32, on one thread; and the ranking.
+"""Pretrained models as they are extracted, against transformers in float32, on one thread; and the ranking.
 
 ``ratio`` is the CPU time of transformers over ours, for both models together. ``--smoke`` needs no download.
 ``--folds results/NAME`` instead compares the accuracy of both precisions on the training videos of a project.
@@ -75,7 +75,7 @@ def _ranking(windows: int, width: int) -> float:
 
 def _folds(results: Path) -> dict[str, dict[str, float]]:
     """Accuracy (%) with each group of the training videos held out in turn: of the stored features, and with
-    the published models in float32."""
+    the pretrained models in float32."""
     config, videos = read_config(results / "model"), read_manifest(results / "manifest.csv")
     split, groups = labelled_split(videos, splits_of(videos)[0]), {video.id: video.group for video in videos}
     stored = {

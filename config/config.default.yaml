@@ -308,7 +308,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           min_cutoff: 2.0  # cutoff of a keypoint at rest, Hz; lower: steadier [number > 0]
           beta: 20.0  # Hz that the cutoff rises by at a speed of one person's size per second [number ≥ 0]
           speed_cutoff: 1.0  # cutoff of the speed itself, Hz [number > 0]
-      published:  # Embeddings of a published model: X-CLIP, DINOv2, or another image encoder of transformers.
+      published:  # Embeddings of a pretrained model: X-CLIP, DINOv2, or another image encoder of transformers.
         frames: 2  # frames that an image encoder sees of every 2.4 s; X-CLIP sees 8 [whole number ≥ 1]
         # int8: ONNX Runtime on the CPU; float32: torch, on a GPU if there is one; auto: int8 for xclip and dinov2,
         # float32 for other models [auto, int8 or float32]

@@ -44,7 +44,7 @@ OTHERS = {
     "detectron2",
     "mmengine",
 }
-#: the parts of backends that compute on a GPU, or run published models
+#: the parts of backends that compute on a GPU, or run pretrained models
 WITH_TORCH = {
     "view_extractors.flow.tvl1.batched",
     "view_extractors.flow.tvl1.fused",

@@ -1,4 +1,4 @@
-"""The commands of docs/own_videos.md, run in their order with a tiny recipe and a tiny published model."""
+"""The commands of docs/own_videos.md, run in their order with a tiny recipe and a tiny pretrained model."""
 
 import csv
 import re

@@ -1,4 +1,4 @@
-"""A published model that needs no network: X-CLIP, DINOv2 or a ResNet with a few thousand random weights."""
+"""A pretrained model that needs no network: X-CLIP, DINOv2 or a ResNet with a few thousand random weights."""
 
 import json
 import string

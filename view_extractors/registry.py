@@ -87,7 +87,7 @@ def extractor_class(view: str, backend: str | None = None) -> type[Extractor]:
 def extractor_of(view: str, settings: str) -> Extractor:
     """The extractor of a view with the settings given on the command line.
 
-    A published model's view is ``published``, or the view's own name, so that one pass can write several.
+    A pretrained model's view is ``published``, or the view's own name, so that one pass can write several.
     """
     if view not in BACKENDS:
         published = parse_settings(settings, PublishedSettings)

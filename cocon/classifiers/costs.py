@@ -27,7 +27,7 @@ def cost_of(views: Iterable[str], follows_persons: bool = False, *, follows_mask
     """Seconds of a core per second of video; a network that several views need counts once.
 
     Args:
-        views: trained views, the skeleton, and published models by the name of their view.
+        views: trained views, the skeleton, and pretrained models by the name of their view.
         follows_persons: whether the crops of trained views follow the persons, which needs their keypoints.
         follows_mask: whether they follow the mask of what moves, in videos without persons.
     """

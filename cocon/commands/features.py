@@ -1,7 +1,7 @@
 """``cocon features``: compute features of videos with a frozen encoder.
 
 The encoder processes half-overlapping windows of each whole video; its outputs are averaged over the windows.
-The skeleton and published models need no encoder: their features come from the shards.
+The skeleton and pretrained models need no encoder: their features come from the shards.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--manifest", type=Path, help="table whose labelled videos get features; default: all videos")
     add_shards(parser)
-    add("--view", required=True, help=f"{', '.join(VIEWS)}, {SKELETON}, or the view of a published model")
+    add("--view", required=True, help=f"{', '.join(VIEWS)}, {SKELETON}, or the view of a pretrained model")
     add("--checkpoint", type=Path, help="the encoder of a trained view, <view>.safetensors")
     add(
         "--pretraining",

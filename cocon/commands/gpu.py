@@ -1,6 +1,6 @@
 """``cocon gpu``: say whether the GPUs of this machine work, and compare their results with the CPU's.
 
-Flow, the person networks, a published model and a training step are tried on small examples; a run does the
+Flow, the person networks, a pretrained model and a training step are tried on small examples; a run does the
 same at its first use of a GPU. The verdicts replace those in the cache. Put the output into a bug report.
 """
 

@@ -21,7 +21,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--manifest", type=Path, required=True, help="table of the videos")
     add_shards(parser)
     add("--encoders", type=Path, nargs="+", required=True, metavar="FILE", help="one file per trained view")
-    add("--frozen", nargs="+", default=[], metavar="VIEW", help="further views: skeleton, published models")
+    add("--frozen", nargs="+", default=[], metavar="VIEW", help="further views: skeleton, pretrained models")
     add("--features", nargs="+", default=[], metavar="VIEW=FILE", help="what they lack is computed")
     add("--split", help="whose training videos fit the similarity of search; default: the first")
     add("--summary", type=Path, help="summary.json, for the accuracies in the card")

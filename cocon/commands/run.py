@@ -302,7 +302,7 @@ def _with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choic
 def _differing_choices(config: Config, targets: Sequence[str], choices: Choices) -> dict[str, Any]:
     """Say where options differ from existing settings; returns the overrides of this run, by data set.
 
-    Another recipe would replace all results, so it takes a change of the settings; published models do not.
+    Another recipe would replace all results, so it takes a change of the settings; pretrained models do not.
     """
     overrides: dict[str, Any] = defaultdict(dict)
     names = _data_sets_of(config, targets) if targets else list(config.datasets)[:1]

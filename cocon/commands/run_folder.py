@@ -32,7 +32,7 @@ class Choices:
     Attributes:
         recipe: None: that of the settings, or the default.
         published_models: likewise.
-        dry_run: whether nothing will run, so that published models need not be within reach.
+        dry_run: whether nothing will run, so that pretrained models need not be within reach.
         table: the user's table of the videos; None: that of the settings, or one is written.
         subjects: what the videos show; None: as the settings have it, or a few frames tell.
         unmarked: what the unmarked time of recordings is; None: as the settings say.
@@ -68,7 +68,7 @@ def describe_folder(
     Raises:
         DatasetError: the folder has no videos, or the table that is there cannot be used.
         ConfigError: the settings that are there are for another folder.
-        AssetError: a published model of new settings is neither cached nor reachable.
+        AssetError: a pretrained model of new settings is neither cached nor reachable.
     """
     if name := _data_set_of(folder, config):
         return _targets(name, config, choices), []

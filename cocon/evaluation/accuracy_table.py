@@ -1,6 +1,6 @@
 """The accuracies of one protocol by view and pretraining, for the terminal and the report.
 
-Views are grouped by their origin, so that the figure of a published model is never taken for one of ours.
+Views are grouped by their origin, so that the figure of a pretrained model is never taken for one of ours.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -26,7 +26,7 @@ T = TypeVar("T")
 KeyT = TypeVar("KeyT")
 
 COLUMNS = 100  # of a terminal
-_PUBLISHED = ""  # stands for every published model in the order of views
+_PUBLISHED = ""  # stands for every pretrained model in the order of views
 _ORDERS = {
     "protocol": list(PROTOCOLS),
     "pretraining": list(PRETRAININGS),
@@ -100,7 +100,7 @@ class AccuracyTable:
         )
         if any(row.tradeoffs for row in results):
             origins[ENSEMBLE] = "The views that the model takes"
-        self.groups = grouped(self.cells, lambda v: origins.get(v, "Published models") if frozen else "")
+        self.groups = grouped(self.cells, lambda v: origins.get(v, "Pretrained models") if frozen else "")
         self.chance = mean(row.chance for row in results)
         self.unequal = any(row.mean_class is not None for row in results)
         # With classes of one size the two are the same, and rows of 0.4.0 or earlier know chance only.
@@ -178,7 +178,7 @@ def column_title(pretraining: str) -> str:
 
 
 def is_published(view: str) -> bool:
-    """Whether a view of the results is a published model."""
+    """Whether a view of the results is a pretrained model."""
     return view not in (*VIEWS, SKELETON, *ENSEMBLES)
 
 

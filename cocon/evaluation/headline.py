@@ -49,8 +49,8 @@ class Headline:
         origins = {
             f"CoCon's {'untrained ' * (name == RANDOM)}encoders alone": ours,
             "keypoint statistics alone": [SKELETON],
-            "without published models": [ENSEMBLE_LOCAL],
-            "published models alone": [
+            "without pretrained models": [ENSEMBLE_LOCAL],
+            "pretrained models alone": [
                 one for one in cells if is_published(one) or one == ENSEMBLE_PUBLISHED
             ],
         }

@@ -28,7 +28,7 @@ SOURCES = {
 #: published of the views' agreement on UCF101 (P, section 4.4): classes of 101 that share at least 4 of their
 #: 5 nearest classes in all views
 AGREEING_CLASSES = {"cocon": 41, "cpc": 10}
-#: by published model, the pretraining of ours that is the same
+#: by pretrained model, the pretraining of ours that is the same
 OURS = {"random initialisation": "random", "DPC": "stage1", "CPC": "cpc", "CoCon": "cocon"}
 #: by layers, the networks of published figures: encoder resnet2d3d, width 64, 256 features
 NETWORKS = {(2, 2, 2, 2): "R18", (3, 4, 6, 3): "R34"}

@@ -73,7 +73,7 @@ class Summary:
 
     @property
     def training_data(self) -> list[str]:
-        """Sentences on what published models were trained on, and on test videos in our pretraining."""
+        """Sentences on what pretrained models were trained on, and on test videos in our pretraining."""
         views = ordered("view", (row.task.view for row in self.results if is_published(row.task.view)))
         sentences = [*(published_model(view).trained_on for view in views), seen_sentence(self.seen)]
         return list(filter(None, sentences))

@@ -1,4 +1,4 @@
-"""Refuses published models by their ``config.json``, before their weights are downloaded or read."""
+"""Refuses pretrained models by their ``config.json``, before their weights are downloaded or read."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any

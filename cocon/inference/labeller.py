@@ -132,10 +132,10 @@ def zero_shot_labeller(labels: Sequence[str], features: FeatureExtractor) -> Lab
 
     Args:
         labels: their names, see :func:`~cocon.inference.views.text.prompt_of`.
-        features: one of its published models that has a text encoder is used.
+        features: one of its pretrained models that has a text encoder is used.
 
     Raises:
-        CoConError: there are not two different names, or no published model with a text encoder.
+        CoConError: there are not two different names, or no pretrained model with a text encoder.
     """
     if len(set(labels)) < max(2, len(labels)) or not all(label.strip() for label in labels):
         raise ConfigError(

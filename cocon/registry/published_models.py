@@ -1,4 +1,4 @@
-"""The published models that can be views: two that are pinned here, and any image encoder of transformers.
+"""The pretrained models that can be views: two that are pinned here, and any image encoder of transformers.
 
 A *source* names a model: a key of :data:`PINNED`, ``owner/name`` or ``owner/name@revision`` on the Hugging
 Face Hub, or a folder.

@@ -149,8 +149,8 @@ ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED = (
 )
 ENSEMBLES = {
     ENSEMBLE_TRAINED: "encoders trained here",
-    ENSEMBLE_LOCAL: "without published models",
-    ENSEMBLE_PUBLISHED: "published models alone",
+    ENSEMBLE_LOCAL: "without pretrained models",
+    ENSEMBLE_PUBLISHED: "pretrained models alone",
     ENSEMBLE: "all views",
 }
 """What each ensemble joins, by its name in results, in the order of tables."""

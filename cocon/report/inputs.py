@@ -66,8 +66,8 @@ class Inputs:
     Attributes:
         videos: the manifest by id; empty when it is absent.
         shards: the shards of each of the trained views that has any, in their order.
-        published: the same of the published models.
-        evaluated: the views, then the skeleton and published models that the shown pretraining has rows of.
+        published: the same of the pretrained models.
+        evaluated: the views, then the skeleton and pretrained models that the shown pretraining has rows of.
         ensembles: those that the shown pretraining has rows of; without any rows, that of all views.
         summary: accuracies and what to read with them; empty when it is absent.
         pretrainings: those that have rows, from the least to the most trained.

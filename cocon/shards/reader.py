@@ -194,7 +194,7 @@ class Shard:
         return np.split(points_NJ3, np.cumsum(counts_T))[:-1]
 
     def embeddings(self, video_id: str, indices: Indices | None = None) -> np.ndarray:
-        """The vectors of a published model for these frames, ``float32`` (T, D).
+        """The vectors of a pretrained model for these frames, ``float32`` (T, D).
 
         Arguments and errors are those of :meth:`read`; without ``indices`` all frames are read.
         """

@@ -30,7 +30,7 @@ class Cell(NamedTuple):
 
 
 def frozen_views(config: Config, dataset: str, pretraining: str, protocol: str = "linear") -> list[str]:
-    """The skeleton and the published models, if they are evaluated beside the encoders of a pretraining.
+    """The skeleton and the pretrained models, if they are evaluated beside the encoders of a pretraining.
 
     Random encoders are the baseline of the trained ones and stay alone, unless the recipe trains none.
     """

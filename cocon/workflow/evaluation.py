@@ -50,7 +50,7 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
 
 
 def _frozen_features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
-    """The features of the skeleton or of a published model: they come from the shards, without an encoder."""
+    """The features of the skeleton or of a pretrained model: from the shards, without an encoder."""
     config, recipe = project.config, project.config.recipe_of(dataset)
     mirror = mirror_settings(recipe, [view])
     windows = chosen_keys(recipe.clip, {"blocks", "frames_per_block", "stride"})

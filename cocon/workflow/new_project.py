@@ -116,7 +116,7 @@ def start_project(
             len(listed), round(max(1, minutes / 10, min(8, minutes / 2)))
         )
     write_text(settings, _as_text(merged(document, overrides or {}), folder, recipe))
-    published = f" and the published models {', '.join(published_models)}" if published_models else ""
+    published = f" and the pretrained models {', '.join(published_models)}" if published_models else ""
     tell(f"{settings}: new, with the recipe '{recipe}'{published}")
     return targets_of(name, section, listing)
 

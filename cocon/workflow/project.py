@@ -109,7 +109,7 @@ class Paths:
         return [shard for view in self.views_read(dataset, views) for shard in self.shards(dataset, view)]
 
     def download(self, dataset: str = "{dataset}", view: str = "{view}") -> str:
-        """The receipt of a published model, which itself lies in the cache."""
+        """The receipt of a pretrained model, which itself lies in the cache."""
         return f"{self.dataset(dataset)}/downloads/{view}.json"
 
     def one_pass(self, dataset: str = "{dataset}", shard: str = "{shard}") -> str:

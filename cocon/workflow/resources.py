@@ -35,7 +35,7 @@ class Gpus:
 
     def of_extraction(self, dataset: str, view: str = "pose") -> int:
         """The GPUs of a job that extracts a view; without one, of the pass that gives mask and pose."""
-        if view not in VIEWS:  # a published model; in int8 it runs on the CPU
+        if view not in VIEWS:  # a pretrained model; in int8 it runs on the CPU
             precision = self.config.recipe_of(dataset).extraction.published.precision
             return 0 if precision == "int8" or (precision == "auto" and view in PINNED) else self.of_job()
         backend = backend_named(view, backend_of(self.config.recipe_of(dataset), view))

@@ -17,7 +17,7 @@ def any_of(names: Iterable[str]) -> str:
 
 
 def published_views(config: Config) -> list[str]:
-    """The views of the published models of any data set."""
+    """The views of the pretrained models of any data set."""
     return sorted({view for name in config.datasets for view in config.published_views_of(name)})
 
 

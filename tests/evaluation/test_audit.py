@@ -147,7 +147,7 @@ def test_the_report_shows_disputed_labels_and_frozen_views(capsys: pytest.Captur
     summarised(capsys, *Path().glob("evaluation/*/*/*.json"))
     pages = {one: shown(one, Inputs(Path())) for one in (accuracy, confusion, nearest_videos, feature_space)}
     assert not [text for page in pages.values() for text in page.texts(".missing")]
-    assert "Published models" in pages[accuracy].texts(".group")
+    assert "Pretrained models" in pages[accuracy].texts(".group")
     assert "Kinetics-400" in pages[accuracy].texts(".origin")[0]
     assert pages[confusion].all(".tabs")[0].texts("button") == ["ensemble", *files]
     assert pages[nearest_videos].all(".tabs")[0].texts("button") == ["ensemble", *files]

@@ -190,12 +190,12 @@ def test_our_figures_and_published_ones_stand_apart_in_100_columns(
     assert max(map(len, text.splitlines())) <= 100
     words = " ".join(text.split())
     assert "ensemble_trained 25.0 (15-35) 20.0 50.0 (40-60)" in words
-    assert "Published models dinov2 - - 55.0" in words
+    assert "Pretrained models dinov2 - - 55.0" in words
     assert "All views together ensemble - - 80.0" in words
     assert "labels of Kinetics-400" in words
     assert words.endswith(
-        "By origin: CoCon's encoders alone 50.0, keypoint statistics alone 60.0, without published models "
-        "65.0, published models alone 75.0 Baselines: untrained encoders 25.0, most frequent class 10.0"
+        "By origin: CoCon's encoders alone 50.0, keypoint statistics alone 60.0, without pretrained models "
+        "65.0, pretrained models alone 75.0 Baselines: untrained encoders 25.0, most frequent class 10.0"
     )
 
 

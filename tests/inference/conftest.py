@@ -10,7 +10,7 @@ from tests.inference.project import Project
 
 @pytest.fixture(scope="module", autouse=True)
 def forked_workers(warm_python: None) -> None:
-    """Each would import transformers for the published model."""
+    """Each would import transformers for the pretrained model."""
 
 
 @pytest.fixture(scope="session")

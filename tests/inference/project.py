@@ -52,7 +52,7 @@ def cocon(*arguments: object) -> int:
 
 @dataclass(frozen=True)
 class Project:
-    """Six videos a class, of which two are tested; ``tiny`` is a published model."""
+    """Six videos a class, of which two are tested; ``tiny`` is a pretrained model."""
 
     folder: Path
 

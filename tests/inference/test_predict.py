@@ -210,7 +210,7 @@ def test_names_of_published_models_may_be_separated_by_spaces() -> None:
         ("new --labels one", "two or more different names"),
         (
             "new --model model --labels one two",
-            "a published model with a text encoder, and the model has none",
+            "a pretrained model with a text encoder, and the model has none",
         ),
         ("new --classifiers rgb=x", "--classifiers needs --shards"),
     ],

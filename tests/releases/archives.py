@@ -7,7 +7,7 @@
     of times, which this release ignored. ``embedded.npz`` and ``labels.csv`` are what its commands gave.
 0.5.0
     Of ``cocon run clips/`` and of ``cocon run rec/ --table events.csv``, ranges of four recordings with the
-    published model dinov2; both with ``--configfile short.yaml``. It lacks Snakemake's folder.
+    pretrained model dinov2; both with ``--configfile short.yaml``. It lacks Snakemake's folder.
     ``labels.csv``, ``timeline.csv`` and ``found.csv`` are what its commands gave, and ``used.json`` is what
     ``use.py`` printed.
 0.6.0

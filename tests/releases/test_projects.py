@@ -141,7 +141,7 @@ def test_the_command_that_made_a_project_with_a_model_has_nothing_to_do(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Also on a machine that does not have the published model."""
+    """Also on a machine that does not have the pretrained model."""
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     monkeypatch.setenv("HF_HUB_CACHE", str(tmp_path / "hub"))
     finished = project(release)

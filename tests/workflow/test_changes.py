@@ -146,7 +146,7 @@ def of_extraction(path: str) -> dict[str, int]:
             return follows([view], more={"extract": 2})
         case ["mask" | "pose", _] | ["mask", "selfie", _]:
             return PERSONS
-    return NOTHING  # the section of published models, or of a backend that is not used
+    return NOTHING  # the section of pretrained models, or of a backend that is not used
 
 
 def of_clip(path: str) -> dict[str, int]:

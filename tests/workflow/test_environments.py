@@ -244,7 +244,13 @@ def test_environments_hold_what_extraction_imports(repository: Path, name: str):
     needed = imported(repository / "view_extractors") | imported(repository / "cocon" / "shards")
     needed -= {*sys.stdlib_module_names, "cocon", "view_extractors"}
     needed -= {"ai_edge_litert", "mmengine", "torch", "torchvision"}  # of single backends
-    needed -= {"huggingface_hub", "onnx", "onnxruntime", "safetensors", "transformers"}  # of published models
+    needed -= {
+        "huggingface_hub",
+        "onnx",
+        "onnxruntime",
+        "safetensors",
+        "transformers",
+    }  # of pretrained models
     needed -= {"llvmlite", "triton"}  # come with numba, and with torch where there is a GPU
     for package in needed:
         assert {"cv2": "opencv", "yaml": "pyyaml"}.get(package, package) in text

@@ -1,4 +1,4 @@
-"""The skeleton and published models as views: their jobs, and the ensembles that they join."""
+"""The skeleton and pretrained models as views: their jobs, and the ensembles that they join."""
 
 import re
 from pathlib import Path

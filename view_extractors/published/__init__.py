@@ -1,1 +1,1 @@
-"""Published models as views: their embeddings of frames, and of texts."""
+"""Pretrained models as views: their embeddings of frames, and of texts."""

@@ -1,4 +1,4 @@
-"""What ``cocon`` asks of a published model, in a process of its own.
+"""What ``cocon`` asks of a pretrained model, in a process of its own.
 
 ``prepare SETTINGS`` converts the model if the settings need that. ``text SOURCE OUTPUT.npz`` embeds the texts
 of a JSON list on the standard input.

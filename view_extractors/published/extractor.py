@@ -1,4 +1,4 @@
-"""The extractor of a published model's view: an embedding per stored frame."""
+"""The extractor of a pretrained model's view: an embedding per stored frame."""
 
 import logging
 from collections.abc import Callable, Sequence

@@ -1,4 +1,4 @@
-"""What a published model expects as input, read from its configuration without importing transformers."""
+"""What a pretrained model expects as input, read from its configuration without importing transformers."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""Published models with int8 matrix products, run by ONNX Runtime on the CPU.
+"""Pretrained models with int8 matrix products, run by ONNX Runtime on the CPU.
 
 A model is converted once into the cache; afterwards it loads without torch and transformers.
 """

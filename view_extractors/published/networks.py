@@ -1,4 +1,4 @@
-"""Published models in torch and float32, as transformers loads them: safetensors only, and no remote code."""
+"""Pretrained models in torch and float32, as transformers loads them: safetensors only, and no remote code."""
 
 import contextlib
 import logging

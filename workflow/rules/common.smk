@@ -169,7 +169,7 @@ PROJECT.lists.pretrained = pretrained
 
 
 def prepare_downloads():
-    """Stop at the start if weights or a published model are out of reach; else say what is downloaded."""
+    """Stop at the start if weights or a pretrained model are out of reach; else say what is downloaded."""
     jobs = [
         (j.rule.name, j.wildcards.get("dataset"), j.wildcards.get("view"))
         for j in workflow.dag.needrun_jobs()

@@ -118,7 +118,7 @@ def joined_by_place(z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N:
     """Group numbers (N,) in which groups that look alike are one, up to half of the videos of any class.
 
     Else a view that only recognises the place would seem to know the class. Appearance is what rgb and
-    published models see; without them the groups stay as they are.
+    pretrained models see; without them the groups stay as they are.
     """
     from scipy.cluster.hierarchy import linkage  # not at the top: a model that predicts needs no scipy
 

@@ -150,11 +150,11 @@ class Config(Section):
         return [view for view in self.views if view in own] or list(self.views)
 
     def published_views_of(self, dataset: str) -> dict[str, str]:
-        """The published models of a data set, as it names them, by the name of their view."""
+        """The pretrained models of a data set, as it names them, by the name of their view."""
         return {view_name(source): source for source in self.datasets[dataset].published_models}
 
     def frozen_views_of(self, dataset: str) -> list[str]:
-        """The views of a data set that are evaluated and not trained: the skeleton and published models."""
+        """The views of a data set that are evaluated and not trained: the skeleton and pretrained models."""
         skeleton = self.recipe_of(dataset).evaluation.skeleton and "pose" in self.views_of(dataset)
         return [*([SKELETON] if skeleton else []), *self.published_views_of(dataset)]
 

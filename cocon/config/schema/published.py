@@ -1,4 +1,4 @@
-"""How published models are run on videos."""
+"""How pretrained models are run on videos."""
 
 from typing import Literal
 
@@ -8,7 +8,7 @@ from cocon.config.schema.base import PositiveInt, ViewExtraction
 
 
 class PublishedExtraction(ViewExtraction):
-    """Embeddings of a published model: X-CLIP, DINOv2, or another image encoder of transformers."""
+    """Embeddings of a pretrained model: X-CLIP, DINOv2, or another image encoder of transformers."""
 
     frames: PositiveInt = Field(
         2, description="frames that an image encoder sees of every 2.4 s; X-CLIP sees 8"
@@ -29,7 +29,7 @@ class PublishedExtraction(ViewExtraction):
 
 
 class PublishedSettings(PublishedExtraction):
-    """Embeddings of a published model: X-CLIP, DINOv2, or another image encoder of transformers."""
+    """Embeddings of a pretrained model: X-CLIP, DINOv2, or another image encoder of transformers."""
 
     model: str = Field(
         "xclip",

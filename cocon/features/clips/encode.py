@@ -102,7 +102,7 @@ def window_features(
     """The features of every window of videos, in any view.
 
     Args:
-        view: a trained view, the skeleton, or a published model.
+        view: a trained view, the skeleton, or a pretrained model.
         shards: of that view; of ``pose`` for the skeleton.
         video_ids: the videos; none may have been skipped.
         clip: what a window is.

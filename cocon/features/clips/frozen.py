@@ -1,4 +1,4 @@
-"""Features of the views that are not trained: the skeleton and published models. Needs no torch."""
+"""Features of the views that are not trained: the skeleton and pretrained models. Needs no torch."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -18,7 +18,7 @@ def frozen_windows(view: str, shards: ShardSet, video_id: str, clip: Clip, mirro
     """The features of every window of a video, float32 (W, D).
 
     Args:
-        view: the skeleton, or a published model, whose vectors are averaged over a window.
+        view: the skeleton, or a pretrained model, whose vectors are averaged over a window.
         shards: of that model; of ``pose`` for the skeleton.
         video_id: the video; it must not have been skipped.
         clip: what a window is.

@@ -32,7 +32,7 @@ class Features:
     ``encoder`` and ``encoder_max`` are mean and maximum of z over blocks and locations; ``context`` is
     the spatial mean of the aggregator's last state over all blocks. ``windows`` (n,) counts windows.
     With ``clip.pooling: temporal``, ``temporal`` (n, 2 D) has the deviation and the trend of z over blocks.
-    The skeleton and published models have one array, ``encoder``; the other two are (n, 0).
+    The skeleton and pretrained models have one array, ``encoder``; the other two are (n, 0).
     ``settings`` records how they were computed.
     """
 

@@ -58,7 +58,7 @@ def instant_features(
     """The features of the instants of a video, float32 (T, D), a row for each of :func:`instant_frames`.
 
     Args:
-        view: a trained view, the skeleton, the silhouette, or a published model.
+        view: a trained view, the skeleton, the silhouette, or a pretrained model.
         shards: of that view; of ``pose`` for the skeleton, and of ``mask`` for the silhouette.
         video_id: the video; it must not have been skipped.
         clip: frames of a block, framing and crops.

@@ -63,7 +63,7 @@ def rank_file(
 ) -> list[Hit]:
     """An example is compared by the mean of the views' cosines, weighted if a model made the file.
 
-    A text that is no id in the file is compared with the view of a published model that has a text encoder.
+    A text that is no id in the file is compared with the view of a pretrained model that has a text encoder.
     The arguments are those of :func:`cocon.inference.retrieval.search.search`.
 
     Raises:

@@ -91,7 +91,7 @@ import cocon
 | --- | --- | --- |
 {views}
 
-{shares} Published models are not in this folder: they are downloaded at their
+{shares} Pretrained models are not in this folder: they are downloaded at their
 first use and compared with their hash. Nothing in this folder is executed. Made with {versions}.
 
 ## Limits
@@ -134,15 +134,15 @@ def _origin(view: str, config: ModelConfig, own: str) -> str:
 
 
 def _accuracy(config: ModelConfig, summary: Summary | None, own: str) -> str:
-    """Top-1 of the linear probe: of what was learned here, of published models, and of both."""
+    """Top-1 of the linear probe: of what was learned here, of pretrained models, and of both."""
     rows = [row for row in config.accuracy if row["protocol"] == "linear"]
     if summary is None or not rows:
         return "Not measured: no linear probe was tested."
     trained = tuple(view for view in config.views if view in VIEWS)
     local = tuple(view for view in config.views if view not in config.published)
     parts = {  # equal sets of views have the last name, as in the summary
-        tuple(config.published): (ENSEMBLE_PUBLISHED, "published models alone"),
-        local: (ENSEMBLE_LOCAL, "those encoders and the skeleton, without published models"),
+        tuple(config.published): (ENSEMBLE_PUBLISHED, "pretrained models alone"),
+        local: (ENSEMBLE_LOCAL, "those encoders and the skeleton, without pretrained models"),
         trained: (ENSEMBLE_TRAINED, f"encoders {own}"),
     }
     own_views = parts.get(config.views, ("", "all views joined"))[1]

@@ -52,7 +52,7 @@ class ModelConfig(Section):
 
     @property
     def published(self) -> dict[str, str]:
-        """The sources of the published models, by view."""
+        """The sources of the pretrained models, by view."""
         return {view: str(known.get("model")) for view, known in self.extraction.items() if view not in VIEWS}
 
 

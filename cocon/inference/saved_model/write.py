@@ -88,7 +88,7 @@ def write_model(
         shards: folder with one folder of shards per view.
         encoders: a checkpoint per trained view.
         settings: of windows, classifier and similarity.
-        frozen: further views: the skeleton, published models.
+        frozen: further views: the skeleton, pretrained models.
         features: files of ``cocon features`` by view; what they lack is computed from the shards.
         split: for the similarity, the choice of views and the unlabelled videos; None: the first.
         summary: accuracies for the card.

@@ -31,7 +31,7 @@ from cocon.shards.writer import VERSIONS
 
 Parameters = Mapping[str, Mapping[str, Any]]
 """The attribute ``parameters`` of the training shards, by view."""
-#: of a worker: its interpreter, and whether it runs the published models
+#: of a worker: its interpreter, and whether it runs the pretrained models
 _Key = tuple[str, bool]
 #: whole files of so many bytes, some minutes of video, fill a batch
 _BATCH_BYTES = 32 << 20
@@ -64,7 +64,7 @@ class Extractor:
     """Extracts views into temporary shards, in processes that stay until :meth:`close`.
 
     The views of one interpreter share a process, which decodes every video once. With several threads the
-    published models have a process of their own. Each process may use all threads: which of them has more to
+    pretrained models have a process of their own. Each process may use all threads: which of them has more to
     do depends on the model and the video, and it takes over the cores when the others are done.
     """
 

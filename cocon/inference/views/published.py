@@ -10,7 +10,7 @@ from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
 from cocon.registry.published_models import published_model, view_name
 
-#: windows of 2.4 s, as long as what a published model sees at once
+#: windows of 2.4 s, as long as what a pretrained model sees at once
 CLIP = Clip(blocks=8, frames_per_block=3, stride=1)
 _DECODING = {"fps": 10.0, "brighten": True, "as_displayed": True}
 
@@ -35,10 +35,10 @@ def text_view(published: Mapping[str, str], where: str, hint: str) -> str:
         check_available([source])
         if model_files(source).has_text:
             return view
-    raise ConfigError(f"a text needs a published model with a text encoder, and {where} has none", hint)
+    raise ConfigError(f"a text needs a pretrained model with a text encoder, and {where} has none", hint)
 
 
 def published_features(sources: Sequence[str], machine: Machine) -> FeatureExtractor:
-    """The extractor of the features of published models."""
+    """The extractor of the features of pretrained models."""
     extraction = {view_name(source): {"model": source, **_DECODING} for source in sources}
     return FeatureExtractor(CLIP, extraction, machine=machine)

@@ -1,4 +1,4 @@
-"""Prepares published models and embeds texts with them, in a process of ``view_extractors``."""
+"""Prepares pretrained models and embeds texts with them, in a process of ``view_extractors``."""
 
 import json
 import logging
@@ -122,4 +122,4 @@ def _call(scratch: Path, *arguments: str, given: str = "") -> None:
         raise AssetError(message.rpartition("\n")[2].removeprefix("error: "), hint)
     if result.returncode:
         last = "".join(f"\n    {line}" for line in result.stderr.strip().splitlines()[-10:])
-        raise AssetError(f"the published model's process ended with exit status {result.returncode}{last}")
+        raise AssetError(f"the pretrained model's process ended with exit status {result.returncode}{last}")

@@ -157,7 +157,7 @@ def test_videos_without_classes_are_searched_but_not_by_text_without_a_text_mode
     place = "--in", tmp_path, "--shards", project.folder / "shards"
     assert found(tmp_path, project.videos[0].path, *place)[0].video == "0_0"
     assert cocon("search", "red", *place) == 2
-    assert "a text needs a published model with a text encoder" in capsys.readouterr().err
+    assert "a text needs a pretrained model with a text encoder" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("suffix", [".h5", ".npz"])

@@ -77,7 +77,7 @@ def test_the_delivered_model_learns_from_all_labels_and_its_card_has_the_held_ou
     assert r"\<b\>\&red" in card
     top1 = {row["view"]: f"{100 * row['top1']:.1f} %" for row in map(read_json, metrics)}
     assert f"| encoders not trained here | {top1['rgb']} |" in card
-    assert f"| published models alone | {top1['tiny']} |" in card
+    assert f"| pretrained models alone | {top1['tiny']} |" in card
     assert f"| **this model**: all views joined | {top1['ensemble']} |" in card
     assert read_json(folder / "model.json")["extraction"]["tiny"]["weights"]
 

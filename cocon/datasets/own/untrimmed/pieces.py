@@ -11,7 +11,7 @@ from cocon.datasets.manifest import Video
 from cocon.shards.format import FileState
 from cocon.video import Span, VideoError, duration, picture_delay, picture_start
 
-#: s; a multiple of what a published model sees at once. Stored pieces are named after it.
+#: s; a multiple of what a pretrained model sees at once. Stored pieces are named after it.
 PIECE = 48
 #: s; two clips of the default recipes
 STRETCH = 4.8
