@@ -14,7 +14,16 @@ from typing import Any
 
 from cocon.datasets.manifest import in_order
 from cocon.errors import DatasetError
-from cocon.evaluation.accuracy_table import aligned, grouped, heading, listed_splits, ordered, rank, span
+from cocon.evaluation.accuracy_table import (
+    aligned,
+    grouped,
+    heading,
+    listed_splits,
+    ordered,
+    rank,
+    span,
+    what_is_tested,
+)
 from cocon.evaluation.linear import FrameSize
 from cocon.evaluation.metrics import Result, deviation
 from cocon.evaluation.paired import Hits, PairedDifference, accuracy_interval, compare, hits_of
@@ -315,7 +324,7 @@ def _differences(measure: str, cells: list[AblationCell]) -> Iterator[str]:
         }
         if found:
             table = _by_view({place: _difference(one) for place, one in found.items()}, "- ")
-            title = f"{heading(measure)}: difference to {reference} on the same test videos"
+            title = f"{heading(measure)}: difference to {reference} on the same {what_is_tested(measure)}"
             count = span([one.groups for one in found.values()])
             units = "videos" if all(one.groups == one.n for one in found.values()) else "groups of videos"
             drawn = f"{count} {units} are drawn; *: the interval excludes 0, and p < 0.05"

@@ -10,7 +10,7 @@ from typing import TypeVar
 from cocon.datasets.manifest import in_order
 from cocon.evaluation.metrics import Result, deviation, ranks_of
 from cocon.registry.pretrainings import PRETRAININGS, RANDOM
-from cocon.registry.protocols import PROTOCOLS
+from cocon.registry.protocols import PROTOCOLS, SEGMENTATION
 from cocon.registry.views import (
     ENSEMBLE,
     ENSEMBLE_LOCAL,
@@ -127,7 +127,9 @@ def format_tables(results: Sequence[Result]) -> str:
 def _format_table(dataset: str, table: AccuracyTable) -> str:
     several = len(table.splits) > 1
     splits = f"mean of splits {listed_splits(table.splits)}" if several else f"split {table.splits[0]}"
-    about = f"{splits}; {span(table.tested)} test videos" + ("" if several else "; 95 % intervals")
+    about = f"{splits}; {span(table.tested)} {what_is_tested(table.protocol)}" + (
+        "" if several else "; 95 % intervals"
+    )
     lines = [f"{dataset}: {heading(table.protocol)}, % ({about})"]
     names = [
         "view",
@@ -193,6 +195,11 @@ def grouped(items: Iterable[T], key: Callable[[T], KeyT]) -> dict[KeyT, list[T]]
 def span(counts: Sequence[int]) -> str:
     """From the smallest to the largest, "70-79"; one number if all are the same."""
     return "-".join(map(str, sorted({min(counts), max(counts)})))
+
+
+def what_is_tested(protocol: str) -> str:
+    """What the accuracy of a protocol counts."""
+    return "held-out frames" if protocol == SEGMENTATION else "test videos"
 
 
 def heading(protocol: str) -> str:

@@ -94,7 +94,7 @@ _TEMPLATES.filters.update(
 def render_section(module: ModuleType, inputs: Inputs) -> Markup:
     """What a section shows, then its sentences on what is missing; empty if a data set does not have it."""
     missing, shown = Missing(), Markup()
-    if inputs.summary.no_accuracy and module in _OF_TESTS:
+    if module in _OF_TESTS and (inputs.summary.no_accuracy or not inputs.settings.recipe.evaluation.of_clips):
         return shown
     template = _TEMPLATES.get_template(f"{module.__name__.rpartition('.')[2]}.html.jinja")
     with missing.on_failure("This section cannot be shown"):
@@ -111,7 +111,7 @@ def render(inputs: Inputs) -> str:
     """
     script, sections = asset("report.js"), list(_SECTIONS)
     if inputs.events:  # the timelines are the result
-        sections[1] = (accuracy, "views", "What each view and the pretraining add", "Views")
+        sections[1] = (accuracy, "probes", "What each view and the pretraining add", "Probes")
         if inputs.settings.recipe.evaluation.of_clips:
             sections[1] = (accuracy, "clips", "The marked ranges as clips", "Clips")
     return _TEMPLATES.get_template("report.html.jinja").render(

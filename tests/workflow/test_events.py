@@ -117,7 +117,9 @@ def test_recordings_get_one_learner_and_no_pretrained_model(project: tuple[Path,
     (row,) = json.loads(Path("results/rec/summary.json").read_text())["rows"]
     assert row["chance"] == pytest.approx(90 / 111, abs=0.02)
     assert row["top1"] > 0.9
-    assert "What more annotation would give" in Path("results/rec/report.html").read_text()
+    page = Path("results/rec/report.html").read_text()
+    assert "What more annotation would give" in page
+    assert 'class="missing"' not in page
 
 
 def test_a_wall_is_background_and_gets_a_warning(

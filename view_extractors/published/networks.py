@@ -1,4 +1,4 @@
-"""Pretrained models in torch and float32, as transformers loads them: safetensors only, and no remote code."""
+"""Pretrained models in float32, as transformers loads them: safetensors only, and no remote code."""
 
 import contextlib
 import logging

@@ -25,7 +25,7 @@ NETWORK_CONTEXT, NETWORK_EVENTS = 30.0, 40
 #: points to the regression, and one or five minutes do the same.
 CENTRED = 601
 
-# ---- Decoding. Compared on Suturing and UR Fall; twice or half these values differ by less than a point.
+# ---- Decoding. Compared on all three sets.
 #: of the Gaussian filter, in time steps; the order of events does the rest
 SMOOTHING = 0.5
 #: the threshold unless the folds show a better one, and the gain in F1 per tenth that shows it
@@ -39,11 +39,13 @@ UNSEEN = 2.0
 # ---- Empty scenes. Definitions, not tuned.
 #: s without anybody and without motion. A table without background has pauses within its events.
 EMPTY_SECONDS, EMPTY_SECONDS_WITHOUT_BACKGROUND = 2.0, 10.0
+#: s; a single changed frame, such as the tick of a clock, is stored as half a second of changes
+FLICKER = 0.7
 #: score below which an event ends there: a person who is lost looks less like lying than before
 GOING_ON = 0.2
 #: a class goes on whatever its score if nothing moves in this share of its time
 MOTIONLESS = 0.05
 
-# ---- A recording is unlike the training if the components keep less than this share of what they kept there.
-#: Known rooms of UR Fall have over 0.85, and new ones over 0.6.
-FAMILIAR = 0.5
+# ---- A recording is unlike the training if the components of rgb keep less than this share of what they kept
+#: there. Known rooms of UR Fall have 0.95 or more, new ones 0.72 to 0.86, other data sets 0.64 to 0.77.
+FAMILIAR = 0.8

@@ -14,6 +14,7 @@ from cocon.classifiers.timelines.network import TemporalNetwork
 from cocon.classifiers.timelines.ridge import Kernel, Regression
 from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.features.steps.components import Projection
+from cocon.registry.views import PHOTOGRAPH, WHOLE
 
 Projections = Mapping[str, Projection]
 
@@ -38,11 +39,24 @@ class Prediction(NamedTuple):
 
 
 def fit(
-    data: Annotated, projections: Projections, effort: Effort, decoding: Decoding | None = None
+    data: Annotated,
+    projections: Projections,
+    effort: Effort,
+    decoding: Decoding | None = None,
+    long: bool | None = None,
 ) -> InstantClassifier:
-    """A classifier of some views from all of ``data``; without ``decoding`` it has the usual thresholds."""
-    views, long = list(projections), has_long_context(data)
-    familiar = {view: constants.FAMILIAR * explained(data.tracks, view) for view in views}
+    """A classifier of some views from all of ``data``.
+
+    Args:
+        data: the annotated time.
+        projections: of the views.
+        effort: how much is fitted.
+        decoding: None: that of ``data``, with the usual thresholds.
+        long: None: :func:`has_long_context`, which the scattered labels of self-training must not decide.
+    """
+    views, long = list(projections), has_long_context(data) if long is None else long
+    scenes = [view for view in views if view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH])]
+    familiar = {view: constants.FAMILIAR * explained(data.tracks, view) for view in scenes}
     centred, used = constants.CENTRED * long, {stretch.track for stretch in data.stretches}
     data = replace(
         data, tracks=[each.with_centred(centred * (n in used)) for n, each in enumerate(data.tracks)]

@@ -45,6 +45,7 @@ class Transitions(Record):
     empty_seconds: float = Field(
         description="a scene is empty if nobody is seen and nothing moves for so long"
     )
+    flicker: float = Field(description="a shorter change, s, leaves it empty")
     going_on: float = Field(description="score below which an event ends in an empty scene")
     motionless: tuple[int, ...] = Field(description="classes that go on whatever their score")
     unattended: tuple[int, ...] = Field(description="classes that begin in an empty scene, such as idle")
@@ -61,7 +62,10 @@ class Transitions(Record):
             absent_N: whether nobody is seen and nothing moves, bool.
         """
         members_SC = np.array([[c in state for c in range(margins_NC.shape[1])] for state in self.states])
-        empty_N, classes_C = empty_scene(times_N, absent_N, self.empty_seconds), np.arange(p_NC.shape[1])
+        empty_N, classes_C = (
+            empty_scene(times_N, absent_N, self.empty_seconds, self.flicker),
+            np.arange(p_NC.shape[1]),
+        )
         gated_C = ~np.isin(classes_C, self.unattended)
         # An empty scene is missing data: it may speak against an event, and never for one.
         against_NC = (p_NC - self.going_on).clip(None, 0) * ~np.isin(classes_C, self.motionless)
@@ -98,9 +102,14 @@ class Transitions(Record):
         )
 
 
-def empty_scene(times_N: np.ndarray, absent_N: np.ndarray, seconds: float) -> np.ndarray:
-    """Whether each time lies in an absence of ``seconds`` or more, or in one of all times; bool (N,)."""
-    empty_N = np.zeros(len(times_N), bool)
+def empty_scene(times_N: np.ndarray, absent_N: np.ndarray, seconds: float, flicker: float) -> np.ndarray:
+    """Whether each time lies in an absence of ``seconds`` or more, or in one of all times; bool (N,).
+
+    A presence of less than ``flicker`` seconds does not interrupt it.
+    """
+    absent_N, empty_N = absent_N.copy(), np.zeros(len(times_N), bool)
+    for first, stop in runs_of(~absent_N) if absent_N.any() else ():
+        absent_N[first:stop] = times_N[stop - 1] - times_N[first] < flicker
     for first, stop in runs_of(absent_N):
         empty_N[first:stop] = times_N[stop - 1] - times_N[first] >= seconds or stop - first == len(times_N)
     return empty_N

@@ -84,16 +84,19 @@ def _transitions(data: Annotated) -> Transitions:
     # For each class: the events that begin in an empty scene, less the others.
     balance_C = np.zeros(len(data.classes))
     for times_T, active_TC, presence_T in steps:
-        signs_T = np.where(empty_scene(times_T, presence_T == ABSENT, seconds), 1, -1)
+        signs_T = np.where(empty_scene(times_T, presence_T == ABSENT, seconds, constants.FLICKER), 1, -1)
         balance_C += [signs_T[runs_of(active_T)[:, 0]].sum() for active_T in active_TC.T]
     usual_S = np.array([np.median(lengths.get(state, np.inf)) for state in states])
     usual_S[0] = usual_S[0] if has_background else np.inf
+    # Against a threshold in the middle, a score can lead by half as much as against another class's.
+    sharpness_S = (1 + has_background) * np.maximum(constants.SHARPNESS, constants.EVIDENCE / usual_S)
     return Transitions(
         states=tuple(states),
         costs=_costs(states, sequences, usual_S).round(3).tolist(),
-        sharpness=np.maximum(constants.SHARPNESS, constants.EVIDENCE / usual_S).round(3).tolist(),
+        sharpness=sharpness_S.round(3).tolist(),
         has_background=has_background,
         empty_seconds=seconds,
+        flicker=constants.FLICKER,
         going_on=constants.GOING_ON if has_background else constants.THRESHOLD,
         motionless=tuple(np.flatnonzero(motionless_C).tolist()),
         unattended=tuple(np.flatnonzero(balance_C > 0).tolist()),

@@ -18,6 +18,7 @@ from cocon.classifiers.timelines.fit import (
     Prediction,
     cross_validate,
     fit,
+    has_long_context,
     predict,
 )
 from cocon.classifiers.timelines.self_training import pseudo_labelled
@@ -89,7 +90,7 @@ def train(
 
         def learned_from(own: Sequence[Event]) -> InstantClassifier:
             data = Annotated.of([*own, *guessed], tracks, classes, folds=False)
-            return fit(data, projections(views), effort, decoding)
+            return fit(data, projections(views), effort, decoding, has_long_context(training))
 
         if held_out.has_test:
             prediction = predict(tested, learned_from(held_out.training_rows) if guessed else classifier)

@@ -23,7 +23,7 @@ def presence_of(shards: ShardSet, video_id: str, frames_T: np.ndarray) -> np.nda
     if shards.view not in VIEWS or len(frames_T) < 2:
         return None
     moving_T = changes(list(shards.stored(video_id, frames_T)))
-    moving_T[:_SETTLING] = moving_T[min(_SETTLING, len(moving_T) - 1)]
+    moving_T[:_SETTLING] = moving_T[min(_SETTLING, len(moving_T) - 1) :][: _SETTLING + 1].all()
     presence_T = np.where(moving_T, MOVING, ABSENT)
     if VIEWS[shards.view].content == "heatmaps":
         found_T = np.array([len(points_PJ3) > 0 for points_PJ3 in shards.keypoints(video_id, frames_T)])

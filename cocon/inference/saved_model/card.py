@@ -65,7 +65,11 @@ def model_card(
     if timelines:
         purpose = f"It marks in recordings when these happen: {', '.join(map(_text, config.classes))}."
         use = 'cocon.load("model").timeline("new.mp4")  # or: cocon predict new/ --model model --timeline'
-    shares = "Timelines use all views." if timelines else "A view without a share is not extracted."
+    shares = (
+        "The shares are those of search and of whole clips."
+        if timelines
+        else "A view without a share is not extracted."
+    )
     of_clips = f"## Accuracy on held-out videos\n\n{_accuracy(config, summary, own)}"
     versions = ", ".join(f"{program} {version}" for program, version in config.made_with.items())
     return f"""\

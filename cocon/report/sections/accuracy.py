@@ -11,6 +11,7 @@ from cocon.evaluation.accuracy_table import (
     grouped,
     listed_splits,
     ordered,
+    what_is_tested,
 )
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, ranks_of
@@ -37,6 +38,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     headline = Headline(rows, inputs.pretraining)
     return {
         "headline": headline,
+        "tested": what_is_tested(headline.table.protocol),
         "warnings": inputs.summary.warnings_on(headline),
         "splits": listed_splits(headline.table.splits) if len(headline.table.splits) > 1 else "",
         "legend": {

@@ -17,7 +17,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     troubles = [(view, row) for view, table in tables.items() for row in table.values() if row.status != "ok"]
     troubles.sort(key=lambda found: (found[1].usable, found[1].id, found[0]))
     shares = {view: nobody.share(table.values()) for view, table in tables.items()}
-    absent = {view: len(inputs.videos.keys() - table) for view, table in tables.items()}
+    absent = {view: sum(video not in table for video in inputs.videos) for view, table in tables.items()}
     return {
         "counts": {view: Counter(row.status for row in table.values()) for view, table in tables.items()},
         "nobody": [

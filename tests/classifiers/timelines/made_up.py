@@ -32,7 +32,7 @@ def annotated(
     looks_like: Mapping[str, str] | None = None,
     presence_T: np.ndarray | None = None,
 ) -> Annotated:
-    """With the view ``flow``; ``looks_like`` gives a class the direction of another."""
+    """With the view ``rgb``; ``looks_like`` gives a class the direction of another."""
     rows = [row for name, own in marked.items() for row in rows_of(name, own, seconds)]
     classes, random, tracks = classes_in(rows), np.random.default_rng(0), {}
     for name, own in marked.items():
@@ -40,7 +40,7 @@ def annotated(
         for start, end, label in own:
             z_TK[during(seconds, (start, end)), classes.index((looks_like or {}).get(label, label))] += 1
         times_T = np.arange(len(z_TK)) / 5
-        tracks[name] = [Track(times_T, seconds, {"flow": z_TK.astype(np.float16)}, presence_T)]
+        tracks[name] = [Track(times_T, seconds, {"rgb": z_TK.astype(np.float16)}, presence_T)]
     return Annotated.of(rows, tracks, classes)
 
 

@@ -30,6 +30,7 @@ def test_the_path_is_the_best_of_all() -> None:
             sharpness=(1,) * 4,
             has_background=True,
             empty_seconds=2,
+            flicker=0,
             going_on=0,
             motionless=(),
             unattended=(),
@@ -88,6 +89,8 @@ def test_no_event_begins_in_an_empty_scene_and_one_that_is_motionless_goes_on() 
     decoding = decoding_of(annotated({"x": FALLS, "y": FALLS}, 10, presence_T=presence_T))
     never_T, always_T, gone_T = during(60), during(60, (0, 60)), during(60, (7, 60))
     assert found(decoding, curve(never_T, always_T, absent_T=always_T)) == [[], []], "an empty room"
+    ticking_T = ~during(60, (1, 1.8), (2, 2.8), (3, 3.8))
+    assert found(decoding, curve(never_T, always_T, absent_T=ticking_T)) == [[], []], "with a clock"
     assert found(decoding, curve(never_T, gone_T, absent_T=gone_T)) == [[], []], "somebody leaves"
     lost = curve(during(60, (4, 5)), during(60, (5, 7)), absent_T=gone_T)
     assert found(decoding, lost) == [[(4, 5)], [(5, 60)]], "somebody is lost on the floor"

@@ -10,7 +10,7 @@ from cocon.features.steps.components import Projection
 from cocon.features.steps.tracks import Windows
 from tests.classifiers.timelines.made_up import annotated
 
-PROJECTIONS = {"flow": Projection(np.zeros(8), np.ones(8), np.eye(8))}
+PROJECTIONS = {"rgb": Projection(np.zeros(8), np.ones(8), np.eye(8))}
 
 
 @pytest.fixture(scope="module")
@@ -82,8 +82,8 @@ def test_features_that_the_components_do_not_keep_are_unfamiliar(
     cued: Annotated, fitted: InstantClassifier
 ) -> None:
     known, stored = cued.tracks[0], InstantClassifier.from_arrays(fitted.arrays())
-    strange = known._replace(components={"flow": known.components["flow"] / 2})
-    assert (stored.unfamiliar_views([known]), stored.unfamiliar_views([strange])) == ([], ["flow"])
+    strange = known._replace(components={"rgb": known.components["rgb"] / 2})
+    assert (stored.unfamiliar_views([known]), stored.unfamiliar_views([strange])) == ([], ["rgb"])
 
 
 def test_a_rare_class_is_spread_over_the_folds() -> None:
