@@ -61,7 +61,7 @@ recipes:
   # ---- For a few dozen to a few hundred videos, small enough for two cores: a pretraining takes about three minutes. What
   # it does: docs/method.md. Contrast and cooperation between views.
   # Command:   cocon run videos/; or eval_<name> of your own data set, with `recipe: small`
-  # Expected:  see the table in README.md
+  # Expected:  see docs/results.md
   small: &small
     extraction:
       fps: 10                     # default since 0.3.0; stored frames per second

@@ -39,7 +39,6 @@ nav:
       - Configuration: configuration.md
       - Glossary: glossary.md
       - Python API: api.md
-      - Benchmarks: benchmarks.md
       - Limits: limits.md
   - Project:
       - Contributing: contributing.md

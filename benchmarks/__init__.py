@@ -1,3 +1,3 @@
-"""What docs/benchmarks.md measures: ``python -m benchmarks.<name>``."""
+"""What docs/results.md measures: ``python -m benchmarks.<name>``."""
 
 import cocon as cocon  # how threads wait is set there, and torch reads it when it is imported

@@ -14,10 +14,12 @@ import cocon
 from benchmarks.video_files import write
 from cocon.cli import main
 from cocon.evaluation.ablation import read_ablation
+from cocon.inference.retrieval import in_project
 from cocon.inference.views.features import FeatureExtractor
 from tests.commands.test_run import cocon_run
+from tests.tiny_published import tiny_model
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.usefixtures("warm_python")]
 
 SETTINGS = """
 device: cpu
@@ -165,6 +167,18 @@ def test_search_sees_unmarked_time(project: tuple[Path, str]) -> None:
         start < (23 if day == "day0" else 13) and end > (20 if day == "day0" else 10)
         for day, start, end in hits
     )
+
+
+def test_the_first_search_by_text_extracts_what_it_needs(
+    project: tuple[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(shutil.copytree(project[0], tmp_path / "copy"))
+    monkeypatch.setattr(in_project, "DEFAULT_TEXT_MODEL", str(tiny_model(tmp_path / "tiny")))
+    hits = cocon.search("a white square", "results/rec", k=200)
+    assert {Path(hit.video).stem for hit in hits} == {"day0", "day1", "day2", "day3"}
+    assert max(hit.end for hit in hits) > 60, "of the second chunk of day0"
+    monkeypatch.setattr(FeatureExtractor, "of_videos", None)
+    assert list(cocon.search("a white square", "results/rec", k=200)) == list(hits)
 
 
 def test_a_stopped_timeline_resumes_with_the_next_piece(

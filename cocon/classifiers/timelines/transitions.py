@@ -62,10 +62,8 @@ class Transitions(Record):
             absent_N: whether nobody is seen and nothing moves, bool.
         """
         members_SC = np.array([[c in state for c in range(margins_NC.shape[1])] for state in self.states])
-        empty_N, classes_C = (
-            empty_scene(times_N, absent_N, self.empty_seconds, self.flicker),
-            np.arange(p_NC.shape[1]),
-        )
+        empty_N = empty_scene(times_N, absent_N, self.empty_seconds, self.flicker)
+        classes_C = np.arange(p_NC.shape[1])
         gated_C = ~np.isin(classes_C, self.unattended)
         # An empty scene is missing data: it may speak against an event, and never for one.
         against_NC = (p_NC - self.going_on).clip(None, 0) * ~np.isin(classes_C, self.motionless)

@@ -53,8 +53,8 @@ def rank_project(
     videos = read_manifest(manifest) if manifest.exists() else []
     root, files = _root_of(project, videos), {video.id: video.location for video in videos}
     if isinstance(query, str) and not model.features.published and (project / "instants").is_dir():
-        index = _text_index(project, model, videos, root)
         query_E = embed_texts([query], DEFAULT_TEXT_MODEL)[0]
+        index = _text_index(project, model, videos, root)
     else:
         kind, views, embed, query_E = _space_of(query, model)
         stored = _shards_for(model, views, folder, shard_count)
