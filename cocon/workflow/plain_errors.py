@@ -44,7 +44,8 @@ class PlainErrors(logging.Filter):
 
     def install(self) -> None:
         """Filter Snakemake's logger, in place of an earlier filter: the profiles install the first."""
-        logger = logging.getLogger("snakemake.logging")
+        from snakemake.logging import logger
+
         logger.filters = [each for each in logger.filters if not isinstance(each, PlainErrors)]
         logger.addFilter(self)
 

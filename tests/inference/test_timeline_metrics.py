@@ -32,7 +32,7 @@ def test_the_figures_against_values_by_hand() -> None:
     metrics = timeline_metrics({A: rows((0, 4, "a"), (4, 6, NONE), (6, 10, "b"))}, [found], "ab")
     assert metrics.model.frame_accuracy == pytest.approx(0.75)
     assert metrics.model.f1 == pytest.approx((4 / 6, 4 / 6, 2 / 6)), "a true event is found once"
-    assert (metrics.background.frame_accuracy, metrics.background.f1) == (pytest.approx(0.2), (0, 0, 0))
+    assert (metrics.most_frequent, metrics.baseline.frame_accuracy) == ("a", pytest.approx(0.4))
 
 
 def test_unknown_time_is_left_out_and_an_unreadable_recording_is_missed() -> None:

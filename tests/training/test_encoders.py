@@ -22,6 +22,7 @@ SHAPES: dict[str, dict[str, Any]] = {
     "r2plus1d_18": {"width": 2},
     "s3d": {"width": 4},
     "keypoint_mlp": {"width": 2},
+    "convnet": {"width": 2},
 }
 OTHERS = [name for name in ENCODERS if name != "resnet2d3d"]
 

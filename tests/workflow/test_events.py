@@ -177,7 +177,7 @@ def test_the_first_search_by_text_extracts_what_it_needs(
     hits = cocon.search("a white square", "results/rec", k=200)
     assert {Path(hit.video).stem for hit in hits} == {"day0", "day1", "day2", "day3"}
     assert max(hit.end for hit in hits) > 60, "of the second chunk of day0"
-    monkeypatch.setattr(FeatureExtractor, "of_videos", None)
+    monkeypatch.setattr(FeatureExtractor, "of_videos", lambda *_: pytest.fail("extracted again"))
     assert list(cocon.search("a white square", "results/rec", k=200)) == list(hits)
 
 

@@ -85,7 +85,7 @@ def _space_of(query: Query, model: Model) -> tuple[str, list[str], Embed, np.nda
 def _text_index(project: Path, model: Model, videos: Sequence[Video], root: Path) -> Index:
     """Of recordings without a pretrained view: its features are extracted from their files, once."""
     ((view, described),) = describe_models([DEFAULT_TEXT_MODEL]).items()
-    chunks = [replace(video, path=root / video.path) for video in videos if not video.label]
+    chunks = [replace(video, location=root / video.location) for video in videos if not video.label]
     key = fingerprint([described, [(chunk.id, chunk.source.size) for chunk in chunks]])
     with published_features([DEFAULT_TEXT_MODEL], model.features.machine) as features:
         windows = partial(features.of_videos, chunks, [view])
