@@ -6,7 +6,7 @@ The JHU-ISI Gesture and Skill Assessment Working Set (Gao et al. 2014) is handed
 University after a registration. A task's folder has video/<trial>_capture1.avi and _capture2.avi, of the left
 and the right camera, and transcriptions/<trial>.txt. The script writes:
 
-- videos/: a link to the right camera's video of each trial, or to the left one where that is missing;
+- recordings/: a link to the right camera's video of each trial, or to the left one where that is missing;
 - events.csv: the gestures, with the surgeon as the group. Time without a gesture is not scored in the
   literature, so run it with ``--unmarked unknown``.
 """
@@ -39,7 +39,7 @@ def main() -> None:
     """Write the links and the table."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("task", type=Path, help="the folder of a task, such as Suturing")
-    parser.add_argument("--output", type=Path, default=Path(), help="folder for videos/ and events.csv")
+    parser.add_argument("--output", type=Path, default=Path(), help="folder for recordings/ and events.csv")
     args = parser.parse_args()
     videos = {}
     for transcription in sorted(args.task.glob("transcriptions/*.txt")):
@@ -49,9 +49,9 @@ def main() -> None:
         videos[transcription] = cameras[-1].absolute()
     if not videos:
         sys.exit(f"{args.task} has no transcriptions/<trial>.txt")
-    (args.output / "videos").mkdir(parents=True, exist_ok=True)
+    (args.output / "recordings").mkdir(parents=True, exist_ok=True)
     for transcription, video in videos.items():
-        link = args.output / "videos" / f"{transcription.stem}.avi"
+        link = args.output / "recordings" / f"{transcription.stem}.avi"
         if not link.exists():
             link.symlink_to(video)
     table = [row for transcription in videos for row in rows(transcription)]

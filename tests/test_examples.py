@@ -95,7 +95,7 @@ def test_the_table_of_jigsaws(tmp_path: Path) -> None:
         for camera in cameras:
             (task / "video" / f"Needle_Passing_{trial}_capture{camera}.avi").write_text(camera)
     assert run("jigsaws.py", str(task), "--output", str(tmp_path)).returncode == 0
-    assert [link.read_text() for link in sorted((tmp_path / "videos").iterdir())] == ["2", "1"]
+    assert [link.read_text() for link in sorted((tmp_path / "recordings").iterdir())] == ["2", "1"]
     assert (tmp_path / "events.csv").read_text().splitlines()[2:4] == [
         "Needle_Passing_B001.avi,3.000,3.500,G5,B",
         "Needle_Passing_C002.avi,1.000,3.000,G1,C",

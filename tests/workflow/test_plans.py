@@ -216,10 +216,13 @@ def test_the_shipped_demo(shipped) -> None:
     assert shipped.plan() == plan | {"all": 1}, "the demo is what runs without a target"
 
 
-@pytest.mark.parametrize("name", PUBLIC)
+@pytest.mark.parametrize("name", ["ucf101", "hmdb51"])
 def test_the_public_data_sets_need_no_other_file_than_config_yaml(shipped, name: str) -> None:
-    output = shipped.fail("--dry-run", f"eval_{name}")
-    assert f"data/{name}/lists" in output, "it is known, and its lists are looked for"
+    assert shipped.plan(f"eval_{name}") == {"get": 1 + (name == "hmdb51"), f"eval_{name}": 1}
+
+
+def test_kinetics_is_known_but_not_downloaded_unasked(shipped) -> None:
+    assert "data/kinetics400/lists" in shipped.fail("--dry-run", "eval_kinetics400")
 
 
 YOUR_FILE = """\
