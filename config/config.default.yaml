@@ -162,7 +162,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # what the unmarked time of annotated recordings is; auto: background, but unknown where the events of a recording
     # plainly begin late or stop early [auto, background or unknown]
     unmarked: auto
-    max_hours: 10  # largest number of hours that are extracted; pieces with events come first [number > 0]
+    max_hours: 10  # largest number of hours that are extracted; chunks with events come first [number > 0]
     # beyond max_hours, the class with the fewest rows comes first, and not each in turn; true for results made before
     # 0.7.0 [true or false]
     budget_by_rows: false

@@ -5,6 +5,8 @@ A command spends seconds on its imports, more than a test gives it to do. :func:
 jobs of a workflow are forked as well. conftest.py makes the folder for all tests::
 
     subprocess.run([warm.folder() / "snakemake", "--cores", "2", "eval_mine"], ...)
+
+Its ``python`` forks only our own modules. :func:`python` forks any code, which finds torch imported.
 """
 
 import contextlib
@@ -14,15 +16,21 @@ import importlib
 import os
 import shlex
 import socket
+import subprocess
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 from cocon.machine import preloader
 
 #: names the folder of this run of the tests
 FOLDER = "COCON_TESTS_WARM"
-_MODULES = {"cocon": "cocon", "view-extractors": "view_extractors", "snakemake": "snakemake"}
+_MODULES = {
+    "cocon": "cocon",
+    "view-extractors": "view_extractors",
+    "snakemake": "snakemake",
+    "program": "tests.program",
+}
 #: What a model starts to extract views and to embed texts. These have a server of their own: it imports
 #: transformers, and with it the hub's client, which would not see the ``HF_`` variables of a test.
 _WORKERS = {"serve": "view_extractors.serve", "published": "view_extractors.published"}
@@ -49,6 +57,22 @@ _WORKFLOW = (
 def folder() -> Path:
     """The folder of programs for all tests; without one, that of the real programs."""
     return Path(os.environ.get(FOLDER, Path(sys.executable).parent))
+
+
+def python(*arguments: object) -> list[str]:
+    """The command for these arguments of Python: ``-c CODE``, ``-m MODULE`` or a script, and theirs."""
+    return [str(folder() / "program") if FOLDER in os.environ else sys.executable, *map(str, arguments)]
+
+
+def as_ranks(worker: Callable[[int, str], None], count: int, where: Path) -> None:
+    """Call ``worker(rank, where)`` in so many processes at once."""
+    code = f"from {worker.__module__} import {worker.__name__} as work; work({{}}, sys.argv[1])"
+    ranks = [subprocess.Popen(python("-c", f"import sys; {code.format(n)}", where)) for n in range(count)]
+    try:
+        assert [rank.wait() for rank in ranks] == [0] * count
+    finally:
+        for rank in ranks:
+            rank.kill()
 
 
 @contextlib.contextmanager
@@ -83,6 +107,8 @@ def _prepare(command: Sequence[str]) -> None:
         _prepare_workflows()
     if command[0] == "cocon":
         preloader.import_command(command)
+    if command[0] == "tests.program":
+        preloader.import_command(["cocon", "pretrain"])
 
 
 def _prepare_workers(_: Sequence[str]) -> None:

@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+import sys
 from collections.abc import Callable, Iterator
 from operator import attrgetter
 from types import ModuleType
@@ -20,8 +21,9 @@ Timed = Callable[[ModuleType, str, Callable[..., object]], dict[str, Any]]
 
 def smoke(name: str) -> dict[str, Any]:
     """The last line of a benchmark."""
-    command = [warm.folder() / "python", "-m", f"benchmarks.{name}", "--smoke"]
-    as_users_run_it = os.environ | {"COCON_PRELOAD": ""}  # a benchmark starts no warm programs
+    python = [sys.executable] if name in ("startup", "plan") else warm.python()  # these measure processes
+    command = [*python, "-m", f"benchmarks.{name}", "--smoke"]
+    as_users_run_it = os.environ | {"COCON_PRELOAD": ""}
     done = subprocess.run(command, cwd=REPOSITORY, env=as_users_run_it, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout.splitlines()[-1])

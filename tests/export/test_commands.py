@@ -11,6 +11,7 @@ import pytest
 
 from cocon.cli import main
 from cocon.inference.encoder import Encoder
+from tests import warm
 from tests.full_disk import files_up_to
 
 ROOT = Path(__file__).parents[2]
@@ -70,7 +71,7 @@ for name in ("", "cocon", "view_extractors"):
 @pytest.mark.parametrize("quiet", [True, False])
 def test_the_library_leaves_logging_alone(data: Path, exported: Path, quiet: bool) -> None:
     names = [str(data / "videos" / f"{name}.mp4") for name in ("walk/a", "short")]
-    command = [sys.executable, "-c", IN_A_NOTEBOOK, str(exported), "quiet" if quiet else "told", *names]
+    command = warm.python("-c", IN_A_NOTEBOOK, exported, "quiet" if quiet else "told", *names)
     done = subprocess.run(command, capture_output=True, text=True, cwd=ROOT)
     assert done.returncode == 0, done.stderr
     assert done.stdout.splitlines() == [

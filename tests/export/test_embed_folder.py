@@ -2,13 +2,13 @@
 
 import csv
 import subprocess
-import sys
 from pathlib import Path
 
 import numpy as np
 import pytest
 
 from cocon.inference.encoder import Encoder
+from tests import warm
 
 NAMES = ("walk/a", "walk/b", "short", "broken")
 
@@ -28,7 +28,7 @@ def folder(data: Path, exported: Path, tmp_path: Path) -> Path:
 def run(repository: Path, folder: Path, output: str) -> list[str]:
     script = repository / "examples" / "embed_a_folder.py"
     done = subprocess.run(
-        [sys.executable, str(script), "clips", "encoder", output], cwd=folder, capture_output=True, text=True
+        warm.python(script, "clips", "encoder", output), cwd=folder, capture_output=True, text=True
     )
     assert done.returncode == 0, done.stderr
     return done.stdout.splitlines()

@@ -6,7 +6,6 @@ from typing import Any
 import pytest
 import torch
 import torch.distributed as dist
-import torch.multiprocessing as mp
 
 from cocon.machine.distributed import (
     alone,
@@ -14,6 +13,7 @@ from cocon.machine.distributed import (
     rank_and_world_size,
     sum_with_gradient,
 )
+from tests import warm
 from tests.counting import Collectives
 
 WORLD_SIZE = 2
@@ -67,7 +67,7 @@ def together(rank: int) -> dict[str, Any]:
 @pytest.fixture(scope="module")
 def results(tmp_path_factory: pytest.TempPathFactory) -> list[dict]:
     folder: Path = tmp_path_factory.mktemp("gloo")
-    mp.spawn(worker, args=(str(folder),), nprocs=WORLD_SIZE)
+    warm.as_ranks(worker, WORLD_SIZE, folder)
     return [torch.load(folder / f"{rank}.pt", weights_only=True) for rank in range(WORLD_SIZE)]
 
 

@@ -3,7 +3,6 @@
 import json
 import os
 import subprocess
-import sys
 from pathlib import Path
 
 import numpy as np
@@ -22,7 +21,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def python(program: str, *arguments: object) -> str:
     """What a program prints; warnings go elsewhere."""
-    command = [sys.executable, "-c", program, *map(str, arguments)]
+    command = warm.python("-c", program, *arguments)
     return subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE, cwd=HERE.parents[1]).stdout
 
 

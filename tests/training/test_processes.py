@@ -3,13 +3,13 @@
 import os
 import socket
 import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
 import pytest
 import torch
 
+from tests import warm
 from tests.training.small import MEASURED, without
 
 CLIPS = 4
@@ -17,7 +17,7 @@ CLIPS = 4
 
 def start(dataset: Path, output: Path, batch: int, **variables: str) -> subprocess.Popen[str]:
     script = Path(__file__).with_name("process.py")
-    command = [sys.executable, str(script), str(dataset), str(output), str(batch)]
+    command = warm.python(script, dataset, output, batch)
     environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2]), "OMP_NUM_THREADS": "1"}
     return subprocess.Popen(command, env=environment | variables, text=True, stderr=subprocess.PIPE)
 

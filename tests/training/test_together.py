@@ -14,6 +14,7 @@ import pytest
 from cocon.cli import main
 from cocon.datasets.manifest import read_manifest, write_manifest
 from cocon.training.log import Row
+from tests import warm
 from tests.training.small import AS_ONE, read_log, settings
 
 EPOCHS = 10
@@ -45,9 +46,9 @@ def pretrain(settings: str, dataset: Path, folder: Path, *what: str) -> list[str
     ]
 
 
-def launch(arguments: list[str]) -> subprocess.Popen[str]:
+def launch(arguments: list[str], forked: bool = True) -> subprocess.Popen[str]:
     """As two processes."""
-    cocon = [sys.executable, "-m", "cocon"]
+    cocon = [warm.folder() / "cocon"] if forked else [sys.executable, "-m", "cocon"]
     line = [*cocon, "launch", "--nodes", "1", "--processes", "2", "--threads", "2", "--gpus", "0", "--"]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("SLURM_")}
     return subprocess.Popen([*line, *cocon, *arguments], env=environment, stderr=subprocess.PIPE, text=True)
@@ -80,7 +81,7 @@ def test_stopped_by_a_signal_to_one_process_and_gone_on_it_has_the_losses_of_one
     """Also the loss of the held-out video, of which there are fewer than processes."""
     two = tmp_path / "two"
     command = pretrain(recipe(4), dataset, two)
-    process = launch(command)
+    process = launch(command, forked=False)  # the signal is for a training, not for its client
     deadline = time.monotonic() + 120
     while not list(two.glob(".state/*/log.jsonl")):
         assert process.poll() is None

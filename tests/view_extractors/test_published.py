@@ -274,6 +274,7 @@ def test_a_package_that_a_tokenizer_lacks_is_named(
     assert refusal.value.hint == "pip install sentencepiece"
 
 
+@pytest.mark.usefixtures("warm_python")
 def test_texts_that_the_model_cannot_read_are_warned_of(
     models: dict[str, str], caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -34,7 +34,7 @@ SETTINGS = {
 
 def ended(*command: str | Path, folder: Path) -> str:
     """Standard output and error of a command that must succeed."""
-    environment = os.environ | {"PYTHONPATH": ""}
+    environment = os.environ | {"PYTHONPATH": "", "COCON_PRELOAD": ""}  # as users run it
     result = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
     assert result.returncode == 0, (result.stdout + result.stderr)[-6000:]
     return result.stdout + result.stderr

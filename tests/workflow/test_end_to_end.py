@@ -49,7 +49,7 @@ def kill_during_extraction(workflow) -> None:
     shards = workflow.folder / "results" / "demo" / "shards"
     snakemake = Path(sys.executable).with_name("snakemake")  # and with it the real programs for all jobs
     process = subprocess.Popen(
-        [snakemake, *workflow.command("eval_demo")[1:]],
+        [snakemake, *workflow.command("extract_demo")[1:]],
         cwd=workflow.folder,
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,

@@ -268,7 +268,7 @@ class FolderDataset(_Dataset):
     max_hours: float = Field(
         10,
         gt=0,
-        description="largest number of hours that are extracted; pieces with events come first",
+        description="largest number of hours that are extracted; chunks with events come first",
     )
     budget_by_rows: bool = Field(
         False,

@@ -41,7 +41,7 @@ class KeptPieces:
 
     def __getitem__(self, piece: Video) -> Piece:
         hint = f"delete {self.folder}"
-        with reading(self._path(piece), "piece of a timeline", DatasetError, missing=hint, damaged=hint):
+        with reading(self._path(piece), "chunk of a timeline", DatasetError, missing=hint, damaged=hint):
             arrays = read_npz(self._path(piece))
             return Piece(arrays, str(arrays.pop("reason")))
 
