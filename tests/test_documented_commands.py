@@ -225,7 +225,7 @@ def test_settings_are_understood(tmp_path: Path) -> None:
         config = load_config(REPOSITORY / "config.yaml", file, lenient=name == "results.md")
         # With another recipe for hmdb51, the data set that shares its shards is set aside.
         assert set(config.faulty("datasets")) <= {"hmdb51_by_kinetics"}, name
-        assert set(config.faulty("ablations")) <= {"jhmdb"}, "its data set is in the benchmark's own file"
+        assert set(config.faulty("ablations")) <= {"jhmdb", "suturing"}, "their data sets are in other files"
         read += 1
     assert read > 6
 
