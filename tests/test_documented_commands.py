@@ -220,12 +220,14 @@ def test_settings_are_understood(tmp_path: Path) -> None:
             continue
         if "evaluation" in document:  # a section of a recipe
             document = {"recipes": {"small": document}}
+        if "suturing" in document.get("ablations", {}):  # `cocon run recordings/` writes its data set
+            document["datasets"] = {"recordings": MINE | {"recipe": "recordings", "untrimmed": True}}
         file = tmp_path / "mine.yaml"
         file.write_text(yaml.safe_dump(document))
         config = load_config(REPOSITORY / "config.yaml", file, lenient=name == "results.md")
         # With another recipe for hmdb51, the data set that shares its shards is set aside.
         assert set(config.faulty("datasets")) <= {"hmdb51_by_kinetics"}, name
-        assert set(config.faulty("ablations")) <= {"jhmdb", "suturing"}, "their data sets are in other files"
+        assert set(config.faulty("ablations")) <= {"jhmdb"}, "its data set is in the benchmark's own file"
         read += 1
     assert read > 6
 
