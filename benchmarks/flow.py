@@ -67,7 +67,7 @@ class Pair:
         return Pair(resize(self.first[part], size), resize(self.second[part], size), flow, mask)
 
 
-def rendered(size: int, frames: int = 14) -> list[Pair]:
+def rendered(size: int, frames: int = 14, processes: int = 2) -> list[Pair]:
     """Three pairs from each of 20 clips of the demo, at size × size px."""
     pairs = []
     with tempfile.TemporaryDirectory() as folder:
@@ -82,7 +82,7 @@ def rendered(size: int, frames: int = 14) -> list[Pair]:
             frames=frames,
             size=size,
         )
-        render(clips, processes=2)
+        render(clips, processes)
         for video in list_videos(clips):
             grey = [cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in decode(video.path)]
             truth = Truth.load(truth_path(clips, video.id))
@@ -222,7 +222,7 @@ def main() -> None:
     }
     every_rendered, every_real = (8, 5) if options.quick else (1, 1)
     if options.smoke:
-        known = rendered(64, frames=2)[:1]
+        known = rendered(64, frames=2, processes=1)[:1]
         of_kind = {"rendered": known}
     else:
         known = rendered(160)[::every_rendered]

@@ -28,12 +28,9 @@ _SETTINGS = {
     },
     "recipes": {"small": {"pretraining": {"stage1": _TWO_STEPS, "stage2": _TWO_STEPS, "warmup_steps": 0}}},
 }
-#: on top of these: one view, no training
-_SMOKE = {
-    "views": ["rgb"],
-    "recipes": {"small": {"evaluation": {"pretrainings": ["random"], "protocols": ["linear"]}}},
-}
-_TARGET, _SMOKE_TARGET = "eval_tiny", "results/tiny/evaluation/random/rgb/linear_split1.json"
+#: on top of these: one view, which is only extracted
+_SMOKE = {"views": ["rgb"]}
+_TARGET, _SMOKE_TARGETS = "eval_tiny", ("extract_tiny", "results/tiny/manifest.csv")
 _RUN, _OPTIONS = ("-m", "cocon", "run"), ("--configfile", "settings.yaml")
 
 
@@ -76,15 +73,13 @@ def fixed_cost() -> dict[str, float]:
 
 def run_and_round(forked: bool, smoke: bool) -> dict[str, dict[str, float]]:
     """The seconds and jobs of a first run, and of another after one label has changed."""
-    found = {}
+    found, targets = {}, _SMOKE_TARGETS if smoke else (_TARGET,)
     with tempfile.TemporaryDirectory() as name:
         folder, table = Path(name), Path(name, "table.csv")
         write_project(folder, smoke)
         for step in ("first_run", "round"):
             began = time.time()
-            found[step] = seconds(
-                folder, *_RUN, _SMOKE_TARGET if smoke else _TARGET, *_OPTIONS, forked=forked
-            )
+            found[step] = seconds(folder, *_RUN, *targets, *_OPTIONS, forked=forked)
             logs = (folder / "results").rglob("*.log")
             found[step]["jobs"] = sum(log.stat().st_mtime > began for log in logs)
             table.write_text(table.read_text().replace("0.mp4,dark", "0.mp4,light"))
@@ -94,7 +89,7 @@ def run_and_round(forked: bool, smoke: bool) -> dict[str, dict[str, float]]:
 def main() -> None:
     """Print one JSON object."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("--smoke", action="store_true", help="one view, no training and no report")
+    parser.add_argument("--smoke", action="store_true", help="only list the videos and extract one view")
     smoke = parser.parse_args().smoke
     forked, started = run_and_round(True, smoke), run_and_round(False, smoke)
     ratio = started["round"]["cpu"] / forked["round"]["cpu"]

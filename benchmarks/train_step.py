@@ -121,11 +121,11 @@ def make_trainer(
     )
 
 
-def plain_steps(trainer: Trainer, clip: Clip) -> Any:
+def plain_steps(trainer: Trainer, clip: Clip, shape: Network) -> Any:
     """The plain step, from the weights and with the settings of the trainer."""
     models = torch.nn.ModuleDict(
         {
-            view: plain_step.View(VIEWS[view].channels, NETWORK.layers, NETWORK.width, NETWORK.features)
+            view: plain_step.View(VIEWS[view].channels, shape.layers, shape.width, shape.features)
             for view in VIEWS
         }
     )
@@ -146,18 +146,18 @@ def plain_steps(trainer: Trainer, clip: Clip) -> Any:
     return step
 
 
-def measure(variant: str, clip: Clip, batch: int, steps: int) -> dict[str, Any]:
+def measure(variant: str, clip: Clip, batch: int, steps: int, network: Network = NETWORK) -> dict[str, Any]:
     """In a process of its own: first loss, CPU seconds of the fastest step, peak memory in MiB, shares."""
     torch.set_num_threads(1)
     torch.set_flush_denormal(True)
     if variant != "plain":
         keep_freed_memory()
     with tempfile.TemporaryDirectory() as folder:
-        trainer = make_trainer(clip, batch, SWITCHES.get(variant, {}), Path(folder))
+        trainer = make_trainer(clip, batch, SWITCHES.get(variant, {}), Path(folder), network=network)
         data = next(iter(trainer.loader))
         trainer.model.train()
         if variant == "plain":
-            step = plain_steps(trainer, clip)
+            step = plain_steps(trainer, clip, network)
             del trainer
         else:
             augment, trainer.augment = trainer.augment, Plain(Augmentation(), clip)
@@ -212,7 +212,8 @@ def main() -> None:
     parser.add_argument("--variant", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.smoke:
-        both = {name: measure(name, Clip(**SMOKE), QUICK_BATCH, 1) for name in ("plain", "trainer")}
+        narrow = Network(width=8, features=16, dropout=0.0)
+        both = {name: measure(name, Clip(**SMOKE), QUICK_BATCH, 1, narrow) for name in ("plain", "trainer")}
         print(json.dumps({"ratio": round(both["plain"]["seconds"] / both["trainer"]["seconds"], 3), **both}))
         return
     clips = QUICK_BATCH if options.quick else BATCH

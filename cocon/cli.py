@@ -80,7 +80,7 @@ def _overview() -> str:
 
 
 def build_parser(chosen: str | None) -> argparse.ArgumentParser:
-    """Build the parser of ``cocon``; it imports only the chosen command, so that ``--help`` is fast."""
+    """Build the parser of ``cocon``; it has only the chosen command, if any, so that it starts fast."""
     parser = Parser(
         prog="cocon",
         usage="cocon [-h] [--version] [-v | -q] COMMAND ...",
@@ -92,7 +92,7 @@ def build_parser(chosen: str | None) -> argparse.ArgumentParser:
     subparsers = parser.add_subparsers(
         prog="cocon", dest="command", required=True, metavar="COMMAND", help=argparse.SUPPRESS
     )
-    for name in COMMANDS:
+    for name in [chosen] if chosen in COMMANDS else COMMANDS:
         subparser = subparsers.add_parser(name)
         if name == chosen:
             module = importlib.import_module(f"cocon.commands.{name}")

@@ -14,8 +14,10 @@ from typing import Any
 
 import pytest
 import torch
+from torch import Tensor
 from torch.overrides import TorchFunctionMode
 from torch.utils._python_dispatch import TorchDispatchMode
+from torch.utils._pytree import tree_leaves, tree_map_only
 
 META = torch.device("meta")
 #: operators that compute nothing: another look at the same memory, or memory without values
@@ -25,6 +27,23 @@ _FREE = {
     *("empty", "empty_like", "empty_strided", "new_empty", "new_empty_strided", "lift_fresh", "unfold"),
     *("_reshape_alias", "is_pinned", "result_type", "device", "sym_size", "_local_scalar_dense", "chunk"),
 }
+
+
+_RESULTS: dict[str, Any] = {}
+
+
+def _layout(x: Tensor) -> tuple[Any, ...]:
+    return x.shape, x.stride(), x.dtype
+
+
+def _shaped(func: Any, args: Any, kwargs: Any) -> Any:
+    """The result of an operator on "meta". torch derives its shape slowly, so that is done once."""
+    if func.is_view or func._schema.is_mutable:
+        return func(*args, **kwargs)
+    key = repr((func, tree_map_only(Tensor, _layout, (args, kwargs))))
+    if key not in _RESULTS:
+        _RESULTS[key] = func(*args, **kwargs)
+    return tree_map_only(Tensor, lambda x: x.new_empty_strided(x.shape, x.stride()), _RESULTS[key])
 
 
 class _Calls(TorchFunctionMode):
@@ -44,7 +63,7 @@ class _Calls(TorchFunctionMode):
         name = getattr(func, "__name__", "")
         if name in ("tensor", "as_tensor", "new_tensor"):
             data = args[1] if name == "new_tensor" else args[0]
-            if not isinstance(data, torch.Tensor) and result.device.type == "meta":
+            if not isinstance(data, Tensor) and result.device.type == "meta":
                 self.waits.append(f"{name} of {data}")
         if name in ("__getitem__", "__setitem__") and args[0].device.type == "meta":
             places = args[1] if isinstance(args[1], tuple) else (args[1],)
@@ -81,7 +100,7 @@ class Counting(TorchDispatchMode):
     def __torch_dispatch__(self, func: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:
         kwargs = kwargs or {}
         name = func.overloadpacket.__name__
-        tensors = [a for a in torch.utils._pytree.tree_leaves((args, kwargs)) if isinstance(a, torch.Tensor)]
+        tensors = [a for a in tree_leaves((args, kwargs)) if isinstance(a, Tensor)]
         there = [tensor.device.type == "meta" for tensor in tensors]
         if name in ("_to_copy", "copy_", "to") and tensors:
             return self._copy(func, name, args, kwargs)
@@ -93,8 +112,8 @@ class Counting(TorchDispatchMode):
         if name.startswith("_fused"):  # that of SGD has no form for tensors without values
             self.operators[name] += 1
             return None
-        result = func(*args, **kwargs)
-        made = [x for x in torch.utils._pytree.tree_leaves(result) if isinstance(x, torch.Tensor)]
+        result = _shaped(func, args, kwargs) if there and all(there) else func(*args, **kwargs)
+        made = [x for x in tree_leaves(result) if isinstance(x, Tensor)]
         if (any(there) or any(x.device.type == "meta" for x in made)) and name not in _FREE:
             self.operators[name] += 1
         return result

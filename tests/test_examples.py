@@ -2,7 +2,6 @@
 
 import runpy
 import subprocess
-import sys
 from pathlib import Path
 
 import numpy as np
@@ -13,13 +12,14 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.own.folder import list_videos
 from cocon.shards import Shard
 from cocon.shards.codecs import PictureCodec, encode_as
+from tests import warm
 from tests.shards.written import PICTURES, recorded, write_shard
 
 REPOSITORY = Path(__file__).parent.parent
 
 
 def run(script: str, *arguments: str) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, str(REPOSITORY / "examples" / script), *arguments]
+    command = warm.python(REPOSITORY / "examples" / script, *arguments)
     return subprocess.run(command, capture_output=True, text=True)
 
 

@@ -1,6 +1,11 @@
 """A recipe and a demo so small that the whole workflow runs in a minute or two; HMDB51 from archives."""
 
+from pathlib import Path
 from typing import Any
+
+import numpy as np
+
+from benchmarks.video_files import moving, write
 
 DEMO: dict[str, Any] = {
     "kind": "demo",
@@ -43,3 +48,15 @@ HMDB51: dict[str, Any] = {
     "lists": "data/lists",
     "from_archives": ["hmdb51_org.rar", "test_train_splits.rar"],
 }
+
+
+def own_videos(folder: Path) -> dict[str, Any]:
+    """A data set for runs that need no rendered persons: ten clips to train on, ten to test."""
+    (folder / "videos").mkdir(parents=True)
+    rows, texture = ["video,label,split"], np.array(moving(DEMO["frames"], 240, 48))
+    for number in range(20):
+        label, frames = ("left", "right")[number % 2], texture[:, 10 * number : 10 * number + 48]
+        write(folder / "videos" / f"{number}.mp4", list(frames[::-1] if label == "right" else frames))
+        rows.append(f"{number}.mp4,{label},{'train' if number < 10 else 'test'}")
+    (folder / "table.csv").write_text("\n".join(rows))
+    return {"kind": "folder", "recipe": "tiny", "shards": 2, "videos": "videos", "table": "table.csv"}

@@ -22,6 +22,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 from cocon.machine import preloader
+from tests import once
 
 #: names the folder of this run of the tests
 FOLDER = "COCON_TESTS_WARM"
@@ -30,17 +31,19 @@ _MODULES = {
     "view-extractors": "view_extractors",
     "snakemake": "snakemake",
     "program": "tests.program",
+    "ask-torch": "cocon.machine.gpu",
 }
 #: What a model starts to extract views and to embed texts. These have a server of their own: it imports
 #: transformers, and with it the hub's client, which would not see the ``HF_`` variables of a test.
 _WORKERS = {"serve": "view_extractors.serve", "published": "view_extractors.published"}
 _OF_WORKERS = (
-    "view_extractors.serve",
     "view_extractors.published.networks",
     "transformers.models.auto.modeling_auto",
     "transformers.models.auto.tokenization_auto",
     "transformers.models.x_clip.modeling_x_clip",
 )
+#: what extractors import when they run
+_EXTRACTORS = ("view_extractors.cli", "view_extractors.serve", "view_extractors.flow.tvl1.extractor")
 #: what Snakemake imports for a workflow
 _WORKFLOW = (
     "snakemake.cli",
@@ -78,9 +81,10 @@ def as_ranks(worker: Callable[[int, str], None], count: int, where: Path) -> Non
 @contextlib.contextmanager
 def programs(project: Path) -> Iterator[Path]:
     """A folder of programs that run the code of a clone, until the block ends."""
+    path = os.pathsep.join([str(project), str(Path(__file__).parent.parent)])
     with (
-        preloader.server([__file__], _MODULES, PYTHONPATH=str(project)) as found,
-        preloader.server([__file__, "workers"], _WORKERS, PYTHONPATH=str(project)) as of_workers,
+        preloader.server([__file__], _MODULES, PYTHONPATH=path) as found,
+        preloader.server([__file__, "workers"], _WORKERS, PYTHONPATH=path) as of_workers,
     ):
         lines = ["#!/bin/sh", 'case "$1 $2 $3" in']
         for name, module in (_MODULES | _WORKERS).items():
@@ -98,28 +102,50 @@ def _prepare_workflows() -> None:
     for name in _WORKFLOW:
         importlib.import_module(name)
     sys.modules["snakemake.cli"].get_argument_parser()  # searches all installed packages for plugins, once
+    once.translate_rules_once()
+    _read_configuration()
+
+
+def _read_configuration() -> None:
+    """Jobs then find the shipped file parsed."""
+    from cocon.config import PROGRAM
+    from cocon.config.load import load_config
+    from cocon.config.under_snakemake import as_snakemake_reads
+
+    load_config(PROGRAM / "config.yaml", overrides=as_snakemake_reads(PROGRAM / "config.yaml"))
+
+
+@functools.cache
+def _prepare_extractors() -> None:
+    for name in _EXTRACTORS:
+        importlib.import_module(name)
+    preloader.start_numba()
 
 
 def _prepare(command: Sequence[str]) -> None:
     if command[0] == "view_extractors":
-        importlib.import_module("view_extractors.cli")
+        _prepare_extractors()
     if command[0] == "snakemake" or command[1:2] == ["run"]:
         _prepare_workflows()
     if command[0] == "cocon":
         preloader.import_command(command)
-    if command[0] == "tests.program":
+    if command[0] in ("tests.program", "cocon.machine.gpu"):
         preloader.import_command(["cocon", "pretrain"])
 
 
-def _prepare_workers(_: Sequence[str]) -> None:
+@functools.cache
+def _prepare_workers() -> None:
+    _prepare_extractors()
+    once.run_litert_once()
     for name in _OF_WORKERS:
         importlib.import_module(name)
 
 
 if __name__ == "__main__":
     gc.set_threshold(50_000)  # the commands of tests are short-lived
-    if sys.argv[1] == "workers":
-        preloader.serve(_prepare_workers)
     with socket.fromfd(int(sys.argv[-1]), socket.AF_UNIX, socket.SOCK_STREAM) as listener:
-        sys.executable = str(Path(listener.getsockname()).with_name("python"))
+        once.FOLDER = Path(listener.getsockname()).parent
+    if sys.argv[1] == "workers":
+        preloader.serve(lambda _: _prepare_workers())
+    sys.executable = str(once.FOLDER / "python")
     preloader.serve(_prepare)

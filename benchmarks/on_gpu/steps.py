@@ -173,13 +173,13 @@ def rate_of(task: Task, trainer: Trainer, clips: int, data: Iterator[Clips]) -> 
             trainer.train_step([next(data)]).read()
         flop = counter.get_total_flops() / clips
     first = time.perf_counter() - began
-    for _ in range(1 if task.quick else 3):
+    for _ in range(0 if task.quick else 3):
         trainer.train_step([next(data)]).read()
     synchronise(device)
     waited, steps, unread = 0.0, 0, None
     began = time.perf_counter()
     seconds = task.seconds(SECONDS)
-    while steps < 3 or time.perf_counter() - began < seconds:
+    while steps < (1 if task.quick else 3) or time.perf_counter() - began < seconds:
         before = time.perf_counter()
         batch = next(data)
         waited += time.perf_counter() - before

@@ -6,6 +6,7 @@ only an empty value, ``null`` and ``~`` are no text. What a key makes of its tex
 
 import json
 import re
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -82,7 +83,7 @@ def parse(text: str, name: str) -> tuple[Any, dict[str, int]]:
     _check_size(len(text), name)
     nodes = _Nodes(name)
     try:
-        return nodes.value(yaml.compose(text, _Loader)), nodes.lines
+        return nodes.value(_composed(text)), nodes.lines
     except yaml.YAMLError as error:
         try:
             return json.loads(text), {}  # JSON may have tabs, and escapes that YAML lacks
@@ -91,6 +92,13 @@ def parse(text: str, name: str) -> tuple[Any, dict[str, int]]:
             raise ConfigError(f"{name} is not valid YAML: line {line} has {cause}", hint) from None
     except RecursionError:
         raise ConfigError(f"{name} is nested too deeply") from None
+
+
+@lru_cache(maxsize=16)
+def _composed(text: str) -> yaml.Node | None:
+    """A run reads its files several times, and PyYAML needs 0.1 s for config.yaml. Nobody changes a node."""
+    node: yaml.Node | None = yaml.compose(text, _Loader)
+    return node
 
 
 def _check_size(size: int, name: str) -> None:

@@ -7,6 +7,8 @@ import json
 import sys
 from argparse import ArgumentParser
 from collections.abc import Mapping, Sequence
+from copy import deepcopy
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -51,7 +53,11 @@ def _check(path: Path) -> None:
 
 def as_snakemake_reads(path: Path) -> dict[Any, Any]:
     """The document of a file as Snakemake reads it."""
-    text = read_text(path, ConfigError)
+    return deepcopy(_loaded(read_text(path, ConfigError)))
+
+
+@lru_cache(maxsize=16)  # a run reads its files several times
+def _loaded(text: str) -> dict[Any, Any]:
     try:
         document = json.loads(text)
     except ValueError:

@@ -5,10 +5,11 @@ between people, so their shapes and types are checked, too.
 """
 
 import contextlib
+import functools
 import hashlib
 import json
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -122,7 +123,12 @@ def as_type(kind: type[T], value: Any) -> T:
     Raises:
         ValueError: it does not fit; the first thing that is wrong is named.
     """
-    return TypeAdapter(kind).validate_python(value)
+    checked: T = _adapter(kind).validate_python(value)
+    return checked
+
+
+#: making one takes far longer than using it
+_adapter: Callable[[Any], TypeAdapter[Any]] = functools.cache(TypeAdapter)
 
 
 def number(value: Any, low: float = -math.inf, high: float = math.inf) -> float:

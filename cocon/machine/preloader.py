@@ -29,6 +29,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
@@ -44,10 +45,11 @@ log = logging.getLogger(__name__)
 PEAK_MEMORY = re.compile(r"\bused [\d.]+ CPU s and (\d+) MiB$", re.MULTILINE)
 #: slow imports that a command's own module does not name; the first optimiser imports torch._dynamo
 _INDIRECT = {
-    "pretrain": ["torch._dynamo", "numba", "cv2"],
-    "finetune": ["torch._dynamo", "numba", "cv2"],
+    "pretrain": ["torch._dynamo", "numba", "cv2", "tensorboard.summary.writer.record_writer"],
+    "finetune": ["torch._dynamo", "numba", "cv2", "tensorboard.summary.writer.record_writer"],
     "features": ["numba", "cv2"],
     "evaluate": ["sklearn.linear_model"],
+    "report": ["numba", "cv2", "sklearn.manifold"],
 }
 
 
@@ -109,6 +111,16 @@ def import_command(command: Sequence[str]) -> None:
     """Import the module of a command of ``cocon``, and the modules that its functions import."""
     for name in ("cocon.cli", *_modules_of(command[1])):
         importlib.import_module(name)
+        if name == "numba":
+            start_numba()
+
+
+@functools.cache
+def start_numba() -> None:
+    """Fill numba's registries, which takes 0.4 s of the first call of any kernel, even of a cached one."""
+    from numba.core.registry import cpu_target
+
+    cpu_target.target_context.refresh()
 
 
 @functools.cache
@@ -140,6 +152,7 @@ def serve(prepare: Callable[[Sequence[str]], None]) -> NoReturn:
                 if len(os.listdir("/proc/self/task")) > 1:  # a library has started a thread: no more forks
                     break
                 gc.freeze()  # or a job's garbage collection would copy every page
+                _keep_finalisers_from_jobs()
                 if os.fork() == 0:
                     listener.close()
                     _supervise(client, files)
@@ -159,6 +172,12 @@ def serve(prepare: Callable[[Sequence[str]], None]) -> NoReturn:
         while os.wait():  # so that their CPU time counts as the workflow's
             pass
     os._exit(0)
+
+
+def _keep_finalisers_from_jobs() -> None:
+    """Else each job would undo the server's imports at its exit; for torch's operators that takes 0.1 s."""
+    for finaliser in list(getattr(weakref.finalize, "_registry", ())):
+        finaliser.atexit = False
 
 
 def _supervise(client: socket.socket, files: Sequence[int]) -> None:

@@ -34,7 +34,7 @@ from cocon.shards.format import (
     frame_seconds,
 )
 from cocon.shards.ranges import Part, VideoTable
-from cocon.shards.tables import read_column, read_rows, read_times
+from cocon.shards.tables import open_column, read_column, read_rows, read_times
 
 log = logging.getLogger(__name__)
 
@@ -81,15 +81,15 @@ class Shard:
             raise ValueError("its attributes do not match its version")
         if (view in VIEWS) == (codec == "embedding") or codec not in get_args(Codec):
             raise ValueError(f"the view '{view}' or the codec '{codec}' is unknown")
-        data = read_column(file, "frames/data", "u1", header)
-        if len(data) != header.size or (header.size and data.id.get_offset() != header.position):
+        data = open_column(file, "frames/data", "u1", header)
+        if data.shape != (header.size,) or (header.size and data.get_offset() != header.position):
             raise ValueError("frames/data differs from the user block")
         settings = json.loads(parameters)
         if not isinstance(settings, dict):
             raise ValueError("its parameters are not a mapping")
         rows = read_rows(file, header)
-        offsets = read_column(file, "frames/offsets", "<i8", header)[:]
-        checksums = read_column(file, "frames/xxh64", "<u8", header)[:] if header.version > 2 else None
+        offsets = read_column(file, "frames/offsets", "<i8", header)
+        checksums = read_column(file, "frames/xxh64", "<u8", header) if header.version > 2 else None
         frames = sum(row.frames for row in rows)
         if len(offsets) != frames + 1 or (checksums is not None and len(checksums) != frames):
             raise ValueError("the offsets or checksums do not fit the frames")

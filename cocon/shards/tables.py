@@ -14,26 +14,40 @@ from cocon.shards.format import COLUMNS, ShardHeader, Status, VideoInfo, in_orde
 _LARGEST_PICTURE = 1 << 26
 
 
-def read_column(file: h5py.File, name: str, type_: str, header: ShardHeader) -> h5py.Dataset:
-    """A list of a type that is stored in one piece in the file itself; its content is not read."""
-    for part in accumulate(name.split("/"), "{}/{}".format):
-        if not isinstance(file.get(part, getlink=True), h5py.HardLink):
-            raise ValueError(f"{part} is not in this file")
-    found = file[name]
-    if not isinstance(found, h5py.Dataset) or found.ndim != 1:
+def open_column(file: h5py.File, name: str, type_: str, header: ShardHeader) -> h5py.h5d.DatasetID:
+    """A list of a type that is stored in one piece in the file itself; its content is not read.
+
+    A shard has twenty of them, and h5py's high-level objects would take most of the time of opening it.
+    """
+    for part in accumulate(name.encode().split(b"/"), lambda above, part: above + b"/" + part):
+        if not file.id.links.exists(part) or file.id.links.get_info(part).type != h5py.h5l.TYPE_HARD:
+            raise ValueError(f"{part.decode()} is not in this file")
+    found = h5py.h5o.open(file.id, name.encode())
+    if not isinstance(found, h5py.h5d.DatasetID) or len(shape := found.shape or ()) != 1:
         raise ValueError(f"{name} is not a list")
-    if (found.dtype.kind if type_ == "S" else found.dtype) != type_:
+    dtype, creation = found.dtype, found.get_create_plist()
+    if (dtype.kind if type_ == "S" else dtype) != type_:
         raise ValueError(f"{name} has another type than {type_}")
-    if found.chunks or found.external or found.is_virtual or found.nbytes > header.file_size:
+    in_pieces = creation.get_layout() in (h5py.h5d.CHUNKED, h5py.h5d.VIRTUAL) or creation.get_external_count()
+    if in_pieces or shape[0] * dtype.itemsize > header.file_size:
         raise ValueError(f"{name} is not stored in one piece in the file itself")
     return found
+
+
+def read_column(file: h5py.File, name: str, type_: str, header: ShardHeader) -> np.ndarray:
+    """The content of such a list."""
+    column = open_column(file, name, type_, header)
+    values = np.zeros(column.shape, column.dtype)
+    if values.size:
+        column.read(h5py.h5s.ALL, h5py.h5s.ALL, values)
+    return values
 
 
 def read_times(file: h5py.File, header: ShardHeader, rows: list[VideoInfo]) -> dict[str, np.ndarray]:
     """The timestamps of the videos that have some, by id."""
     if "frames/times" not in file:
         return {}
-    times = read_column(file, "frames/times", "<f8", header)[:]
+    times = read_column(file, "frames/times", "<f8", header)
     counts = {row.id: row.frames + 1 for row in rows if row.usable}
     if len(times) != sum(counts.values()):
         raise ValueError("the times do not fit the frames")
@@ -48,8 +62,9 @@ def read_rows(file: h5py.File, header: ShardHeader) -> list[VideoInfo]:
     """The rows of the video table, in their order; raises ValueError for the first impossible one."""
     table = {}
     for name, type_ in COLUMNS.items():
-        if name == "id" or f"videos/{name}" in file:  # ids first: the group may be a link to another file
-            table[name] = read_column(file, f"videos/{name}", type_, header)[:].tolist()
+        # ids first: the group may be a link to another file
+        if name == "id" or file.id.links.exists(f"videos/{name}".encode()):
+            table[name] = read_column(file, f"videos/{name}", type_, header).tolist()
             if type_ == "S":
                 table[name] = [text.decode("utf-8", "surrogateescape") for text in table[name]]
     rows = [VideoInfo(**dict(zip(table, row, strict=True))) for row in zip(*table.values(), strict=True)]

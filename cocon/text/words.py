@@ -4,6 +4,7 @@ import re
 import unicodedata
 from collections.abc import Iterable
 from decimal import Decimal
+from functools import lru_cache
 
 _BYTE = re.compile("[\udc80-\udcff]")
 #: with an exponent as spreadsheets write it: 1E+00
@@ -17,6 +18,7 @@ def from_latin_1(text: str) -> str:
     return text if text.isascii() else _BYTE.sub(lambda byte: chr(ord(byte[0]) - 0xDC00), text)
 
 
+@lru_cache(maxsize=1024)  # the usual names of columns are compared with every table
 def look_alike(word: str) -> str:
     """What all spellings of one word have in common: "High jump", "high_jump"; "take 1", "Take-01.0".
 

@@ -8,6 +8,6 @@ from benchmarks.hours import main
 @pytest.mark.e2e
 @pytest.mark.usefixtures("warm_python")
 def test_the_hops_of_a_single_recording_are_found(capsys: pytest.CaptureFixture[str]) -> None:
-    main(["--hours", "1", "--seconds", "400"])
+    main(["--hours", "1", "--seconds", "280"])
     (figures,) = json.loads(capsys.readouterr().out.splitlines()[-1]).values()
     assert figures["f1"] == 1

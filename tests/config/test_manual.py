@@ -1,5 +1,6 @@
 """What is made from the typed configuration: the JSON schema, the file of defaults, and the page."""
 
+import functools
 import json
 import re
 from pathlib import Path
@@ -87,11 +88,19 @@ def test_editors_hear_of_keys_that_have_moved() -> None:
     assert "deprecated" not in definitions["PretrainingJob"]["properties"]["workers"]
 
 
+@functools.cache
+def validator_of(path: Path) -> jsonschema.protocols.Validator:
+    schema = json.loads(path.read_text())
+    kind = jsonschema.validators.validator_for(schema)
+    kind.check_schema(schema)
+    return kind(schema)
+
+
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.name)
 def test_each_file_is_a_configuration_for_editors_and_on_top_of_the_first(path: Path) -> None:
     first = path.read_text().splitlines()[0]
     schema = path.parent / first.removeprefix("# yaml-language-server: $schema=")
-    jsonschema.validate(yaml.safe_load(path.read_text()), json.loads(schema.read_text()))
+    validator_of(schema.resolve()).validate(yaml.safe_load(path.read_text()))
     if path.name != "config.default.yaml":
         assert load_config(REPOSITORY / "config.yaml", path).datasets
 

@@ -4,12 +4,12 @@ import errno
 import json
 import os
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from cocon.cli import main
+from tests import warm
 from tests.evaluation.conftest import write_striped
 from tests.full_disk import files_up_to
 from view_extractors.cli import main as extractors
@@ -154,7 +154,7 @@ def test_features_on_a_full_disk_do_not_crash_hdf5(size: int, tmp_path: Path) ->
         f"resource.setrlimit(resource.RLIMIT_FSIZE, ({size}, {size}));"
         f"sys.exit(run(lambda: write_features(Path({str(tmp_path / 'f.h5')!r}), features), 'cocon features'))"
     )
-    result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)
+    result = subprocess.run(warm.python("-c", code), capture_output=True, text=True)
     assert result.returncode == 2, result.stderr
     assert result.stderr.startswith(f"cocon features: {tmp_path}/f.h5 cannot be written: File too large\n")
     assert files(tmp_path) == []

@@ -107,3 +107,8 @@ def exported(tmp_path_factory: pytest.TempPathFactory, checkpoints: Path) -> Pat
 @pytest.fixture(scope="session")
 def encoder(exported: Path) -> Encoder:
     return load_encoder(exported, "cpu")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def forked_workers(warm_python: None) -> None:
+    """The processes that extract the views of new videos."""

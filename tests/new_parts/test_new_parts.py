@@ -52,12 +52,12 @@ CONFIG = {
 def project(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A copy of the project with the new parts."""
     copy = tmp_path_factory.mktemp("project")
-    ignored = shutil.ignore_patterns("__pycache__")
+    half_written = shutil.ignore_patterns("*.pyc.*", "*.tmp.*")  # compiled modules and kernels come along
     for name in ("cocon", "view_extractors", "workflow", "profiles"):
-        shutil.copytree(repository / name, copy / name, ignore=ignored)
+        shutil.copytree(repository / name, copy / name, ignore=half_written)
     for name in ("Snakefile", "pyproject.toml"):
         shutil.copy(repository / name, copy / name)
-    shutil.copytree(ADDED, copy, dirs_exist_ok=True, ignore=ignored)
+    shutil.copytree(ADDED, copy, dirs_exist_ok=True, ignore=shutil.ignore_patterns("__pycache__"))
     for part in (VIEW, PRESET, DATASET, ENCODER, PROTOCOL):
         for file, insertions in part.items():
             text = (copy / file).read_text()

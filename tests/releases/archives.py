@@ -17,14 +17,27 @@
     gave, and ``used.json`` is what ``use.py`` printed.
 """
 
+import atexit
+import functools
+import shutil
 import tarfile
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0")
 
 
 def unpacked(release: str, folder: Path) -> Path:
     """The working folder of a release, below a new or empty folder."""
-    with tarfile.open(Path(__file__).with_name(f"{release}.tar.gz")) as archive:
-        archive.extractall(folder, filter="data")
+    shutil.copytree(_extracted(release).name, folder, symlinks=True, dirs_exist_ok=True)
     return next(folder.iterdir())
+
+
+@functools.cache
+def _extracted(release: str) -> TemporaryDirectory[str]:
+    """Copying is several times faster than extracting."""
+    folder = TemporaryDirectory()
+    atexit.register(folder.cleanup)
+    with tarfile.open(Path(__file__).with_name(f"{release}.tar.gz")) as archive:
+        archive.extractall(folder.name, filter="data")
+    return folder

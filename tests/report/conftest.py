@@ -15,6 +15,7 @@ from cocon.features.clips.table import Features, write_features
 from cocon.files import read_json, write_json, write_text
 from cocon.models.network import build_network
 from cocon.report.inputs import Inputs
+from cocon.report.sections import feature_space
 from cocon.report.settings import ReportSettings
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
@@ -169,3 +170,22 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture
 def inputs(results: Path) -> Inputs:
     return Inputs(results, settings=SETTINGS)
+
+
+@pytest.fixture(scope="session")
+def places() -> dict[bytes, np.ndarray]:
+    """What t-SNE has made of features."""
+    return {}
+
+
+@pytest.fixture
+def maps_drawn_once(places: dict[bytes, np.ndarray], monkeypatch: pytest.MonkeyPatch) -> None:
+    """Most pages have the same features, and t-SNE is half of their time."""
+    embed = feature_space.embed
+
+    def once(x_ND: np.ndarray) -> np.ndarray:
+        if (key := x_ND.tobytes()) not in places:
+            places[key] = embed(x_ND)
+        return places[key]
+
+    monkeypatch.setattr(feature_space, "embed", once)

@@ -20,6 +20,8 @@ from tests.http_server import serving
 from tests.report.conftest import HOSTILE, SETTINGS
 from tests.report.page import Node, parsed, shown
 
+pytestmark = pytest.mark.usefixtures("maps_drawn_once")
+
 SECTIONS = ["headline", "confusion", "sheets", "neighbours", "space", "relations", "alignment", "curves",
             "status", "setup", "resources"]  # fmt: skip
 BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")

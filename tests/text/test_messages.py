@@ -18,6 +18,7 @@ from cocon.data.loader import Loader
 from cocon.datasets.progress import RENDERING, progress_of
 from cocon.machine.workers import worker_pool
 from cocon.text import messages
+from tests import warm
 
 ROOT = Path(__file__).parents[2]
 QUIETLY, USUALLY, VERBOSELY = "-q", "", "-v"
@@ -39,7 +40,7 @@ def folder(tmp_path: Path) -> Path:
 def run(folder: Path, *arguments: str) -> tuple[int, list[str], list[str], list[str]]:
     """Python's exit status, lines on standard output, and those on standard error: messages and details."""
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    command = [sys.executable, *filter(None, arguments)]
+    command = [warm.folder() / "python", *filter(None, arguments)]
     done = subprocess.run(command, capture_output=True, text=True, cwd=folder, env=environment)
     told = done.stderr.splitlines()
     details = [line for line in told if DETAIL.match(line)]

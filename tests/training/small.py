@@ -4,6 +4,7 @@ import dataclasses
 import itertools
 import json
 import os
+import shutil
 import signal
 from collections.abc import Callable
 from pathlib import Path
@@ -127,16 +128,18 @@ def assert_same_result(job: PretrainJob, other: PretrainJob) -> None:
         assert_same_weights(*(load_file(j.output / f"{view}.safetensors") for j in (job, other)))
 
 
-def assert_resumes(job: PretrainJob, steps: int, whole: PretrainJob | None = None) -> list[Row]:
-    """Stopped and resumed, a job ends as it does without a stop, or as ``whole`` does; its log."""
+def assert_resumes(job: PretrainJob, *steps: int, whole: PretrainJob | None = None) -> list[Row]:
+    """Stopped in any of these steps and resumed, a job ends as without a stop, or as ``whole``; its log."""
     folder = job.output.with_name("whole")
     whole = whole or dataclasses.replace(job, output=folder, log=folder / "log.jsonl")
     run(whole)
-    interrupt(job, steps)
-    assert not list(job.output.glob("*.safetensors"))
-    rows = run(job)
-    assert_same_result(job, whole)
-    return rows
+    for step in steps:
+        shutil.rmtree(job.output, ignore_errors=True)
+        interrupt(job, step)
+        assert not list(job.output.glob("*.safetensors"))
+        run(job)
+        assert_same_result(job, whole)
+    return read_log(job.log)
 
 
 def read_log(path: Path) -> list[Row]:

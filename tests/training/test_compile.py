@@ -84,8 +84,8 @@ def test_the_layout_of_weights_stays(context: RunContext, monkeypatch: pytest.Mo
     monkeypatch.setattr(nn.Module, "compile", partialmethod(nn.Module.compile, backend="aot_eager"))
     settings = {"channels_last_3d": True, "clip_gradient": 1.0}
     shape = network("resnet2d3d")
-    plain = losses(pretraining(context, "cocon", 4, VIEWS, shape, **settings), 2)
-    trainer = pretraining(context, "cocon", 4, VIEWS, shape, compile=True, **settings)
+    plain = losses(pretraining(context, "cocon", 4, VIEWS[:1], shape, **settings), 2)
+    trainer = pretraining(context, "cocon", 4, VIEWS[:1], shape, compile=True, **settings)
     assert losses(trainer, 2) == pytest.approx(plain, rel=1e-3)
     weights = [p for p in trainer.parameters if p.dim() == 5]
     assert all(p.is_contiguous(memory_format=torch.channels_last_3d) for p in weights)

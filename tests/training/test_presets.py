@@ -42,10 +42,9 @@ def test_the_loss_of_every_preset_falls(together: Job, preset: str) -> None:
 
 
 @pytest.mark.parametrize("preset", ["nce", "coclr"])
-@pytest.mark.parametrize("steps", [2, 9, 13])
-def test_resumed_is_the_same_as_uninterrupted(together: Job, preset: str, steps: int) -> None:
+def test_resumed_is_the_same_as_uninterrupted(together: Job, preset: str) -> None:
     """Three steps an epoch, three epochs before views find positives and two after; the queue is resumed."""
-    rows = assert_resumes(together(preset, validation_fraction=0.2), steps)
+    rows = assert_resumes(together(preset, validation_fraction=0.2), 2, 9, 13)
     assert len(rows) == 3 + 2
     assert all(f"validation/{preset}/rgb" in row for row in rows)
 

@@ -54,11 +54,11 @@ def test_stage1_learns_and_writes_encoder_and_log(job: Job) -> None:
     assert not list(this.state.iterdir())
 
 
-@pytest.mark.parametrize(("steps", "checkpoint_every"), [(2, 1), (5, 1), (8, 2), (3, 100)])
-def test_resumed_is_the_same_as_uninterrupted(job: Job, steps: int, checkpoint_every: int) -> None:
+@pytest.mark.parametrize(("steps", "checkpoint_every"), [([2, 5], 1), ([8], 2), ([3], 100)])
+def test_resumed_is_the_same_as_uninterrupted(job: Job, steps: list[int], checkpoint_every: int) -> None:
     """Three steps an epoch: in the middle, in a later epoch, between checkpoints, and at the end of one."""
     this = job(validation_fraction=0.2, checkpoint_every=checkpoint_every)
-    assert_resumes(this, steps, job("whole", validation_fraction=0.2))
+    assert_resumes(this, *steps, whole=job("whole", validation_fraction=0.2))
 
 
 def test_muon_trains_otherwise_and_resumes(job: Job) -> None:
@@ -177,10 +177,9 @@ def test_the_probe_changes_nothing_else(job: Job, labelled: Job) -> None:
     assert without(MEASURED | probed, rows) == without(MEASURED, plain)
 
 
-@pytest.mark.parametrize("steps", [1, 5])
-def test_the_starting_point_is_measured_once(labelled: Job, steps: int) -> None:
+def test_the_starting_point_is_measured_once(labelled: Job) -> None:
     """Stopped after the first step, and in a later epoch."""
-    rows = assert_resumes(labelled(probe_every=3, probe_videos=12), steps)
+    rows = assert_resumes(labelled(probe_every=3, probe_videos=12), 1, 5)
     assert [row["epoch"] for row in rows] == [0, 1, 2, 3]
 
 
@@ -253,9 +252,8 @@ def test_the_best_epoch_by_neighbours_of_other_groups(labelled: Job, monkeypatch
     assert_same_weights(load_file(this.output / "rgb.safetensors"), dict(kept[2]))
 
 
-@pytest.mark.parametrize("steps", [2, 6, 9])
-def test_a_choice_by_probe_is_the_same_when_resumed(labelled: Job, steps: int) -> None:
-    accuracies = [row["group_knn/mean"] for row in assert_resumes(labelled(**BY_PROBE), steps)]
+def test_a_choice_by_probe_is_the_same_when_resumed(labelled: Job) -> None:
+    accuracies = [row["group_knn/mean"] for row in assert_resumes(labelled(**BY_PROBE), 2, 6, 9)]
     epochs = [info_of(labelled(name)).extra["epoch"] for name in ("out", "whole")]
     assert epochs == [max(n + 1 for n, value in enumerate(accuracies) if value == max(accuracies))] * 2
 

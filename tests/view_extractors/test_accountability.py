@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 from unittest import mock
 
+import numpy as np
 import pytest
 
 from cocon.config.schema import RgbExtraction
@@ -18,6 +19,7 @@ from cocon.shards.reader import verify
 from tests.full_disk import files_up_to
 from view_extractors.base import Output
 from view_extractors.cli import main
+from view_extractors.flow.tvl1_opencv import Tvl1OpenCv
 from view_extractors.pipeline import stages
 from view_extractors.pipeline.run import extract
 from view_extractors.rgb.decode import Rgb
@@ -74,6 +76,8 @@ def test_stopped_run_is_finished_by_the_same_command(folder, monkeypatch, stop, 
     assert not (folder / "flow.h5").exists()
     assert not list(folder.glob(".*.tmp*"))
     monkeypatch.chdir(folder)
+    # It was slow so that it could be stopped.
+    monkeypatch.setattr(Tvl1OpenCv, "flows", lambda _, x: np.zeros((len(x) - 1, *x.shape[1:3], 2), "f"))
     assert decoded_videos(*arguments) == ["z"]
     assert {row.id: row.frames for row in verify(folder / "flow.h5")} == {"a": 3, "b": 2, "z": 40}
 

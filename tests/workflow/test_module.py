@@ -2,9 +2,9 @@
 
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
+from tests import warm
 from tests.workflow.conftest import jobs_in
 
 # What snakedeploy writes, with a path in place of a repository.
@@ -32,7 +32,7 @@ def test_a_module_plans_what_the_workflow_plans(repository: Path, tmp_path: Path
     (tmp_path / "workflow").mkdir()
     text = DEPLOYED.format(snakefile=repository / "workflow" / "Snakefile")
     (tmp_path / "workflow" / "Snakefile").write_text(text)
-    command = [sys.executable, "-m", "snakemake", "--cores", "2", "--nocolor", "--dry-run", "eval_demo"]
+    command = [warm.folder() / "snakemake", "--cores", "2", "--nocolor", "--dry-run", "eval_demo"]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=300)
     assert result.returncode == 0, result.stderr[-4000:]
     jobs = jobs_in(result.stdout + result.stderr)

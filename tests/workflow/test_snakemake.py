@@ -1,5 +1,6 @@
 """What the workflow uses of Snakemake beyond its language is there."""
 
+import functools
 import inspect
 import re
 from pathlib import Path
@@ -26,10 +27,12 @@ PARTS = {
 }
 
 
+source_of = functools.cache(inspect.getsource)
+
+
 def has(owner: type, name: str) -> bool:
     """Whether its instances have this attribute."""
-    source = inspect.getsource(owner)
-    return hasattr(owner, name) or re.search(rf"^\s+(self\.)?{name}\b.*[:=]", source, re.M) is not None
+    return hasattr(owner, name) or bool(re.search(rf"^\s+(self\.)?{name}\b.*[:=]", source_of(owner), re.M))
 
 
 def test_attributes_of_its_workflow_exist(repository: Path) -> None:
