@@ -66,12 +66,14 @@ class Reading:
         classes: labels that are one class each; others were typed, and may be several.
         timelines: the recordings whose annotations began as a timeline of ours, with unmarked background.
         is_table: all of it is tables of events.
+        is_complete: no file and no sheet was left out.
     """
 
     annotations: list[Annotation]
     classes: set[str]
     timelines: set[str]
     is_table: bool
+    is_complete: bool
 
 
 @dataclass
@@ -135,6 +137,7 @@ def read_annotations(
             video for export in exports if export.ours and export.form != TABLE for video in export.watched
         },
         is_table=is_table,
+        is_complete=not (found.refused or found.unknown),
     )
 
 

@@ -27,6 +27,7 @@ from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.datasets.manifest import TRAIN, read_manifest
+from cocon.datasets.own.readings import read_once
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.errors import CoConError, ConfigError
 from cocon.machine.storage import keep_cache_in_reach
@@ -116,6 +117,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(others=[])
 
 
+@read_once()
 def run(args: argparse.Namespace) -> None:
     """Start Snakemake, and print the results.
 

@@ -2,10 +2,18 @@
 
 import logging
 from math import inf
+from unittest.mock import Mock
 
 import pytest
 
 from cocon.annotations import NONE, VideoNames
+from cocon.annotations.subtitles import read_subtitles
+from cocon.cli import main
+from cocon.config import PROGRAM
+from cocon.config.load import load_config
+from cocon.config.schema import FolderDataset
+from cocon.datasets.own.readings import annotations_of, read_once
+from cocon.datasets.own.untrimmed.rows import read_table
 from cocon.errors import DatasetError
 from tests.commands.test_run import cocon_run
 
@@ -155,3 +163,32 @@ def test_an_export_starts_a_project(table, name, text, tmp_path, videos, read, m
     assert "1 event of 1 behaviour in 1 recording; 3.0 s of unmarked time is background" in output
     assert "are not read" not in output, "its columns are the tool's"
     assert "\nevents " in output
+
+
+def test_a_run_reads_an_export_once_and_the_next_run_anew(tmp_path, videos, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("cocon.annotations.read.read_subtitles", reader := Mock(wraps=read_subtitles))
+    # Snakemake lists the videos once more, in the same process.
+    monkeypatch.setattr("cocon.commands.run._run_snakemake", lambda *_: listed.append(classes()) or True)
+    listed = []
+
+    def classes():
+        section = load_config(PROGRAM / "config.yaml", tmp_path / "videos.yaml").datasets["videos"]
+        return {row.label for row in read_table(section).rows} - {NONE}
+
+    for label in ("groom", "sniff"):
+        (tmp_path / "a.srt").write_text(CUE.format(label))
+        assert main(["run", "videos", "--table", "a.srt", "--subjects", "persons", "-n"]) == 0
+    assert listed == [{"groom"}, {"sniff"}]
+    assert reader.call_count == 2
+
+
+def test_a_table_that_might_be_of_clips_is_read_for_recordings_all_the_same(tmp_path, videos):
+    (marks := tmp_path / "marks").mkdir()
+    (marks / "a.srt").write_text(CUE.format("groom"))
+    (marks / "more.csv").write_text("video,time,label\na.mp4,3,peck\n")
+    of_clips = FolderDataset(kind="folder", recipe="r", shards=1, videos=videos, table=marks)
+    with read_once():
+        found = [annotations_of(of_clips.model_copy(update={"untrimmed": each})) for each in (False, True)]
+    labels = [{each.label for each in reading.annotations} - {NONE} for reading in found]
+    assert labels == [{"groom"}, {"groom", "peck"}]

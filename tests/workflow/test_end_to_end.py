@@ -39,6 +39,7 @@ def finished(tmp_path_factory: pytest.TempPathFactory):
     """A run that was killed in the middle of extraction and then asked for again."""
     workflow = Workflow(tmp_path_factory.mktemp("run"))
     workflow.configure(DOCUMENT)
+    workflow.run("extract_demo", "--until", "render", "--cores", "1")  # further processes would start cold
     kill_during_extraction(workflow)
     output = workflow.run("eval_demo")
     assert f"report: {workflow.folder / 'results' / 'demo' / 'report.html'}\n" in output

@@ -11,7 +11,6 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from cocon.classifiers.folds import FOLDS, held_out_rows
-from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.intervals import are_moments, covered, holding, merged, within
 from cocon.classifiers.timelines.network import Labelled
 from cocon.classifiers.timelines.ridge import Sample
@@ -150,13 +149,6 @@ class Annotated:
             for first, second in combinations(range(len(self.classes)), 2)
             if covered(self.events[first], self.events[second]).sum()
             > _CARELESS * min(seconds_C[first], seconds_C[second])
-        )
-
-    @property
-    def has_brief_events(self) -> bool:
-        """Whether most events of some class are moments, or last a few time steps."""
-        return any(
-            len(events_E2) and np.median(np.diff(events_E2)) < constants.BRIEF for events_E2 in self.events
         )
 
     @property

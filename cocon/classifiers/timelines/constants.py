@@ -7,10 +7,6 @@ JIGSAWS Suturing, folds of UR Fall's training takes, and the rendered animal of 
 # ---- Kernel ridge regression. From the rendered animal and UR Fall; unchanged on Suturing.
 #: of the Gaussian kernel, for rows of variance 1, and of the regression, for weights of mean 1
 GAMMA, PENALTY = 0.4, 1.0
-#: weight in a distance of each part of a context: means, changes, deviation
-PART_WEIGHTS = (1, 1, 1, 1, 0.7, 0.7, 0.7, 0.7)
-#: the same where most events of a class last less than so many seconds: long means would drown them
-BRIEF_PART_WEIGHTS, BRIEF = (2.5, 1, 0.7, 0.7, 1, 0.7, 0.7, 1), 0.9
 
 # ---- Temporal network. First guesses after MS-TCN, not tuned; on Suturing it adds one to three points.
 NETWORK_LAYERS, NETWORK_WIDTH = 7, 64
@@ -35,6 +31,14 @@ THRESHOLD, CONVINCING = 0.45, 0.02
 SHARPNESS, EVIDENCE = 2.0, 40.0
 #: added to the count of every transition. With 0.1, short takes of UR Fall get a fall before every lying.
 UNSEEN = 2.0
+
+# ---- Self-training. As a whole it adds 2.6 points on Suturing with three annotated recordings; not tuned.
+#: mean score above which a found event is learned; the time of other found events stays unknown
+SURE = 0.7
+#: score that no class reaches in time that is learned as background
+QUIET = 0.3
+#: unknown time that is labelled, at most, as a multiple of the annotated: people's labels keep their weight
+MOST_SELF_LABELLED = 3
 
 # ---- Empty scenes. Definitions, not tuned.
 #: s without anybody and without motion. A table without background has pauses within its events.

@@ -62,7 +62,7 @@ def fit(
         data, tracks=[each.with_centred(centred * (n in used)) for n, each in enumerate(data.tracks)]
     )
     sample = data.sample(views, effort.steps)
-    kernel = Kernel.fit(sample, views, effort.landmarks, data.has_brief_events)
+    kernel = Kernel.fit(sample, views, effort.landmarks)
     network = TemporalNetwork.fit(data.labelled(views)) if effort.network and long else None
     regression, decoding = Regression.fit(kernel, sample), decoding or decoding_of(data)
     return InstantClassifier(projections, kernel, regression, decoding, network, familiar, centred)

@@ -45,14 +45,11 @@ class Kernel:
     windows: Windows
 
     @classmethod
-    def fit(cls, sample: Sample, views: Sequence[str], landmarks: int, brief: bool = False) -> Self:
-        """Give every view the same variance, and draw landmarks by weight; ``brief``: some events are."""
-        parts_P = np.array(constants.BRIEF_PART_WEIGHTS if brief else constants.PART_WEIGHTS)
-        weights_P = parts_P / np.linalg.norm(parts_P) / len(views) ** 0.5
+    def fit(cls, sample: Sample, views: Sequence[str], landmarks: int) -> Self:
+        """Give every part of every view's context the same variance, and draw landmarks by weight."""
         deviations = {view: np.sqrt(sample.contexts[view].var(0).sum(1)) for view in views}
-        scales = {
-            view: (weights_P / np.maximum(d_P, 0.01)).astype(np.float32) for view, d_P in deviations.items()
-        }
+        weight = sum(map(len, deviations.values())) ** -0.5
+        scales = {view: (weight / d_P.clip(0.01)).astype(np.float32) for view, d_P in deviations.items()}
         rows = _weighted_choice(sample.weights_N, landmarks)
         landmarks_MD = _scaled({view: sample.contexts[view][rows] for view in views}, scales)
         return cls(scales, landmarks_MD, constants.GAMMA, WINDOWS)

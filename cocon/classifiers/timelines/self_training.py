@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
+from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.classifier import InstantClassifier
 from cocon.classifiers.timelines.decoding import Curve, Decoding
 from cocon.classifiers.timelines.intervals import positive
@@ -17,12 +18,6 @@ from cocon.features.steps.tracks import Track
 from cocon.files import fingerprint
 from cocon.video import Span
 
-#: mean score above which a found event is learned; the time of other found events stays unknown
-_SURE = 0.7
-#: score that no class reaches in time that is learned as background
-_QUIET = 0.3
-#: unknown time that is labelled, at most, as a multiple of the annotated: people's labels keep their weight
-_MOST = 3
 #: s; less unknown time lies between annotations, and has too little context of its own
 _SHORTEST = 2.0
 
@@ -45,7 +40,8 @@ def pseudo_labelled(
         for gap in gaps(known[recording], Span(float(track.times_T[0]), track.end), _SHORTEST)
         for start in np.arange(gap.start, gap.end - _SHORTEST / 2, PIECE)
     ]
-    left, found = _MOST * sum(row.end - row.start for row in rows if row.split != TEST), []
+    annotated = sum(row.end - row.start for row in rows if row.split != TEST)
+    left, found = constants.MOST_SELF_LABELLED * annotated, []
     for recording, track, span in sorted(unknown, key=lambda each: fingerprint([each[0], each[2]])):
         if left <= 0:
             break
@@ -65,14 +61,14 @@ def pseudo_labelled(
 def _sure_of(curve: Curve, decoding: Decoding, span: Span) -> list[tuple[Span, int | None]]:
     """Events with the numbers of their classes, and background, but for the time around doubtful events."""
     events = [(Span(*ends), c) for c, e_E2 in enumerate(decoding.events(curve)) for ends in e_E2.tolist()]
-    doubtful = [Span(a - STEP, b + STEP) for (a, b), c in events if curve.mean(a, b)[c] <= _SURE]
+    doubtful = [Span(a - STEP, b + STEP) for (a, b), c in events if curve.mean(a, b)[c] <= constants.SURE]
     sure: list[tuple[Span, int | None]] = []
     for event, number in events:
         if event.end > event.start:
             sure += [(part, number) for part in gaps(doubtful, event)]
         elif not any(start <= event.start <= end for start, end in doubtful):
             sure.append((event, number))
-    stirring = [Span(*ends) for ends in positive(curve.times_N, curve.p_NC.max(1) - _QUIET).tolist()]
+    stirring = [Span(*ends) for ends in positive(curve.times_N, curve.p_NC.max(1) - constants.QUIET).tolist()]
     return [
         *sure,
         *((gap, None) for gap in gaps([*doubtful, *stirring, *(event for event, _ in events)], span)),

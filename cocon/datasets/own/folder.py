@@ -24,7 +24,6 @@ from cocon.annotations.columns import (
     to_type,
     usual_column,
 )
-from cocon.annotations.read import Reading, read_annotations
 from cocon.annotations.time_columns import RangeColumns, range_columns
 from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
@@ -101,18 +100,6 @@ def unread_columns(settings: FolderDataset) -> str:
                 "cuts the ranges, and computes its results again"
             )
     return sentence
-
-
-def annotations_of(settings: FolderDataset) -> Reading | None:
-    """What the table says about events; None if there is none, or it has no times that are read."""
-    reading = settings.table and read_annotations(
-        settings.table,
-        settings.videos,
-        settings.columns,
-        literal=settings.literal_labels,
-        maybe_clips=not settings.untrimmed,
-    )
-    return reading if reading and (settings.ranges or not reading.is_table) else None
 
 
 def in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row], RangeColumns | None]:

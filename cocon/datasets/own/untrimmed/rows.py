@@ -13,6 +13,7 @@ from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video
 from cocon.datasets.own import folder
 from cocon.datasets.own.labels import combined_labels
 from cocon.datasets.own.ranges import check_ends
+from cocon.datasets.own.readings import annotations_of
 from cocon.errors import DatasetError
 from cocon.video import Span
 
@@ -39,7 +40,7 @@ def read_table(settings: FolderDataset, *, needs_event: bool = False) -> Rows:
     """
     if not settings.table:
         return Rows([], False, False)
-    if reading := folder.annotations_of(settings):
+    if reading := annotations_of(settings):
         if needs_event:
             _check_event(settings, reading)
         columns, cells, spans = _of_annotations(settings, reading)
@@ -71,7 +72,7 @@ def read_table(settings: FolderDataset, *, needs_event: bool = False) -> Rows:
 
 def has_times(settings: FolderDataset) -> bool:
     """Whether a data set's table says when something happens; errors as of :func:`read_table`."""
-    return folder.annotations_of(settings) is not None
+    return annotations_of(settings) is not None
 
 
 def _check_event(settings: FolderDataset, reading: Reading) -> None:
