@@ -4,7 +4,7 @@ import gc
 import os
 import signal
 import sys
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from pathlib import Path
 
 import pytest
@@ -30,7 +30,6 @@ def pytest_configure(config: pytest.Config) -> None:
     # Some containers set it. Every process would compile its modules again, longer than most tests take.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     sys.dont_write_bytecode = False
-    gc.set_threshold(50_000)  # by default a twentieth of the time goes into searching for garbage
     os.environ["COCON_PRELOAD"] = "0"  # workflows use the server below, and start none of their own
     # Default weights come from their wheels: tests ask no other server.
     os.environ["COCON_PACKAGE_INDEX_ONLY"] = "1"
@@ -40,10 +39,20 @@ def pytest_configure(config: pytest.Config) -> None:
         config.add_cleanup(stack.close)
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """All modules and tests stay: no need to search them for garbage, now or later."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
+
+
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Whole workflows first: they take minutes, and other files fill the other processes meanwhile."""
     items.sort(key=lambda item: item.get_closest_marker("e2e") is None)
-    gc.freeze()  # all modules and tests stay: no need to search them for garbage again and again
 
 
 # Read when Triton is imported, which torchvision does: without a GPU its kernels run in its interpreter.

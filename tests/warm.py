@@ -91,7 +91,6 @@ def programs(project: Path) -> Iterator[Path]:
             client = shlex.quote(str((of_workers if name in _WORKERS else found) / name))
             lines.append(f'"-m {module} "*) shift 2; exec {client} "$@";;')
             lines.append(f'"-P -m {module}") shift 3; exec {client} "$@";;')
-        lines.append(f'"-m benchmarks."*) exec {shlex.quote(str(found / "program"))} "$@";;')
         lines += ["esac", f'exec {shlex.quote(sys.executable)} "$@"', ""]
         (found / "python").write_text("\n".join(lines))
         (found / "python").chmod(0o700)

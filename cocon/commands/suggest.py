@@ -1,6 +1,6 @@
 """Choose the videos whose labels would teach most, and write a page to label them on.
 
-First come typical videos that cover the set, then those that the classifier is unsure of and unusual ones.
+First come typical videos that cover the set, then those that the classifier is unsure of.
 While there are too few test videos, a quarter is drawn at random and kept for the test.
 """
 

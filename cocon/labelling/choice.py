@@ -8,15 +8,10 @@ from collections.abc import Callable
 
 import numpy as np
 
+from cocon.classifiers.clips.constants import COMPARED_COMPONENTS
 from cocon.training.class_similarity import unit_rows
 
-TYPICAL, UNSURE, UNUSUAL = "typical", "unsure", "unusual"
-#: principal components in which videos are compared; the others are mostly what is a video's own
-_COMPONENTS = 50
-#: a video counts with this power of its rank in uncertainty
-_FOCUS = 3
-#: one choice in so many looks for a class that has no label yet
-_UNUSUAL = 8
+TYPICAL, UNSURE = "typical", "unsure"
 
 
 def most_useful(
@@ -41,14 +36,11 @@ def most_useful(
     if probabilities_NC is not None:
         second_N, first_N = np.sort(probabilities_NC, axis=1)[:, -2:].T
         ranks_N = np.argsort(np.argsort(second_N - first_N, kind="stable")) + 1
-        worth_N = (open_N * (ranks_N / len(x_ND)) ** _FOCUS).astype(np.float32)
+        worth_N = (open_N * ranks_N / len(x_ND)).astype(np.float32)
+    reason = TYPICAL if probabilities_NC is None else UNSURE
     chosen: list[tuple[int, str]] = []
     while len(chosen) < count and open_N.any():
-        if probabilities_NC is not None and len(chosen) % _UNUSUAL == 2:
-            reason, gains_N = UNUSUAL, -covered_N
-        else:
-            reason = TYPICAL if probabilities_NC is None else UNSURE
-            gains_N = np.maximum(similar_NN - covered_N, 0) @ worth_N
+        gains_N = np.maximum(similar_NN - covered_N, 0) @ worth_N
         for row in np.argsort(-gains_N, kind="stable").tolist():
             was_open, open_N[row] = open_N[row], False
             if was_open and accept(row):
@@ -62,7 +54,7 @@ def _similarities(x_ND: np.ndarray) -> np.ndarray:
     """Cosines (N, N) in the first principal components."""
     from scipy.linalg import eigh
 
-    first = max(len(x_ND) - _COMPONENTS, 0)
+    first = max(len(x_ND) - COMPARED_COMPONENTS, 0)
     variances_K, axes_NK = eigh(x_ND @ x_ND.T, subset_by_index=[first, len(x_ND) - 1])
     reduced_NK = unit_rows(axes_NK * np.sqrt(variances_K.clip(0))).astype(np.float32)
     return np.asarray(reduced_NK @ reduced_NK.T)

@@ -20,8 +20,6 @@ from cocon.inference.saved_model.config import read_config
 
 #: candidates, and labelled videos beside them, at most: time and memory grow with the square
 _MOST = 3000
-#: inverse temperature of the scores of ridge regression
-_SHARPNESS = 8.0
 
 
 @dataclass(frozen=True)
@@ -32,7 +30,7 @@ class Pool:
         videos: N of them; their roles are those of the first split.
         candidates_N: whether each may be suggested, bool.
         vectors_ND: rows whose dot products are similarities.
-        probabilities_NC: of the classes; None before two classes have labels.
+        probabilities_NC: of the classes, not calibrated; None before two classes have labels.
     """
 
     videos: Sequence[Video]
@@ -101,7 +99,7 @@ def pool_of(
         ridge = fit_ridge(
             x_ND[rows], np.array([labels[ids[row]] for row in rows]), classes, np.arange(len(rows))
         )
-        probabilities_NC = softmax(_SHARPNESS * (x_ND @ ridge.weight_DC + ridge.bias_C))
+        probabilities_NC = softmax(x_ND @ ridge.weight_DC + ridge.bias_C)
     return Pool(
         [by_id[video] for video in ids], np.arange(len(ids)) < len(candidates), x_ND, probabilities_NC
     )

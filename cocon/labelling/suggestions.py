@@ -46,8 +46,7 @@ class Suggestion(NamedTuple):
         start: of the stretch, seconds; None: the whole video.
         end: the same.
         split: ``train``, or ``test`` for one that was drawn at random.
-        reason: ``typical``, ``unsure``, ``unusual`` (it may show a rare class), ``random``, or
-            ``skipped`` before.
+        reason: ``typical``, ``unsure``, ``random``, or ``skipped`` before.
     """
 
     video: str

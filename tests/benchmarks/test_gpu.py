@@ -75,7 +75,6 @@ def test_all_rows_on_a_cpu(monkeypatch, capsys):
         assert found[name], name
 
 
-@pytest.mark.usefixtures("warm_python")
 def test_a_part_runs_in_a_process_and_its_failure_is_a_row(monkeypatch):
     rows = dict(part.in_a_process("card", task()))
     assert list(rows) == ["card bf16", "card tf32", "card fp32", "card copy", "card upload"]

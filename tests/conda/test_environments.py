@@ -53,7 +53,7 @@ def test_environment_yml_is_whole_and_has_the_newest_python(tmp_path: Path) -> N
 
 
 def test_a_project_runs_in_environment_yml(tmp_path: Path) -> None:
-    document = {"datasets": {"demo": tiny.DEMO}, "recipes": {"tiny": tiny.RECIPE}}
+    document = {"datasets": {"demo": tiny.DEMO | {"train_subjects": 1}}, "recipes": {"tiny": tiny.RECIPE}}
     (tmp_path / "config.yaml").write_text(yaml.safe_dump(document))
     activated("cocon", "cocon run eval_demo --cores 2", tmp_path, COCON_PRELOAD="")
     results = tmp_path / "results" / "demo"

@@ -20,8 +20,6 @@ from tests.http_server import serving
 from tests.report.conftest import HOSTILE, SETTINGS
 from tests.report.page import Node, parsed, shown
 
-pytestmark = pytest.mark.usefixtures("maps_drawn_once")
-
 SECTIONS = ["headline", "confusion", "sheets", "neighbours", "space", "relations", "alignment", "curves",
             "status", "setup", "resources"]  # fmt: skip
 BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
@@ -39,7 +37,7 @@ def page(html: str) -> Node:
 
 
 @pytest.fixture
-def copy(results: Path, tmp_path: Path) -> Path:
+def copy(results: Path, tmp_path: Path, maps_drawn_once: None) -> Path:
     return shutil.copytree(results, tmp_path / "copy")
 
 

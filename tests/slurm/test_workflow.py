@@ -19,7 +19,7 @@ DOCUMENT = {
         **dict.fromkeys(("extract", "pretrain_stage1", "features", "finetune"), SMALL),
         "pretrain_stage2": {"threads": 2, "memory_mb": 2000},
     },
-    "datasets": {"demo": DEMO},
+    "datasets": {"demo": DEMO | {"train_subjects": 1}},
     "recipes": {"tiny": RECIPE},
 }
 

@@ -1,48 +1,49 @@
-"""The tuning constants of the classifier of clips, with their reasons and where they were tried.
+"""The tuning constants of the classifier of clips and of its suggestions, with their reasons and their gains.
 
-They count only while fitting: a model stores all that its predictions depend on. Every comparison was made on
-folds of training clips; ``python -m benchmarks.few_labels --folds`` makes one. Where no set is named, none is
-on record.
+They count only while fitting: a model stores all that its predictions depend on. Gains are points of top-1 on
+folds of 336 training clips of JHMDB and of the 120 of UT-Interaction, in this order. They are means over one
+to four labels a class, suggested and random, with equal and unequal classes; standard errors above 0.5 are
+given. To try another value, compare ``python -m benchmarks.few_labels RESULTS --folds`` before and after.
 """
 
 # ---- Ridge regression and the weights of the views
 
-#: of ridge regression on rows of length 1
+#: of ridge regression on rows of length 1. It gains 2.0 and 1.1 over 1, and 0.1 does the same.
 PENALTY = 0.3
 #: A weight is this power of the accuracy above chance. One number per view cannot overfit as a search would.
+#: It gains 2.2 ± 1.0 and 0 over equal weights.
 WEIGHT_POWER = 3
 #: Over the root of the number of videos, it is added to each accuracy: half the largest standard error.
+#: With suggested labels it gains 3.0 ± 1.0 and 0.9.
 EVENING_OUT = 0.25
-#: Views below this fraction of the largest weight are left out if they add nothing, so a model extracts less.
-#: Not read with ``keep_views``.
-WEAK_VIEW = 0.2
-#: accuracy that cheaper views may lose, with one standard error of that loss added; not with ``keep_views``
-CHEAPER_MARGIN = 0.02
-#: mean cosine of standardised features of appearance above which videos count as filmed in one place
+#: Mean cosine of standardised features of appearance above which videos count as filmed in one place. It
+#: gains nothing on these sets. Where rendered rooms tell the class in training alone, retrieval without
+#: it has 72 %, and the skeleton alone 100.
 SAME_PLACE = 0.5
+
+# ---- What a model may give up for speed. Definitions, not tuned; not read with ``keep_views``.
+
+#: views below this fraction of the largest weight are left out if they add nothing
+WEAK_VIEW = 0.2
+#: accuracy that cheaper views may lose, with one standard error of that loss added
+CHEAPER_MARGIN = 0.02
 
 # ---- While most videos have no label
 
-#: Times as much evening-out: with a few dozen labels, views win and lose by chance. Still more gained nothing
-#: on JHMDB.
+#: Times as much evening-out: with a few dozen labels, views win and lose by chance. It gains 0.5 and 0.4.
 EVENING_OUT_OF_FEW = 4
-#: Weight of a view that mostly shows the place, as long as labels are too few to tell. Tried on JHMDB,
-#: UT-Interaction, hockey fights, and rendered clips whose rooms correlate with the class.
+#: Weight of a view that mostly shows the place, as long as labels are too few to tell. It gains 0 and 1.0.
 OF_PLACES = 0.4
-#: Weight of a view that was made to describe what is done, before there is any label. Tried on JHMDB.
-OF_ACTIONS = 2.0
+#: Principal components in which suggestions compare videos; the others are mostly what is a video's own. With
+#: all, the labels cover 2 % fewer of JHMDB's classes, and as many of UT-Interaction's.
+COMPARED_COMPONENTS = 50
 
-# ---- Self-training. As a whole it was tried on JHMDB, UT-Interaction and hockey fights; on UT-Interaction it
-# gains nothing over suggested labels alone.
+# ---- Self-training
 
-#: of the unlabelled videos, the share that gets a hard pseudo-label in each round: the surest first
-HARD_SHARES = (0.2, 0.4, 0.6)
-#: by which a class's share of the videos that are predicted as it may exceed that
-SLACK = 0.2
-#: Chi-square per degree of freedom of the labels' counts above which the classes count as unequal, and none
-#: may grow from round to round. Without that, folds with one rare class lost up to two points.
-UNEQUAL = 2
-#: of soft labels: rounds, and the inverse temperature of scores with a deviation of 1
-SOFT_ROUNDS, SHARPNESS = 2, 2.0
-#: how firmly the classes of soft labels are held to the expected frequencies; 1: exactly
+#: rounds of soft labels; the second gains 0.2 and 0.8
+SOFT_ROUNDS = 2
+#: inverse temperature of scores with a deviation of 1; it gains 1.0 and 0.2 over 4
+SHARPNESS = 2.0
+#: How firmly the classes of soft labels are held to the expected frequencies. It gains 1.8 and 0.8 over not
+#: at all. With 1, exactly, suggested labels of unequal classes lose 6 ± 1.4 on UT-Interaction.
 FIRMNESS = 0.7

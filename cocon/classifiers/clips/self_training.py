@@ -1,14 +1,14 @@
 """Self-training: a classifier labels the unlabelled videos, and learns from them too.
 
-It begins with those that it is surest of, class by class: by confidence alone, the easy classes would swallow
-the others. Then all get soft labels, which are even for doubtful videos and for those of no class.
+All get soft labels, which are even for doubtful videos and for those of no class. They are drawn towards the
+expected frequencies: by confidence alone, the easy classes would swallow the others.
 """
 
 from collections.abc import Sequence
 
 import numpy as np
 
-from cocon.classifiers.clips.constants import FIRMNESS, HARD_SHARES, SHARPNESS, SLACK, SOFT_ROUNDS, UNEQUAL
+from cocon.classifiers.clips.constants import FIRMNESS, SHARPNESS, SOFT_ROUNDS
 from cocon.classifiers.clips.logistic import softmax
 from cocon.classifiers.clips.ridge import kernel_scores
 from cocon.data.training_videos import sorted_by_hash
@@ -52,35 +52,11 @@ def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray) -> np.ndarray:
     # The classes' frequencies are those of the labels, evened out as far as chance explains their spread.
     spread = ((counts_K - even) ** 2 / even).sum() / (known - 1)
     frequencies_K = (even + (1 - 1 / max(spread, 1)) * (counts_K - even)) / count
-    labels_N = np.r_[labels_L, _surest(kernel_NN, labels_L, frequencies_K, spread > UNEQUAL)]
-    rows = np.flatnonzero(labels_N >= 0)
-    targets_RK = labels_N[rows]
+    rows, targets_RK = np.arange(count), labels_L
     for _ in range(SOFT_ROUNDS):
         soft_UK = _balanced(kernel_scores(kernel_NN, rows, targets_RK, known)[count:], frequencies_K)
-        rows, targets_RK = np.arange(len(labels_N)), np.r_[np.eye(known)[labels_L], soft_UK]
+        rows, targets_RK = np.arange(len(kernel_NN)), np.r_[np.eye(known)[labels_L], soft_UK]
     return soft_UK
-
-
-def _surest(
-    kernel_NN: np.ndarray, labels_L: np.ndarray, frequencies_K: np.ndarray, unequal: bool
-) -> np.ndarray:
-    """The class numbers of the unlabelled videos, (N - L,); -1 for the doubtful ones."""
-    count, classes = len(labels_L), len(frequencies_K)
-    labels_U = np.full(len(kernel_NN) - count, -1)
-    for share in HARD_SHARES:
-        rows = np.flatnonzero((labels_N := np.r_[labels_L, labels_U]) >= 0)
-        scores_UK = kernel_scores(kernel_NN, rows, labels_N[rows], classes)[count:]
-        predicted_U, surest_U = scores_UK.argmax(1), np.argsort(-scores_UK.max(1), kind="stable")
-        found_K = np.bincount(predicted_U, minlength=classes)
-        if share == HARD_SHARES[0]:
-            first_K = found_K
-        # A rare class that may grow from round to round takes over a part of a frequent one.
-        most_K = share * first_K if unequal else (share + SLACK) * found_K
-        quotas_K = np.minimum(np.round(share * frequencies_K * len(labels_U)), np.ceil(most_K))
-        labels_U[:] = -1
-        for number, quota in enumerate(quotas_K.astype(int)):
-            labels_U[surest_U[predicted_U[surest_U] == number][:quota]] = number
-    return labels_U
 
 
 def _balanced(scores_UK: np.ndarray, frequencies_K: np.ndarray) -> np.ndarray:

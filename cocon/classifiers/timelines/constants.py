@@ -1,11 +1,13 @@
 """The tuning constants of the classifier of timelines, with their reasons and where they were tried.
 
 They count only while fitting: a classifier stores all that its predictions depend on. The sets are folds of
-JIGSAWS Suturing, folds of UR Fall's training takes, and the rendered animal of ``benchmarks.arena``.
+JIGSAWS Suturing, folds of UR Fall's training takes, and the rendered animal of ``benchmarks.arena``. Gains
+are points of the probe's F1@0.5 on the first two, where other landmarks alone move it by 0.3 and by 3.
 """
 
 # ---- Kernel ridge regression. From the rendered animal and UR Fall; unchanged on Suturing.
-#: of the Gaussian kernel, for rows of variance 1, and of the regression, for weights of mean 1
+#: Of the Gaussian kernel, for rows of variance 1, and of the regression, for weights of mean 1. Half that
+#: gamma loses 0.6 and 4, and three times that penalty 9 on UR Fall; the other way, F1 stays within the noise.
 GAMMA, PENALTY = 0.4, 1.0
 
 # ---- Temporal network. First guesses after MS-TCN, not tuned; on Suturing it adds one to three points.
@@ -22,14 +24,16 @@ NETWORK_CONTEXT, NETWORK_EVENTS = 30.0, 40
 CENTRED = 601
 
 # ---- Decoding. Compared on all three sets.
-#: of the Gaussian filter, in time steps; the order of events does the rest
+#: Of the Gaussian filter, in time steps; the order of events does the rest. It gains 0 and 2.
 SMOOTHING = 0.5
-#: the threshold unless the folds show a better one, and the gain in F1 per tenth that shows it
+#: The threshold unless the folds show a better one, and the gain in F1 per tenth that shows it. Suturing has
+#: no background, and so no thresholds; on UR Fall a fixed one does as well.
 THRESHOLD, CONVINCING = 0.45, 0.02
 #: nats per unit of score: of a time step, and of a whole usual event, at least. Without the second, short
-#: events cannot pay for their transitions, and UR Fall loses most of its falls.
+#: events cannot pay for their transitions: it gains 0.3 and 5.
 SHARPNESS, EVIDENCE = 2.0, 40.0
-#: added to the count of every transition. With 0.1, short takes of UR Fall get a fall before every lying.
+#: added to the count of every transition. With 0.1, short takes of UR Fall get a fall before every lying: it
+#: gains 6 there.
 UNSEEN = 2.0
 
 # ---- Self-training. As a whole it adds 2.6 points on Suturing with three annotated recordings; not tuned.

@@ -46,7 +46,7 @@ def accuracies(frequencies: list[float], seed: int, strangers: int = 0) -> tuple
     ],
 )
 def test_unlabelled_videos_help_or_do_no_harm(frequencies: list[float], strangers: int, gain: float) -> None:
-    without, with_them = np.mean([accuracies(frequencies, seed, strangers) for seed in range(6)], axis=0)
+    without, with_them = np.mean([accuracies(frequencies, seed, strangers) for seed in range(12)], axis=0)
     assert with_them - without >= gain
 
 
@@ -94,7 +94,7 @@ def test_views_of_the_scene_count_less_while_labels_are_few() -> None:
     features = dict.fromkeys(("flow", "rgb", "dinov2"), view_of("flow", LABELS, 1.0))
     shares = TrainingSet(features, dict(zip(IDS[:24], LABELS.tolist(), strict=False)), {}, IDS[24:60]).shares
     assert shares == pytest.approx({"flow": 1 / 1.8, "rgb": 0.4 / 1.8, "dinov2": 0.4 / 1.8})
-    expected = {"xclip": 2 / 3.4, "flow_whole": 1 / 3.4, "rgb_whole": 0.4 / 3.4}
+    expected = {"xclip": 1 / 2.4, "flow_whole": 1 / 2.4, "rgb_whole": 0.4 / 2.4}
     assert unlabelled_weights(expected) == pytest.approx(expected)
 
 
