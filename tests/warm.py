@@ -18,6 +18,7 @@ import shlex
 import socket
 import subprocess
 import sys
+import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
@@ -72,7 +73,10 @@ def as_ranks(worker: Callable[[int, str], None], count: int, where: Path) -> Non
     code = f"from {worker.__module__} import {worker.__name__} as work; work({{}}, sys.argv[1])"
     ranks = [subprocess.Popen(python("-c", f"import sys; {code.format(n)}", where)) for n in range(count)]
     try:
-        assert [rank.wait() for rank in ranks] == [0] * count
+        # The others would wait for one that has failed.
+        while None in (statuses := [rank.poll() for rank in ranks]) and not any(statuses):
+            time.sleep(0.02)
+        assert statuses == [0] * count
     finally:
         for rank in ranks:
             rank.kill()

@@ -23,13 +23,13 @@ def open_column(file: h5py.File, name: str, type_: str, header: ShardHeader) -> 
         if not file.id.links.exists(part) or file.id.links.get_info(part).type != h5py.h5l.TYPE_HARD:
             raise ValueError(f"{part.decode()} is not in this file")
     found = h5py.h5o.open(file.id, name.encode())
-    if not isinstance(found, h5py.h5d.DatasetID) or len(shape := found.shape or ()) != 1:
+    if not isinstance(found, h5py.h5d.DatasetID) or found.rank != 1:
         raise ValueError(f"{name} is not a list")
     dtype, creation = found.dtype, found.get_create_plist()
     if (dtype.kind if type_ == "S" else dtype) != type_:
         raise ValueError(f"{name} has another type than {type_}")
     in_pieces = creation.get_layout() in (h5py.h5d.CHUNKED, h5py.h5d.VIRTUAL) or creation.get_external_count()
-    if in_pieces or shape[0] * dtype.itemsize > header.file_size:
+    if in_pieces or found.shape[0] * dtype.itemsize > header.file_size:
         raise ValueError(f"{name} is not stored in one piece in the file itself")
     return found
 

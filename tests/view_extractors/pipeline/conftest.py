@@ -7,7 +7,7 @@ import pytest
 
 from cocon.config.schema import FlowExtraction, MaskExtraction, PoseExtraction, RgbExtraction
 from view_extractors.base import Extractor, Output, SharedNetwork
-from view_extractors.flow.farneback import Farneback
+from view_extractors.flow.tvl1_opencv import Tvl1OpenCv
 from view_extractors.rgb.decode import Rgb
 
 
@@ -51,9 +51,10 @@ class MeanPose(Extractor):
 
 def all_views(folder, side=24, mask_side=None):
     """Outputs of rgb, flow, mask and pose, ``<view>.h5``, whose shorter side has so many px."""
-    flow = FlowExtraction(backend="farneback", short_side=side, compute_short_side=20)
+    rough = {"warps": 1, "outer_iterations": 1, "inner_iterations": 3}
+    flow = FlowExtraction(backend="tvl1_opencv", short_side=side, compute_short_side=20, tvl1_opencv=rough)
     rgb, mask = Rgb(RgbExtraction(short_side=side)), MeanMask(MaskExtraction(short_side=mask_side or side))
-    extractors = [rgb, Farneback(flow), mask, MeanPose(PoseExtraction(short_side=side))]
+    extractors = [rgb, Tvl1OpenCv(flow), mask, MeanPose(PoseExtraction(short_side=side))]
     return [Output(extractor, folder / f"{extractor.view}.h5") for extractor in extractors]
 
 
