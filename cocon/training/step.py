@@ -249,7 +249,7 @@ class Optimisation(ABC, Generic[BatchT]):
         Returns:
             The source of randomness of the augmentation, on the CPU.
         """
-        # torch.manual_seed notes a traceback for each kind of device that is not in use: 3 ms a call.
+        # torch.manual_seed notes a traceback for each kind of device that is not in use: over 1 ms a call.
         seed = torch.default_generator.manual_seed if self.world.device.type == "cpu" else torch.manual_seed
         seed(derived_seed(self.seed, network, *batch))
         return torch.Generator().manual_seed(derived_seed(self.seed, augmentation, *batch))
