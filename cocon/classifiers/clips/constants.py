@@ -34,6 +34,9 @@ CHEAPER_MARGIN = 0.02
 EVENING_OUT_OF_FEW = 4
 #: Weight of a view that mostly shows the place, as long as labels are too few to tell. It gains 0 and 1.0.
 OF_PLACES = 0.4
+#: Weight of a view that was made to describe what is done, before there is any label. With suggested labels
+#: it gains 1.0 ± 0.7 and nothing.
+OF_ACTIONS = 2.0
 #: Principal components in which suggestions compare videos; the others are mostly what is a video's own. With
 #: all, the labels cover 2 % fewer of JHMDB's classes, and as many of UT-Interaction's.
 COMPARED_COMPONENTS = 50

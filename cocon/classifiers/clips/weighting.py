@@ -7,6 +7,7 @@ import numpy as np
 from cocon.classifiers.clips.constants import (
     EVENING_OUT,
     EVENING_OUT_OF_FEW,
+    OF_ACTIONS,
     OF_PLACES,
     SAME_PLACE,
     WEAK_VIEW,
@@ -22,8 +23,8 @@ _VIDEOS = 2000
 
 
 def unlabelled_weights(views: Iterable[str]) -> dict[str, float]:
-    """The shares of views before there are labels: smaller for those of places."""
-    return _shares({view: _prior_weight(view) for view in views})
+    """The shares of views before there are labels: larger for those of actions, smaller for places."""
+    return _shares({view: OF_ACTIONS if view in _ACTION_VIEWS else _prior_weight(view) for view in views})
 
 
 def _prior_weight(view: str) -> float:

@@ -94,7 +94,7 @@ def test_views_of_the_scene_count_less_while_labels_are_few() -> None:
     features = dict.fromkeys(("flow", "rgb", "dinov2"), view_of("flow", LABELS, 1.0))
     shares = TrainingSet(features, dict(zip(IDS[:24], LABELS.tolist(), strict=False)), {}, IDS[24:60]).shares
     assert shares == pytest.approx({"flow": 1 / 1.8, "rgb": 0.4 / 1.8, "dinov2": 0.4 / 1.8})
-    expected = {"xclip": 1 / 2.4, "flow_whole": 1 / 2.4, "rgb_whole": 0.4 / 2.4}
+    expected = {"xclip": 2 / 3.4, "flow_whole": 1 / 3.4, "rgb_whole": 0.4 / 3.4}
     assert unlabelled_weights(expected) == pytest.approx(expected)
 
 
