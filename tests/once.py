@@ -21,6 +21,7 @@ def _kept(compute: Callable[[], Any], *given: object) -> Any:
     """What ``compute`` returns for the same ``given``."""
     path = FOLDER / hashlib.sha256(pickle.dumps(given)).hexdigest()
     if not path.exists():
+        # Not atomic_path, whose name is per process: threads may be given equal pictures at once.
         temporary = path.with_suffix(f".{uuid.uuid4()}")
         temporary.write_bytes(pickle.dumps(compute()))
         temporary.replace(path)

@@ -79,13 +79,13 @@ def test_help_needs_no_torch() -> None:
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
 def test_a_killed_command_goes_on(arguments: list[str], tmp_path: Path, number: signal.Signals) -> None:
-    longer = settings(stage1={"epochs": 8, "batch_size": 4})
+    longer = settings(stage1={"epochs": 15, "batch_size": 4})
     arguments += ["--settings", longer.model_dump_json()]
     command = [warm.folder() / "cocon", *arguments]
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, cwd=ROOT) as process:
         assert process.stderr is not None
         for line in process.stderr:
-            if "epoch 2/8" in line:
+            if "epoch 2/15" in line:
                 process.send_signal(number)
                 break
         rest = process.stderr.read()
