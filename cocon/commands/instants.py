@@ -46,16 +46,18 @@ def run(args: argparse.Namespace) -> None:
     trained = {range_of(v.id)[0] for v in read_manifest(args.manifest) if TRAIN in v.splits.values()}
     fit_on = sorted([video for video in ids if piece_of(video)[0] in trained] or ids, key=fingerprint)
     with contextlib.ExitStack() as stack:
-        network = None
+        network = encoder = None
         if args.checkpoint:
+            from cocon.features.steps.network import StepNetwork
             from cocon.training.devices import world
             from cocon.training.network_file import load_network
 
             process = stack.enter_context(world(args.device, args.threads))
             network, _ = load_network(args.checkpoint, process.device, view=view)
+            encoder = StepNetwork(network, view, clip, settings.mirror).encode
         instants = Instants.compute(
             {video: instant_times(shards.times(video)) for video in ids},
-            lambda video: instant_features(view, shards, video, clip, network, settings.mirror),
+            lambda video: instant_features(view, shards, video, clip, encoder, settings.mirror),
             fit_on,
             standardise=not (network and network.settings.encoder == "convnet"),
         )

@@ -1,94 +1,31 @@
 """Cuts clips out of the videos in shards: the same frames in all views, and a crop of each."""
 
-import math
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
-from torch.utils.data import Dataset, get_worker_info
+from torch.utils.data import Dataset
 
 from cocon.config.schema import Augmentation, Clip
-from cocon.data.framing import box_of_clip, cut_frames, draw_keypoints
+from cocon.data.cropping import Crop, crop_at
+from cocon.data.cropping import centre_crop as centre_crop
+from cocon.data.cropping import check_crop as check_crop
+from cocon.data.cropping import crop_size as crop_size
+from cocon.data.cropping import resized_crop_at as resized_crop_at
+from cocon.data.reader import ClipReader as ClipReader
+from cocon.data.reader import FrameCache as FrameCache
 from cocon.data.windows import clip_frames as clip_frames
 from cocon.data.windows import eval_windows as eval_windows
 from cocon.data.windows import stride_of as stride_of
-from cocon.errors import ConfigError, ShardError
+from cocon.errors import ShardError
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 
 #: of a clip in a data set: epoch and number
 Key = tuple[int, int]
-#: of a crop, down and across: (0, 0) is the upper left one, (1, 1) the lower right one
-Position = Sequence[float] | np.ndarray
-#: a box that random crops are cut from is this much larger than they are
-_SLACK = 1.15
-
-
-@dataclass(frozen=True)
-class Crop:
-    """A rectangle of ``height`` x ``width`` px with its upper left corner at (``top``, ``left``)."""
-
-    top: int
-    left: int
-    height: int
-    width: int
-
-    def of(self, frames_THWC: np.ndarray) -> np.ndarray:
-        """The view of ``frames_THWC`` inside the rectangle, (T, height, width, C)."""
-        return frames_THWC[:, self.top : self.top + self.height, self.left : self.left + self.width]
-
-
-def crop_size(clip: Clip, view: str) -> int:
-    """Side of the crop of a view, px."""
-    crops: dict[str, int] = dict(clip.crop.items())
-    return crops[view]
-
-
-def crop_at(height: int, width: int, size: int, position: Position) -> Crop:
-    """The square crop at a position.
-
-    Raises:
-        ConfigError: when the frames are smaller than the crop.
-    """
-    if min(height, width) < size:
-        raise ConfigError(
-            f"stored frames of {width} x {height} px are smaller than the crop of {size} px",
-            "lower clip.crop of this view, or increase extraction.<view>.short_side",
-        )
-    return _placed(height, width, (size, size), position)
-
-
-def resized_crop_at(height: int, width: int, position: Position, area: float, aspect: float) -> Crop:
-    """The crop of a part of the frame's area and with an aspect width / height, as far as the frame allows.
-
-    It is meant to be scaled to a square, see :func:`scaled`.
-    """
-    pixels = area * height * width
-    crop_height = min(height, max(1, round(math.sqrt(pixels / aspect))))
-    crop_width = min(width, max(1, round(math.sqrt(pixels * aspect))))
-    return _placed(height, width, (crop_height, crop_width), position)
-
-
-def _placed(height: int, width: int, size: tuple[int, int], position: Position) -> Crop:
-    rooms = height - size[0], width - size[1]
-    top, left = (min(int(part * (room + 1)), room) for part, room in zip(position, rooms, strict=True))
-    return Crop(top, left, *size)
-
-
-def centre_crop(height: int, width: int, size: int) -> Crop:
-    """The square crop in the middle."""
-    crop_at(height, width, size, (0.0, 0.0))
-    return Crop((height - size) // 2, (width - size) // 2, size, size)
-
-
-def check_crop(height: int, width: int, clip: Clip, view: str) -> None:
-    """Raise a ConfigError if the crop of a view is cut from frames of this size (px) and does not fit."""
-    if clip.framing == "centre":
-        centre_crop(height, width, crop_size(clip, view))
 
 
 def scaled(frames_THWC: np.ndarray, size: int) -> np.ndarray:
@@ -120,96 +57,6 @@ def best_crop(frames_THWC: np.ndarray, view: str, crops: list[Crop]) -> Crop:
     total_HW = frames_THWC.sum(axis=0, dtype=np.uint32).sum(axis=-1)
     content_1HW = total_HW[None] / np.float64(frames_THWC[:, 0, 0].size)
     return crops[int(np.argmax([crop.of(content_1HW).mean() for crop in crops]))]
-
-
-class FrameCache:
-    """Reads frames of one or several views and keeps whole decoded videos while they fit.
-
-    A video that does not fit is decoded at each use, and then only the requested frames. Nothing is
-    evicted: an epoch visits every video once, in random order, so all videos are equally likely to be next.
-
-    Args:
-        shards: the shards by view.
-        limit_bytes: upper bound of the memory for decoded frames, of all workers of a loader together; 0
-            keeps nothing.
-    """
-
-    def __init__(self, shards: dict[str, ShardSet], limit_bytes: int) -> None:
-        self.shards = shards
-        self._limit_bytes, self._used_bytes = limit_bytes, 0
-        self._videos = {view: shard_set.videos for view, shard_set in shards.items()}
-        self._frames: dict[tuple[str, str], np.ndarray] = {}
-
-    def frames_of(self, view: str, video_id: str) -> int:
-        """Number of frames of a video."""
-        return self._videos[view][video_id].frames
-
-    def read(self, view: str, video_id: str, indices: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Decoded frames that contain the requested ones.
-
-        Returns:
-            ``uint8`` frames (F, H, W, C), not to be written to, and for each of the ``indices`` its row.
-        """
-        key = view, video_id
-        if key in self._frames:
-            return self._frames[key], indices
-        info = self._videos[view][video_id]
-        size = info.frames * info.height * info.width * VIEWS[view].channels
-        worker = get_worker_info()
-        if self._used_bytes + size <= self._limit_bytes // (worker.num_workers if worker else 1):
-            self._used_bytes += size
-            self._frames[key] = self.shards[view].read(video_id, np.arange(info.frames))
-            return self._frames[key], indices
-        needed, rows = np.unique(indices, return_inverse=True)
-        return self.shards[view].read(video_id, needed), rows
-
-
-class ClipReader:
-    """Reads what the crops of a clip are cut from: stored frames, or their box as squares.
-
-    Args:
-        shards: the shards by view.
-        clip: its framing and its crops.
-        cache_bytes: memory for decoded frames, see :class:`FrameCache`.
-    """
-
-    def __init__(self, shards: dict[str, ShardSet], clip: Clip, cache_bytes: int = 0) -> None:
-        self.shards, self.clip = shards, clip
-        self._cache = FrameCache(shards, cache_bytes)
-
-    def frames_of(self, view: str, video_id: str) -> int:
-        """Number of frames of a video."""
-        return self._cache.frames_of(view, video_id)
-
-    def read(
-        self, video_id: str, indices: np.ndarray, slack: bool, framed: np.ndarray | None = None
-    ) -> dict[str, tuple[np.ndarray, np.ndarray]]:
-        """By view what :meth:`FrameCache.read` returns.
-
-        Args:
-            video_id: the video.
-            indices: the frames of one clip.
-            slack: whether a box leaves room to move the crop in; else it has the size of the crop.
-            framed: the frames that place the box; by default ``indices``.
-
-        Raises:
-            ShardError: there are no shards of the view that the box follows.
-        """
-        if self.clip.framing == "centre":
-            return {view: self._cache.read(view, video_id, indices) for view in self.shards}
-        factor = _SLACK if slack else 1.0
-        needed, rows = np.unique(indices, return_inverse=True)
-        followed = self.shards.get(self.clip.follows) or next(iter(self.shards.values()))
-        placing = needed if framed is None else np.unique(framed)
-        box, found = box_of_clip(followed, video_id, placing, factor, self.clip.follows), {}
-        for view, shards in self.shards.items():
-            side = round(factor * crop_size(self.clip, view))
-            if VIEWS[view].content == "heatmaps":
-                found[view] = draw_keypoints(shards, video_id, needed, box, side), rows
-            else:
-                frames_FHWC, places = self._cache.read(view, video_id, needed)
-                found[view] = cut_frames(frames_FHWC, view, box, side, places), rows
-        return found
 
 
 class Clips(NamedTuple):

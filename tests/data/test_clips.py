@@ -208,7 +208,7 @@ def test_a_video_is_decoded_once(make_shards: MakeShards) -> None:
 def test_workers_share_the_memory(
     make_shards: MakeShards, monkeypatch: pytest.MonkeyPatch, workers: int, kept: bool
 ) -> None:
-    monkeypatch.setattr("cocon.data.clips.get_worker_info", lambda: SimpleNamespace(num_workers=workers))
+    monkeypatch.setattr("torch.utils.data.get_worker_info", lambda: SimpleNamespace(num_workers=workers))
     cache = FrameCache({"rgb": make_shards("rgb", {"a": 6})}, 2 * BYTES)
     reads(cache, "a", [0])
     assert (reads(cache, "a", [1])[1] == []) == kept

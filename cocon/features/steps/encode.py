@@ -1,29 +1,21 @@
 """The features of every instant of a stored video, in any view. Each block of frames is encoded once."""
 
-from __future__ import annotations
-
-from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
 
 import numpy as np
 
 from cocon.config.schema import Clip
 from cocon.data.framing import shards_of_box
 from cocon.features.skeleton import describe
+from cocon.features.steps.blocks import BlockEncoder, cropped_blocks
 from cocon.features.steps.presence import changes
 from cocon.registry.views import SILHOUETTE, SKELETON, WHOLE
 from cocon.shards import ShardSet
-
-if TYPE_CHECKING:
-    from cocon.models.network import ViewNetwork
 
 #: s from one instant to the next, as far as the stored frames allow
 STEP = 0.2
 #: s around an instant: of the frames that place its crop, and of those that describe its skeleton
 _FRAMED, _DESCRIBED = 1.3, 0.5
-#: instants in a forward pass
-_BATCH = 64
-_CACHE_BYTES = 1 << 28
 
 
 def instant_frames(times: np.ndarray) -> np.ndarray:
@@ -52,7 +44,7 @@ def instant_features(
     shards: ShardSet,
     video_id: str,
     clip: Clip,
-    network: ViewNetwork | None = None,
+    network: BlockEncoder | None = None,
     mirror: bool = True,
 ) -> np.ndarray:
     """The features of the instants of a video, float32 (T, D), a row for each of :func:`instant_frames`.
@@ -62,9 +54,8 @@ def instant_features(
         shards: of that view; of ``pose`` for the skeleton, and of ``mask`` for the silhouette.
         video_id: the video; it must not have been skipped.
         clip: frames of a block, framing and crops.
-        network: of a trained view, on any device. Its features are mean and maximum of one block's map;
-            of a ``convnet`` its grid of places, which is never mirrored.
-        mirror: whether a mirrored video has the same features.
+        network: of a trained view.
+        mirror: whether a mirrored skeleton has the same features.
     """
     info, times = shards.videos[video_id], shards.times(video_id)
     instants_T, frame_seconds = instant_frames(times), float(np.median(np.diff(times)))
@@ -95,10 +86,9 @@ def instant_features(
         [shown_F[own].tobytes() + placed_F[box[box < len(placed_F)]].tobytes() for own, box in pairs]
     )
     # Decoding the whole video at once pays only if most of it is needed.
-    cache_bytes = _CACHE_BYTES * (2 * len(new) > len(rows_T))
-    blocks = _blocks(shards, video_id, clip, blocks_TK[new], [framed[row] for row in new], cache_bytes)
-    encoded = [_encoded(x_BKHWC, view, clip, network, mirror) for x_BKHWC in blocks]
-    return np.take(np.concatenate(encoded), rows_T, 0)
+    at_once = 2 * len(new) > len(rows_T)
+    blocks = cropped_blocks(shards, video_id, clip, blocks_TK[new], [framed[row] for row in new], at_once)
+    return np.take(np.concatenate([network(x_BKHWC) for x_BKHWC in blocks]), rows_T, 0)
 
 
 def _pictures(shards: ShardSet, video_id: str) -> np.ndarray:
@@ -115,44 +105,3 @@ def _changed(inputs: Sequence[bytes]) -> tuple[np.ndarray, np.ndarray]:
     """The numbers of the inputs that differ from the one before, and for each input which of these it is."""
     new_N = changes(inputs)
     return np.flatnonzero(new_N), np.cumsum(new_N) - 1
-
-
-def _blocks(
-    shards: ShardSet,
-    video_id: str,
-    clip: Clip,
-    blocks_TK: np.ndarray,
-    framed: Sequence[np.ndarray],
-    cache_bytes: int,
-) -> Iterator[np.ndarray]:
-    """Batches of crops, uint8 (B, K, H, W, C)."""
-    from cocon.data.clips import ClipReader, centre_crop, crop_size
-
-    view = shards.view
-    reader = ClipReader({view: shards}, clip, cache_bytes)
-    for first in range(0, len(blocks_TK), _BATCH):
-        crops = []
-        for block_K, frames in zip(blocks_TK[first : first + _BATCH], framed[first:], strict=False):
-            frames_FHWC, rows = reader.read(video_id, block_K, slack=False, framed=frames)[view]
-            height, width = frames_FHWC.shape[1:3]
-            crops.append(centre_crop(height, width, crop_size(clip, view)).of(frames_FHWC)[rows])
-        yield np.stack(crops)
-
-
-def _encoded(x_BKHWC: np.ndarray, view: str, clip: Clip, network: ViewNetwork, mirror: bool) -> np.ndarray:
-    import torch
-
-    from cocon.data import augmentation
-    from cocon.models.convnet import ConvNet
-
-    block = clip.model_copy(update={"blocks": 1})
-    x_BKCHW = torch.from_numpy(x_BKHWC).to(next(network.parameters()).device).permute(0, 1, 4, 2, 3)
-    with torch.inference_mode():
-        versions = [augmentation.unit_range(x_BKCHW)]
-        if isinstance(encoder := network.eval().encoder, ConvNet):
-            return encoder.grid(augmentation.normalise(versions[0], view, block)[:, 0]).float().cpu().numpy()
-        if mirror:
-            versions.append(augmentation.mirror(versions[0], view))
-        maps = [network.encode(augmentation.normalise(x, view, block))[:, 0] for x in versions]
-        y_VBD = torch.stack([torch.cat([z_BDSS.mean((2, 3)), z_BDSS.amax((2, 3))], 1) for z_BDSS in maps])
-        return y_VBD.mean(0).float().cpu().numpy()

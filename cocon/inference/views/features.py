@@ -196,9 +196,14 @@ class FeatureExtractor:
 
     def instants(self, view: str, shards: Mapping[str, ShardSet], video_id: str, clip: Clip) -> np.ndarray:
         """The features of every instant of a video, (T, D); arguments as of :meth:`windows`."""
-        network = self.networks.get(view)
-        with borrowed_torch(self.machine.threads) if network else contextlib.nullcontext():
-            return instant_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror)
+        network = partial(self._encode_blocks, view) if view in VIEWS else None
+        return instant_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror)
+
+    def _encode_blocks(self, view: str, x_BKHWC: np.ndarray) -> np.ndarray:
+        from cocon.features.steps.network import StepNetwork
+
+        with borrowed_torch(self.machine.threads):
+            return StepNetwork(self.networks[view], view, self.clip, self.mirror).encode(x_BKHWC)
 
     def _features(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
         if view not in VIEWS:

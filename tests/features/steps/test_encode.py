@@ -1,5 +1,4 @@
 from pathlib import Path
-from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -35,8 +34,9 @@ def test_an_instant_is_cut_anew_only_if_its_frames_or_its_box_change(
     clip, counts = Clip(frames_per_block=3, stride=1, crop={"mask": 8}, framing="persons"), []
 
     def crops() -> np.ndarray:
-        monkeypatch.setattr(encode, "_encoded", lambda x_BKHWC, *_: counts.append(len(x_BKHWC)) or x_BKHWC)
-        return encode.instant_features("mask", shards, "a", clip, network=Mock())
+        return encode.instant_features(
+            "mask", shards, "a", clip, network=lambda x: counts.append(len(x)) or x
+        )
 
     once = crops()
     monkeypatch.setattr(encode, "_pictures", lambda *_: np.arange(100))
