@@ -1,5 +1,6 @@
 # make demo: from rendered clips to a model, and with it the timeline of a new recording.
-# make test: the tests that need nothing else. Both create .venv first.
+# make test: the quick tests, of every package. Both create .venv first.
+# make test-slow: whole workflows, earlier releases, several processes; tests/slow.txt lists them.
 # make test-slurm: those that need SLURM; its daemons are installed where apt-get can, and run for the tests alone.
 # make test-backends: the tests of the backends that need an environment of their own (6 GB).
 # make test-conda: the conda environments, created from conda-forge in .venv-conda (15 GB), with Detectron2 and MMPose.
@@ -29,7 +30,7 @@ MARKED = -m $(1) $(sort $(shell grep -rlw --include 'test_*.py' 'mark\.$(1)' tes
 # Some containers set it. Every process would compile its modules again: three seconds of a training are torch's.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo test test-slurm test-backends test-conda conda-environments test-hub test-browser test-gpu test-s3 coverage lint format schema lock docs clean
+.PHONY: demo test test-slow test-slurm test-backends test-conda conda-environments test-hub test-browser test-gpu test-s3 coverage lint format schema lock docs clean
 
 demo: .venv/run
 	@$(BIN)/cocon run eval_demo model_demo
@@ -41,9 +42,14 @@ demo: .venv/run
 	@awk -F, '{ printf "%7s %7s  %-19s %s\n", $$2, $$3, $$4, $$5 }' results/demo/timeline.csv
 
 # Test files run in parallel, with one thread each. The ten slowest tests are listed.
+PARALLEL := OMP_NUM_THREADS=1 $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile \
+	--no-loadscope-reorder --durations 10
+
 test: .venv/dev
-	OMP_NUM_THREADS=1 $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder \
-		--durations 10
+	$(PARALLEL) --part=quick
+
+test-slow: .venv/dev
+	$(PARALLEL) --part=slow
 
 test-slurm: .venv/slurm
 	@sh tests/apt_install.sh "slurmctld slurmd munged" slurm-wlm munge
@@ -80,7 +86,7 @@ test-s3: .venv/s3
 # Of the tests of some folders: make coverage TESTS="tests/shards tests/losses"
 coverage: .venv/dev
 	@rm -rf .coverage
-	OMP_NUM_THREADS=1 $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder $(TESTS) --cov
+	$(PARALLEL) $(TESTS) --cov
 
 lint: .venv/dev
 	$(BIN)/ruff check .

@@ -18,6 +18,25 @@ from cocon.text.messages import of_command
 from tests import warm
 
 REPOSITORY = Path(__file__).parent.parent
+TESTS = REPOSITORY / "tests"
+SLOW = [line for line in (TESTS / "slow.txt").read_text().splitlines() if line and line[0] != "#"]
+
+
+def part_of(file: Path) -> str:
+    """Whether a test file is quick or slow; the last line of slow.txt that covers it decides."""
+    lines = [line for line in SLOW if file.is_relative_to(TESTS / line.removeprefix("!"))]
+    return "slow" if lines and not lines[-1].startswith("!") else "quick"
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--part", choices=["quick", "slow"], help="only these test files, see tests/slow.txt")
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """The files of the other part are not even imported, unless the command line names them."""
+    if collection_path.match("test_*.py") and config.option.part not in (None, part_of(collection_path)):
+        return True
+    return None
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -11,6 +11,7 @@ from typing import Any
 
 import yaml
 
+from tests.conftest import SLOW, TESTS, part_of
 from tests.test_documents import targets
 
 
@@ -61,6 +62,16 @@ def test_a_target_collects_every_file_that_has_its_mark(repository: Path) -> Non
         *_, line = subprocess.check_output(command, cwd=repository, text=True).splitlines()
         marked = sorted(name for name, text in sources.items() if re.search(rf"mark\.{mark}\b", text))
         assert line.split()[3:] == ["-m", mark, *marked]
+
+
+def test_every_package_has_quick_tests() -> None:
+    assert [line for line in SLOW if not (TESTS / line.removeprefix("!")).exists()] == []
+    quick = {file.parent for file in TESTS.rglob("test_*.py") if part_of(file) == "quick"}
+    for package in [*TESTS.parent.glob("cocon/[a-z]*/"), *TESTS.parent.glob("view_extractors/[a-z]*/")]:
+        folder = TESTS / str(package.relative_to(TESTS.parent)).removeprefix("cocon/")
+        assert not folder.exists() or any(each.is_relative_to(folder) for each in quick), package
+    assert part_of(TESTS / "test_tutorial.py") == "quick", "one workflow from videos to a table"
+    assert part_of(TESTS / "workflow" / "test_end_to_end.py") == "slow"
 
 
 def test_github_tests_every_python(repository: Path) -> None:

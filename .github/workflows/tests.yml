@@ -32,6 +32,7 @@ jobs:
         run: sudo apt-get update -qq && sudo apt-get install -qq --yes libarchive13t64
       - run: make lint PYTHON=python
       - run: make test PYTHON=python
+      - run: make test-slow PYTHON=python
 
   more:
     name: ${{ matrix.target }}
