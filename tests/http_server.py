@@ -1,5 +1,6 @@
 """A server on this machine that fails in the ways in which public servers fail."""
 
+import ssl
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -55,8 +56,10 @@ class _Handler(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def serving() -> Iterator[FileServer]:
+def serving(tls: ssl.SSLContext | None = None) -> Iterator[FileServer]:
     with FileServer() as server:
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
         thread = threading.Thread(target=server.serve_forever, args=(0.01,))
         thread.start()
         try:

@@ -1,17 +1,24 @@
-"""Downloads pinned files; resumes broken connections and verifies size and hash."""
+"""Downloads pinned files; resumes broken connections and verifies size and hash.
 
-import contextlib
+What has arrived is never overwritten: a reply has to repeat its last bytes before anything is appended.
+"""
+
 import logging
 import os
+import re
 import shutil
+import ssl
 import threading
 import time
 import urllib.error
 import urllib.request
 from collections.abc import Sequence
+from concurrent.futures import Future, wait
 from dataclasses import dataclass
-from http.client import HTTPException
+from http.client import HTTPException, HTTPResponse
 from pathlib import Path
+from typing import NamedTuple
+from urllib.parse import urlsplit
 
 from cocon.errors import AssetError
 from cocon.files import full_disk_named, no_room, sha256_of
@@ -27,11 +34,24 @@ ATTEMPTS = 4
 PAUSE = 2.0
 #: seconds that a server has for its answer if there is another source
 PATIENCE = 4.0
+#: bytes that are asked for again when a download resumes, to recognise the file
+OVERLAP = 256
+_BLOCK = 1 << 20
 _AGENT = {"User-Agent": f"cocon/{__version__}"}
+_HUB = "https://huggingface.co"
+_WEB_PAGE = re.compile(rb"\s*<(!doctype html|html)", re.I)
 
 
 class RefusedError(AssetError):
-    """The server responds but does not have the file: a retry would not help."""
+    """The server does not have the file, or is not trusted: a retry would not help."""
+
+
+class _OtherFileError(RefusedError):
+    """What the server sent and what was there do not make the file; either may be wrong."""
+
+
+class _UnreachableError(AssetError):
+    """The host did not answer at all."""
 
 
 @dataclass(frozen=True)
@@ -54,6 +74,14 @@ class Pin:
         return "" if found.startswith(self.sha256) else f"its sha256 is {found}, not {self.sha256}"
 
 
+class Offer(NamedTuple):
+    """An address, the final name of its file, and what that must be."""
+
+    url: str
+    path: Path
+    pin: Pin
+
+
 def partial_path(path: Path) -> Path:
     """The name of a file while it is downloaded."""
     return path.with_name(f"{path.name}.part")
@@ -66,109 +94,204 @@ def bytes_in(partial: Path) -> int:
 
 def is_offered(url: str) -> bool:
     """Whether a server begins to send this file within :data:`PATIENCE` seconds."""
-    answered = threading.Event()
-
-    def ask() -> None:
-        with contextlib.suppress(OSError, HTTPException):
-            urllib.request.urlopen(urllib.request.Request(url, headers=_AGENT), timeout=PATIENCE).close()
-            answered.set()
-
-    # A socket's timeout holds for each of a host's many addresses, and not for looking them up.
-    thread = threading.Thread(target=ask, daemon=True)
-    thread.start()
-    thread.join(PATIENCE)
-    return answered.is_set()
+    try:
+        _open(url, 0, PATIENCE).close()
+    except (OSError, HTTPException):
+        return False
+    return True
 
 
-def fetch_rest(url: str, partial: Path, size: int = 0) -> None:
-    """Get the bytes of ``url`` that ``partial`` lacks, in one attempt.
+def download(urls: Sequence[str], path: Path, pin: Pin) -> str:
+    """Get a file from the first of several addresses that has it, and return that: :func:`download_any`."""
+    return download_any([Offer(url, path, pin) for url in urls]).url
 
-    A server that cannot resume sends the file from its start, which then replaces what was there.
+
+def download_any(offers: Sequence[Offer]) -> Offer:
+    """Get one of several files that serve the same purpose.
+
+    At first every host has :data:`PATIENCE` seconds to answer. Only if none has the file, those that were
+    silent or busy get :data:`ATTEMPTS` attempts. A broken connection is resumed while it brings new bytes.
+    The file is ``<name>.part`` until it is complete and verified.
+
+    Args:
+        offers: the best first. ``HF_ENDPOINT`` replaces huggingface.co in their addresses.
+
+    Returns:
+        The one that was taken.
+
+    Raises:
+        AssetError: no address has its file; the message lists the responses. What came is kept.
+        OSError: the disk is full; what came is kept.
+    """
+    offers = [offer._replace(url=_at_endpoint(offer.url)) for offer in offers]
+    faults: dict[Offer, AssetError] = {}
+    for patient in (False, True) if len(offers) > 1 else (True,):
+        unreachable = set()
+        for offer in offers:
+            host = urlsplit(offer.url)[:2]
+            if host in unreachable or isinstance(faults.get(offer), RefusedError):
+                continue
+            log.info("getting %s", offer.url)
+            try:
+                _take(offer, patient)
+            except AssetError as error:
+                log.info("%s", error.message)
+                faults[offer] = error
+                if isinstance(error, _UnreachableError):
+                    unreachable.add(host)
+                continue
+            for needless in (partial for each in offers for partial in _partials(each.path)):
+                needless.unlink(missing_ok=True)
+            return offer
+    names = " or ".join(dict.fromkeys(offer.path.name for offer in offers))
+    raise AssetError("\n    ".join([f"no address has {names}:", *(each.message for each in faults.values())]))
+
+
+def _at_endpoint(url: str) -> str:
+    endpoint = os.environ.get("HF_ENDPOINT", "").rstrip("/")
+    if not endpoint or not url.startswith(f"{_HUB}/"):
+        return url
+    if not endpoint.startswith(("http://", "https://")):
+        raise AssetError(f"HF_ENDPOINT is '{endpoint}', and has to begin with https:// or http://")
+    return endpoint + url.removeprefix(_HUB)
+
+
+def _partials(path: Path) -> tuple[Path, Path]:
+    """Where a download grows, and where a second one does that contradicts the first."""
+    return partial_path(path), path.with_name(f"{path.name}.other.part")
+
+
+def _take(offer: Offer, patient: bool) -> None:
+    """Get the file of one address; from its start, beside what is there, if it does not continue that."""
+    offer.path.parent.mkdir(parents=True, exist_ok=True)
+    first, second = _partials(offer.path)
+    try:
+        return _complete(offer, first, patient)
+    except _OtherFileError:
+        if not (first.exists() and offer.pin.sha256):  # only a hash can tell which of the two is right
+            raise
+    try:
+        return _complete(offer, second, patient=True)
+    except _OtherFileError:
+        second.unlink(missing_ok=True)
+        raise
+
+
+def _complete(offer: Offer, partial: Path, patient: bool) -> None:
+    """Fetch the rest with retries, verify the file and give it its name; wrong bytes are taken back."""
+    had, failed = bytes_in(partial), 0
+    while True:
+        before = bytes_in(partial)
+        try:
+            fetch_rest(offer.url, partial, offer.pin.size, None if patient else PATIENCE)
+            break
+        except RefusedError:
+            raise
+        except AssetError as error:
+            if bytes_in(partial) > before:
+                patient, failed = True, 0
+            failed += 1
+            if not patient or failed >= ATTEMPTS:
+                raise
+            log.warning("%s; trying again", error.message)
+            time.sleep(PAUSE * 2 ** (failed - 1))
+    if fault := offer.pin.fault(partial):
+        if had:
+            os.truncate(partial, had)
+        else:
+            partial.unlink()
+        raise _OtherFileError(f"{offer.url} is not the pinned file: {fault}")
+    partial.replace(offer.path)
+
+
+def fetch_rest(url: str, partial: Path, size: int = 0, patience: float | None = None) -> None:
+    """Append the bytes of ``url`` that ``partial`` lacks, in one attempt.
+
+    A server that cannot resume sends the file from its start, which is compared with what is there.
 
     Args:
         url: of the whole file.
         partial: what earlier attempts got; need not exist.
         size: bytes of the whole file; 0 if unknown. A file of another size is refused before it is read.
+        patience: seconds that the server has to begin its answer; None: :data:`TIMEOUT` for each IP address.
 
     Raises:
-        RefusedError: the server does not have this file.
+        RefusedError: the server sends something else, or has a bad certificate; ``partial`` is unchanged.
         AssetError: it cannot be reached, or the connection broke; what came is kept.
         OSError: the disk is full; what came is kept.
     """
-    have = bytes_in(partial)
-    headers = _AGENT | ({"Range": f"bytes={have}-"} if have else {})
+    start = max(0, bytes_in(partial) - OVERLAP)
     try:
-        with urllib.request.urlopen(urllib.request.Request(url, headers=headers), timeout=TIMEOUT) as answer:
-            resumed = answer.status == 206
-            length = answer.headers.get("Content-Length")
-            expected = int(length) + have * resumed if length else None
-            log.debug("%s: status %d, %s bytes to come after %d", url, answer.status, length, have * resumed)
-            if size and expected and expected != size:
+        with _open(url, start, patience) as answer:
+            start = start if answer.status == 206 else 0
+            length = answer.headers.get("Content-Length", "")
+            expected = start + int(length) if length.isdecimal() else size
+            log.debug("%s: status %s, %s bytes to come after %d", url, answer.status, length, start)
+            if not start and _WEB_PAGE.match(answer.peek(100)):
+                led = f" ({answer.url})" if answer.url != url else ""
+                raise RefusedError(f"{url} sent a web page{led}, not the file")
+            if size and expected != size:
                 raise RefusedError(f"{url} has {expected:,} bytes, not {size:,}")
-            with full_disk_named(partial), partial.open("ab" if resumed else "wb") as sink:
-                shutil.copyfileobj(answer, sink, 1 << 20)
+            if 0 < expected < bytes_in(partial) or not _repeats(answer, partial, start):
+                raise _contradiction(url, partial)
+            with full_disk_named(partial), partial.open("ab") as sink:
+                shutil.copyfileobj(answer, sink, _BLOCK)
                 sink.flush()
                 os.fsync(sink.fileno())
     except (OSError, HTTPException) as error:
         if no_room(error):
             raise
-        status = error.code if isinstance(error, urllib.error.HTTPError) else 0
-        if status == 416:
-            # The server has no further bytes: the file is complete, or is another file.
-            return
-        kind = RefusedError if 400 <= status < 500 and status not in (408, 429) else AssetError
-        raise kind(f"cannot download {url}: {error}") from error
-    if expected is not None and partial.stat().st_size != expected:
-        raise AssetError(f"the connection broke after {partial.stat().st_size} of {expected} bytes of {url}")
+        raise _explained(error, url, partial) from error
+    if bytes_in(partial) < expected:
+        raise AssetError(f"the connection broke after {bytes_in(partial)} of {expected} bytes of {url}")
 
 
-def download(urls: Sequence[str], path: Path, pin: Pin) -> str:
-    """Get a file from the first of several addresses that has it.
+def _open(url: str, start: int, patience: float | None) -> HTTPResponse:
+    """The answer to a request for the bytes from ``start`` on, if it begins within so many seconds."""
+    request = urllib.request.Request(url, headers=_AGENT | ({"Range": f"bytes={start}-"} if start else {}))
+    answer: Future[HTTPResponse] = Future()
 
-    A broken connection is resumed while it brings new bytes, and retried :data:`ATTEMPTS` times without any.
-    The file is ``<name>.part`` until it is complete and verified.
-
-    Args:
-        urls: the same file, the best address first.
-        path: its final name.
-        pin: what the file must be.
-
-    Returns:
-        The address that it came from.
-
-    Raises:
-        AssetError: no address has the file; the message lists the responses.
-    """
-    path.parent.mkdir(parents=True, exist_ok=True)
-    partial = partial_path(path)
-    faults = []
-    for url in urls:
-        log.info("getting %s", url)
+    def ask() -> None:
         try:
-            _fetch(url, partial, pin.size)
-        except AssetError as error:
-            faults.append(error.message)
-            continue
-        if not (fault := pin.fault(partial)):
-            partial.replace(path)
-            return url
-        partial.unlink()
-        faults.append(f"{url} is not the pinned file: {fault}")
-    raise AssetError("\n    ".join([f"no address has {path.name}:", *faults]))
+            answer.set_result(urllib.request.urlopen(request, timeout=TIMEOUT))
+        except Exception as error:
+            answer.set_exception(error)
+
+    # A socket's timeout holds for each of a host's many addresses, and not for looking them up.
+    threading.Thread(target=ask, daemon=True).start()
+    if not wait([answer], patience).done:
+        raise urllib.error.URLError(f"no answer within {patience:g} s")
+    return answer.result()
 
 
-def _fetch(url: str, partial: Path, size: int) -> None:
-    """Download a whole file, with retries."""
-    failed = 0
-    while True:
-        before = bytes_in(partial)
-        try:
-            return fetch_rest(url, partial, size)
-        except RefusedError:
-            raise
-        except AssetError as error:
-            failed = 1 if bytes_in(partial) > before else failed + 1
-            if failed >= ATTEMPTS:
-                raise
-            log.warning("%s; trying again", error.message)
-            time.sleep(PAUSE * 2 ** (failed - 1))
+def _repeats(answer: HTTPResponse, partial: Path, start: int) -> bool:
+    """Whether an answer begins with the bytes that are there from ``start`` on; it is read past them."""
+    if not partial.exists():
+        return True
+    with partial.open("rb") as known:
+        known.seek(start)
+        while block := known.read(_BLOCK):
+            sent = answer.read(len(block))
+            if not block.startswith(sent):
+                return False
+            if len(sent) < len(block):
+                raise ConnectionError("the connection broke before a new byte came")
+    return True
+
+
+def _contradiction(url: str, partial: Path) -> AssetError:
+    return _OtherFileError(f"{url} sent another file than the one begun in {partial}; delete that to take it")
+
+
+def _explained(error: Exception, url: str, partial: Path) -> AssetError:
+    """An error of the connection as one of ours, whose class says whether another attempt can help."""
+    if isinstance(error, urllib.error.HTTPError):
+        if error.code == 416:  # its file is shorter than what has arrived
+            return _contradiction(url, partial)
+        if error.code < 500 and error.code not in (408, 429):
+            return RefusedError(f"cannot download {url}: {error}")
+    elif isinstance(error, urllib.error.URLError):
+        if isinstance(error.reason, ssl.SSLCertVerificationError):
+            return RefusedError(f"{url} has a certificate that is not trusted: {error.reason.verify_message}")
+        return _UnreachableError(f"cannot download {url}: {error.reason}")
+    return AssetError(f"cannot download {url}: {error}")

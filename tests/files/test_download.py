@@ -1,13 +1,17 @@
 import hashlib
+import shutil
+import socket
+import ssl
+import subprocess
 from pathlib import Path
 
 import numpy as np
 import pytest
 
 from cocon.errors import AssetError
-from cocon.files.download import ATTEMPTS, Pin, download
+from cocon.files.download import ATTEMPTS, OVERLAP, Offer, Pin, download, download_any
 from tests.full_disk import files_up_to
-from tests.http_server import FileServer
+from tests.http_server import FileServer, serving
 
 CONTENT = np.random.default_rng(0).bytes(300_000)
 PIN = Pin(len(CONTENT), hashlib.sha256(CONTENT).hexdigest())
@@ -16,7 +20,7 @@ PIN = Pin(len(CONTENT), hashlib.sha256(CONTENT).hexdigest())
 @pytest.mark.parametrize("pin", [PIN, Pin()], ids=["pinned", "by the size of the answer"])
 def test_an_unsteady_connection_brings_the_whole_file(server: FileServer, tmp_path: Path, pin: Pin) -> None:
     url = server.add("/a.rar", CONTENT)
-    server.limit = 70_000
+    server.limit = 70_000 + OVERLAP
     assert download([url], tmp_path / "new" / "a.rar", pin) == url
     assert (tmp_path / "new" / "a.rar").read_bytes() == CONTENT
     assert [wanted for _, wanted in server.asked] == [
@@ -26,13 +30,13 @@ def test_an_unsteady_connection_brings_the_whole_file(server: FileServer, tmp_pa
     assert [path.name for path in (tmp_path / "new").iterdir()] == ["a.rar"]
 
 
-@pytest.mark.parametrize(("resumes", "part"), [(True, 100), (True, len(CONTENT)), (False, 100)])
+@pytest.mark.parametrize(("resumes", "part"), [(True, 1000), (True, len(CONTENT)), (False, 1000)])
 def test_a_killed_download_goes_on(server: FileServer, tmp_path: Path, resumes: bool, part: int) -> None:
     url = server.add("/a.rar", CONTENT)
     server.ranges = resumes
-    (tmp_path / "a.rar.part").write_bytes(CONTENT[:part] if resumes else b"x" * part)
+    (tmp_path / "a.rar.part").write_bytes(CONTENT[:part])
     download([url], tmp_path / "a.rar", PIN)
-    assert server.asked == [("/a.rar", f"bytes={part}-")]
+    assert server.asked == [("/a.rar", f"bytes={part - OVERLAP}-")]
     assert (tmp_path / "a.rar").read_bytes() == CONTENT
 
 
@@ -49,7 +53,7 @@ def test_the_next_address_is_tried(server: FileServer, tmp_path: Path) -> None:
         download(urls[:3], tmp_path / "a.rar", PIN)
     for answer in (
         "gone: HTTP Error 404",
-        "home has 26 bytes, not 300,000",
+        "home sent a web page",
         "changed is not the pinned file",
     ):
         assert answer in error.value.message
@@ -75,4 +79,88 @@ def test_a_full_disk_is_not_the_fault_of_the_server(server: FileServer, tmp_path
     assert error.value.filename == str(tmp_path / "a.rar.part")
     assert len(server.asked) == 1
     assert download([url], tmp_path / "a.rar", PIN) == url
-    assert server.asked[-1] == ("/a.rar", "bytes=100000-")
+    assert server.asked[-1] == ("/a.rar", f"bytes={100_000 - OVERLAP}-")
+
+
+@pytest.mark.parametrize("resumes", [True, False])
+@pytest.mark.parametrize(
+    ("sent", "pin", "said"),
+    [
+        (b"\n<!DOCTYPE html>Our lab", Pin(0, PIN.sha256), "sent a web page"),
+        (CONTENT + b"more", PIN, "has 300,004 bytes, not 300,000"),
+        (CONTENT + b"more", Pin(0, PIN.sha256), "is not the pinned file"),
+        (CONTENT[::-1], PIN, "is not the pinned file"),
+        (CONTENT[::-1], Pin(), "sent another file"),
+        (b"quota exceeded", Pin(), "sent another file"),
+    ],
+    ids=["page", "longer", "longer, size unknown", "other", "other, no hash", "short, no hash"],
+)
+def test_a_reply_that_is_not_the_file_leaves_what_has_arrived(
+    server: FileServer, tmp_path: Path, resumes: bool, sent: bytes, pin: Pin, said: str
+) -> None:
+    url = server.add("/a.rar", sent)
+    server.ranges = resumes
+    (tmp_path / "a.rar.part").write_bytes(CONTENT[:200_000])
+    with pytest.raises(AssetError, match=f"{url} {said}"):
+        download([url], tmp_path / "a.rar", pin)
+    assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == {"a.rar.part": CONTENT[:200_000]}
+
+
+def test_so_does_a_server_that_starts_over_and_breaks_off(server: FileServer, tmp_path: Path) -> None:
+    server.ranges, server.limit = False, 1000
+    (tmp_path / "a.rar.part").write_bytes(CONTENT[:200_000])
+    with pytest.raises(AssetError, match="the connection broke"):
+        download([server.add("/a.rar", CONTENT)], tmp_path / "a.rar", PIN)
+    assert (tmp_path / "a.rar.part").read_bytes() == CONTENT[:200_000]
+
+
+@pytest.mark.parametrize("part", [b"<html>", b"?" + CONTENT[1:9000], CONTENT * 2], ids=len)
+def test_a_damaged_beginning_gives_way_to_the_file(server: FileServer, tmp_path: Path, part: bytes) -> None:
+    (tmp_path / "a.rar.part").write_bytes(part)
+    download([server.add("/a.rar", CONTENT)], tmp_path / "a.rar", PIN)
+    assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == {"a.rar": CONTENT}
+
+
+def test_a_silent_host_is_asked_once_before_the_next(
+    server: FileServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr("cocon.files.download.PATIENCE", 1)
+    caplog.set_level("INFO", "cocon")
+    good = Offer(server.add("/a.zip", CONTENT), tmp_path / "a.zip", PIN)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        host = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        assert download_any([*(Offer(f"{host}/{n}", tmp_path / "a.rar", PIN) for n in "12"), good]) == good
+    said = [line for line in caplog.messages if host in line]
+    assert said == [f"getting {host}/1", f"cannot download {host}/1: no answer within 1 s"]
+
+
+def test_busy_hosts_are_waited_for_after_all_were_asked(server: FileServer, tmp_path: Path) -> None:
+    server.status = 503
+    with pytest.raises(AssetError, match="503"):
+        download([server.add("/a", CONTENT), server.add("/b", CONTENT)], tmp_path / "a.rar", PIN)
+    assert "".join(path for path, _ in server.asked) == "/a/b" + "/a" * ATTEMPTS + "/b" * ATTEMPTS
+
+
+@pytest.mark.skipif(not shutil.which("openssl"), reason="openssl makes the certificate")
+@pytest.mark.usefixtures("server")
+def test_a_bad_certificate_is_final(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    make = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=test -keyout key -out certificate"
+    subprocess.run(make.split(), cwd=tmp_path, check=True, capture_output=True)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(tmp_path / "certificate", tmp_path / "key")
+    with serving(tls) as untrusted, pytest.raises(AssetError, match="certificate that is not trusted: self"):
+        download([untrusted.add("/a.rar", CONTENT).replace("http", "https")], tmp_path / "a.rar", PIN)
+    assert not untrusted.asked
+    assert "trying again" not in caplog.text
+
+
+def test_a_mirror_of_the_hub_is_asked_in_its_place(
+    server: FileServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    url = server.add("/hub/datasets/a.rar", CONTENT)
+    monkeypatch.setenv("https_proxy", server.add("", b""))  # whatever happens, no request leaves
+    monkeypatch.setenv("HF_ENDPOINT", url.removesuffix("datasets/a.rar"))
+    assert download(["https://huggingface.co/datasets/a.rar"], tmp_path / "a.rar", PIN) == url
+    monkeypatch.setenv("HF_ENDPOINT", "127.0.0.1")
+    with pytest.raises(AssetError, match="has to begin with https://"):
+        download(["https://huggingface.co/datasets/a.rar"], tmp_path / "a.rar", PIN)

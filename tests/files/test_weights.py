@@ -9,6 +9,7 @@ import pytest
 import torch
 
 from cocon.errors import AssetError
+from cocon.files.download import OVERLAP
 from cocon.files.weights import WEIGHTS, Weights, check_finite, load_weights, resolve
 
 PATH = "/models/toy.pth"
@@ -51,7 +52,7 @@ def test_concurrent_users_download_once(server, toy):
 def test_broken_download_goes_on_where_it_stopped(server, toy):
     server.limit = 200_000
     assert resolve("toy").read_bytes() == CONTENT
-    assert server.asked == [(PATH, None), (PATH, "bytes=200000-")]
+    assert server.asked == [(PATH, None), (PATH, f"bytes={200_000 - OVERLAP}-")]
 
 
 def test_a_changed_file_is_refused_on_the_server_and_in_the_cache(server, toy):

@@ -23,7 +23,7 @@ from cocon.datasets.published import Archive, Download, Part, archive_folder
 from cocon.datasets.registry import SOURCES, source
 from cocon.errors import AssetError, DatasetError
 from cocon.files import atomic_path, file_lock, read_json, write_json
-from cocon.files.download import bytes_in, download, partial_path
+from cocon.files.download import Offer, bytes_in, download_any, partial_path
 
 log = logging.getLogger(__name__)
 
@@ -200,30 +200,34 @@ def _obtain(part: Part, store: Path) -> tuple[Path, dict[str, Any]]:
                     f"--from {path}`",
                 )
             return path, _receipt(path) or _new_receipt(archive, path, "")
-    faults = []
+    usable = {store / archive.name: archive for archive in _usable(part, store)}
+    offers = [Offer(url, path, archive.pin) for path, archive in usable.items() for url in archive.urls]
+    try:
+        url, path, _ = download_any(sorted(offers, key=lambda offer: -bytes_in(partial_path(offer.path))))
+    except AssetError as error:
+        names = " or ".join(archive.name for archive in usable.values())
+        raise DatasetError(
+            error.message, f"try again later, which resumes; or get {names} elsewhere and put it into {store}"
+        ) from error
+    receipt = _new_receipt(usable[path], path, url)
+    write_json(_receipt_path(path), receipt)
+    return path, receipt
+
+
+def _usable(part: Part, store: Path) -> list[Archive]:
+    """The archives that can be read here and fit on the disk; without any, the last one's error."""
+    usable = []
     for archive in part:
-        path = store / archive.name
-        have = bytes_in(partial_path(path))
+        have = bytes_in(partial_path(store / archive.name))
         try:
             check_reader(archive.name)
             # The archive, and its files beside it.
             _need_room(store, 2 * archive.pin.size - have, archive.name)
-            url = download(archive.urls, path, archive.pin)
-        except AssetError as error:
-            faults.append(error.message)
-            continue
+            usable.append(archive)
         except DatasetError:
-            if archive is part[-1]:
+            if archive is part[-1] and not usable:
                 raise
-            continue
-        receipt = _new_receipt(archive, path, url)
-        write_json(_receipt_path(path), receipt)
-        return path, receipt
-    raise DatasetError(
-        "\n".join(faults),
-        f"try again later; or get {' or '.join(archive.name for archive in part)} elsewhere "
-        f"and put it into {store}",
-    )
+    return usable
 
 
 def _need_room(folder: Path, size: int, what: str) -> None:

@@ -24,16 +24,13 @@ _OFFICIAL = Official(
     per_class=(70, 30),
     extent=Extent(_COUNT, 630_000, (240, 320), "mpeg4"),
 )
-# The authors' account, then their own server, which has lost its files. The hashes are those that torchvision
-# checks; the sizes are not published.
-_MIRRORS = (
-    "https://huggingface.co/datasets/Serrelab/hmdb51/resolve/main",
-    "https://serre-lab.clps.brown.edu/wp-content/uploads/2013/10",
-)
+# The authors' account; their own server has lost the files. The hashes are those that torchvision checks; the
+# sizes are not published.
+_HOME = "https://huggingface.co/datasets/Serrelab/hmdb51/resolve/main"
 
 
 def _part(name: str, sha256: str) -> Part:
-    return (Archive(name, tuple(f"{mirror}/{name}" for mirror in _MIRRORS), Pin(0, sha256)),)
+    return (Archive(name, (f"{_HOME}/{name}",), Pin(0, sha256)),)
 
 
 _LISTS = _part("test_train_splits.rar", "229c94f845720d01eb3946d39f39292ea962d50a18136484aa47c1eba251d2b7")

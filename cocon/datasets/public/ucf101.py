@@ -25,6 +25,7 @@ _OFFICIAL = Official(
 )
 _LIST_NAME = re.compile(r"classInd\.txt|(train|test)list0[123]\.txt")
 _CRCV = "https://www.crcv.ucf.edu"
+_COPY = "https://huggingface.co/datasets/quchenyuan/UCF101-ZIP/resolve/main"
 _ZIP = "UCF101TrainTestSplits-RecognitionTask.zip"
 # Sizes and hashes: those that torchvision and TensorFlow Datasets check, and the server's own Content-Length.
 _LISTS = Archive(
@@ -33,11 +34,11 @@ _LISTS = Archive(
         f"{_CRCV}/data/UCF101/{_ZIP}",
         f"{_CRCV}/wp-content/uploads/2019/03/{_ZIP}",
         f"http://crcv.ucf.edu/data/UCF101/{_ZIP}",
-        f"https://huggingface.co/datasets/quchenyuan/UCF101-ZIP/resolve/main/{_ZIP}",
+        f"{_COPY}/{_ZIP}",
     ),
     Pin(113_943, "5c0d1a53b8ed364a2ac830a73f405e51bece7d98ce1254fd19ed4a36b224bd27"),
 )
-#: the authors' rar, or the zip of the THUMOS challenge, which has the same in one folder
+#: the authors' rar; the zip of the THUMOS challenge, which has the same in one folder; a third party's zip
 _VIDEOS: Part = (
     Archive(
         "UCF101.rar",
@@ -52,6 +53,11 @@ _VIDEOS: Part = (
         "UCF101_videos.zip",
         ("https://storage.googleapis.com/thumos14_files/UCF101_videos.zip",),
         Pin(6_960_400_115, "dabf56f573cd19c79e096563529fec8126a2a34e18e10c72eb621dd687532b0d"),
+    ),
+    Archive(
+        "UCF-101.zip",
+        (f"{_COPY}/UCF-101.zip",),
+        Pin(6_957_373_664, "eb77e54dfafd9c77e7b086f5e5ef7738cabd16a701b3f5c301a1f6c81fc4756e"),
     ),
 )
 _DOWNLOAD = Download(_LIST_NAME, ((_LISTS,),), lambda fetch: [_VIDEOS], size=_VIDEOS[0].pin.size)
