@@ -14,10 +14,8 @@ from sklearn.utils.metadata_routing import UNUSED
 from sklearn.utils.validation import check_is_fitted
 
 from cocon.config import merged
-from cocon.config.schema import Columns
 from cocon.datasets.arrays import PathLike, Videos, listed_videos, per_video, unique_videos
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.untrimmed.listing import annotated_time
 from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.embedding import space_of_model
 from cocon.inference.labeller import Labeller, zero_shot_labeller
@@ -31,6 +29,7 @@ from cocon.inference.saved_model.copy import ModelCopy
 from cocon.inference.saved_model.load import Model, model_folder
 from cocon.inference.scores import Segment, check_decoding
 from cocon.inference.timeline_metrics import timeline_metrics
+from cocon.inference.true_events import true_events
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.published import published_features
 from cocon.machine.host import available_cores
@@ -205,6 +204,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         *,
         table: PathLike | None = None,
         columns: Mapping[str, Any] | None = None,
+        unmarked: str | None = None,
     ) -> dict[str, Any]:
         """Score the model on new labelled videos, as ``cocon predict --evaluate`` does.
 
@@ -212,7 +212,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             videos: without ``y`` a folder with a folder per class, or a table with a column ``label``.
             y: a label per video.
             table: the events of the folder ``videos``, to score timelines.
-            columns: as of :meth:`fit`.
+            columns: as of :meth:`fit`; None: as in training.
+            unmarked: what the table's unmarked time is, as ``--unmarked`` says; None: as in training.
 
         Returns:
             ``n``, ``accuracy`` with its 95 % ``interval``, ``balanced_accuracy``, and by label ``classes``:
@@ -228,7 +229,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         if table is not None:
             if y is not None or not isinstance(videos, str | os.PathLike):
                 raise ConfigError(_TABLE, 'call evaluate("new/", table="events.csv")')
-            annotated = annotated_time(Path(videos), Path(table), Columns().changed_by(columns))
+            annotated = true_events(Path(videos), Path(table), model.config.table, columns, unmarked)
             names = list(self._labels)
             listed = [video for video in listed if video.path.resolve() in annotated]
             timelines = _results(model, listed, dict(zip(names, names, strict=True)), timeline=True)

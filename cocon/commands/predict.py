@@ -10,7 +10,7 @@ import argparse
 import contextlib
 import logging
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -66,6 +66,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add("--min-duration", type=float, metavar="S", help="seconds of a segment; default: the model's")
     add("--table", type=Path, metavar="FILE", help="for --evaluate: the folder's events, as for `cocon run`")
+    about = "what the unmarked time of --table is; default: as in the model's training"
+    add("--unmarked", choices=("auto", "background", "unknown"), help=about)
     about = ".csv with count, total and mean duration, and latency per video and class"
     add("--summary", type=output_file, metavar="FILE", help=about)
     add_columns(parser)
@@ -115,8 +117,8 @@ def _check(args: argparse.Namespace) -> None:
         )
     if args.output and all(path.suffix.lower() != ".csv" for path in args.output):
         warn_if_given(args, "--top-k", "a file of scores has all classes")
-    if columns_of(args) and not args.table:
-        warn_if_given(args, "--column", "it is about --table")
+    if (columns_of(args) or args.unmarked) and not args.table:
+        warn_if_given(args, "--column --unmarked", "it is about --table")
     warn_if_given(args, "--workers --settings --shard-count", "it is an option of --classifiers")
     if args.summary and args.summary.suffix.lower() != ".csv":
         raise ConfigError(f"--summary {args.summary}: unknown format", "use .csv")
@@ -156,7 +158,8 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         scorer = model if model and not args.labels else zero_shot_labeller(args.labels, features)
         scoring = partial(predictor, scorer, args.timeline, args.fast)
         classes = args.labels or (model.config.classes if model else ())
-        evaluate = _evaluation(args, videos, classes) if args.evaluate else None
+        training = model.config.table if model else {}
+        evaluate = _evaluation(args, videos, classes, training) if args.evaluate else None
         if output := next(iter(args.output), args.summary):
             job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
             with kept_beside(output, job) as kept, resumed(videos, scoring(kept), output, job) as scored:
@@ -172,16 +175,15 @@ def _decoded(args: argparse.Namespace, results: Results) -> Results:
 
 
 def _evaluation(
-    args: argparse.Namespace, videos: Sequence[Video], classes: Sequence[str]
+    args: argparse.Namespace, videos: Sequence[Video], classes: Sequence[str], training: Mapping[str, object]
 ) -> Callable[[Results], str]:
     """What compares results with the true labels. These are read now, so that a fault shows at once."""
-    from cocon.config.schema import Columns
-    from cocon.datasets.own.untrimmed.listing import annotated_time
     from cocon.inference.metrics import classification_metrics, describe, true_labels
     from cocon.inference.timeline_metrics import timeline_metrics
+    from cocon.inference.true_events import true_events
 
     if args.timeline:
-        annotated = annotated_time(Path(args.videos[0]), args.table, Columns().changed_by(columns_of(args)))
+        annotated = true_events(Path(args.videos[0]), args.table, training, columns_of(args), args.unmarked)
         return lambda results: timeline_metrics(annotated, results, classes).describe()
     true = true_labels(videos, classes)
     return lambda results: describe(classification_metrics(true, [each.label for each in results], classes))
@@ -238,7 +240,7 @@ def _from_shards(args: argparse.Namespace) -> None:
             "to label video files: cocon predict VIDEO ... --model results/<name>/model",
         )
     unread = "--threshold --min-duration --summary --fast --evaluate --table --column --interpreter"
-    warn_if_given(args, unread, "it is no option of --classifiers")
+    warn_if_given(args, f"{unread} --unmarked", "it is no option of --classifiers")
     from cocon.commands.ensemble import parse_inputs
     from cocon.config.load import parse_settings
     from cocon.evaluation.classifier import predict

@@ -34,6 +34,8 @@ def model(project: Project, dataset: str) -> Job:
         "ensemble_views": evaluation.ensemble_views,
         **classifier_keys(config, dataset, of_model=True),
     }
+    keys = changed_keys(config.datasets[dataset])
+    table = {key: keys[key] for key in ("columns", "unmarked") if untrimmed and key in keys}
     mirror = mirror_settings(recipe, views)
     protocols = {name: evaluation.section(name) for name in ("linear", "retrieval")}
     return project.job(
@@ -62,6 +64,7 @@ def model(project: Project, dataset: str) -> Job:
         summary=summary,
         events=timelines,
         settings={"clip": changed_keys(recipe.clip), **fusion, **mirror, **sample}
+        | ({"table": table} if table else {})
         | {name: changed_keys(section) for name, section in protocols.items()},
         device=config.device,
         shard_count=config.shard_count(dataset),

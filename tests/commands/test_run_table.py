@@ -9,6 +9,7 @@ from cocon.commands.run_folder import Choices, describe_folder
 from cocon.config.load import load_config
 from cocon.datasets.registry import list_videos
 from cocon.workflow.evaluation import features
+from cocon.workflow.model import model
 from cocon.workflow.project import Project
 from tests.commands.test_run import CONFIG, cocon_run
 
@@ -77,3 +78,13 @@ def test_marked_ranges_get_features_not_the_stored_pieces() -> None:
     project = Project(load_config(CONFIG, Path("recordings.yaml")))
     assert project.config.recipe_of("recordings").evaluation.self_training
     assert "--manifest" in features(project, "recordings", "", "random", "rgb").options
+
+
+def test_the_model_is_told_how_the_table_was_read() -> None:
+    write_table("1234")
+    choices = Choices(
+        table=Path("actions.csv"), subjects="persons", unmarked="unknown", columns={"unit": "s"}
+    )
+    describe_folder(Path("recordings"), choices, load_config(CONFIG), [CONFIG])
+    job = model(Project(load_config(CONFIG, Path("recordings.yaml"))), "recordings")
+    assert '"table":{"columns":{"unit":"s"},"unmarked":"unknown"}' in " ".join(job.options)

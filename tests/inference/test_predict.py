@@ -248,3 +248,17 @@ def test_a_long_video_is_scored_in_pieces_and_resumes(monkeypatch: pytest.Monkey
     rows = read_csv(Path("t.csv"))
     assert [row["label"].lstrip("'") for row in rows] == [CLASSES[0], CLASSES[2], CLASSES[1]]
     assert [float(row["end"]) for row in rows] == pytest.approx([30, 80, 110], abs=0.5)
+
+
+def test_timelines_are_scored_on_the_time_that_training_took_for_annotated(
+    project: Project, capfd: pytest.CaptureFixture[str]
+) -> None:
+    model = project.model(
+        Path("partly").absolute(), ["rgb"], "--settings", '{"table": {"unmarked": "unknown"}}'
+    )
+    write_video(Path("rec/a.mp4"), [0] * 30)
+    Path("t.csv").write_text(f"video,start,end,label\na.mp4,1,2,{CLASSES[0]}")
+    command = "predict", "rec", "--model", model, "--timeline", "--evaluate", "--table", "t.csv"
+    for more, seconds in (((), 1), (("--unmarked", "background"), 3)):
+        assert cocon(*command, *more) == 0
+        assert f"in the annotated {seconds}.0 s" in capfd.readouterr().out

@@ -43,6 +43,9 @@ class ModelConfig(Section):
     pseudo_labelled_videos: int = Field(0, ge=0, description="videos that self-training has labelled")
     accuracy: list[dict[str, Any]] = Field(description="rows of summary.json")
     timelines: dict[str, Any] = Field({}, description="of a model of recordings: its held-out figures")
+    table: dict[str, Any] = Field(
+        {}, description="`columns` and `unmarked` of the training, if they were set"
+    )
     estimator: dict[str, Any] = Field(
         {}, description="of `fit`: the classes with their types, its parameters"
     )
@@ -63,7 +66,8 @@ def encoder_file(view: str) -> str:
 
 def write_config(folder: Path, config: ModelConfig) -> None:
     """Write ``model.json`` with its checksum."""
-    document = config.model_dump(mode="json", by_alias=True, exclude={"checksum"})
+    left_out = {"checksum"} if config.table else {"checksum", "table"}
+    document = config.model_dump(mode="json", by_alias=True, exclude=left_out)
     write_json(folder / NAME, document | {"checksum": fingerprint(document)})
 
 

@@ -3,6 +3,7 @@
 import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 from pydantic import Field
@@ -58,6 +59,9 @@ class ModelSettings(Section):
     keep_views: bool = Field(False, description="as in the section evaluation")
     linear: Linear = Linear()
     retrieval: Retrieval = Retrieval()
+    table: dict[str, Any] = Field(
+        {}, description="`columns` and `unmarked` of the training, if they were set"
+    )
     sample: PositiveInt = Field(2000, description="without classes: videos that standardise the similarity")
 
 
@@ -192,6 +196,7 @@ def write_model(
             pseudo_labelled_videos=pseudo_labelled,
             accuracy=[result.row() for result in results],
             timelines=timelines.delivered.figures.model_dump(mode="json") if timelines else {},
+            table=settings.table,
             files={path.name: sha256_of(path) for path in sorted(folder.iterdir())},
             made_with={name: version for name, version in provenance().items() if version},
         )

@@ -105,10 +105,12 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     )
 
 
-def annotated_time(folder: Path, table: Path, columns: Columns | None = None) -> dict[Path, list[Event]]:
+def annotated_time(
+    folder: Path, table: Path, columns: Columns | None = None, unmarked: str = "auto"
+) -> dict[Path, list[Event]]:
     """The events and the background of each annotated recording of a folder, by its resolved path.
 
-    The table is read as for training, with these ``columns``, and its rows count whatever their split.
+    ``columns`` and ``unmarked`` are the keys of a data set. Rows count whatever their split.
 
     Raises:
         DatasetError: the folder or the table has a fault, or nothing in the folder is annotated.
@@ -118,7 +120,7 @@ def annotated_time(folder: Path, table: Path, columns: Columns | None = None) ->
             f"{folder} is no folder", "a table of events goes with the folder of its recordings"
         )
     settings = FolderDataset(kind="folder", recipe="", shards=1, videos=folder, table=table, untrimmed=True)
-    settings = settings.model_copy(update={"columns": columns or Columns()})
+    settings = settings.model_copy(update={"columns": columns or Columns(), "unmarked": unmarked})
     recordings = recordings_of(settings, read_table(settings).rows)
     if lost := [name for name, each in recordings.items() if each.rows and not each.extent]:
         log.warning("%s of %s cannot be read, such as %s", counted(len(lost), "recording"), table, lost[0])
