@@ -7,7 +7,7 @@ import os
 import sys
 from typing import TYPE_CHECKING, Any
 
-from cocon.former_names import FormerModules
+from cocon.compat.names import FormerModules
 from cocon.versions import __version__
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Sequence
 
 from cocon.commands.arguments import with_joined_model_names
-from cocon.former_names import typed_today
+from cocon.compat.names import typed_today
 from cocon.machine.exit_status import EXIT_STATUS, run
 from cocon.text.messages import Parser, of_command
 from cocon.versions import __version__

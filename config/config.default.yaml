@@ -17,6 +17,9 @@ views: [rgb, flow, mask, pose]  # what is extracted, pretrained and evaluated [l
 interpreters: {}
 # image that jobs run in with --sdm apptainer: a file, or a place such as docker://...; empty: none [text]
 container: ''
+# in config.yaml and its copies, the release whose recipes the file came with: a value that differs from them is yours,
+# and applies to existing projects too [text]
+release: ''
 paper: []  # data sets that fill the paper's table of results [list, each text]
 
 jobs:  # How the stages run: threads, memory, time, and all else that does not change a result.
@@ -163,21 +166,6 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # plainly begin late or stop early [auto, background or unknown]
     unmarked: auto
     max_hours: 10  # largest number of hours that are extracted; chunks with events come first [number > 0]
-    # beyond max_hours, the class with the fewest rows comes first, and not each in turn; true for results made before
-    # 0.7.0 [true or false]
-    budget_by_rows: false
-    # the table's times count from the first picture, not as in a player; true for results made before 0.6.0, whose
-    # shards must be deleted after a change [true or false]
-    from_picture: false
-    # read the table's columns start and end, so that a row is a range of its file; false for results made before 0.5.0
-    # [true or false]
-    ranges: true
-    # without a table: all that can be decoded is a video, also a folder of numbered pictures; false, as for results
-    # made before 0.5.0: only .mp4, .avi and other usual suffixes [true or false]
-    all_formats: true
-    # every text in the column label is a class, also 'talk;walk' and 'nan'; true for results made before 0.5.0 [true or
-    # false]
-    literal_labels: false
     columns:  # how the table is read, where its names are unusual; --column sets it
       video: ''  # the column with the video [text]
       # the columns, tiers or Label Studio's tags with the labels; tier: the names of ELAN's tiers are the labels [list,
@@ -207,9 +195,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       fps: 0.0
       rgb:  # Decoded frames.
         short_side: 150  # stored size of the shorter side, px [whole number ≥ 1]
-        # coding of stored frames; dct, the codec of earlier releases, is still read; new frames are JPEG with either
-        # value [dct or jpeg]
-        codec: jpeg
+        codec: jpeg  # coding of stored frames; new frames are JPEG with either value [dct or jpeg]
         jpeg_quality: 90  # quality of stored frames, on JPEG's scale [whole number 1 to 100]
       flow:  # Optical flow from a frame to a later one, 2 channels, 8 bit, zero = 128.
         backend: tvl1  # the method; each has a section of its name [tvl1, tvl1_opencv, dis, farneback or raft]
@@ -314,9 +300,6 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # float32 for other models [auto, int8 or float32]
         precision: auto
         halve_short: false  # of a video of up to 1.6 s, a model sees half as many frames [true or false]
-        # a model other than xclip and dinov2 gets its pixel values from its image processor in transformers; false:
-        # from the mean and std of preprocessor_config.json, or else ImageNet's [true or false]
-        own_processor: true
     clip:  # What the network sees of a video: N blocks of K frames.
       blocks: 8  # N, blocks per clip (Rai et al. 2021) [whole number ≥ 1]
       frames_per_block: 5  # K, frames per block (Rai et al. 2021) [whole number ≥ 1]
@@ -466,15 +449,12 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # is best on folds of the training videos; weighted: all, with weights learned on such folds [all, best or
       # weighted]
       ensemble_views: all
-      # with ensemble_views: weighted, the classifier of linear also learns from training videos without a label [true
-      # or false]
+      # the classifier also learns from what has no label: that of timelines from time that is not annotated, and that
+      # of clips, with ensemble_views: weighted, from training videos [true or false]
       self_training: false
-      # with ensemble_views: weighted, the model and its reported accuracy have the cheapest views that do as well as
-      # all on folds of the training videos; a second classifier serves cocon predict --fast [true or false]
+      # with ensemble_views: weighted, the model gets a second classifier for cocon predict --fast, of cheap views that
+      # do nearly as well as all on folds of the training videos [true or false]
       cheapest_views: false
-      # with ensemble_views: weighted, the classifier of linear has every view, however weak or costly; cheapest_views
-      # then chooses only those of cocon predict --fast [true or false]
-      keep_views: false
       skeleton: false  # statistics of the keypoints of the view pose are a further view, skeleton [true or false]
       bootstrap: 1000  # resamples of the bootstrap for the 95 % interval [whole number ≥ 1]
       linear:  # Logistic regression on cached features of the frozen encoder.

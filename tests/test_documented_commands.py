@@ -26,8 +26,8 @@ from snakemake.cli import get_argument_parser
 
 import cocon.cli
 import view_extractors.cli
+from cocon.compat.names import typed_today
 from cocon.config.load import load_config
-from cocon.former_names import typed_today
 from tests import warm
 from tests.conftest import REPOSITORY
 from tests.inference.project import write_video

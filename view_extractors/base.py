@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 from pydantic import BaseModel
 
-from cocon.former_names import in_module
+from cocon.compat.names import in_module
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import Codec
 from cocon.versions import extraction_version

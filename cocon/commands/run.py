@@ -21,8 +21,8 @@ from cocon.commands.arguments import CONFIG, add_columns, columns_of, first_file
 from cocon.commands.run_folder import Choices, chosen_keys, describe_folder
 from cocon.commands.run_progress import Progress, errors_held_back, register
 from cocon.commands.summary import say_results
+from cocon.compat.releases import FILE, keep_release
 from cocon.config import PROGRAM, merged
-from cocon.config.defaults import FILE, keep_release
 from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import as_snakemake_reads

@@ -1,7 +1,7 @@
 """The typed configuration, and the documents (nested dictionaries) that it is made of.
 
 Begin at ``load``. It gets the keys and lines of files from ``reading``, has ``schema`` validate them, with
-``typed`` for what a word means, says by ``problems`` what is wrong, and adds the ``defaults`` that a project
+``typed`` for what a word means, says by ``problems`` what is wrong, and adds the defaults that a project
 keeps. ``keys_read`` then picks what each job depends on, and ``ignored`` names the keys that none does.
 """
 

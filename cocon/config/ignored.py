@@ -62,7 +62,7 @@ def _of_recipe(config: Config, name: str) -> Iterator[str]:
     if evaluation.ensemble_views != "weighted":
         of_events = any(getattr(config.datasets[dataset], "untrimmed", False) for dataset in datasets)
         for key in ("cheapest_views", *["self_training", "keep_views"] * (not of_events)):
-            if getattr(evaluation, key):
+            if key in evaluation.model_fields_set and (key == "keep_views" or getattr(evaluation, key)):
                 yield f"{prefix}.evaluation.{key} is not read: ensemble_views is {evaluation.ensemble_views}"
     used = set(evaluation.protocols)
     for ablation in config.ablations.values():

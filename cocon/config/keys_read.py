@@ -59,6 +59,11 @@ def values_of(section: BaseModel, without: Collection[str] = ()) -> Document:
     return document
 
 
+def defaults_of(recipe: Recipe | None = None) -> dict[str, Any]:
+    """The values of a recipe by their dotted keys; without one, all defaults."""
+    return flat((recipe or Recipe()).model_dump(mode="json", by_alias=True))
+
+
 def clip_settings(clip: Clip, views: Sequence[str], without: Collection[str] = ()) -> Document:
     """The section ``clip``, with the crops of these views only; ``pooling`` counts for features alone."""
     crops = {view: size for view, size in clip.crop.items() if view in views}

@@ -10,8 +10,9 @@ from typing import Any
 
 from pydantic import BaseModel
 
+from cocon.compat.defaults import with_kept_defaults
+from cocon.compat.releases import release_of
 from cocon.config import PROGRAM, flat, merged
-from cocon.config.defaults import release_of, with_kept_defaults
 from cocon.config.problems import SectionT, validated
 from cocon.config.reading import parse, read_file
 from cocon.config.schema import AnyDataset, Config, ViewExtraction
@@ -44,7 +45,7 @@ def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None, lenien
             release_of(config.results / dataset)
         except CoConError as error:
             config.set_aside(f"datasets.{dataset}", error)
-    return with_kept_defaults(config, paths)
+    return with_kept_defaults(config, paths, lenient=lenient)
 
 
 def stacked(

@@ -155,7 +155,7 @@ class _Key(NamedTuple):
 
 
 def _lines(section: Node, path: tuple[str, ...], seen: dict[str, list[_Key]]) -> Iterator[str]:
-    """The lines of the keys of a section, except moved ones, and then of the sections within it.
+    """The lines of the keys of a section, except deprecated ones, and then of the sections within it.
 
     Args:
         section: its part of the schema.

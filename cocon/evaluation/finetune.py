@@ -14,8 +14,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from cocon.config import flat
-from cocon.config.defaults import defaults_of
-from cocon.config.keys_read import clip_settings, training_settings
+from cocon.config.keys_read import clip_settings, defaults_of, training_settings
 from cocon.config.schema import Clip, Finetune
 from cocon.data.clips import check_crop, crop_size
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch

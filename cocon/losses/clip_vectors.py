@@ -10,7 +10,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from cocon.former_names import in_module
+from cocon.compat.names import in_module
 from cocon.losses.instances import instance_features
 
 if not TYPE_CHECKING:

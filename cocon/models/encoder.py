@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 from torch import Tensor, nn
 
+from cocon.compat.names import in_module
 from cocon.config.schema import Network
-from cocon.former_names import in_module
 from cocon.registry.encoders import ENCODERS
 
 if not TYPE_CHECKING:

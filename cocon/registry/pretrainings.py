@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from cocon.former_names import in_module
+from cocon.compat.names import in_module
 
 if not TYPE_CHECKING:
     __getattr__ = in_module(__name__)

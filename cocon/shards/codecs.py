@@ -104,7 +104,7 @@ def decode_into(frames: Sequence[bytes], out_THWC: np.ndarray) -> None:
     bodies = (data[_HEADER.size :] for data in frames)
     try:
         if codec == "dct":
-            from cocon.shards import dct
+            from cocon.compat import dct
 
             return dct.decode(bodies, quality, out_THWC)
         add_up, size = _compiled(_add_up), height * width * channels

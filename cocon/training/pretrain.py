@@ -9,8 +9,7 @@ from typing import Any, Literal
 
 import torch
 
-from cocon.config.defaults import defaults_of
-from cocon.config.keys_read import pooling, pretraining_settings
+from cocon.config.keys_read import defaults_of, pooling, pretraining_settings
 from cocon.config.schema import Pretraining, Stage
 from cocon.data.clips import ClipDataset, check_crop
 from cocon.data.loader import steps_per_epoch

@@ -3,7 +3,7 @@
 ``docs/extraction.md`` lists how unusual files are handled, and why.
 """
 
-from cocon.former_names import in_module
+from cocon.compat.names import in_module
 from cocon.video.decoder import Instant, VideoReader, decode, open_video
 from cocon.video.opening import VideoError, VideoMissingError, check_file
 from cocon.video.sequence import numbered_pictures

@@ -12,15 +12,14 @@ from typing import Any
 
 import yaml
 
+from cocon.compat.releases import is_chosen
 from cocon.config import PROGRAM, merged
-from cocon.config.defaults import release_of
 from cocon.config.load import load_config
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.datasets.manifest import Video
 from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock
 from cocon.text.messages import report
-from cocon.versions import __version__
 from cocon.workflow.new_project import start_project
 from cocon.workflow.recipe_choice import PUBLISHED_MODELS, usual_models
 
@@ -64,7 +63,7 @@ def trained(
     own = own if own.exists() else PROGRAM / own.name
     config = load_config(own, overrides=merged(as_snakemake_reads(own), overrides))
     if published_models is None:
-        is_new = release_of(workdir / config.results / NAME) == __version__
+        is_new = is_chosen("published_models", workdir / config.results / NAME)
         published_models = (
             usual_models(videos, table, columns) if is_new and isinstance(videos, Path) else PUBLISHED_MODELS
         )

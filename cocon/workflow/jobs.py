@@ -19,8 +19,9 @@ from typing import Any
 
 from pydantic import BaseModel
 
+from cocon.compat.defaults import unrecorded
+from cocon.compat.releases import release_of
 from cocon.config import merged
-from cocon.config.defaults import defaults_of, recipe_of_release, release_of
 from cocon.config.keys_read import Document, differences
 
 FOLDER = "made"
@@ -168,7 +169,7 @@ class Records:
 
     def _defaults(self, dataset: str) -> Mapping[str, Any]:
         """All defaults that count for a data set."""
-        return defaults_of(recipe_of_release(release_of(self.root / dataset)))
+        return unrecorded(release_of(self.root / dataset))
 
 
 def read(path: Path) -> dict[str, Any]:

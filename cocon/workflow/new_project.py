@@ -7,8 +7,8 @@ from typing import Any
 
 import yaml
 
+from cocon.compat.releases import is_chosen
 from cocon.config import merged
-from cocon.config.defaults import release_of
 from cocon.config.schema import Columns, Config, FolderDataset
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.folder_table import table_from_folder, table_from_videos
@@ -17,7 +17,6 @@ from cocon.datasets.registry import Listing, listing_of
 from cocon.errors import ConfigError
 from cocon.files import write_text
 from cocon.machine.gpu import find_gpus
-from cocon.versions import __version__
 from cocon.workflow.recipe_choice import (
     PUBLISHED_MODELS,
     RECIPE,
@@ -82,8 +81,8 @@ def start_project(
     read: dict[str, Any] = {"columns": chosen} if chosen else {}
     own = read | ({"auto_split": True} if table else {})
     # Beside given videos there may be others that must not be learned from.
-    is_new = release_of(workdir / config.results / name) == __version__
-    if not found and is_new:
+    results = workdir / config.results / name
+    if not found and is_chosen("use_unlabelled", results):
         own["use_unlabelled"] = True
     if not table:
         table = settings.with_suffix(".csv")
@@ -99,7 +98,7 @@ def start_project(
         section = FolderDataset(kind="folder", recipe=recipe, shards=1, videos=folder, table=table, **own)
     listing = listing_of(section)
     listed = listing.stored
-    if listing.untrimmed and is_new and not given and is_free_to_choose(config):
+    if listing.untrimmed and is_chosen("recipe", results) and not given and is_free_to_choose(config):
         subjects = subjects or subjects_in(config, name, recipe, listed, tell, download)
         recipe = recipe_of_recordings(listed, persons=subjects == "persons")
     if workdir != Path():  # the workflow reads paths from there
@@ -107,7 +106,7 @@ def start_project(
     training = sum(TRAIN in video.splits.values() for video in listing.pretrained)
     document = settings_for(config, name, folder, table, recipe, len(listed), training, published_models)
     document["datasets"][name] |= own
-    if is_new or subjects:
+    if is_chosen("subjects", results) or subjects:
         shown = settings_of_subjects(config, name, recipe, listed, tell, subjects=subjects, download=download)
         document = merged(document, shown)
     if listing.untrimmed:  # a shard per 10 minutes; short sets get up to 8, of 2 minutes or more

@@ -36,10 +36,10 @@ def test_what_the_command_writes_is_in_step(option: str, name: str) -> None:
 
 
 def keys_of(value: Any) -> Any:
-    """A section as a document, with all keys but those that have moved."""
+    """A section as a document, with all keys but the deprecated ones."""
     if isinstance(value, Section):
         fields = type(value).model_fields
-        value = {fields[key].alias or key: item for key, item in value if key not in value.moved}
+        value = {fields[key].alias or key: item for key, item in value if key not in value.deprecated}
     if isinstance(value, dict):
         return {key: keys_of(item) for key, item in value.items()}
     return str(value) if isinstance(value, Path) else value

@@ -15,6 +15,10 @@
     labels.csv``, labelled after ``cocon suggest``; both with ``--configfile short.yaml --published-models
     none``. ``timeline.csv``, ``bouts.csv``, ``scores.npz`` and ``predicted.csv`` are what ``cocon predict``
     gave, and ``used.json`` is what ``use.py`` printed.
+0.7.0
+    Of ``cocon run rec/ --table events.csv --recipe recordings``, a rendered animal with a temporal network,
+    and of ``cocon run clips/ --published-models none``; both with ``--configfile short.yaml``.
+    ``timeline.csv`` and ``scores.npz`` are what ``cocon predict`` gave; ``use.py`` printed ``used.json``.
 """
 
 import atexit
@@ -24,7 +28,7 @@ import tarfile
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0")
+RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0")
 
 
 def unpacked(release: str, folder: Path) -> Path:
@@ -38,6 +42,6 @@ def _extracted(release: str) -> TemporaryDirectory[str]:
     """Copying is several times faster than extracting."""
     folder = TemporaryDirectory()
     atexit.register(folder.cleanup)
-    with tarfile.open(Path(__file__).with_name(f"{release}.tar.gz")) as archive:
+    with tarfile.open(next(Path(__file__).parent.glob(f"{release}.tar.*"))) as archive:
         archive.extractall(folder.name, filter="data")
     return folder

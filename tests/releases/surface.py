@@ -1,8 +1,8 @@
 """What the project offers to scripts and to files of settings, as a list that only grows.
 
 ``surface.json`` has every command with its options, key with its default, rule, and name of docs/api.md with
-its parameters that any release has offered. After an addition, or a default that changed with a line in
-``cocon/config/defaults.py``, record again:
+its parameters that any release has offered. ``cocon/compat/recipes/`` has the recipes of config.yaml.
+After an addition, or a change of a recipe, record again:
 
     python -m tests.releases.surface
 """
@@ -17,10 +17,16 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
 
+import yaml
+
 import cocon.cli
 import view_extractors.cli
+from cocon.compat.defaults import RECIPES
+from cocon.config.load import load_config
 from cocon.config.schema import Config
+from cocon.versions import __version__
 from tests import warm
+from tests.releases.archives import RELEASES
 
 RECORDED = Path(__file__).with_name("surface.json")
 REPOSITORY = Path(__file__).parents[2]
@@ -89,8 +95,25 @@ def _parameters(name: str) -> list[str]:
         return []
 
 
+def shipped_recipes() -> dict[str, Any]:
+    """The recipes of config.yaml, with the keys that it sets."""
+    file = REPOSITORY / "config.yaml"
+    recipes, names = load_config(file).recipes, yaml.safe_load(file.read_text())["recipes"]
+    return {name: recipes[name].model_dump(mode="json", by_alias=True, exclude_unset=True) for name in names}
+
+
+def freeze(release: str, recipes: Mapping[str, Any]) -> None:
+    """Write the recipes of a release."""
+    head = f"# The recipes as they apply to a project of {release}. Written by tests/releases/surface.py.\n"
+    text = yaml.safe_dump(recipes, sort_keys=False, default_flow_style=None, width=100)
+    (RECIPES / f"{release}.yaml").write_text(head + text)
+
+
 def record() -> None:
-    """Add what is new to the list."""
+    """Add what is new to the list, and freeze the recipes of the coming release."""
+    if __version__ in RELEASES:
+        raise SystemExit(f"{__version__} is released: raise the version in cocon/versions.py and config.yaml")
+    freeze(__version__, shipped_recipes())
     offered = json.loads(RECORDED.read_text()) if RECORDED.exists() else {}
     for kind, entries in surface().items():
         offered[kind] = {**entries, **offered.get(kind, {})}

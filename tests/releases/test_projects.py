@@ -12,9 +12,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.config.defaults import release_of
+from cocon.compat.records import take_over
+from cocon.compat.releases import release_of
 from cocon.shards import Shard
-from cocon.workflow.former import take_over
 from cocon.workflow.jobs import Records
 from tests import warm
 from tests.releases.archives import RELEASES, unpacked
@@ -99,8 +99,8 @@ def make_all_files_new(folder: Path) -> None:
 
 
 def test_every_archive_is_tested() -> None:
-    archives = Path(__file__).parent.glob("*.tar.gz")
-    assert sorted(path.name.removesuffix(".tar.gz") for path in archives) == sorted(RELEASES)
+    archives = Path(__file__).parent.glob("*.tar.*")
+    assert sorted(path.stem.removesuffix(".tar") for path in archives) == sorted(RELEASES)
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -132,6 +132,8 @@ def test_nothing_is_to_be_done_without_snakemake_s_folder(
         ("0.5.0", "rec/ --table events.csv --published-models dinov2"),
         ("0.6.0", "flat/ --table labels.csv --published-models none"),
         ("0.6.0", "rec/ --table events.csv --published-models none"),
+        ("0.7.0", "clips/ --published-models none"),
+        ("0.7.0", "rec/ --table events.csv --recipe recordings"),
     ],
 )
 def test_the_command_that_made_a_project_with_a_model_has_nothing_to_do(
@@ -234,7 +236,7 @@ def test_a_killed_take_over_keeps_the_release(
         (results / "mine" / "made").mkdir()
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("cocon.workflow.former._noted", killed)
+    monkeypatch.setattr("cocon.compat.records._noted", killed)
     with pytest.raises(KeyboardInterrupt):
         take_over(Records(results), "mine", results.parent / ".snakemake" / "metadata")
     assert release_of(results / "mine") == "0.1.0"

@@ -5,11 +5,15 @@ from typing import Any
 
 import pytest
 
-from cocon.config.defaults import FORMER
-from cocon.former_names import MODULES, rule_of, typed_today
-from tests.releases.surface import RECORDED, surface
+from cocon.compat.defaults import FORMER, frozen_recipes
+from cocon.compat.names import MODULES, typed_today
+from cocon.compat.rules import rule_of
+from cocon.config import PROGRAM, flat
+from cocon.config.load import load_config
+from cocon.versions import __version__
+from tests.releases.surface import RECORDED, shipped_recipes, surface
 
-ADVICE = "give it a line in cocon/former_names.py, or offer it again"
+ADVICE = "give it a line in cocon/compat/names.py or rules.py, or offer it again"
 #: values of jobs are chosen anew in each release: no result depends on them
 _OF_JOBS = "jobs."
 
@@ -45,10 +49,17 @@ def test_keys(offered: dict[str, Any], today: dict[str, Any]) -> None:
 
 def test_defaults(offered: dict[str, Any], today: dict[str, Any]) -> None:
     changed = {key for key, value in offered["keys"].items() if today["keys"].get(key, value) != value}
-    kept = {f"recipes.*.{former.key}" for former in FORMER}
+    kept = {f"recipes.*.{key}" for keys in FORMER.values() for key in keys}
     assert {key for key in changed - kept if not key.startswith(_OF_JOBS)} == set(), (
-        "finished projects would compute again: add a line to FORMER of cocon/config/defaults.py"
+        "finished projects would compute again: add a line to FORMER of cocon/compat/defaults.py"
     )
+
+
+def test_the_recipes_of_today_are_recorded() -> None:
+    """Else a change of ours would count as the user's, and finished projects would compute again."""
+    assert load_config(PROGRAM / "config.yaml").release == __version__
+    today = {name: flat(recipe) for name, recipe in shipped_recipes().items()}
+    assert frozen_recipes(__version__) == today, "run python -m tests.releases.surface"
 
 
 def test_rules(offered: dict[str, Any], today: dict[str, Any]) -> None:

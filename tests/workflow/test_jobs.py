@@ -7,9 +7,8 @@ from typing import Any
 import pytest
 
 from cocon.config import keys_read
-from cocon.config.defaults import defaults_of
 from cocon.config.ignored import moved_keys
-from cocon.config.keys_read import running_settings, shown_in_report
+from cocon.config.keys_read import defaults_of, running_settings, shown_in_report
 from cocon.config.schema import Config, Recipe, RgbExtraction
 from cocon.errors import CoConError
 from cocon.evaluation.settings import FinetuneSettings

@@ -15,13 +15,15 @@ from snakemake.logging import logger
 from snakemake.settings.types import DeploymentMethod, RerunTrigger
 
 from cocon.commands.summary import say_results
-from cocon.config.defaults import keep_release, kept_keys, release_for
+from cocon.compat.defaults import kept_keys
+from cocon.compat.records import take_over
+from cocon.compat.releases import keep_release, release_for
+from cocon.compat.rules import group_as_named, overwrite_as_named
 from cocon.config.ignored import notices
 from cocon.config.load import load_config
 from cocon.config.under_snakemake import config_files
 from cocon.errors import CoConError
 from cocon.files import check_folder
-from cocon.former_names import group_as_named, overwrite_as_named
 from cocon.machine.host import code_for_others, gpu_count, keep_to_ourselves, put_commands_on_path
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.slurm import cancel_orphans
@@ -32,7 +34,6 @@ from cocon.registry.views import ENSEMBLES, SKELETON
 from cocon.text.terminal import printable
 from cocon.workflow import ablations, encoders, evaluation, extraction, model, one_pass, tables
 from cocon.workflow import wildcards as values
-from cocon.workflow.former import take_over
 from cocon.workflow.jobs import cli_options
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project

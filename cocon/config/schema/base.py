@@ -67,8 +67,8 @@ def completed_by(usual: Mapping[str, Any]) -> BeforeValidator:
     return BeforeValidator(completed)
 
 
-def _mark_moved(schema: dict[str, Any], section: type["Section"]) -> None:
-    for key in section.moved:
+def _mark_deprecated(schema: dict[str, Any], section: type["Section"]) -> None:
+    for key in section.deprecated:
         schema["properties"][key]["deprecated"] = True
 
 
@@ -76,13 +76,15 @@ class Section(BaseModel):
     """Base of all sections: immutable; an unknown key, a name twice in a list, and NaN are errors.
 
     Attributes:
-        moved: keys that are still read here, and belong under ``jobs``.
+        deprecated: keys that are read, and that no new project needs; the reference leaves them out.
         as_default: values that are left out of documents of settings, as defaults are, so that results that
             were made with them stay.
     """
 
-    model_config = ConfigDict(extra="forbid", frozen=True, allow_inf_nan=False, json_schema_extra=_mark_moved)
-    moved: ClassVar[frozenset[str]] = frozenset()
+    model_config = ConfigDict(
+        extra="forbid", frozen=True, allow_inf_nan=False, json_schema_extra=_mark_deprecated
+    )
+    deprecated: ClassVar[frozenset[str]] = frozenset()
     as_default: ClassVar[Mapping[str, Any]] = {}
 
     @property

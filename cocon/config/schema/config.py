@@ -83,6 +83,12 @@ class Config(Section):
         description="image that jobs run in with --sdm apptainer: a file, or a place such as docker://...; "
         "empty: none",
     )
+    release: str = Field(
+        "",
+        pattern=r"^([0-9]+\.[0-9]+\.[0-9]+)?$",
+        description="in config.yaml and its copies, the release whose recipes the file came with: a value "
+        "that differs from them is yours, and applies to existing projects too",
+    )
     jobs: Jobs = Jobs()
     datasets: dict[Name, Dataset] = Field(
         description="by name; each gives the targets extract_<name>, pretrain_<name> and eval_<name>"
@@ -170,7 +176,7 @@ class Config(Section):
         return recipe
 
     def keep_recipe(self, dataset: str, recipe: Recipe) -> None:
-        """Process a data set with the defaults that it was made with, see :mod:`cocon.config.defaults`."""
+        """Process a data set with the defaults that it was made with, see :mod:`cocon.compat.defaults`."""
         self._kept[dataset] = recipe
 
     def owner_of_shards(self, dataset: str) -> str:
@@ -182,7 +188,7 @@ class Config(Section):
         return self.datasets[self.owner_of_shards(dataset)].shards
 
     def max_failed_fraction(self, dataset: str) -> float:
-        """The part of a shard's videos that may fail: of ``jobs``, else of the recipe, its former place."""
+        """The part of a shard's videos that may fail: of ``jobs``, else of the recipe."""
         if "max_failed_fraction" in self.jobs.extract.model_fields_set:
             return self.jobs.extract.max_failed_fraction
         return self.recipe_of(dataset).extraction.max_failed_fraction

@@ -223,6 +223,10 @@ class Columns(Section):
 class FolderDataset(_Dataset):
     """Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...)."""
 
+    deprecated: ClassVar[frozenset[str]] = frozenset(
+        {"budget_by_rows", "from_picture", "ranges", "all_formats", "literal_labels"}
+    )
+
     kind: Literal["folder"] = Field(description="your own videos and their table")
     videos: Path = Field(
         examples=["/path/to/videos"], description="folder that the paths of the table start from"
@@ -272,28 +276,25 @@ class FolderDataset(_Dataset):
     )
     budget_by_rows: bool = Field(
         False,
-        description="beyond max_hours, the class with the fewest rows comes first, and not each in turn; "
-        "true for results made before 0.7.0",
+        description="beyond max_hours, the class with the fewest rows comes first, and not each in turn",
     )
     from_picture: bool = Field(
         False,
-        description="the table's times count from the first picture, not as in a player; true for results "
-        "made before 0.6.0, whose shards must be deleted after a change",
+        description="the table's times count from the first picture, not as in a player; the shards "
+        "must be deleted after a change",
     )
     ranges: bool = Field(
         True,
-        description="read the table's columns start and end, so that a row is a range of its file; false for "
-        "results made before 0.5.0",
+        description="read the table's columns start and end, so that a row is a range of its file",
     )
     all_formats: bool = Field(
         True,
         description="without a table: all that can be decoded is a video, also a folder of numbered "
-        "pictures; false, as for results made before 0.5.0: only .mp4, .avi and other usual suffixes",
+        "pictures; false: only .mp4, .avi and other usual suffixes",
     )
     literal_labels: bool = Field(
         False,
-        description="every text in the column label is a class, also 'talk;walk' and 'nan'; true for results "
-        "made before 0.5.0",
+        description="every text in the column label is a class, also 'talk;walk' and 'nan'",
     )
 
     @property

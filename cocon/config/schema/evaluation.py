@@ -1,6 +1,6 @@
 """Section ``evaluation`` of a recipe."""
 
-from typing import TYPE_CHECKING, Annotated, Literal, Self
+from typing import TYPE_CHECKING, Annotated, ClassVar, Literal, Self
 
 from pydantic import Field, create_model, model_validator
 
@@ -30,11 +30,12 @@ CHOICE_OF_VIEWS = (
     "subset that is best on folds of the training videos; weighted: all, with weights learned on such folds"
 )
 SELF_TRAINING = (
-    "with ensemble_views: weighted, the classifier of linear also learns from training videos without a label"
+    "the classifier also learns from what has no label: that of timelines from time that is not annotated, "
+    "and that of clips, with ensemble_views: weighted, from training videos"
 )
 CHEAPEST_VIEWS = (
-    "with ensemble_views: weighted, the model and its reported accuracy have the cheapest views that do as "
-    "well as all on folds of the training videos; a second classifier serves `cocon predict --fast`"
+    "with ensemble_views: weighted, the model gets a second classifier for `cocon predict --fast`, of cheap "
+    "views that do nearly as well as all on folds of the training videos"
 )
 KEEP_VIEWS = (
     "with ensemble_views: weighted, the classifier of linear has every view, however weak or costly; "
@@ -63,6 +64,8 @@ class Relations(Section):
 class Evaluation(BuiltIn):
     """Which encoders are evaluated, how, and with what weights the views are fused."""
 
+    deprecated: ClassVar[frozenset[str]] = frozenset({"keep_views"})
+
     pretrainings: tuple[PretrainingName, ...] = Field(
         ("random", "stage1", "cocon"), description="encoders that are evaluated"
     )
@@ -88,7 +91,7 @@ class Evaluation(BuiltIn):
     ensemble_views: EnsembleViews = Field("all", description=CHOICE_OF_VIEWS)
     self_training: bool = Field(False, description=SELF_TRAINING)
     cheapest_views: bool = Field(False, description=CHEAPEST_VIEWS)
-    keep_views: bool = Field(False, description=KEEP_VIEWS)
+    keep_views: bool = Field(True, description=KEEP_VIEWS)
     skeleton: bool = Field(
         False, description="statistics of the keypoints of the view pose are a further view, skeleton"
     )

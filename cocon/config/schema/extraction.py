@@ -31,8 +31,7 @@ class RgbExtraction(ViewExtraction):
     short_side: PositiveInt = Field(150, description="stored size of the shorter side, px")
     codec: Literal["dct", "jpeg"] = Field(
         "jpeg",
-        description="coding of stored frames; dct, the codec of earlier releases, is still read; new frames "
-        "are JPEG with either value",
+        description="coding of stored frames; new frames are JPEG with either value",
     )
     jpeg_quality: int = Field(90, ge=1, le=100, description="quality of stored frames, on JPEG's scale")
 
@@ -40,7 +39,7 @@ class RgbExtraction(ViewExtraction):
 class Extraction(Section):
     """How the views are made from videos; one sub-section per view."""
 
-    moved: ClassVar[frozenset[str]] = frozenset({"max_failed_fraction"})
+    deprecated: ClassVar[frozenset[str]] = frozenset({"max_failed_fraction"})
 
     brighten: bool = Field(
         False, description="amplify dark frames, up to 16 times, before any view is extracted"

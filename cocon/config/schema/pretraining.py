@@ -167,7 +167,7 @@ class SecondStage(Stage):
 class Pretraining(Probing, Training):
     """Two stages: every view alone with L_cpc, then all views together."""
 
-    moved: ClassVar[frozenset[str]] = Training.moved | frozenset(Probing.model_fields)
+    deprecated: ClassVar[frozenset[str]] = Training.deprecated | frozenset(Probing.model_fields)
 
     stage1: FirstStage = FirstStage()
     stage2: SecondStage = SecondStage()

@@ -1,6 +1,6 @@
 """How pretrained models are run on videos."""
 
-from typing import Literal
+from typing import ClassVar, Literal
 
 from pydantic import Field
 
@@ -9,6 +9,8 @@ from cocon.config.schema.base import PositiveInt, ViewExtraction
 
 class PublishedExtraction(ViewExtraction):
     """Embeddings of a pretrained model: X-CLIP, DINOv2, or another image encoder of transformers."""
+
+    deprecated: ClassVar[frozenset[str]] = frozenset({"own_processor"})
 
     frames: PositiveInt = Field(
         2, description="frames that an image encoder sees of every 2.4 s; X-CLIP sees 8"

@@ -131,7 +131,7 @@ class Length(Section):
 class Training(Running):
     """How networks are trained; pretraining and fine-tuning share these keys."""
 
-    moved: ClassVar[frozenset[str]] = frozenset(Running.model_fields)
+    deprecated: ClassVar[frozenset[str]] = frozenset(Running.model_fields)
     #: as they once were for all; on a CPU they are what the defaults are
     as_default: ClassVar[Mapping[str, Any]] = {"amp": "off", "channels_last_3d": False}
 

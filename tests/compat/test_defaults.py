@@ -5,8 +5,14 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
-from cocon.config.defaults import FORMER, defaults_of, keep_release, recipe_of_release
+from cocon.compat.defaults import frozen_recipes, kept_keys, recipe_of_release
+from cocon.compat.releases import keep_release
+from cocon.config import PROGRAM, flat
+from cocon.config.keys_read import defaults_of
+from cocon.errors import ConfigError
+from cocon.versions import __version__
 from tests.config.written import load, write
 
 MINE = {"kind": "folder", "recipe": "small", "shards": 1, "videos": "videos", "table": "table.csv"}
@@ -35,9 +41,18 @@ LARGE = {key: SMALL[key] for key in (COOPERATION, "evaluation.ensemble_views", *
 LARGE["evaluation.pretrainings"] = (SYNC, CMC, CMC, CMC)
 
 
-@pytest.fixture
-def shipped(repository: Path) -> str:
-    return (repository / "config.yaml").read_text()
+TODAY, MARKED = (PROGRAM / "config.yaml").read_text(), Path(__file__).with_name("marked.yaml").read_text()
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture(params=[TODAY, MARKED], ids=["today", "marked"])
+def shipped(request: pytest.FixtureRequest) -> str:
+    """A copy of config.yaml."""
+    return request.param
 
 
 def kept(dataset: str, *texts: str, **keys: str) -> dict[str, Any]:
@@ -64,10 +79,43 @@ def test_a_default_of_all_recipes_is_kept_where_it_is_not_set(release: str, scor
     assert [found[key] for key in SCORES] == [score, 0.5]
 
 
-def test_former_defaults_stand_in_the_order_of_their_releases() -> None:
-    """Of a default that changed twice, a project would else get the later one."""
-    releases = [tuple(map(int, former.until.split("."))) for former in FORMER]
-    assert releases == sorted(releases)
+@pytest.mark.parametrize("release", [f"0.{minor}.0" for minor in range(1, 8)])
+def test_the_frozen_recipes_are_what_the_marks_say(release: str) -> None:
+    names = frozen_recipes(release)
+    for name in names:
+        keep_release(Path(f"results/of_{name}"), release)
+    datasets = json.dumps({"datasets": {f"of_{name}": MINE | {"recipe": name} for name in names}})
+    today, marked = load(TODAY, datasets), load(MARKED, datasets)
+    for name in names:
+        assert defaults_of(today.recipe_of(f"of_{name}")) == defaults_of(marked.recipe_of(f"of_{name}"))
+
+
+@pytest.mark.parametrize("recipe", ["small", "own"])
+def test_a_recipe_may_gain_lose_and_change_keys(recipe: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    frozen = {"0.7.0": {"blocks": 6, "stride": 2}, __version__: {"blocks": 7, "frames_per_block": 1}}
+    monkeypatch.setattr(
+        "cocon.compat.defaults.frozen_recipes", lambda release: {"small": flat({"clip": frozen[release]})}
+    )
+    keep_release(Path("results/mine"), "0.7.0")
+    config = load(
+        f"release: {__version__}\nrecipes:\n  small: &s {{clip: {frozen[__version__]}}}\n  own: {{<<: *s}}",
+        json.dumps({"datasets": {"mine": MINE | {"recipe": recipe}}}),
+    )
+    assert kept_keys(config, "mine") == {
+        "clip.blocks": (6, 7),
+        "clip.stride": (2, 3),
+        "clip.frames_per_block": (5, 1),
+    }
+
+
+def test_no_comment_steers_the_program() -> None:
+    assert kept("old", yaml.safe_dump(yaml.safe_load(TODAY))) == kept("old", TODAY)
+
+
+def test_a_value_that_does_not_fit_the_kept_ones_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(frozen_recipes("0.2.0")["small"], "clip.blocks", 4)
+    with pytest.raises(ConfigError, match=r"(?s)small, with the defaults of 0.2.0.*predicted_blocks"):
+        kept("old", TODAY, "recipes: {small: {clip: {predicted_blocks: 5}}}")
 
 
 def test_what_a_user_set_counts_though_it_is_the_default_of_today(shipped: str) -> None:
@@ -75,7 +123,7 @@ def test_what_a_user_set_counts_though_it_is_the_default_of_today(shipped: str) 
     assert kept("old", shipped, own)[COOPERATION] == kept("old", own)[COOPERATION] == 1
 
 
-def test_a_value_behind_an_older_mark_is_the_users(shipped: str) -> None:
+def test_an_edited_value_is_the_users(shipped: str) -> None:
     """Also where it equals a later default, here that of the recipe demo."""
     keep_release(Path("results/recent"), "0.4.0")
     edited = shipped.replace("fps: 10 ", "fps: 5 ")

@@ -2,8 +2,7 @@
 
 import sys
 import warnings
-from collections import OrderedDict
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from importlib import import_module
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec
@@ -34,6 +33,7 @@ MODULES = {
     "cocon.backends": "cocon.registry.backends",
     "cocon.boundary": "cocon.machine.exit_status",
     "cocon.config.config_files": "cocon.config.load",
+    "cocon.config.defaults": "cocon.compat.defaults",
     "cocon.config.json_schema": "cocon.config.manual",
     "cocon.config.selection": "cocon.config.keys_read",
     "cocon.data.batches": "cocon.data.loader",
@@ -115,6 +115,7 @@ MODULES = {
     "cocon.events.train": "cocon.evaluation.timelines.protocol",
     "cocon.events.tuning": "cocon.classifiers.timelines.tuning",
     "cocon.export.encoder": "cocon.inference.encoder",
+    "cocon.former_names": "cocon.compat.names",
     "cocon.inference.card": "cocon.inference.saved_model.card",
     "cocon.inference.config": "cocon.inference.saved_model.config",
     "cocon.inference.extraction": "cocon.inference.views.extraction",
@@ -152,6 +153,7 @@ MODULES = {
     "cocon.protocols": "cocon.registry.protocols",
     "cocon.renderer.progress": "cocon.datasets.progress",
     "cocon.report.heatmap": "cocon.report.charts",
+    "cocon.shards.dct": "cocon.compat.dct",
     "cocon.shards.file_state": "cocon.shards.format",
     "cocon.shards.header": "cocon.shards.format",
     "cocon.shards.heatmaps": "cocon.shards.codecs",
@@ -175,6 +177,7 @@ MODULES = {
     "cocon.weights": "cocon.files.weights",
     "cocon.words": "cocon.text.words",
     "cocon.workers": "cocon.machine.workers",
+    "cocon.workflow.former": "cocon.compat.records",
     "cocon.workflow.ignored": "cocon.config.ignored",
     "cocon.workflow.paper": "cocon.workflow.evaluated",
     "cocon.workflow.paths": "cocon.workflow.project",
@@ -198,18 +201,6 @@ MODULES = {
     "view_extractors.scoring.truth": "view_extractors.scoring.score",
 }
 """Of modules, for ``import``."""
-
-RULES = {
-    "linear": "evaluate_features",
-    "retrieval": "evaluate_features",
-    "ensemble_scores": "ensemble",
-    "ensemble_retrieval": "ensemble",
-    "render_*": "render",
-    "score_shards_*": "score_shards",
-    "initialise_*": "initialise",
-    "pretrain_stage2_*": "pretrain_stage2",
-}
-"""Of the workflow; an asterisk stands for names of data sets or views."""
 
 
 def in_module(module: str) -> Callable[[str], Any]:
@@ -253,64 +244,3 @@ def typed_today(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
             today[i] = successor + equals + value
             notes.append(f"the option {name} of `cocon {command}` is called {successor}")
     return today, notes
-
-
-def rule_of(name: str, rules: Collection[str]) -> str:
-    """The rule that a name means today; the name itself if it is one, or was none."""
-    if name in rules:
-        return name
-    for former, today in RULES.items():
-        if name == former or (former.endswith("*") and name.startswith(former[:-1])):
-            return today
-    return name
-
-
-class Rules(OrderedDict[str, Any]):
-    """The rules of a workflow by name, which former names find as well: for targets, ``--forcerun`` and
-    ``--until``.
-
-    Args:
-        rules: by today's names.
-        warn: gets a line for each former name that is used.
-    """
-
-    def __init__(self, rules: OrderedDict[str, Any], warn: Callable[[str], object]) -> None:
-        super().__init__(rules)
-        self._warn = warn
-
-    def __contains__(self, name: object) -> bool:
-        return super().__contains__(name) or rule_of(str(name), tuple(self)) != name
-
-    def __missing__(self, name: str) -> Any:
-        today = rule_of(name, tuple(self))
-        if today == name:
-            raise KeyError(name)
-        self._warn(f"the rule {name} is called {today}")
-        return self[today]
-
-
-def overwrite_as_named(workflow: Any, warn: Callable[[str], object]) -> None:
-    """Let former names of rules have their effect: ``set-threads`` and ``set-resources`` of profiles, and
-    what names rules on the command line.
-
-    Args:
-        workflow: Snakemake's, with all rules.
-        warn: gets a line for each former name that is used.
-    """
-    rules = workflow._rules = Rules(workflow._rules, warn)
-    settings = workflow.resource_settings
-    for name, threads in settings._parsed_overwrite_threads.items():
-        if name not in tuple(rules) and name in rules:
-            rules[name].resources["_cores"] = threads
-    for name, resources in settings._parsed_overwrite_resources.items():
-        if name not in tuple(rules) and name in rules:
-            rules[name].resources.update(resources)
-
-
-def group_as_named(workflow: Any) -> None:
-    """The same for the ``groups`` of profiles, which Snakemake reads later than the rules."""
-    settings = workflow.group_settings
-    groups = {
-        rule_of(name, tuple(workflow._rules)): group for name, group in settings.overwrite_groups.items()
-    }
-    settings.overwrite_groups = {**groups, **settings.overwrite_groups}

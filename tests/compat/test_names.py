@@ -5,7 +5,7 @@ from importlib import import_module
 
 import pytest
 
-from cocon.former_names import MODULES
+from cocon.compat.names import MODULES
 
 
 @pytest.mark.parametrize(

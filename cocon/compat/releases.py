@@ -1,0 +1,87 @@
+"""Which release has made the results of a data set.
+
+``<results>/<data set>/defaults.yaml`` names it, as a lock file does for packages. A new data set is of
+today's release; without the file, so is an old one. Results of 0.1.0 and 0.2.0 have no such file: their table
+of videos tells.
+"""
+
+from pathlib import Path
+
+import yaml
+
+from cocon.config.schema import Config
+from cocon.errors import CoConError
+from cocon.files import write_text
+from cocon.versions import __version__
+
+FILE = "defaults.yaml"
+#: what is chosen for a new project by looking at its videos, and the first release that did
+_CHOSEN_SINCE = {
+    "use_unlabelled": "0.6.0",
+    "subjects": "0.6.0",
+    "recipe": "0.7.0",
+    "published_models": "0.7.0",
+}
+
+
+def number(release: str) -> tuple[int, ...]:
+    """A release in a form that can be compared."""
+    return tuple(map(int, str(release).split(".")))
+
+
+def is_chosen(what: str, folder: Path) -> bool:
+    """Whether a choice is made for the results in a folder.
+
+    ``fit`` writes its settings at every call: a choice that their release did not make would replace them.
+    """
+    return number(release_of(folder)) >= number(_CHOSEN_SINCE[what])
+
+
+def release_of(folder: Path) -> str:
+    """The release whose defaults count for the results of a data set, in their folder.
+
+    Raises:
+        CoConError: the file that names it is damaged.
+    """
+    file = folder / FILE
+    if file.is_file():
+        try:
+            release = yaml.safe_load(file.read_text(encoding="utf-8"))["release"]
+            number(release)
+        except (yaml.YAMLError, UnicodeDecodeError, TypeError, KeyError, ValueError, AttributeError):
+            raise CoConError(
+                f"{file} does not name a release",
+                "write `release: 0.2.0`, or delete it to take the defaults of today",
+            ) from None
+        return str(release)
+    if (folder / "made").is_dir():  # records came after 0.2.0
+        return __version__
+    for table in _tables(folder):
+        with table.open(encoding="utf-8", errors="replace") as lines:
+            if header := lines.readline().strip():  # 0.1.0 did not note when a file was changed
+                return "0.2.0" if "modified" in header.split(",") else "0.1.0"
+    return __version__
+
+
+def _tables(folder: Path) -> list[Path]:
+    """The tables of videos among results; a project that is not evaluated yet may have no manifest."""
+    patterns = ("manifest*.csv", "pretraining*.csv", "logs/extract/*.videos.csv")
+    return [table for pattern in patterns for table in sorted(folder.glob(pattern))]
+
+
+def keep_release(folder: Path, release: str = __version__) -> None:
+    """Note the release whose defaults count, unless it is noted."""
+    if not (folder / FILE).exists():
+        write_text(
+            folder / FILE,
+            "# The release whose defaults these results were made with: they count for unset keys.\n"
+            f"# Delete this file to take the defaults of today.\nrelease: {release}\n",
+        )
+
+
+def release_for(config: Config, dataset: str) -> str:
+    """The release whose defaults count for a data set; a new one follows the shards or encoders it reads."""
+    names = (dataset, config.owner_of_shards(dataset), config.trained_on(dataset))
+    folders = [config.results / name for name in names]
+    begun = (folder for folder in folders if (folder / FILE).exists() or _tables(folder))
+    return release_of(next(begun, folders[0]))
