@@ -1,6 +1,7 @@
 """Dense inverse search through OpenCV: the fastest of the flow backends on a CPU."""
 
 import itertools
+import math
 from typing import Any
 
 import cv2
@@ -39,8 +40,15 @@ class Dis(FlowExtractor):
         padded = [
             cv2.copyMakeBorder(picture, 0, below, 0, right, cv2.BORDER_REPLICATE) for picture in pictures
         ]
-        # A small picture changes the method's scales permanently, so each call creates a new object.
         opencv: Any = cv2  # its stub lacks this method
         method = opencv.DISOpticalFlow_create(_PRESETS[self.options.preset])
+        if _coarsest_scale(padded[0].shape, method.getPatchSize()) < method.getFinestScale():
+            # OpenCV would choose other scales by the width alone, and read beyond a picture that is too low.
+            method.setFinestScale(0)
         flows = [method.calc(first, second, None) for first, second in itertools.pairwise(padded)]
         return np.stack(flows)[:, :height, :width]
+
+
+def _coarsest_scale(shape: tuple[int, ...], patch: int) -> int:
+    """How often OpenCV halves a picture: to about four patches in length, and at least one in breadth."""
+    return min(int(math.log2(max(shape) / (4 * patch)) + 0.5), int(math.log2(min(shape) // patch)))

@@ -60,6 +60,26 @@ def test_dis_presets_differ_and_threads_do_not_matter(moving):
     assert cv2.getNumThreads() == 1
 
 
+@pytest.mark.parametrize("preset", ["ultrafast", "fast", "medium"])
+def test_dis_follows_narrow_pictures_alike_in_any_batch(moving, preset):
+    extractor = prepared("dis", dis={"preset": preset})
+    for size in [(16, 64), (24, 43), (24, 100), (31, 200), (200, 24), (48, 88)]:
+        pictures = grey(moving(3, *size, step=1))
+        flows = extractor.flows(pictures)
+        np.testing.assert_allclose(np.median(flows, axis=(1, 2)), [[-1, 0]] * 2, atol=0.2)
+        np.testing.assert_array_equal(extractor.flows(pictures[1:])[0], flows[1])
+
+
+@pytest.mark.parametrize(
+    ("preset", "size"), [("fast", (32, 91)), ("medium", (16, 46)), ("medium", (96, 128))]
+)
+def test_dis_keeps_the_scales_of_its_preset_wherever_they_fit(moving, preset, size):
+    pictures = grey(moving(2, *size))
+    (flow,) = prepared("dis", dis={"preset": preset}).flows(pictures)
+    plain = cv2.DISOpticalFlow_create(getattr(cv2, f"DISOPTICAL_FLOW_PRESET_{preset.upper()}"))
+    np.testing.assert_array_equal(flow, plain.calc(*pictures, None))
+
+
 def test_every_farneback_option_reaches_opencv(monkeypatch):
     calculate = Mock(return_value=np.zeros((8, 8, 2)))
     monkeypatch.setattr(cv2, "calcOpticalFlowFarneback", calculate)
