@@ -39,7 +39,7 @@ def settings_of_subjects(
     subjects: Subjects | None = None,
     download: bool = True,
 ) -> dict[str, Any]:
-    """What a new data set's settings need on top if its videos show no persons; else nothing.
+    """What a new data set's settings need on top if no persons are found in it; else nothing.
 
     Nothing is looked at where the configuration has decided: by its views, or by naming a backend.
 
@@ -82,7 +82,7 @@ def subjects_in(
         return None
     subjects, finding = _found_in(searched, config, download)
     opposite = "other" if subjects == "persons" else "persons"
-    tell(f"{finding}. If that is wrong, delete {name}.yaml and add --subjects {opposite}")
+    tell(f"{finding}. To choose otherwise, delete {name}.yaml and add --subjects {opposite}")
     return subjects
 
 
@@ -114,10 +114,13 @@ def _found_in(videos: Sequence[Video], config: Config, download: bool) -> tuple[
         found = _look_at(videos, config, download)
     except CoConError as error:
         return "persons", f"The videos are taken to show persons, unchecked: {error.message}"
-    counted = f"in {found['convincing']} of {found['frames']} sampled frames"
+    frames = f"{found['frames']} sampled frames"
+    counted = f"in {found['convincing']} of {frames}"
     if found["persons"]:
         return "persons", f"The videos show persons (clearly {counted})"
-    return "other", f"The videos show no persons (clearly one {counted}), so what moves is the subject"
+    # It also misses persons who are very small, or seen from above.
+    finding = f"finds a person only {counted}" if found["convincing"] else f"finds nobody in {frames}"
+    return "other", f"The person detector {finding}, so what moves is the subject"
 
 
 def _look_at(videos: Sequence[Video], config: Config, download: bool) -> dict[str, int]:

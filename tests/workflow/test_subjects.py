@@ -54,7 +54,7 @@ def offline(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 def test_an_animal_gets_crops_by_motion_and_no_person_network(animal: Path) -> None:
     settings, (line,) = decided([animal, animal.with_name("missing.mp4")])
-    assert line.startswith("The videos show no persons")
+    assert line.startswith("The person detector finds nobody in ")
     assert line.endswith("--subjects persons")
     section = {"kind": "folder", "recipe": "small", "shards": 1, "videos": str(animal.parent)}
     config = configured(**merged({"datasets": {"x": section}}, settings))
