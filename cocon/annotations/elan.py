@@ -11,16 +11,13 @@ from xml.etree import ElementTree
 from xml.etree.ElementTree import SubElement
 
 from cocon.annotations.annotation import AUTHOR, UNWATCHED, Annotation, Context, Export, Segment, lanes
-from cocon.annotations.columns import REMARKS
 from cocon.annotations.documents import Element, read_xml, write_xml
-from cocon.annotations.tiers import Tiers
+from cocon.annotations.tiers import POINT, SCORE, Tiers, is_remark
 from cocon.errors import DatasetError
 from cocon.text.terminal import printable
 
 _ALIGNED, _REFERRING = "ALIGNABLE_ANNOTATION", "REF_ANNOTATION"
-_EVENT, _SCORE = "event", "score"
-#: ms; ELAN has no annotation without a length, so this is a point event
-_POINT = 1
+_EVENT = "event"
 _SCHEMA = {
     "xmlns:xsi": "http://www.w3.org/2001/XMLSchema-instance",
     "xsi:noNamespaceSchemaLocation": "http://www.mpi.nl/tools/elan/EAFv3.0.xsd",
@@ -53,22 +50,19 @@ def read_elan(path: Path, context: Context) -> Tiers:
             if key not in times:
                 raise DatasetError(f"{where}: the annotation has no times", "align it in ELAN")
             start, end = (origin + time for time in times[key])
-            end = start if round(1000 * (end - start)) == _POINT else end
             who = tier.get("ANNOTATOR"), tier.get("PARTICIPANT")
-            export.values[tier.get("TIER_ID")].append(Annotation(video, start, end, value, where, *who))
+            export.note(tier.get("TIER_ID"), Annotation(video, start, end, value, where, *who))
     return export
 
 
 def _has_our_scores(tier: Element) -> bool:
-    is_ours = tier.get("PARENT_REF") and tier.get("TIER_ID").endswith(f" ({_SCORE})")
-    return bool(is_ours) and tier.get("LINGUISTIC_TYPE_REF") == _SCORE
+    is_ours = tier.get("PARENT_REF") and tier.get("TIER_ID").endswith(f" ({SCORE})")
+    return bool(is_ours) and tier.get("LINGUISTIC_TYPE_REF") == SCORE
 
 
 def _is_remark(tier: Element) -> bool:
-    """Whether its name or type says so; a behaviour may be called score, and then is its tier's value."""
-    name, values = tier.get("TIER_ID"), set(map(_value, tier.below(_ALIGNED, _REFERRING)))
-    words = name, tier.get("LINGUISTIC_TYPE_REF")
-    return values != {name} and any(REMARKS.fullmatch(word) or word.lower() == _SCORE for word in words)
+    values = set(map(_value, tier.below(_ALIGNED, _REFERRING)))
+    return is_remark(tier.get("TIER_ID"), values, tier.get("LINGUISTIC_TYPE_REF"))
 
 
 def _value(annotation: Element) -> str:
@@ -188,16 +182,16 @@ def write_elan(path: Path, video: Path, segments: Iterable[Segment], classes: Se
     by_label = lanes(segments, classes)
     taken = set(by_label)
     for label, events in by_label.items():
-        name = f"{label} ({_SCORE})"
+        name = f"{label} ({SCORE})"
         while name in taken:
-            name += f" ({_SCORE})"
+            name += f" ({SCORE})"
         taken.add(name)
         tier = SubElement(root, "TIER", LINGUISTIC_TYPE_REF=_EVENT, TIER_ID=label)
-        scores = ElementTree.Element("TIER", LINGUISTIC_TYPE_REF=_SCORE, PARENT_REF=label, TIER_ID=name)
+        scores = ElementTree.Element("TIER", LINGUISTIC_TYPE_REF=SCORE, PARENT_REF=label, TIER_ID=name)
         if label != UNWATCHED:
             root.append(scores)
         for start, end, score in events:
-            slots += [round(start * 1000), max(round(end * 1000), round(start * 1000) + _POINT)]
+            slots += [round(start * 1000), max(round(end * 1000), round(start * 1000) + POINT)]
             count = len(slots)
             ends = {"TIME_SLOT_REF1": f"ts{count - 1}", "TIME_SLOT_REF2": f"ts{count}"}
             _annotate(tier, _ALIGNED, count - 1, ends, label)
@@ -208,7 +202,7 @@ def write_elan(path: Path, video: Path, segments: Iterable[Segment], classes: Se
     SubElement(root, "LINGUISTIC_TYPE", LINGUISTIC_TYPE_ID=_EVENT, TIME_ALIGNABLE="true")
     one_to_one = "Symbolic_Association"
     SubElement(
-        root, "LINGUISTIC_TYPE", LINGUISTIC_TYPE_ID=_SCORE, TIME_ALIGNABLE="false", CONSTRAINTS=one_to_one
+        root, "LINGUISTIC_TYPE", LINGUISTIC_TYPE_ID=SCORE, TIME_ALIGNABLE="false", CONSTRAINTS=one_to_one
     )
     SubElement(root, "CONSTRAINT", STEREOTYPE=one_to_one, DESCRIPTION="one for each annotation of the parent")
     write_xml(path, root)

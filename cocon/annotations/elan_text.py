@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from cocon.annotations.annotation import Annotation, Context
-from cocon.annotations.columns import REMARKS, named
-from cocon.annotations.tiers import Tiers
+from cocon.annotations.columns import named
+from cocon.annotations.tiers import SCORE, Tiers, is_remark
 from cocon.annotations.time_columns import SECONDS_OF, UNITS, is_time
 from cocon.errors import DatasetError
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES
@@ -21,6 +21,8 @@ _FILE_COLUMNS = ("File", "File Path")
 #: above the rows: "#file:///lab/a.mp4 -- offset: 500, duration: ..."
 _MEDIA = re.compile(r"#(.+?) -- offset")
 _VIDEOS = (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
+#: the name and a value of a tier with our scores; an event that was added in ELAN has none
+_SCORES_OF, _OUR_SCORE = re.compile(rf"(.+?)( \({SCORE}\))+"), re.compile(r"[01]\.\d\d|")
 #: s by which the forms of one time differ
 _SAME = 0.0015
 
@@ -43,9 +45,7 @@ def read_elan_text(sheet: Sheet, top: Sequence[tuple[int, list[str]]], context: 
     else:
         return None
     scale = SECONDS_OF.get(UNITS.get(context.columns.unit, ""), scale)
-    export = Tiers("ELAN, tab-delimited text", sheet.place)
-    tiers = list(dict.fromkeys(entry[1] for entry in entries))
-    export.choose(tiers, list(filter(REMARKS.fullmatch, tiers)), context.columns)
+    export = _with_chosen_tiers(sheet.place, entries, context)
     export.notes += ["times are milliseconds"] * (scale == 0.001)
     media = (found for _, cells in top if (found := _MEDIA.match(cells[0])))
     linked = next((found[1] for found in media if found[1].lower().endswith(_VIDEOS)), "")
@@ -60,7 +60,24 @@ def read_elan_text(sheet: Sheet, top: Sequence[tuple[int, list[str]]], context: 
             raise DatasetError(f"{where}: '{begin}' and '{end}' are not begin and end", "correct the line")
         if tier in export.values:
             times = parse_time(begin, scale), parse_time(end, scale)
-            export.values[tier].append(Annotation(videos[file], *times, value, where))
+            export.note(tier, Annotation(videos[file], *times, value, where))
+    return export
+
+
+def _with_chosen_tiers(place: str, entries: Sequence[_Entry], context: Context) -> Tiers:
+    """The text has neither the author nor the types of tiers, so a timeline of ours is told by its scores."""
+    values: dict[str, set[str]] = {}
+    for _, tier, _, _, value, _ in entries:
+        values.setdefault(tier, set()).add(value)
+    scored = {
+        tier: found[1]
+        for tier, texts in values.items()
+        if (found := _SCORES_OF.fullmatch(tier)) and any(texts) and all(map(_OUR_SCORE.fullmatch, texts))
+    }
+    export = Tiers("ELAN, tab-delimited text", place, ours=bool(scored), own=set(scored.values()))
+    tiers = [tier for tier in values if tier not in scored]
+    remarks = [tier for tier in tiers if tier not in export.own and is_remark(tier, values[tier])]
+    export.choose(tiers, remarks, context.columns)
     return export
 
 
@@ -98,7 +115,7 @@ def _by_rows(sheet: Sheet, begin: int, end: int, value: int) -> Iterator[_Entry]
 
 def _places(rows: Sequence[Sequence[str]]) -> tuple[int, int, int] | None:
     """The columns of begin, end and value, if the rows are tier, perhaps participant, times and value."""
-    if any(not row[0] or is_time(row[0]) or row[0].lower().endswith(_VIDEOS) for row in rows):
+    if not all(map(_begins_with_tier, rows)):
         return None
     found = []
     for begin in (2, 1):
@@ -117,6 +134,13 @@ def _places(rows: Sequence[Sequence[str]]) -> tuple[int, int, int] | None:
         if is_elan and min(lengths) >= 0 and all(len(row) > rest for row in rows):
             found.append((begin, end, rest))
     return found[-1] if found else None
+
+
+def _begins_with_tier(row: Sequence[str]) -> bool:
+    """A number is the name of a tier only as in our timelines: without a participant, and as its value."""
+    if is_time(row[0]):
+        return row[0] in row[4:] and not row[1]
+    return bool(row[0]) and not row[0].lower().endswith(_VIDEOS)
 
 
 def _are_same(cells: Sequence[str]) -> bool:

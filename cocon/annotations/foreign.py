@@ -25,6 +25,7 @@ SUFFIXES = {
     ".textgrid": ("a TextGrid of Praat", "import it into ELAN, and save it there"),
     ".ods": ("a workbook of LibreOffice", "save it as .xlsx, or as CSV in UTF-8"),
 }
+_REGIONS = re.compile(r'\[?\{.*"(timelinelabels|labels|choices|sequence|taxonomy)": ?\[')
 _CVAT = re.compile(rb"<annotations>\s*<version>")
 
 
@@ -50,8 +51,13 @@ def check_json(path: Path, content: Any) -> None:
 def check_table(place: str, top: Sequence[tuple[int, list[str]]]) -> None:
     """The same, by the first rows of a table."""
     for _, cells in top:
-        names = {cell_text(cell).lower().replace(" ", "_") for cell in cells}
+        titles = [cell_text(cell).lower().replace(" ", "_") for cell in cells]
+        names = set(titles)
         if {"video", "label"} <= names:
+            # Label Studio's tag may be called label. A single choice is then plain text, all else JSON.
+            column = titles.index("label")
+            if any(_REGIONS.match(row[column]) for _, row in top if column < len(row)):
+                raise _refusal(place, *_LABEL_STUDIO)
             return
         if "event_type" in names and any(
             name.startswith(("time_relative", "relative_time")) for name in names

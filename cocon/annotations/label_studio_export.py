@@ -63,7 +63,12 @@ def tasks_of(path: Path, entries: Sequence[Json], context: Context, export: Expo
                     done.append(entry | {"result": _short_results(entry, context.columns.label)})
     tasks = []
     for where, data, done in found.values():
-        if len(done) > 1:
+        if len(done) > 1 and "annotation_id" in done[0]:
+            export.notes.append(
+                "of several annotations of a task the newest is read, since JSON-MIN does not say which is "
+                "the ground truth (JSON does)"
+            )
+        elif len(done) > 1:
             export.notes.append(f"of several {key} of a task, the ground truth or else the newest is read")
         with malformed(where):
             done.sort(key=lambda each: (bool(each.get("ground_truth")), each.get("updated_at") or ""))

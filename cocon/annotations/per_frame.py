@@ -31,6 +31,8 @@ _PLAIN = re.compile(r"(video|file|clip|path)s?([ _]?(name|path|file))?|labels?|c
 _NO_BEHAVIOUR = re.compile(r"background|low_prob_detections.*")
 #: SimBA's features of regions, which are 0 or 1 as well
 _REGION = re.compile(r".+[ _](in[ _]zone|facing)|.+ in roi")
+#: ends the names of features that SimBA adds later, before or behind the behaviours
+_SUBSET = "_FEATURE_SUBSET"
 #: DeepEthogram keeps what it has predicted beside the labels, in the same form
 _PREDICTED = "_predictions.csv"
 #: a column with more cells that are not 0 or 1 holds measurements; after so many rows it is passed over
@@ -256,7 +258,9 @@ def _behaviours(columns: Sequence[_Column], chosen: Columns, export: Export) -> 
 
 def _last_columns(columns: Sequence[_Column], export: Export) -> list[_Column]:
     order = "behaviours are the last columns, with 0 or 1 for each frame"
-    if not columns:
+    subsets = [column.name for column in columns if column.name.upper().endswith(_SUBSET)]
+    export.notes += [f"SimBA's features are not read: {listed(subsets)}"] * bool(subsets)
+    if not (columns := [column for column in columns if column.name not in subsets]):
         raise NoAnnotationsError(f"{export.place} has no column of a behaviour", order)
     if not (measured := [number for number, column in enumerate(columns) if column.measures]):
         return list(columns)

@@ -10,13 +10,17 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
 from cocon.annotations.annotation import Annotation, Export, NoAnnotationsError
-from cocon.annotations.columns import named, to_type
+from cocon.annotations.columns import REMARKS, named, to_type
 from cocon.config.schema import Columns
 from cocon.errors import DatasetError
 from cocon.text.words import listed, look_alike
 
 #: among the names of the key ``label``: the names of the tiers are the labels
 TIER = "tier"
+#: we write the scores of the tier ``groom`` into the tier ``groom (score)``
+SCORE = "score"
+#: ms; ELAN has no annotation without a length, so this is a point event
+POINT = 1
 #: values that only say that the behaviour of their tier is there
 _MARKS = {"", "x", "+", "yes", "true"}
 #: the same, if several tiers have no other
@@ -58,6 +62,16 @@ class Tiers(Export):
         self.values = {tier: [] for tier in read}
         if others := [tier for tier in tiers if tier not in read]:
             self.notes.append(f"not read: {listed(others)}")
+
+    def note(self, tier: str, annotation: Annotation) -> None:
+        """Add an annotation to the ``values`` of its tier; one of :data:`POINT` ms ends when it starts."""
+        is_point = abs(1000 * (annotation.end - annotation.start) - POINT) < 0.5
+        self.values[tier].append(annotation._replace(end=annotation.start) if is_point else annotation)
+
+
+def is_remark(name: str, values: set[str], kind: str = "") -> bool:
+    """Whether a tier's name or type says so; a behaviour may be called score, and then is its value too."""
+    return values != {name} and any(REMARKS.fullmatch(word) or word.lower() == SCORE for word in (name, kind))
 
 
 def label_tiers(exports: Sequence[Tiers], columns: Columns) -> list[str]:

@@ -289,6 +289,8 @@ def open_sheets(path: Path) -> Iterator[list[Sheet]]:
         best = 0, 0
         with contextlib.suppress(DatasetError):  # raised again when all rows are read
             for _, row in islice(read(), _FIRST_ROWS):
+                if any(cell.strip().count("\t") > 1 for cell in row):
+                    continue  # the tabs separate, whatever signs the texts between them have
                 best = max(best, (sum(cell.lower() != cell.upper() for cell in row), len(row)))
         return best
 

@@ -63,6 +63,16 @@ def test_the_ground_truth_or_else_the_newest_annotation_counts(read):
     assert read("export.json", json.dumps([task(new, old | {"ground_truth": True})]))[0][2] == 1
 
 
+def test_the_short_form_is_said_to_lack_the_ground_truth(read, caplog):
+    caplog.set_level("INFO", "cocon")
+    short = [
+        {"id": 1, "video": "a.mp4", "annotation_id": n, "updated_at": f"202{n}", "tag": [region(1, 24 * n)]}
+        for n in (2, 1)
+    ]
+    assert read("export.json", json.dumps(short)) == [("a.mp4", 0, 2, "rear")]
+    assert "JSON-MIN does not say which is the ground truth" in caplog.text
+
+
 def test_the_short_form_and_labels_in_seconds(read):
     seconds = {"start": 2.5, "end": 3, "labels": ["call"]}
     short = [{"video": "a.mp4", "annotation_id": 1, "videoLabels": [region(1, 24)], "sounds": [seconds]}]

@@ -273,3 +273,11 @@ def test_a_symbolic_subdivision_shares_its_parent(read):
 )
 def test_the_tab_delimited_text_of_elan(read, text):
     assert read("all.txt" if ".eaf" in text else "a.txt", text) == [("a.mp4", 1, 2.5, "point")]
+
+
+@pytest.mark.parametrize("order", [(0, 1, 2, 3), (0, 3, 1, 2), (2, 3)])
+def test_feature_subsets_of_simba_are_no_behaviours_wherever_they_stand(read, order):
+    rows = [("Nose_x", "to nest (mm)_FEATURE_SUBSET", "in nest (Boolean)_FEATURE_SUBSET", "Nurse")]
+    rows += [(n + 0.5, n + 2.5, int(n < 60), int(25 <= n < 50)) for n in range(100)]
+    text = "\n".join(",".join(str(row[column]) for column in order) for row in rows)
+    assert read("a.csv", text) == [("a.mp4", 1, 2, "Nurse")]

@@ -77,9 +77,15 @@ def test_what_other_programs_left_among_the_videos_is_named(read, videos, caplog
         ("p.json", '{"_via_img_metadata": {}}', "VIA"),
         ("p.csv", "# Exported using VGG Image Annotator\n1,2", "VIA"),
         ("p.txt", "Time_Relative_hms;Duration_sf;Behavior;Event_Type\n0:01;2;rear;State start", "Observer"),
+        (
+            "p.csv",
+            'label,video\n,b.mp4\n"[{""timelinelabels"": [""x""]}]",a.mp4',
+            "(?s)Label Studio.*as JSON",
+        ),
+        ("p.csv", 'label,video\n"{""choices"": [""x"", ""y""]}",a.mp4', "(?s)Label Studio.*as JSON"),
         ("p.csv", "annotation_id,lead_time,video\n1,2,a.mp4", "(?s)Label Studio.*as JSON"),
     ],
-    ids=range(6),
+    ids=range(8),
 )
 def test_a_format_that_is_not_read_is_named(read, name, text, message):
     with pytest.raises(DatasetError, match=message):
