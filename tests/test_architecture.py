@@ -60,7 +60,15 @@ LAYER = {package: number for number, layer in enumerate(LAYERS) for package in l
 #: the parts of cocon.compat: the package whose layer each is in, and the only files that may import it
 COMPAT = {
     "dct": ("shards", ["cocon/shards/codecs.py"]),
-    "defaults": ("config", ["cocon/config/load.py", "cocon/workflow/jobs.py", "workflow/rules/common.smk"]),
+    "defaults": (
+        "config",
+        [
+            "cocon/config/load.py",
+            "cocon/workflow/jobs.py",
+            "cocon/workflow/new_project.py",
+            "workflow/rules/common.smk",
+        ],
+    ),
     "marks": ("config", []),
     "names": (
         "compat",
@@ -80,7 +88,6 @@ COMPAT = {
         [
             "cocon/commands/run.py",
             "cocon/config/load.py",
-            "cocon/workflow/fit.py",
             "cocon/workflow/jobs.py",
             "cocon/workflow/new_project.py",
             "workflow/rules/common.smk",

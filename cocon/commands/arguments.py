@@ -10,7 +10,6 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cocon.config import PROGRAM
 from cocon.errors import ConfigError
 from cocon.files import VIDEO_SUFFIXES, output_file
 from cocon.registry.published_models import PINNED
@@ -139,20 +138,17 @@ def add_dataset(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def first_file(path: Path = CONFIG) -> Path:
-    """That of a configuration; without a ``config.yaml`` in the working folder, the program's."""
-    return PROGRAM / CONFIG if path == CONFIG and not CONFIG.exists() else path
-
-
 def configuration(args: argparse.Namespace) -> Config:
     """The merged configuration of these files.
 
     Raises:
         ConfigError: when they cannot be used, or lack the data set.
     """
-    from cocon.config.load import load_config
+    from cocon.config.load import first_file, load_config
 
-    config = load_config(first_file(args.config), *args.configfile, lenient=True)
+    config = load_config(
+        first_file() if args.config == CONFIG else args.config, *args.configfile, lenient=True
+    )
     config.check(f"datasets.{args.dataset}")
     if args.dataset not in config.datasets:
         known = ", ".join(sorted(config.datasets))

@@ -17,15 +17,14 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.commands.arguments import CONFIG, add_columns, columns_of, first_file, model_names
+from cocon.commands.arguments import CONFIG, add_columns, columns_of, model_names
 from cocon.commands.run_folder import Choices, chosen_keys, describe_folder
 from cocon.commands.run_progress import Progress, errors_held_back, register
 from cocon.commands.summary import say_results
 from cocon.compat.releases import FILE, keep_release
-from cocon.config import PROGRAM, merged
-from cocon.config.load import load_config
+from cocon.config import PROGRAM
+from cocon.config.load import first_file, load_settings
 from cocon.config.schema import Config
-from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.datasets.manifest import TRAIN, read_manifest
 from cocon.datasets.own.readings import read_once
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
@@ -276,8 +275,7 @@ def _with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choic
             changed = snakemake.parse_config(options.config)
         except ValueError:
             raise ConfigError("--config takes KEY=VALUE", "for instance --config seed=1") from None
-        files = [own, *options.configfile]
-        return load_config(*files, overrides=merged(*map(as_snakemake_reads, files), changed), lenient=True)
+        return load_settings(files=options.configfile, changes=changed, lenient=True)
 
     config, targets = configuration(), []
     for target in options.targets:

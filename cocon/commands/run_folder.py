@@ -18,10 +18,8 @@ from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.datasets.own.untrimmed.rows import has_times
 from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
-from cocon.files.hub import check_available
 from cocon.text.terminal import say
-from cocon.workflow.new_project import check_recipe, start_project, targets_of
-from cocon.workflow.recipe_choice import RECIPE, usual_models
+from cocon.workflow.new_project import start_project, targets_of
 from cocon.workflow.subjects import Subjects
 
 
@@ -60,7 +58,7 @@ def describe_folder(
         folder: of videos.
         choices: for new settings.
         config: without these settings. If it has a data set of this folder, nothing is written.
-        files: of that configuration.
+        files: of that configuration; the settings go on top of the first.
 
     Returns:
         The targets to make, and the file with the settings.
@@ -76,15 +74,6 @@ def describe_folder(
     table, settings = Path(f"{name}.csv"), Path(f"{name}.yaml")
     own_table = choices.table or _has_own_table(files, settings, name, table)
     new = [path for path in ([settings] if own_table else [table, settings]) if not path.exists()]
-    models = choices.published_models or ()
-    if settings in new:  # before anything is written, so that other options still count
-        check_recipe(config, choices.recipe or RECIPE)
-        # Results whose settings were deleted get no further views unasked.
-        if choices.published_models is None and not (config.results / name).exists():
-            models = usual_models(
-                folder, choices.table or (table if table.exists() else None), choices.columns
-            )
-        check_available(() if choices.dry_run else models)
     if new:
         start_project(
             config,
@@ -95,12 +84,12 @@ def describe_folder(
             table=choices.table,
             columns=choices.columns,
             recipe=choices.recipe,
-            published_models=models,
+            published_models=choices.published_models,
             subjects=choices.subjects,
             download=not choices.dry_run,
         )
         say(f"You can edit {' and '.join(map(str, new))}; the same command then uses your changes.\n")
-    config = load_config(*files, settings, lenient=True)
+    config = load_config(files[0], settings, *files[1:], lenient=True)
     if _data_set_of(folder, config) != name:
         raise ConfigError(
             f"{settings} has no data set for the folder {folder}",
@@ -168,7 +157,7 @@ def _has_own_table(files: Sequence[Path], settings: Path, name: str, usual: Path
     """Whether existing settings name another table than the one that is written for them."""
     if not settings.exists():
         return False
-    section = load_config(*files, settings, lenient=True).listed_datasets.get(name)
+    section = load_config(files[0], settings, *files[1:], lenient=True).listed_datasets.get(name)
     return isinstance(section, FolderDataset) and section.table not in (None, usual)
 
 

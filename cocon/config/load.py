@@ -1,4 +1,16 @@
-"""Reads the files of a configuration, one on top of the other, and the ``--settings`` of single commands."""
+"""Resolves the settings of ``snakemake``, ``cocon run`` and ``fit``, and ``--settings`` of single commands.
+
+A key has the value of the last of these that sets it:
+
+1. the schema, whose defaults are the paper's;
+2. the files that are included;
+3. ``config.yaml``, see :func:`first_file`;
+4. the settings that were written for a new project, see :mod:`cocon.workflow.new_project`;
+5. the files of ``--configfile``;
+6. ``--config``, or the ``settings`` of ``fit``.
+
+An existing project keeps 1, and the unchanged recipes of 3, as they were when it was made.
+"""
 
 import json
 import logging
@@ -21,6 +33,26 @@ from cocon.config.under_snakemake import as_snakemake_reads, different
 from cocon.errors import CoConError, ConfigError
 
 log = logging.getLogger(__name__)
+
+
+def first_file(workdir: Path = Path()) -> Path:
+    """The ``config.yaml`` of a working folder; if it has none, the program's."""
+    own = workdir / "config.yaml"
+    return own if own.exists() else PROGRAM / own.name
+
+
+def load_settings(
+    workdir: Path = Path(),
+    files: Sequence[Path] = (),
+    changes: Mapping[str, Any] | None = None,
+    *,
+    lenient: bool = False,
+) -> Config:
+    """What the workflow in a folder makes of further files and single changes; see :func:`load_config`."""
+    paths = [first_file(workdir), *files]
+    return load_config(
+        *paths, overrides=merged(*map(as_snakemake_reads, paths), changes or {}), lenient=lenient
+    )
 
 
 def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None, lenient: bool = False) -> Config:

@@ -10,7 +10,10 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from cocon.config.schema import Config
+from cocon.config import PROGRAM, merged
+from cocon.config.keys_read import defaults_of
+from cocon.config.load import stacked
+from cocon.config.schema import Config, Recipe
 
 Node = dict[str, Any]
 #: columns of a line: of the schema, and of the manual
@@ -21,6 +24,7 @@ _LEVELS = 4
 _ENTRIES = {"datasets": "", "recipes": "r18_128", "ablations": "example", "views": "rgb"}
 #: so many keys that a section has in common with another are worth a line of their own
 _MANY = 3
+_COMPARED = ("small", "recordings", "recordings_cropped", "large")
 _TITLES = ("Top level", "Jobs", "Data sets", "Recipes", "Ablations")
 
 _HEAD_OF_FILE = """\
@@ -54,10 +58,35 @@ cocon data check mine --configfile mine.yaml
 cocon run eval_mine --configfile mine.yaml
 ```
 
+## Where a setting comes from
+
+`snakemake`, `cocon run` and `fit` use the same order. A key has the value of the last row that sets it.
+
+| | source | what it holds |
+| --- | --- | --- |
+| 1 | the defaults on this page | the paper's values |
+| 2 | the files under `include` | the public data sets and their recipes |
+| 3 | `config.yaml` of the working folder, or else the program's | [the recipes](#values-of-the-recipes) |
+| 4 | `NAME.yaml` of `cocon run NAME/`, or `fit.yaml` of `fit` | what was chosen for your videos, and why |
+| 5 | the files after `--configfile`, in their order | your settings |
+| 6 | `--config seed=1`, or `settings` of `VideoClassifier` | your settings |
+
+An existing project [keeps the defaults and recipes](reruns.md#a-project-keeps-its-defaults) that it was made
+with. The three ways to start differ only in what they choose for you in row 4:
+
+| | a data set that you write | `cocon run DIR`, `fit(DIR)` | `fit(paths, y)` |
+| --- | --- | --- | --- |
+| recipe | the one you name | `small` for clips, else by the subject's size | `small` |
+| pretrained models | none | two for clips, none for recordings | two |
+| videos that the table lacks | ignored | used without a label | ignored |
+| a table with times gives | clips | whole recordings | |
+| persons are looked for | no | yes | yes |
+
+If you have changed a key of `small` and name no recipe, recordings get `small` too, and a warning says so.
+
 ## Files
 
-- Files are merged key by key; a list replaces a list. Of several files after `--configfile` later ones
-  override earlier ones, and `--config seed=1` overrides all files.
+- Files are merged key by key, and a list replaces a list.
 - To [change one setting](own_videos.md#change-one-setting), name it with the sections that it is in. A recipe
   changes for all data sets that use it; one with a new name starts from the defaults below, the paper's.
 - `include` names files whose keys apply unless another file sets them. `config.yaml` includes
@@ -79,8 +108,17 @@ cocon run eval_mine --configfile mine.yaml
 
 You name data sets, recipes, ablations, protocols and splits; the names become parts of targets and files.
 
-All keys follow, with their defaults, or an example where a value must be given. The allowed values are in
-brackets. A repeated key is explained once, and "as in" names the keys that a section has as well,
+## Values of the recipes
+
+These are the keys in which the recipes for your own videos differ from the defaults, which are the paper's.
+An empty cell means the default. [Recipes](#recipes) explains each key.
+
+{recipes}
+
+## All keys
+
+Each key has its default, or an example where a value must be given. The allowed values are in brackets.
+A repeated key is explained once, and "as in" names the keys that a section has as well,
 with the same defaults. `config/config.default.yaml` is the same as a file. The background is in
 [data sets](datasets.md), [backends](backends.md), [extraction](extraction.md), [the method](method.md),
 [training](training.md) and [evaluation](evaluation.md).
@@ -126,7 +164,22 @@ def default_file() -> str:
 def page() -> str:
     """``docs/configuration.md``."""
     parts = zip(_TITLES, _text().split("\n\n"), strict=True)
-    return _HEAD_OF_PAGE + "".join(f"\n## {title}\n\n```yaml\n{part}\n```\n" for title, part in parts)
+    head = _HEAD_OF_PAGE.format(recipes=_table_of_recipes())
+    return head + "".join(f"\n## {title}\n\n```yaml\n{part}\n```\n" for title, part in parts)
+
+
+def _table_of_recipes() -> str:
+    """A row for each key that a recipe for own videos changes, in Markdown."""
+    recipes, usual = Config.model_validate(stacked([PROGRAM / "config.yaml"])[0]).recipes, defaults_of()
+    columns = [defaults_of(recipes[name]) for name in _COMPARED]
+    rows = [["key", "default", *(f"`{name}`" for name in _COMPARED)], ["---"] * (2 + len(columns))]
+    sections = list(Recipe.model_fields)
+    for key in sorted(merged(usual, *columns), key=lambda key: sections.index(key.partition(".")[0])):
+        default = usual.get(key)
+        cells = [_as_yaml(each[key]) if each.get(key, default) != default else "" for each in columns]
+        if any(cells):
+            rows.append([f"`{key}`", _as_yaml(default), *cells])
+    return "\n".join(f"| {' | '.join(row)} |" for row in rows)
 
 
 def _text() -> str:

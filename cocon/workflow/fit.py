@@ -12,16 +12,13 @@ from typing import Any
 
 import yaml
 
-from cocon.compat.releases import is_chosen
-from cocon.config import PROGRAM, merged
-from cocon.config.load import load_config
-from cocon.config.under_snakemake import as_snakemake_reads
+from cocon.config import merged
+from cocon.config.load import load_settings
 from cocon.datasets.manifest import Video
 from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock
 from cocon.text.messages import report
 from cocon.workflow.new_project import start_project
-from cocon.workflow.recipe_choice import PUBLISHED_MODELS, usual_models
 
 log = logging.getLogger(__name__)
 
@@ -45,8 +42,7 @@ def trained(
 ) -> Iterator[tuple[Path, dict[str, Path]]]:
     """Train, and keep other fits out of ``workdir`` until the block ends: they wait.
 
-    The arguments are those of :func:`~cocon.workflow.new_project.start_project`; without
-    ``published_models``, the usual ones are taken.
+    The arguments are those of :func:`~cocon.workflow.new_project.start_project`.
 
     Yields:
         The folder of the model, and the project's interpreters by backend.
@@ -59,15 +55,10 @@ def trained(
         if verbose:
             report(log, text)
 
-    own = workdir / "config.yaml"
-    own = own if own.exists() else PROGRAM / own.name
-    config = load_config(own, overrides=merged(as_snakemake_reads(own), overrides))
-    if published_models is None:
-        is_new = is_chosen("published_models", workdir / config.results / NAME)
-        published_models = (
-            usual_models(videos, table, columns) if is_new and isinstance(videos, Path) else PUBLISHED_MODELS
-        )
-    sources = [os.path.abspath(source) if os.path.isdir(source) else source for source in published_models]
+    config = load_settings(workdir, changes=overrides)
+    sources = published_models and [
+        os.path.abspath(each) if os.path.isdir(each) else each for each in published_models
+    ]
     with file_lock(workdir / ".fit.lock"):
         if (workdir / config.results / NAME).exists() and not (workdir / SETTINGS).exists():
             raise ConfigError(f"{workdir} has results of another run", "choose another workdir")

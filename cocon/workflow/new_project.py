@@ -1,35 +1,36 @@
 """Starts a project, for ``cocon run FOLDER`` and for ``fit``: its table, its settings and its targets."""
 
-import copy
+import logging
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-import yaml
-
-from cocon.compat.releases import is_chosen
-from cocon.config import merged
-from cocon.config.schema import Columns, Config, FolderDataset
+from cocon.compat.defaults import recipe_as_of
+from cocon.compat.releases import is_chosen, release_of
+from cocon.config.load import first_file
+from cocon.config.schema import Columns, Config, FolderDataset, Recipe
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.folder_table import table_from_folder, table_from_videos
 from cocon.datasets.own.unlabelled import has_report
+from cocon.datasets.own.untrimmed.rows import has_times
 from cocon.datasets.registry import Listing, listing_of
 from cocon.errors import ConfigError
 from cocon.files import write_text
+from cocon.files.hub import check_available
 from cocon.machine.gpu import find_gpus
+from cocon.text.words import counted
+from cocon.workflow.new_settings import NewSettings
 from cocon.workflow.recipe_choice import (
     PUBLISHED_MODELS,
     RECIPE,
-    is_free_to_choose,
     recipe_of_recordings,
     shows_recordings,
+    usual_models,
+    why_not_to_choose,
 )
 from cocon.workflow.subjects import Subjects, settings_of_subjects, subjects_in
 
-_HEADER = """\
-# Settings for `cocon run {folder}`, on top of those of the program; yours to change.
-# The last line, without its #, is an example: another value in the recipe.
-"""
+log = logging.getLogger(__name__)
 
 
 def start_project(
@@ -42,7 +43,7 @@ def start_project(
     table: Path | None = None,
     columns: Mapping[str, Any] | None = None,
     recipe: str | None = None,
-    published_models: Sequence[str] = PUBLISHED_MODELS,
+    published_models: Sequence[str] | None = None,
     overrides: Mapping[str, Any] | None = None,
     overwrite: bool = False,
     subjects: Subjects | None = None,
@@ -59,11 +60,11 @@ def start_project(
         table: the user's table of the folder; then none is written.
         columns: the keys of ``columns`` for that table.
         recipe: its name; None: the one that suits the videos.
-        published_models: that are further views.
+        published_models: that are further views; None: those that suit the videos.
         overrides: of the configuration, to be written into the settings.
         overwrite: write the files even if they are there; otherwise only those that are missing.
         subjects: what the videos show; None: a few frames tell.
-        download: whether the network that tells may be fetched.
+        download: whether networks may be fetched, or looked up.
 
     Returns:
         The targets to make, see :func:`targets_of`; none if the settings were there, and so decide.
@@ -71,52 +72,68 @@ def start_project(
     Raises:
         DatasetError: there are no videos, or the user's table cannot be used.
         ConfigError: there is no such recipe.
+        AssetError: a pretrained model of settings that are kept is neither cached nor reachable.
     """
-    new_settings, workdir = overwrite or not settings.exists(), settings.parent
-    given, recipe = recipe, recipe or RECIPE
-    if new_settings:  # before anything is written
-        check_recipe(config, recipe)
+    workdir, written = settings.parent, settings.with_suffix(".csv")
+    results, is_new = workdir / config.results / name, overwrite or not settings.exists()
+    is_there = written.exists() and not overwrite
+    if is_new:  # before anything is written, so that other options still count
+        check_recipe(config, recipe or RECIPE)
+        models, why_models = published_models or (), "You have named the pretrained models."
+        if published_models is None:
+            known = table or (written if is_there else None)
+            models, why_models = _models(videos, known, columns, results, overwrite)
+        check_available(models if download and not overwrite else ())
     folder, found = (videos, None) if isinstance(videos, Path) else table_from_videos(videos)
-    chosen = Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True)
-    read: dict[str, Any] = {"columns": chosen} if chosen else {}
-    own = read | ({"auto_split": True} if table else {})
-    # Beside given videos there may be others that must not be learned from.
-    results = workdir / config.results / name
-    if not found and is_chosen("use_unlabelled", results):
-        own["use_unlabelled"] = True
-    if not table:
-        table = settings.with_suffix(".csv")
-        if overwrite or not table.exists():
-            found = found or table_from_folder(folder, by_content=True)
-            found.write(table)
-            tell(found.describe(table))
-    if not new_settings:
+    named = Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True)
+    if not table and not is_there:
+        found = found or table_from_folder(folder, by_content=True)
+        found.write(written)
+        tell(found.describe(written))
+    if not is_new:
         return []
-    section = FolderDataset(kind="folder", recipe=recipe, shards=1, videos=folder, table=table, **own)
-    if section.use_unlabelled and shows_recordings(section):
-        own = read | {"untrimmed": True}
-        section = FolderDataset(kind="folder", recipe=recipe, shards=1, videos=folder, table=table, **own)
+
+    keys = {"kind": "folder", "recipe": recipe or RECIPE, "shards": 1}
+    read = {"columns": named} if named else {}
+    new = NewSettings(name, {**keys, **_paths(folder, table or written, workdir), **read})
+    section = FolderDataset.model_validate({**keys, "videos": folder, "table": table or written, **read})
+    # Beside given videos there may be others that must not be learned from.
+    whole_folder = isinstance(videos, Path) and is_chosen("use_unlabelled", results)
+    section = _choose_listing(new, section, own_table=bool(table), whole_folder=whole_folder)
     listing = listing_of(section)
-    listed = listing.stored
-    if listing.untrimmed and is_chosen("recipe", results) and not given and is_free_to_choose(config):
-        subjects = subjects or subjects_in(config, name, recipe, listed, tell, download)
-        recipe = recipe_of_recordings(listed, persons=subjects == "persons")
-    if workdir != Path():  # the workflow reads paths from there
-        folder, table = folder.absolute(), Path(table.name) if table.parent == workdir else table.absolute()
-    training = sum(TRAIN in video.splits.values() for video in listing.pretrained)
-    document = settings_for(config, name, folder, table, recipe, len(listed), training, published_models)
-    document["datasets"][name] |= own
-    if is_chosen("subjects", results) or subjects:
-        shown = settings_of_subjects(config, name, recipe, listed, tell, subjects=subjects, download=download)
-        document = merged(document, shown)
-    if listing.untrimmed:  # a shard per 10 minutes; short sets get up to 8, of 2 minutes or more
-        minutes = listing.untrimmed.seconds[1] / 60
-        document["datasets"][name]["shards"] = min(
-            len(listed), round(max(1, minutes / 10, min(8, minutes / 2)))
+
+    def tell_and_note(finding: str) -> None:
+        tell(finding)
+        new.choose(f"{finding}.", {})
+
+    if recipe:
+        why_recipe = "You have named the recipe."
+    elif not listing.untrimmed or not is_chosen("recipe", results):
+        recipe, why_recipe = RECIPE, "This is the usual recipe, for up to some hundred clips."
+    elif why_recipe := why_not_to_choose(config):
+        recipe = RECIPE
+        log.warning(why_recipe)
+    else:
+        subjects = subjects or subjects_in(config, name, RECIPE, listing.stored, tell_and_note, download)
+        recipe, why_recipe = recipe_of_recordings(listing.stored, persons=subjects == "persons")
+    new.choose_for_dataset(why_recipe, recipe=recipe)
+    kept = recipe_as_of(release_of(results), config, recipe, [first_file(workdir)])
+    config = config.model_copy(update={"recipes": config.recipes | {recipe: kept}})
+
+    _choose_models(new, config, models, why_models)
+    _choose_shards(new, listing)
+    _choose_batches(new, kept, listing)
+    if (subjects or is_chosen("subjects", results)) and (
+        without_persons := settings_of_subjects(
+            config, name, recipe, listing.stored, tell_and_note, subjects=subjects, download=download
         )
-    write_text(settings, _as_text(merged(document, overrides or {}), folder, recipe))
-    published = f" and the pretrained models {', '.join(published_models)}" if published_models else ""
-    tell(f"{settings}: new, with the recipe '{recipe}'{published}")
+    ):
+        new.choose("Without persons there is no pose, and what moves is the subject.", without_persons)
+    if overrides:
+        new.choose("These come from the call of `fit`.", overrides)
+    write_text(settings, new.text(folder, is_kept=not overwrite))
+    pretrained = f" and the pretrained models {', '.join(models)}" if models else ""
+    tell(f"{settings}: new, with the recipe '{recipe}'{pretrained}")
     return targets_of(name, section, listing)
 
 
@@ -128,63 +145,78 @@ def targets_of(name: str, section: FolderDataset, listing: Listing) -> list[str]
     ]
 
 
-def _as_text(document: dict[str, Any], folder: Path, recipe: str) -> str:
-    """The file of the settings. It ends with an example that fits there: a section may stand only once."""
-    section = document = copy.deepcopy(document)
-    keys, depth, example = ["recipes", recipe, "pretraining", "stage2"], 0, "{learning_rate: 0.003}"
-    while depth < len(keys) and keys[depth] in section:
-        section[keys[depth]] = section.pop(keys[depth])  # to the end
-        section, depth = section[keys[depth]], depth + 1
-    for key in reversed(keys[depth:]):
-        example = f"{{{key}: {example}}}"
-    text = yaml.safe_dump(document, sort_keys=False, allow_unicode=True)
-    return f"{_HEADER.format(folder=folder)}{text}{'  ' * depth}# {example[1:-1]}\n"
+def _paths(folder: Path, table: Path, workdir: Path) -> dict[str, str]:
+    """The keys ``videos`` and ``table``, as the workflow finds them from its folder."""
+    if workdir != Path():
+        folder, table = folder.absolute(), Path(table.name) if table.parent == workdir else table.absolute()
+    return {"videos": str(folder), "table": str(table)}
 
 
-def settings_for(
-    config: Config,
-    name: str,
-    folder: Path,
-    table: Path,
-    recipe: str,
-    rows: int,
-    training: int,
-    published_models: Sequence[str] = PUBLISHED_MODELS,
-) -> dict[str, Any]:
-    """The document of ``NAME.yaml``, which goes on top of the program's configuration.
+def _models(
+    videos: Path | Sequence[Video],
+    table: Path | None,
+    columns: Mapping[str, Any] | None,
+    results: Path,
+    overwrite: bool,
+) -> tuple[Sequence[str], str]:
+    """The pretrained models where the user names none, and why."""
+    if results.exists() and not overwrite:  # their settings were deleted
+        return (), "Results that exist get no further views unasked."
+    if (
+        isinstance(videos, Path)
+        and is_chosen("published_models", results)
+        and not usual_models(videos, table, columns)
+    ):
+        return (), "Pretrained models do not improve the timelines of recordings."
+    return PUBLISHED_MODELS, "Pretrained models, as further views, improve the labels of clips."
 
-    Args:
-        config: the program's configuration.
-        name: of the new data set.
-        folder: that the paths of the table start from.
-        table: of the videos.
-        recipe: its name.
-        rows: number of videos.
-        training: number of videos to pretrain on; batches shrink to it.
-        published_models: that are further views; on a machine with a GPU they get the precision that uses it.
 
-    Raises:
-        ConfigError: there is no such recipe.
-    """
-    check_recipe(config, recipe)
-    section = {
-        "kind": "folder",
-        "recipe": recipe,
-        # One per 200 videos. A shard is one core's work, so small folders get up to 8, of 30 videos or more.
-        "shards": max(-(-rows // 200), min(8, rows // 30)),
-        "videos": str(folder),
-        "table": str(table),
-        "published_models": list(published_models),
-    }
-    pretraining = config.recipes[recipe].pretraining
-    batches = {"stage1": pretraining.stage1.batch_size, "stage2": pretraining.stage2.batch_size}
-    smaller = {stage: {"batch_size": training} for stage, size in batches.items() if size > training > 0}
-    changes: dict[str, Any] = {}
-    if published_models and config.device != "cpu" and find_gpus().cards:  # int8 runs on the CPU only
-        changes["extraction"] = {"published": {"precision": "float32"}}
-    if smaller:
-        changes["pretraining"] = smaller
-    return {"datasets": {name: section}} | ({"recipes": {recipe: changes}} if changes else {})
+def _choose_listing(
+    new: NewSettings, section: FolderDataset, *, own_table: bool, whole_folder: bool
+) -> FolderDataset:
+    """Which videos are used, and whether as clips or as recordings; returns the section with these keys."""
+    reasons = {}
+    if own_table:
+        reasons["auto_split"] = "If your table has no column split, a quarter of its groups is tested."
+    if whole_folder:
+        reasons["use_unlabelled"] = (
+            "Videos of the folder that the table lacks are learned from, without a label."
+        )
+        if shows_recordings(section.model_copy(update=dict.fromkeys(reasons, True))):
+            sign = "the table has times" if has_times(section) else "they are long and have no labels"
+            reasons = {"untrimmed": f"The videos are stored whole, as recordings, since {sign}."}
+    for key, reason in reasons.items():
+        new.choose_for_dataset(reason, **{key: True})
+    return section.model_copy(update=dict.fromkeys(reasons, True))
+
+
+def _choose_models(new: NewSettings, config: Config, models: Sequence[str], reason: str) -> None:
+    new.choose_for_dataset(reason, published_models=list(models))
+    if models and config.device != "cpu" and find_gpus().cards:
+        reason = "This machine has a GPU, and in int8 the pretrained models would run on the CPU."
+        new.choose_for_recipe(reason, extraction={"published": {"precision": "float32"}})
+
+
+def _choose_shards(new: NewSettings, listing: Listing) -> None:
+    """One per 10 minutes or 200 clips; small sets get up to 8, each of 2 minutes or 30 clips at least."""
+    rows = len(listing.stored)
+    if listing.untrimmed:
+        minutes = listing.untrimmed.seconds[1] / 60
+        shards, amount = (
+            min(rows, round(max(1, minutes / 10, min(8, minutes / 2)))),
+            f"{minutes:,.1f} minutes",
+        )
+    else:
+        shards, amount = max(-(-rows // 200), min(8, rows // 30)), counted(rows, "video")
+    new.choose_for_dataset(f"A shard is the work of one core, and this number suits {amount}.", shards=shards)
+
+
+def _choose_batches(new: NewSettings, recipe: Recipe, listing: Listing) -> None:
+    training = sum(TRAIN in video.splits.values() for video in listing.pretrained)
+    batches = {"stage1": recipe.pretraining.stage1.batch_size, "stage2": recipe.pretraining.stage2.batch_size}
+    if smaller := {stage: {"batch_size": training} for stage, size in batches.items() if size > training > 0}:
+        what = "chunks" if listing.untrimmed else "videos"
+        new.choose_for_recipe(f"The {what} to pretrain on do not fill a larger batch.", pretraining=smaller)
 
 
 def check_recipe(config: Config, recipe: str) -> None:

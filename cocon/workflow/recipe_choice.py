@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 
 from cocon.config import PROGRAM
+from cocon.config.keys_read import defaults_of
 from cocon.config.load import load_config
 from cocon.config.schema import Columns, Config, FolderDataset
 from cocon.datasets.manifest import Video
@@ -62,18 +63,34 @@ def usual_models(folder: Path, table: Path | None, columns: Mapping[str, Any] | 
     return PUBLISHED_MODELS
 
 
-def is_free_to_choose(config: Config) -> bool:
-    """Whether recordings may get another recipe: a user who has changed ``small`` means it to be used."""
-    return {OF_RECORDINGS, CROPPED} <= config.recipes.keys() and config.recipes.get(RECIPE) == load_config(
-        PROGRAM / "config.yaml"
-    ).recipes[RECIPE]
+def why_not_to_choose(config: Config) -> str:
+    """Why recordings get no recipe of their own, and what to do about it; empty if they do.
 
-
-def recipe_of_recordings(videos: Sequence[Video], persons: bool) -> str:
-    """That which sees the whole picture; for a small subject the one that crops it."""
-    return (
-        CROPPED if 0 < share_of_subject(videos) < (_SMALL_PERSONS if persons else _SMALL) else OF_RECORDINGS
+    A user who has changed ``small`` means it to be used.
+    """
+    outcome = f"These recordings get the recipe '{RECIPE}', which is made for clips,"
+    if lacking := {OF_RECORDINGS, CROPPED} - config.recipes.keys():
+        return f"{outcome} since your config.yaml has no recipe '{min(lacking)}'."
+    own, shipped = (
+        defaults_of(each.recipes[RECIPE]) for each in (config, load_config(PROGRAM / "config.yaml"))
     )
+    if changed := [key for key in own | shipped if own.get(key) != shipped.get(key)]:
+        return (
+            f"{outcome} since you have changed its {', '.join(changed)}. For one that is made for "
+            f"recordings, start anew with the recipe '{OF_RECORDINGS}' or '{CROPPED}'."
+        )
+    return ""
+
+
+def recipe_of_recordings(videos: Sequence[Video], persons: bool) -> tuple[str, str]:
+    """The recipe that sees the whole picture or, for a small subject, the one that crops it; and why."""
+    share, limit = share_of_subject(videos), _SMALL_PERSONS if persons else _SMALL
+    found = (
+        f"What moves covers {share:.1%} of the picture" if share else "Nothing moves in the sampled frames"
+    )
+    if 0 < share < limit:
+        return CROPPED, f"{found}, less than {limit:.0%}, so the encoders see a crop around it."
+    return OF_RECORDINGS, f"{found}, so the encoders see the whole picture."
 
 
 def share_of_subject(videos: Sequence[Video]) -> float:

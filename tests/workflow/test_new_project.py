@@ -22,7 +22,9 @@ CONFIG = PROGRAM / "config.yaml"
 def started(videos: Path | list[Video], workdir: Path) -> tuple[list[dict[str, str]], str]:
     """The rows of the table, and what was said."""
     said: list[str] = []
-    targets = start_project(load_config(CONFIG), "videos", videos, workdir / "fit.yaml", said.append)
+    targets = start_project(
+        load_config(CONFIG), "videos", videos, workdir / "fit.yaml", said.append, overwrite=True
+    )
     assert targets == ["eval_videos", "model_videos"]
     with (workdir / "fit.csv").open(encoding="utf-8-sig") as lines:
         return list(csv.DictReader(lines)), "\n".join(said)
