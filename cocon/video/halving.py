@@ -16,8 +16,9 @@ def halved(frame: Any, short_side: int) -> Any:
     layout = frame.format
     if times < 1 or not layout.name.startswith(("yuv", "gray")) or layout.is_big_endian:
         return frame
-    bits = layout.components[0].bits
-    if len(frame.planes) != len(layout.components) or not 8 <= bits <= 16:
+    components, planes = layout.components, frame.planes
+    bits = components[0].bits
+    if len(planes) != len(components) or not 8 <= bits <= 16:
         return frame
     import cv2  # whoever only lists videos does not wait for it
 
@@ -25,11 +26,11 @@ def halved(frame: Any, short_side: int) -> Any:
     for name in ("colorspace", "color_range", "color_trc", "color_primaries"):
         setattr(small, name, getattr(frame, name))
     dtype = np.dtype(np.uint8 if bits == 8 else "<u2")
-    for source, target in zip(frame.planes, small.planes, strict=True):
+    for source, target in zip(planes, small.planes, strict=True):
         plane_HW = _pixels(source, dtype)
-        for left in reversed(range(times)):  # the bilinear half is the mean of four, and the fastest
+        for left in range(times - 1, 0, -1):  # the bilinear half is the mean of four, and the fastest
             plane_HW = cv2.resize(plane_HW, (target.width << left, target.height << left))
-        _pixels(target, dtype)[:] = plane_HW
+        cv2.resize(plane_HW, (target.width, target.height), _pixels(target, dtype))
     return small
 
 

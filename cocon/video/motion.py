@@ -47,9 +47,11 @@ class Frame:
 
 def change(before_HW: np.ndarray, after_HW: np.ndarray) -> float:
     """The mean absolute difference of two thumbnails in the block where it is largest."""
+    import cv2  # whoever only lists videos does not wait for it
+
     blocks = _THUMBNAIL // _BLOCK
-    difference = np.abs(after_HW.astype(np.int32) - before_HW).reshape(blocks, _BLOCK, blocks, _BLOCK)
-    return float(difference.sum(axis=1).sum(axis=2).max()) / _BLOCK**2
+    difference_HW = cv2.absdiff(after_HW, before_HW).astype(np.float32)  # a block's sum is exact in it
+    return float(cv2.resize(difference_HW, (blocks, blocks), interpolation=cv2.INTER_AREA).max())
 
 
 def compared(frames: Iterable[Frame]) -> Iterator[Frame]:

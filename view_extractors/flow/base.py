@@ -1,7 +1,7 @@
 """Base class of the flow backends: from pairs of frames to two stored channels."""
 
 from abc import abstractmethod
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
 
 import cv2
@@ -78,12 +78,19 @@ class FlowExtractor(Extractor):
 
     def process_instants(self, instants: Sequence[Instant]) -> list[Any]:
         """The result of each pair, scaled to the reference frame rate."""
-        return [self._of_instant(instant) for instant in instants]
+        return self._of_instants(instants, map)
 
-    def _of_instant(self, instant: Instant) -> Any:
+    def _of_instants(self, instants: Sequence[Instant], apply: Callable[..., Iterable[Any]]) -> list[Any]:
+        # The second frame of a pair is often the first of the next one.
+        moving = [instant.pair for instant in instants if instant.pair[0] is not instant.pair[1]]
+        frames = {id(frame): frame for pair in moving for frame in pair}
+        scaled = dict(zip(frames, self.pictures(list(frames.values())), strict=True))
+        return list(apply(lambda instant: self._of_instant(instant, scaled), instants))
+
+    def _of_instant(self, instant: Instant, scaled: Mapping[int, np.ndarray]) -> Any:
         if instant.pair[0] is instant.pair[1]:
             return self._zero
-        pictures = self.pictures(instant.pair)
+        pictures = [scaled[id(frame)] for frame in instant.pair]
         return (self.between(pictures) if instant.scale == 1 else self.between(pictures, instant.scale))[0]
 
     def between(self, pictures: list[np.ndarray], scale: float = 1.0) -> list[Any]:

@@ -51,7 +51,7 @@ class Tvl1(FlowExtractor):
         if self._queue or self.resources.threads == 1:
             return super().process_instants(instants)
         with ThreadPoolExecutor(self.resources.threads) as pool:
-            return list(pool.map(self._of_instant, instants))
+            return self._of_instants(instants, pool.map)
 
     def between(self, pictures: list[np.ndarray], scale: float = 1.0) -> list[Any]:
         """Flow from a CPU; from a GPU pending bytes, see the base class."""
