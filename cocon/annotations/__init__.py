@@ -3,11 +3,16 @@
 ``docs/annotations.md`` says what is read of each format.
 """
 
+import importlib
+from typing import TYPE_CHECKING, Any
+
 from cocon.annotations.annotation import NONE, Annotation
-from cocon.annotations.elan import write_elan
-from cocon.annotations.label_studio_writer import write_label_studio
-from cocon.annotations.read import annotation_files, read_annotations
 from cocon.annotations.video_names import VideoNames
+
+if TYPE_CHECKING:
+    from cocon.annotations.elan import write_elan
+    from cocon.annotations.label_studio_writer import write_label_studio
+    from cocon.annotations.read import annotation_files, read_annotations
 
 __all__ = [
     "NONE",
@@ -18,3 +23,16 @@ __all__ = [
     "write_elan",
     "write_label_studio",
 ]
+_MODULES = {
+    "annotation_files": "read",
+    "read_annotations": "read",
+    "write_elan": "elan",
+    "write_label_studio": "label_studio_writer",
+}
+
+
+def __getattr__(name: str) -> Any:
+    """Readers and writers are imported when they are used: most predictions need none."""
+    if name in _MODULES:
+        return getattr(importlib.import_module(f"{__name__}.{_MODULES[name]}"), name)
+    raise AttributeError(f"module '{__name__}' has no attribute '{name}'")

@@ -7,14 +7,9 @@ from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
 
-from cocon.annotations.columns import COLUMNS, read_rows
-from cocon.annotations.time_columns import range_columns
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.folder import place_of
-from cocon.datasets.own.ranges import check_ends, with_ranges
 from cocon.errors import DatasetError
 from cocon.files.videos import is_picture_folder, left_out_in_words, videos_below
-from cocon.text.tables import open_table
 
 log = logging.getLogger(__name__)
 
@@ -73,6 +68,12 @@ def _in_folder(folder: Path) -> list[Video]:
 
 
 def _in_table(path: Path, root: Path | None) -> list[Video]:
+    from cocon.annotations.columns import COLUMNS, read_rows
+    from cocon.annotations.time_columns import range_columns
+    from cocon.datasets.own.folder import place_of
+    from cocon.datasets.own.ranges import check_ends, with_ranges
+    from cocon.text.tables import open_table
+
     if not path.is_file():
         raise DatasetError(f"there is no table {path}", "correct its name")
     with open_table(path, COLUMNS | {"id": ()}) as table:

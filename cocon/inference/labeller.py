@@ -13,8 +13,6 @@ from cocon.errors import ConfigError
 from cocon.inference.timeline import WindowScores
 from cocon.inference.views.features import FeatureExtractor, Windows
 from cocon.inference.views.kept_pieces import KeptPieces, Piece, reasons_of, resumed_pieces
-from cocon.inference.views.published import text_view
-from cocon.inference.views.text import zero_shot
 
 #: stored frames; a timeline's windows are never shorter
 _FEWEST_FRAMES = 6
@@ -137,6 +135,9 @@ def zero_shot_labeller(labels: Sequence[str], features: FeatureExtractor) -> Lab
     Raises:
         CoConError: there are not two different names, or no pretrained model with a text encoder.
     """
+    from cocon.inference.views.published import text_view
+    from cocon.inference.views.text import zero_shot
+
     if len(set(labels)) < max(2, len(labels)) or not all(label.strip() for label in labels):
         raise ConfigError(
             "zero-shot labels are two or more different names", 'for instance --labels waving "sitting down"'

@@ -8,8 +8,6 @@ from importlib.resources import files
 from pathlib import Path
 from urllib.parse import quote
 
-from cocon.annotations import elan, label_studio_writer, subtitles
-from cocon.annotations.label_studio import configuration_of
 from cocon.annotations.written import replacing
 from cocon.files import write_text
 from cocon.inference.outputs.result import Result
@@ -26,12 +24,16 @@ _UNSEEN = 1.0
 
 def write_subtitles(path: Path, result: Result) -> None:
     """Write WebVTT with a cue for every segment that has a class; players stack those that overlap."""
+    from cocon.annotations import subtitles
+
     subtitles.write_subtitles(path, result.path, _to_correct([result]))
 
 
 def write_page(path: Path, result: Result) -> None:
     """Write a page with a lane of bars per label below the video, which it links by a relative path."""
     from jinja2 import Environment
+
+    from cocon.annotations import subtitles
 
     assert result.over_time is not None
     video, segments, (begin, end) = result.path, result.segments, result.over_time.span
@@ -66,11 +68,16 @@ def write_page(path: Path, result: Result) -> None:
 
 def write_elan(path: Path, result: Result) -> None:
     """Write a tier per class, for correcting the timeline and training on it."""
+    from cocon.annotations import elan
+
     elan.write_elan(path, result.path, _to_correct([result]), _classes(result))
 
 
 def write_label_studio(path: Path, results: Sequence[Result]) -> None:
     """Write a task per file, and beside it the labeling configuration."""
+    from cocon.annotations import label_studio_writer
+    from cocon.annotations.label_studio import configuration_of
+
     by_file: dict[Path, list[Result]] = {}
     for result in results:
         by_file.setdefault(result.path, []).append(result)
