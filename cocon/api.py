@@ -32,6 +32,7 @@ from cocon.inference.timeline_metrics import timeline_metrics
 from cocon.inference.true_events import true_events
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.published import published_features
+from cocon.installation import require_training
 from cocon.machine.host import available_cores
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.registry.views import ENSEMBLE
@@ -128,6 +129,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             raise ConfigError(
                 "columns are those of a table", 'call fit("videos/", table="events.csv", columns=...)'
             )
+        require_training()
         given, labels = _training_data(videos, y, groups, table)
         machine, sources = self._machine({}), self.published_models
         overrides = merged({"device": self.device}, self.settings or {})

@@ -1,6 +1,7 @@
 """Maps packages to the extras of ``pyproject.toml``, with hints how to install them."""
 
 import importlib.util
+import re
 import shlex
 from collections.abc import Iterator
 from importlib import metadata
@@ -24,8 +25,9 @@ _EXTRAS = {
         "xxhash",
         "yaml",
     ),
-    "train": ("safetensors", "sklearn", "torch"),
-    "published": ("huggingface_hub", "onnx", "onnxruntime", "transformers"),
+    "predict": ("onnxruntime", "sklearn"),
+    "train": ("onnx", "safetensors", "torch"),
+    "published": ("huggingface_hub", "transformers"),
     "workflow": ("libarchive", "scipy", "snakemake", "threadpoolctl"),
     "report": ("jinja2", "markupsafe", "pygments"),
     "tensorboard": ("tensorboard",),
@@ -43,29 +45,46 @@ _INSTALL = {"pkg_resources": PKG_RESOURCES}
 _WITHOUT_WHEEL = {"ai_edge_litert": "pip install ai-edge-litert; there is no build for macOS on Intel chips"}
 
 
+def is_installed(package: str) -> bool:
+    """Whether a package is there, by its import name; it is not imported."""
+    return importlib.util.find_spec(package) is not None
+
+
+def require_training() -> None:
+    """Raise a CoConError that says how to install all that a run needs, if Snakemake is missing."""
+    if not is_installed("snakemake"):
+        raise CoConError("this installation cannot train: it lacks the package snakemake", _command("all"))
+
+
 def how_to_install(package: str) -> str:
     """The command that installs a package of :data:`EXTRA_OF`, with the others of its extra."""
     if package in _WITHOUT_WHEEL:
         return _WITHOUT_WHEEL[package]
-    extra = EXTRA_OF[package]
+    return _command(EXTRA_OF[package])
+
+
+def _command(extra: str) -> str:
     if (_CODE / "pyproject.toml").exists():
         target = f"'.[{extra}]'" if extra else "."
         return f"pip install -e {target} in your clone of this project"
     # Where a wheel or a git URL can be had again is not known; what the extra consists of is on the index.
-    return f"pip install {shlex.join(sorted(_requirements(extra)))}"
+    return f"pip install {shlex.join(sorted(set(_requirements(extra))))}"
 
 
 def _requirements(extra: str) -> Iterator[str]:
     for line in metadata.requires("cocon") or ():
         requirement, _, marker = line.partition(";")
         if marker.strip() == f'extra == "{extra}"' if extra else "extra ==" not in marker:
-            yield requirement.strip()
+            if own := re.fullmatch(r"cocon\[(.+)\]", requirement.strip()):
+                yield from (each for part in own[1].split(",") for each in _requirements(part.strip()))
+            else:
+                yield requirement.strip()
 
 
 def missing_package(error: ModuleNotFoundError) -> CoConError | None:
     """The error for users, if a package of :data:`EXTRA_OF` is not installed at all; None if it is a bug."""
     package = (error.name or "").partition(".")[0]
-    if package not in EXTRA_OF or importlib.util.find_spec(package):
+    if package not in EXTRA_OF or is_installed(package):
         return None
     return CoConError(f"this needs the package {package}, which is not installed", how_to_install(package))
 

@@ -17,6 +17,7 @@ from queue import SimpleQueue
 from typing import Any
 
 from cocon.machine.exit_status import explain
+from cocon.shards.codecs import pack_lightly
 from cocon.text.messages import set_up
 from cocon.video import Span
 from view_extractors.base import Output, Resources
@@ -70,6 +71,7 @@ def main() -> None:
             replies.flush()
 
     set_up(logging.DEBUG, _Forwarder(send))
+    pack_lightly()
     requests: SimpleQueue[str] = SimpleQueue()
     threading.Thread(target=_read, args=(requests,), daemon=True).start()
     networks: dict[Any, Any] = {}

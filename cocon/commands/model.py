@@ -1,26 +1,30 @@
 """``cocon model``: write the model of a data set, one folder with all that predict and search need.
 
 Its classifier is fitted on all labelled videos. Without classes it has none: it then embeds and searches.
+With --output alone, it adds the ONNX files to a model of recordings that an earlier release wrote.
 """
 
 import argparse
 import logging
 from pathlib import Path
 
-from cocon.commands.arguments import add_device, add_shards
+from cocon.commands.arguments import add_device, add_shards, warn_if_given
 from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
+from cocon.errors import ConfigError
 from cocon.files import output_folder
 
 log = logging.getLogger(__name__)
+
+_INPUTS = ("manifest", "shards", "encoders")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     add = parser.add_argument
-    add("--manifest", type=Path, required=True, help="table of the videos")
-    add_shards(parser)
-    add("--encoders", type=Path, nargs="+", required=True, metavar="FILE", help="one file per trained view")
+    add("--manifest", type=Path, help="table of the videos")
+    add_shards(parser, required=False)
+    add("--encoders", type=Path, nargs="+", metavar="FILE", help="one file per trained view")
     add("--frozen", nargs="+", default=[], metavar="VIEW", help="further views: skeleton, pretrained models")
     add("--features", nargs="+", default=[], metavar="VIEW=FILE", help="what they lack is computed")
     add("--split", help="whose training videos fit the similarity of search; default: the first")
@@ -29,10 +33,17 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--settings", default="{}", help="JSON or a file: clip, mirror, ensemble_views, linear, ...")
     add("--output", type=output_folder, required=True, help="the output folder; an earlier model is replaced")
     add_device(parser)
+    parser.set_defaults(default_of=parser.get_default)
 
 
 def run(args: argparse.Namespace) -> None:
     """Write the folder."""
+    missing = [f"--{name}" for name in _INPUTS if not getattr(args, name)]
+    if len(missing) == len(_INPUTS):
+        _add_onnx(args)
+        return
+    if missing:
+        raise ConfigError(f"a new model needs {' and '.join(missing)} as well", "see `cocon model --help`")
     from cocon.inference.saved_model.write import ModelSettings, write_model
     from cocon.inference.views.extraction import Machine
 
@@ -51,3 +62,20 @@ def run(args: argparse.Namespace) -> None:
         machine=Machine(args.device, args.threads),
     )
     log.info("%s: %d classes; %s", args.output, len(config.classes), ", ".join(config.views))
+
+
+def _add_onnx(args: argparse.Namespace) -> None:
+    from cocon.classifiers.timelines.files import EVENTS
+    from cocon.inference.saved_model.config import read_config
+    from cocon.inference.saved_model.load import model_folder
+    from cocon.inference.saved_model.onnx_export import write_onnx
+
+    unread = "--frozen --features --split --summary --events --settings --shard-count --device --threads"
+    warn_if_given(args, unread, "without --encoders no model is fitted")
+    config = read_config(folder := model_folder(args.output))
+    if EVENTS not in config.files:
+        raise ConfigError(
+            f"{folder} is a model of clips, and only those of recordings have ONNX files",
+            "to fit a new model, give --manifest, --shards and --encoders",
+        )
+    log.info("%s has %s", folder, ", ".join(path.name for path in write_onnx(folder, config, folder)))

@@ -27,12 +27,15 @@ from cocon.commands.arguments import (
 from cocon.commands.embed import IncompleteError
 from cocon.errors import ConfigError
 from cocon.files import output_file, prepare_for_spreadsheets, write_csv
+from cocon.inference.views.worker import head_start
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.text.terminal import say
 
 if TYPE_CHECKING:
     from cocon.datasets.manifest import Video
     from cocon.inference.outputs.results import Results
+    from cocon.inference.views.extraction import Machine
+    from cocon.inference.views.features import FeatureExtractor
 
 log = logging.getLogger(__name__)
 
@@ -84,12 +87,13 @@ def run(args: argparse.Namespace) -> None:
     if args.classifiers or args.shards:
         _from_shards(args)
         return
-    _check(args)
     if len(args.labels or ()) == 1:
         args.labels = [label.strip() for label in args.labels[0].split(",")]
     kept = any(Path(name).suffix.lower() == ".npz" for name in args.videos)
-    with _from_kept_scores(args) if kept else _from_videos(args) as results:
-        _deliver(args, results)
+    with head_start() if not kept and args.threads != 1 else contextlib.nullcontext():
+        _check(args)
+        with _from_kept_scores(args) if kept else _from_videos(args) as results:
+            _deliver(args, results)
     if failed := [result for result in results if not result.usable]:
         listed = "".join(f"\n    {result.video}: {result.reason}" for result in failed[:5])
         raise IncompleteError(f"{len(failed)} of {len(results)} videos cannot be read:{listed}")
@@ -139,7 +143,6 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     from cocon.inference.predict import predictor
     from cocon.inference.saved_model.load import Model
     from cocon.inference.views.kept_pieces import kept_beside
-    from cocon.inference.views.published import published_features
 
     if not args.model and not args.labels:
         raise ConfigError(
@@ -154,7 +157,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         warn_if_given(args, "--batch-size", "it does not apply to the pretrained model of --labels")
     machine = machine_of(args)
     model = Model(args.model, machine, args.batch_size) if args.model else None
-    with model.features if model else published_features([DEFAULT_TEXT_MODEL], machine) as features:
+    with model.features if model else _text_model(machine) as features:
         scorer = model if model and not args.labels else zero_shot_labeller(args.labels, features)
         scoring = partial(predictor, scorer, args.timeline, args.fast)
         classes = args.labels or (model.config.classes if model else ())
@@ -168,6 +171,12 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
             yield (results := _decoded(args, Results(list(scoring()(videos)), args.timeline)))
     if evaluate:
         say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
+
+
+def _text_model(machine: Machine) -> FeatureExtractor:
+    from cocon.inference.views.published import published_features
+
+    return published_features([DEFAULT_TEXT_MODEL], machine)
 
 
 def _decoded(args: argparse.Namespace, results: Results) -> Results:

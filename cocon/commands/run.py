@@ -29,6 +29,7 @@ from cocon.datasets.manifest import TRAIN, read_manifest
 from cocon.datasets.own.readings import read_once
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.errors import CoConError, ConfigError
+from cocon.installation import require_training
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.text.messages import level
 from cocon.text.terminal import say
@@ -126,6 +127,7 @@ def run(args: argparse.Namespace) -> None:
     """
     if not args.others:
         raise ConfigError("there is nothing to run", "name a folder of videos, or a target such as eval_demo")
+    require_training()
     snakemake, parser, options = _parsed(args.others)
     if options.directory:  # all paths but those of the configuration are relative to it, as for Snakemake
         options.configfile = [path.absolute() for path in options.configfile]

@@ -102,7 +102,7 @@ def _reversed(x_BTCHW: Tensor, view: str) -> Tensor:
         return x_BTCHW.flip(-1)
     # With the channels last in memory, as clips come, a row is one run of width * C values.
     x_BTHWC = x_BTCHW.movedim(2, -1)
-    width, channels = x_BTHWC.shape[3:]
+    width, channels = map(int, x_BTHWC.shape[3:])  # while tracing, sizes are tensors
     places = tuple(column * channels + channel for column in reversed(range(width)) for channel in order)
     rows = x_BTHWC.reshape(-1, len(places)).index_select(1, constant(places, x_BTCHW.device, torch.int64))
     return rows.view(x_BTHWC.shape).movedim(-1, 2)

@@ -49,7 +49,7 @@ class ConvNet(EncoderNetwork):
         if self.channels == 2:  # flow: the root keeps slow movements visible beside fast ones
             x_FCKHW = x_FCKHW.sign() * x_FCKHW.abs().sqrt()
         maps = self.trunk(x_FCKHW.transpose(1, 2).flatten(0, 1))
-        return F.adaptive_avg_pool2d(maps, _GRID).reshape(len(x_FCKHW), x_FCKHW.shape[2], -1).mean(1)
+        return F.adaptive_avg_pool2d(maps, _GRID).reshape(x_FCKHW.shape[0], x_FCKHW.shape[2], -1).mean(1)
 
     def encode(self, x_FCKHW: Tensor) -> Tensor:
         """Blocks (F, C, K, H, W) to (F, D, 1, 1)."""

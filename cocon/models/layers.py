@@ -6,6 +6,7 @@ convolution and a linear layer per position all read them without a copy: only t
 
 from collections.abc import Callable, Sequence
 
+import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
@@ -42,14 +43,15 @@ class Conv7x7(nn.Conv2d):
 
     def forward(self, x_FCHW: Tensor) -> Tensor:
         """(F, channels, H, W) to (F, outputs, ceil(H / 2), ceil(W / 2))."""
-        if x_FCHW.shape[1] == 1 and x_FCHW.shape[3] % 2 == 0:
+        if not torch.jit.is_tracing() and x_FCHW.shape[1] == 1 and x_FCHW.shape[3] % 2 == 0:
             return self._folded(x_FCHW)
         return super().forward(x_FCHW)
 
     def _folded(self, x_F1HW: Tensor) -> Tensor:
         """The same convolution with neighbouring columns folded into two channels: 7x7x1 to 7x4x2.
 
-        The weight gradient of a one-channel convolution is several times faster this way on a CPU.
+        The weight gradient of a one-channel convolution is several times faster this way on a CPU. It cannot
+        be traced for ONNX.
         """
         weight = F.pad(self.weight, (1, 0)).unflatten(3, (4, 2))[:, 0].permute(0, 3, 1, 2)
         x_F2HW = F.pad(x_F1HW, (4, 2)).unflatten(3, (-1, 2))[:, 0].permute(0, 3, 1, 2)

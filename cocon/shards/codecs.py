@@ -8,11 +8,14 @@ several times faster than JPEG. Flow, masks and other smooth pictures become abo
 read; who asks for it gets JPEG.
 """
 
+import contextlib
 import math
 import struct
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextvars import ContextVar
 from dataclasses import replace
 from functools import cache
+from itertools import pairwise
 from typing import Literal
 
 import lz4.block
@@ -29,6 +32,24 @@ _FIRST_BYTES = {b"\xff": "jpeg", b"T": "dct", b"D": "delta"}
 _HEADER = struct.Struct("<c2Bx2H")
 #: LZ4-HC's effort: 9 saves 8 % more of a flow field in four times the time, reading is the same
 _LEVEL = 6
+_packing = "high_compression"
+_WITH_NUMBA = ContextVar("with_numba", default=True)
+
+
+def pack_lightly() -> None:
+    """From now on, this process writes ``delta`` faster and larger: for shards that are soon removed."""
+    global _packing
+    _packing = "default"
+
+
+@contextlib.contextmanager
+def without_numba() -> Iterator[None]:
+    """Decode ``delta`` with numpy. That is slower, but saves numba's start where frames are read once."""
+    token = _WITH_NUMBA.set(False)
+    try:
+        yield
+    finally:
+        _WITH_NUMBA.reset(token)
 
 
 def codec_of(data: bytes) -> str | None:
@@ -56,7 +77,7 @@ def encode_as(codec: PictureCodec, frame_HWC: np.ndarray, quality: int) -> bytes
     if codec == "delta":
         difference_HWC = frame_HWC.copy()
         difference_HWC[1:] -= frame_HWC[:-1]
-        body = lz4.block.compress(difference_HWC, "high_compression", compression=_LEVEL, store_size=False)
+        body = lz4.block.compress(difference_HWC, _packing, compression=_LEVEL, store_size=False)
         return _HEADER.pack(b"D", channels, 0, height, width) + bytes(body)
     import cv2
 
@@ -107,14 +128,24 @@ def decode_into(frames: Sequence[bytes], out_THWC: np.ndarray) -> None:
             from cocon.compat import dct
 
             return dct.decode(bodies, quality, out_THWC)
-        add_up, size = _compiled(_add_up), height * width * channels
-        # Frame by frame, so that what one step writes is still in the cache when the next one reads it.
-        for body, rows_HX in zip(bodies, out_THWC.reshape(len(frames), height, -1), strict=True):
-            if len(differences := lz4.block.decompress(body, size)) != size:
-                raise ValueError(f"the LZ4 block holds {len(differences)} bytes, not {size}")
-            add_up(np.frombuffer(differences, np.uint8), rows_HX)
+        _decode_delta(bodies, out_THWC.reshape(len(frames), height, -1))
     except lz4.block.LZ4BlockError as error:
         raise ValueError("the LZ4 block is damaged") from error
+
+
+def _decode_delta(bodies: Iterator[bytes], out_THX: np.ndarray) -> None:
+    add_up, size = _compiled(_add_up) if _WITH_NUMBA.get() else None, out_THX[0].size
+    # Frame by frame, so that what one step writes is still in the cache when the next one reads it.
+    for body, rows_HX in zip(bodies, out_THX, strict=True):
+        if len(differences := lz4.block.decompress(body, size)) != size:
+            raise ValueError(f"the LZ4 block holds {len(differences)} bytes, not {size}")
+        if add_up:
+            add_up(np.frombuffer(differences, np.uint8), rows_HX)
+        else:
+            rows_HX[:] = np.frombuffer(differences, np.uint8).reshape(rows_HX.shape)
+    if not add_up:
+        for above_TX, row_TX in pairwise(out_THX.swapaxes(0, 1)):  # several times as fast as cumsum
+            row_TX += above_TX
 
 
 def _header(data: bytes) -> tuple[int, ...]:

@@ -5,7 +5,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.shards import Shard
+from cocon.shards import Shard, codecs
 from cocon.shards.codecs import decode, decode_into, encode_as, render_heatmaps
 from tests.shards.written import recorded
 
@@ -18,6 +18,19 @@ def test_delta_is_lossless(size: tuple[int, int], channels: int) -> None:
     noise = rng.integers(0, 256, (*size, channels), np.uint8)
     for picture in (noise, np.sort(noise, axis=0), np.zeros_like(noise)):
         np.testing.assert_array_equal(decode(encode_as("delta", picture, 0), channels), picture)
+
+
+@pytest.mark.parametrize("shape", [(1, 1, 1, 1), (3, 17, 33, 2)])
+def test_delta_of_a_prediction_is_lossless_too(
+    shape: tuple[int, ...], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(codecs, "_packing", codecs._packing)  # restored afterwards
+    monkeypatch.delattr(codecs, "_compiled")
+    codecs.pack_lightly()
+    clip, read = rng.integers(0, 256, shape, np.uint8), np.empty(shape, np.uint8)
+    with codecs.without_numba():
+        decode_into([encode_as("delta", picture, 0) for picture in clip], read)
+    np.testing.assert_array_equal(read, clip)
 
 
 def test_delta_packs_what_is_smooth() -> None:

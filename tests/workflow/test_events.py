@@ -114,7 +114,8 @@ def test_a_finished_model_is_scored_on_annotated_recordings(
 def test_recordings_get_one_learner_and_no_pretrained_model(project: tuple[Path, str]) -> None:
     assert "rec.yaml: new, with the recipe 'recordings'\n" in project[1]
     files = {path.name for path in Path("results/rec/model").glob("[!.]*")}
-    assert files == {"README.md", "events.npz", "model.json", "rgb.safetensors", "similarity.npz"}
+    encoder = {"rgb.safetensors", "rgb.onnx", "onnx.json"}
+    assert files == {"README.md", "events.npz", "model.json", "similarity.npz", *encoder}
     assert not Path("results/rec/features").exists()
     (row,) = json.loads(Path("results/rec/summary.json").read_text())["rows"]
     assert row["chance"] == pytest.approx(90 / 111, abs=0.02)
@@ -230,7 +231,7 @@ def test_a_timeline_is_corrected_in_elan_and_trains_again(
         file.write_text(file.read_text().replace("jump", "leap"))
     costly = [
         path
-        for folder in ("shards", "pretrain", "instants")
+        for folder in ("shards", "pretrain", "instants", ".model.onnx")
         for path in Path("results/rec", folder).rglob("*.*")
     ]
     before = [path.stat().st_mtime_ns for path in costly]

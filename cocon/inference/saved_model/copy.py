@@ -10,6 +10,7 @@ from typing import Any, Self
 
 from cocon.inference.saved_model.config import CARD, NAME, read_config
 from cocon.inference.saved_model.load import Model
+from cocon.inference.saved_model.onnx_files import INDEX, verified_onnx
 from cocon.inference.views.extraction import Machine
 
 
@@ -30,7 +31,9 @@ class ModelCopy:
     @classmethod
     def of(cls, folder: Path) -> Self:
         """Read a folder; raises CheckpointError if it is no model, of a later release, or damaged."""
-        names = {*read_config(folder).files, NAME, CARD}
+        config = read_config(folder)
+        onnx = [INDEX, *(path.name for path in verified_onnx(folder, config).values())]
+        names = {*config.files, *onnx, NAME, CARD}
         return cls({path.name: path.read_bytes() for path in folder.iterdir() if path.name in names})
 
     def __reduce__(self) -> tuple[Any, ...]:

@@ -26,6 +26,7 @@ from cocon.inference.saved_model.config import (
     encoder_file,
     read_config,
 )
+from cocon.inference.saved_model.onnx_files import verified_onnx
 from cocon.inference.scores import Segmenter
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
@@ -64,8 +65,9 @@ class Model:
         self.config = config = read_config(folder)
         self.folder = folder.absolute()
         encoders = {view: self.folder / encoder_file(view) for view in config.views if view in VIEWS}
+        onnx = verified_onnx(self.folder, config)
         self.features = FeatureExtractor(
-            config.clip, config.extraction, encoders, config.mirror, machine, batch_size
+            config.clip, config.extraction, encoders, config.mirror, machine, batch_size, onnx
         )
 
     def __enter__(self) -> Self:

@@ -1,5 +1,6 @@
 """Writes the folder of a model: encoders, fitted classifier and similarity, settings and card."""
 
+import logging
 import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -38,6 +39,7 @@ from cocon.inference.saved_model.config import (
     encoder_file,
     write_config,
 )
+from cocon.inference.saved_model.onnx_export import write_onnx
 from cocon.inference.timeline import choose_threshold
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor, stored_views
@@ -45,6 +47,8 @@ from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters
 from cocon.training.network_file import load_network
 from cocon.training.provenance import provenance
+
+log = logging.getLogger(__name__)
 
 
 class ModelSettings(Section):
@@ -204,7 +208,18 @@ def write_model(
         write_text(
             folder / CARD, model_card(config, list(infos.values()), weights, evaluated, fast, timelines)
         )
+        if timelines:
+            _add_onnx(folder, config, output.with_name(f".{output.name}.onnx"))
     return config
+
+
+def _add_onnx(folder: Path, config: ModelConfig, kept: Path) -> None:
+    """Every change of a label replaces the model's folder, so the converted encoders stay in ``kept``."""
+    try:
+        for path in write_onnx(folder, config, kept):
+            shutil.copyfile(path, folder / path.name)
+    except CheckpointError as error:
+        log.warning("%s; the model will need torch to predict", error.message)
 
 
 def _weighted(

@@ -12,16 +12,18 @@ from collections.abc import Callable, Generator, Mapping, Sequence
 from concurrent.futures import FIRST_EXCEPTION, Future, wait
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import accumulate
+from itertools import islice
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from cocon.config.schema.extraction import DECODING
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.parameters import settings_of
 from cocon.inference.views.progress import Progress
-from cocon.inference.views.worker import Listener, Worker
+from cocon.inference.views.worker import Listener, Worker, new_worker
+from cocon.installation import is_installed
+from cocon.machine.gpu import choose_device
 from cocon.machine.host import available_cores
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
@@ -35,6 +37,8 @@ Parameters = Mapping[str, Mapping[str, Any]]
 _Key = tuple[str, bool]
 #: whole files of so many bytes, some minutes of video, fill a batch
 _BATCH_BYTES = 32 << 20
+#: of a worker, at most; each takes some hundred MB
+_REPLICAS = 4
 
 
 @dataclass(frozen=True)
@@ -59,6 +63,25 @@ class Machine:
         if self.threads is not None and self.threads < 1:
             raise ConfigError("the number of threads must be at least 1")
 
+    @property
+    def on_gpu(self) -> bool:
+        """Whether encoders run on a GPU; raises as :func:`~cocon.machine.gpu.choose_device`."""
+        if self.device == "auto" and not is_installed("torch"):
+            return False
+        return choose_device(self.device, "training") != "cpu"
+
+
+class _Batch(NamedTuple):
+    """A started batch: the folder for ``<view>/00000.h5``, the replica of the workers, and their results."""
+
+    folder: Path
+    replica: int
+    futures: list[Future[None]]
+
+    @property
+    def running(self) -> bool:
+        return not all(future.done() for future in self.futures)
+
 
 class Extractor:
     """Extracts views into temporary shards, in processes that stay until :meth:`close`.
@@ -70,7 +93,8 @@ class Extractor:
 
     def __init__(self, machine: Machine) -> None:
         self.machine = machine
-        self._workers: dict[_Key, Worker] = {}
+        self._workers: dict[tuple[_Key, int], Worker] = {}
+        self._warned: set[str] = set()
         self._folder: Path | None = None
         self._process = os.getpid()
         self._cleanup: Callable[[], object] = lambda: None
@@ -78,7 +102,7 @@ class Extractor:
     def close(self) -> None:
         """End the processes and remove the temporary files; the next extraction starts new ones."""
         self._cleanup()
-        self._workers, self._folder = {}, None
+        self._workers, self._warned, self._folder = {}, set(), None
 
     def batches(
         self,
@@ -86,6 +110,7 @@ class Extractor:
         parameters: Parameters,
         at_once: int,
         meanwhile: Callable[[], object] = lambda: None,
+        side_by_side: bool = False,
     ) -> Generator[tuple[Sequence[Video], dict[str, ShardSet]], None, None]:
         """Extract videos in batches; the next batch is extracted while the caller reads one.
 
@@ -94,6 +119,8 @@ class Extractor:
             parameters: the views to extract.
             at_once: videos in a batch, at most.
             meanwhile: called once, while the first batch is extracted.
+            side_by_side: on a CPU, let replicas of the workers share the batches and the threads. One
+                process decodes one video at a time, which leaves cores idle if the views are cheap.
 
         Yields:
             The videos of a batch and their shards by view, which exist until the next batch is asked for. A
@@ -106,36 +133,40 @@ class Extractor:
         if at_once < 1:
             raise ConfigError("the number of videos at a time must be at least 1")
         settings = {view: settings_of(view, known) for view, known in parameters.items()}
-        parts = _in_batches(videos, at_once)
-        firsts = [0, *accumulate(map(len, parts))]
-        started: list[tuple[Path, list[Future[None]]]] = []
-        groups = self._groups(parameters)
+        parts, replicas = _in_batches(videos, at_once), 1
+        smaller = _in_batches(videos, (at_once + 1) // 2)
+        # Pretrained models keep all cores busy, and would be in memory once for each replica.
+        if side_by_side and smaller[1:] and parameters.keys() <= VIEWS.keys() and not self.machine.on_gpu:
+            parts, replicas = smaller, min(self._threads, len(smaller), _REPLICAS)
+        waiting, groups, threads = enumerate(parts), self._groups(parameters), self._threads // replicas
+        started: list[_Batch] = []
         progress = Progress(len(videos), groups, self.machine.quiet)
 
-        def start(number: int) -> None:
-            listeners = {key: partial(progress.update, key, firsts[number]) for key in groups}
-            started.append(self._start(parts[number], parameters, settings, listeners))
+        def start(batches: int) -> None:
+            for number, part in islice(waiting, batches):
+                idlest = min(range(replicas), key=[each.replica for each in started if each.running].count)
+                listeners = {key: partial(progress.update, key, number) for key in groups}
+                started.append(self._start(part, parameters, settings, listeners, idlest, threads))
 
         try:
-            for number, part in enumerate(parts):
+            for part in parts:
                 if not started:
-                    start(number)
+                    start(2 * replicas - 1)  # batches differ in length, and are taken in order
                     meanwhile()
-                folder, futures = started[0]
+                folder, _, futures = started[0]
                 for future in wait(futures, return_when=FIRST_EXCEPTION).done:
                     future.result()
-                if number + 1 < len(parts):
-                    start(number + 1)
+                start(1)
                 shards = {view: ShardSet.of_folder(folder / view) for view in parameters}
                 for view, found in shards.items():
                     _compare(view, parameters[view], found.shards[0].parameters)
                 yield part, shards
-                shutil.rmtree(started.pop(0)[0])
+                shutil.rmtree(started.pop(0).folder)
         finally:
-            if not all(future.done() for _, futures in started for future in futures):
+            if any(batch.running for batch in started):
                 self.close()
-            for folder, _ in started:
-                shutil.rmtree(folder, ignore_errors=True)
+            for batch in started:
+                shutil.rmtree(batch.folder, ignore_errors=True)
             progress.close()
 
     @property
@@ -156,8 +187,10 @@ class Extractor:
         parameters: Parameters,
         settings: Mapping[str, str],
         listeners: Mapping[_Key, Listener],
-    ) -> tuple[Path, list[Future[None]]]:
-        """Hand a batch to the workers; returns the folder for ``<view>/00000.h5``, and their results."""
+        replica: int,
+        threads: int,
+    ) -> _Batch:
+        """Hand a batch to one replica of the workers."""
         # Cleaners remove old temporary folders, and the workers of a forked process are its parent's.
         if self._folder is None or not self._folder.is_dir() or self._process != os.getpid():
             self.close()
@@ -167,20 +200,24 @@ class Extractor:
         folder = Path(tempfile.mkdtemp(dir=self._folder))
         futures: list[Future[None]] = []
         for key, views in self._groups(parameters).items():
-            if key in self._workers and not self._workers[key].alive:
-                self._workers.pop(key).close()
-            if key not in self._workers:
-                self._workers[key] = Worker(key[0], self._folder)
             request = {
                 "videos": {video.id: str(video.path.absolute()) for video in videos},
                 "spans": {video.id: video.span for video in videos if video.span},
                 "outputs": [(view, settings[view], str(folder / view / "00000.h5")) for view in views],
                 "decoding": {name: value for name, value in parameters[views[0]].items() if name in DECODING},
-                "threads": self._threads,
+                "threads": threads,
                 "device": self.machine.device,
             }
-            futures.append(self._workers[key].submit(request, listeners[key]))
-        return folder, futures
+            futures.append(self._worker(key, replica, self._folder).submit(request, listeners[key]))
+        return _Batch(folder, replica, futures)
+
+    def _worker(self, key: _Key, replica: int, scratch: Path) -> Worker:
+        if (key, replica) in self._workers and not self._workers[key, replica].alive:
+            self._workers.pop((key, replica)).close()
+        if (key, replica) not in self._workers:
+            self._workers[key, replica] = new_worker(key[0], scratch)
+            self._workers[key, replica].warned = self._warned
+        return self._workers[key, replica]
 
 
 def _in_batches(videos: Sequence[Video], at_once: int) -> list[list[Video]]:

@@ -14,15 +14,18 @@ import numpy as np
 
 from cocon.config.schema import Clip
 from cocon.datasets.manifest import SKIPPED, Video
-from cocon.errors import ConfigError
+from cocon.errors import CheckpointError, ConfigError
 from cocon.export.embeddings import video_status
-from cocon.features.clips.frozen import frozen_windows
+from cocon.features.steps.blocks import BlockEncoder
 from cocon.features.steps.encode import instant_features
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
+from cocon.inference.views.onnx_encoder import OnnxEncoder
 from cocon.inference.views.times import frame_times, window_times
-from cocon.machine.host import is_forked
+from cocon.installation import how_to_install, is_installed
+from cocon.machine.host import available_cores, is_forked
 from cocon.registry.views import VIEWS, shards_of
 from cocon.shards import ShardSet
+from cocon.shards.codecs import without_numba
 
 if TYPE_CHECKING:
     from cocon.models.network import ViewNetwork
@@ -85,6 +88,7 @@ class FeatureExtractor:
         mirror: whether the skeleton and temporal pooling ignore mirroring.
         machine: device, threads and interpreters.
         batch_size: windows per forward pass.
+        onnx: the ONNX files of the trained views. They encode the time steps unless a GPU does.
     """
 
     def __init__(
@@ -95,6 +99,7 @@ class FeatureExtractor:
         mirror: bool = True,
         machine: Machine | None = None,
         batch_size: int = 16,
+        onnx: Mapping[str, Path] | None = None,
     ) -> None:
         if batch_size < 1:
             raise ConfigError("the number of windows at a time must be at least 1")
@@ -103,7 +108,8 @@ class FeatureExtractor:
         backends = {str(known["backend"]) for known in extraction.values() if known.get("backend")}
         for name in sorted(self.machine.interpreters.keys() - backends):
             log.warning("the interpreter of %s is ignored: no view is extracted with that backend", name)
-        self._encoders = encoders or {}
+        self._encoders, self._onnx = encoders or {}, onnx or {}
+        self._block_encoders: dict[str, BlockEncoder] = {}
         self.networks: dict[str, ViewNetwork] = {}
         self._extractor = Extractor(self.machine)
 
@@ -140,7 +146,9 @@ class FeatureExtractor:
         Raises:
             CoConError: the extraction failed as a whole, or differs from that of training.
         """
-        for part, shards in self.extracted(videos, views, at_once):
+        parameters = self._parameters(views, self.clip)
+        # Importing torch takes seconds, in which the first videos are extracted.
+        for part, shards in self._extractor.batches(videos, parameters, at_once, partial(self.load, views)):
             yield from self.windows(shards, [video.id for video in part], views, clip or self.clip)
 
     def extracted(
@@ -150,10 +158,15 @@ class FeatureExtractor:
         at_once: int = AT_ONCE,
         clip: Clip | None = None,
     ) -> Iterator[tuple[Sequence[Video], dict[str, ShardSet]]]:
-        """Batches of videos with the temporary shards that ``views`` need; their networks are loaded."""
-        parameters = {view: self.extraction[view] for view in stored_views(views, clip or self.clip)}
-        # Importing torch takes seconds, in which the first videos are extracted.
-        return self._extractor.batches(videos, parameters, at_once, partial(self.load, views))
+        """Batches of videos with the temporary shards that :meth:`instants` needs for ``views``."""
+        parameters, load = (
+            self._parameters(views, clip or self.clip),
+            partial(self._load_block_encoders, views),
+        )
+        return self._extractor.batches(videos, parameters, at_once, load, side_by_side=True)
+
+    def _parameters(self, views: Collection[str], clip: Clip) -> Parameters:
+        return {view: self.extraction[view] for view in stored_views(views, clip)}
 
     def of_shards(
         self, folder: Path, ids: Sequence[str], views: Collection[str], shard_count: int | None = None
@@ -195,9 +208,28 @@ class FeatureExtractor:
             yield Windows(video, *status, frames_F2, window_times(frames_F2, clip), features)
 
     def instants(self, view: str, shards: Mapping[str, ShardSet], video_id: str, clip: Clip) -> np.ndarray:
-        """The features of every instant of a video, (T, D); arguments as of :meth:`windows`."""
-        network = partial(self._encode_blocks, view) if view in VIEWS else None
-        return instant_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror)
+        """The features of every instant of a video, (T, D); in shards of :meth:`extracted`."""
+        network = self._block_encoders[view] if view in VIEWS else None
+        with without_numba():
+            return instant_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror)
+
+    def _load_block_encoders(self, views: Collection[str]) -> None:
+        for view in views:
+            if view in VIEWS and view not in self._block_encoders:
+                self._block_encoders[view] = self._block_encoder(view)
+
+    def _block_encoder(self, view: str) -> BlockEncoder:
+        """Chooses the engine: ONNX Runtime starts in a fraction of torch's time, but has no GPU."""
+        has_torch = is_installed("torch")
+        if view in self._onnx and not self.machine.on_gpu and (is_installed("onnxruntime") or not has_torch):
+            return OnnxEncoder(self._onnx[view].read_bytes(), self.machine.threads or available_cores())
+        if not has_torch:
+            raise CheckpointError(
+                "this model has no ONNX files, so it needs the package torch, which is not installed",
+                f"`cocon model --output FOLDER` adds them where torch is; or {how_to_install('torch')}",
+            )
+        self.load([view])
+        return partial(self._encode_blocks, view)
 
     def _encode_blocks(self, view: str, x_BKHWC: np.ndarray) -> np.ndarray:
         from cocon.features.steps.network import StepNetwork
@@ -207,6 +239,8 @@ class FeatureExtractor:
 
     def _features(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
         if view not in VIEWS:
+            from cocon.features.clips.frozen import frozen_windows
+
             yield from (frozen_windows(view, shards, video, clip, self.mirror) for video in ids)
             return
         outputs = self._encode(view, shards, ids, clip)

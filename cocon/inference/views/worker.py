@@ -4,8 +4,9 @@ import contextlib
 import json
 import logging
 import subprocess
+import sys
 import tempfile
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -51,7 +52,7 @@ class Worker:
             stack.pop_all()
         log.debug("started the extraction with %s, process %d", python, self._process.pid)
         self._thread = ThreadPoolExecutor(1)
-        self._warned: set[str] = set()  # every batch would repeat them
+        self.warned: set[str] = set()  # every batch would repeat them
 
     @property
     def alive(self) -> bool:
@@ -87,11 +88,32 @@ class Worker:
                 listener(reply["videos"])
             elif reply.get("logger") == gpu.log.name:
                 gpu.warn_once(reply["text"])
-            elif reply["level"] < logging.WARNING or reply["text"] not in self._warned:
+            elif reply["level"] < logging.WARNING or reply["text"] not in self.warned:
                 log.log(reply["level"], "%s", reply["text"])
-                self._warned.update([reply["text"]] * (reply["level"] >= logging.WARNING))
+                self.warned.update([reply["text"]] * (reply["level"] >= logging.WARNING))
         status = self._process.wait()
         self._stderr.seek(0)
         views = ", ".join(view for view, _, _ in request["outputs"])
         last = "".join(f"\n    {line}" for line in self._stderr.read().strip().splitlines()[-20:])
         raise ShardError(f"the extraction of {views} ended with exit status {status}{last}")
+
+
+#: by interpreter, the worker of :func:`head_start` until it is taken
+_early: dict[str, Worker] = {}
+
+
+def new_worker(python: str, scratch: Path) -> Worker:
+    """The worker that has a head start, or else one that starts now; arguments as of :class:`Worker`."""
+    return _early.pop(python, None) or Worker(python, scratch)
+
+
+@contextlib.contextmanager
+def head_start() -> Iterator[None]:
+    """Start the block's first worker now. Its imports take as long as the caller's, and run beside them."""
+    with tempfile.TemporaryDirectory(prefix="cocon-extract-") as scratch:
+        _early[sys.executable] = Worker(sys.executable, Path(scratch))
+        try:
+            yield
+        finally:
+            if unused := _early.pop(sys.executable, None):
+                unused.close()

@@ -19,6 +19,7 @@ from cocon.evaluation.scores import ClassScores
 from cocon.files import fingerprint, read_json
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Machine
+from cocon.shards import ShardSet
 from cocon.video import Span
 from tests.inference.project import CLASSES, Project, cocon, write_video
 
@@ -113,6 +114,20 @@ def test_long_recordings_are_extracted_one_after_the_other(
     monkeypatch.setattr("cocon.inference.views.extraction._BATCH_BYTES", second.path.stat().st_size)
     videos = [replace(first, span=Span(0, 0.5)), second, third]
     assert [len(batch) for batch, _ in model.features.extracted(videos, ["rgb"])] == [2, 1]
+
+
+def test_replicas_of_a_worker_give_the_same_frames_in_order(folder: Path, project: Project) -> None:
+    videos, trained_on = project.videos[:5], ShardSet.of_folder(project.folder / "shards" / "rgb")
+    with Model(folder, Machine("cpu", 2)) as model:
+        whole = model.config.clip.model_copy(update={"framing": "whole"})
+        for video, (batch, shards) in zip(
+            videos, model.features.extracted(videos, ["rgb"], 2, whole), strict=True
+        ):
+            assert batch == [video]
+            np.testing.assert_array_equal(
+                shards["rgb"].read(video.id, range(8)), trained_on.read(video.id, range(8))
+            )
+        assert len(workers(model)) == 2
 
 
 def test_a_cleaner_may_remove_the_temporary_folder(model: Model, project: Project) -> None:

@@ -1,0 +1,36 @@
+"""Runs the encoder of time steps with ONNX Runtime, on the CPU."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+import numpy as np
+
+INPUT, OUTPUT = "frames", "features"
+#: blocks that a thread takes at a time
+_PART = 16
+
+
+class OnnxEncoder:
+    """A :data:`~cocon.features.steps.blocks.BlockEncoder`.
+
+    Its threads end with each call. Those of ONNX Runtime would stay, and be missing in a forked process.
+
+    Args:
+        network: the content of an ONNX file.
+        threads: that share a batch.
+    """
+
+    def __init__(self, network: bytes, threads: int = 1) -> None:
+        import onnxruntime
+
+        onnxruntime.disable_telemetry_events()  # for a program that imported it before cocon
+        options = onnxruntime.SessionOptions()
+        options.intra_op_num_threads = 1
+        options.log_severity_level = 4  # errors are raised as well
+        self._session = onnxruntime.InferenceSession(network, options, providers=["CPUExecutionProvider"])
+        self._threads = threads
+
+    def __call__(self, x_BKHWC: np.ndarray) -> np.ndarray:
+        """The features of blocks, float32 (B, D)."""
+        parts = [{INPUT: x_BKHWC[first : first + _PART]} for first in range(0, len(x_BKHWC), _PART)]
+        with ThreadPoolExecutor(self._threads) as pool:
+            return np.concatenate(list(pool.map(lambda part: self._session.run([OUTPUT], part)[0], parts)))
