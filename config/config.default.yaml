@@ -190,8 +190,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # large frames are scaled to a shorter side of 240 px as they are decoded, for the views that read no more [true
       # or false]
       scale_early: false
-      # frames per second that are stored, the same ones in every view; flow is computed from all frames of the video.
-      # 0: all [number ≥ 0]
+      # frames per second that are stored, the same ones in every view; flow also reads frames in between; 0: all
+      # [number ≥ 0]
       fps: 0.0
       rgb:  # Decoded frames.
         short_side: 150  # stored size of the shorter side, px [whole number ≥ 1]

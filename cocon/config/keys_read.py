@@ -219,7 +219,7 @@ def differences(
         of_all = re.sub(r"\.views\.\w+", "", key)  # counts where a view has no key of network of its own
         places = (was, key), (was, of_all), (usual, key), (usual, of_all)
         before = next((values[name] for values, name in places if name in values), None)
-        # In 0.1.0 all results have these values, written out: they were the defaults.
+        # A record may spell out a value that counts as the default.
         unset = Training.as_default.get(key.rpartition(".")[2], value) == before
         if before != value and not (unset and value == usual.get(key)):
             found[key] = (before, value)

@@ -205,6 +205,6 @@ def _recall(memory: Path) -> dict[str, Facts]:
         with contextlib.suppress(json.JSONDecodeError):  # the last line of a killed run
             row = json.loads(line)
             key = row.pop("key")
-            # older versions did not store the time; the key ends with it
+            # a row may lack the time; the key ends with it
             known[key] = Facts(**{"modified": int(key.rpartition("|")[2]), **row})
     return known

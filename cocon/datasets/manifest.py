@@ -182,7 +182,7 @@ def _source(size: str, modified: str, checksum: str) -> FileState:
         return UNKNOWN
     try:
         return FileState(int(size), int(modified), sha256_in(checksum))
-    except ValueError:  # lists of older versions have a size and no time
+    except ValueError:  # a list may have a size and no time
         return FileState(sha256=sha256_in(checksum))
 
 

@@ -134,7 +134,7 @@ def gather(
         (_read(path, "relations", "pretraining", "seed", "agreeing", "chance") for path in relations),
         key=lambda row: (*rank("pretraining", row["pretraining"]), row["seed"]),
     )
-    for row in found:  # files of 0.1.0 have no split
+    for row in found:  # a row without a split is of the first
         value = _Value(row["seed"], str(row.get("split", "1")), row["agreeing"], row["chance"])
         figures[AGREEMENT, row["pretraining"], "all"].append(value)
     cells = [_cell(*key, values) for key, values in figures.items()]

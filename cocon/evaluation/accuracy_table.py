@@ -103,7 +103,7 @@ class AccuracyTable:
         self.groups = grouped(self.cells, lambda v: origins.get(v, "Pretrained models") if frozen else "")
         self.chance = mean(row.chance for row in results)
         self.unequal = any(row.mean_class is not None for row in results)
-        # With classes of one size the two are the same, and rows of 0.4.0 or earlier know chance only.
+        # With classes of one size the two are the same, and rows without mean_class know chance only.
         self.baseline = "most frequent class" if self.unequal else "chance"
         self.coverage = [round(100 * row.coverage) for row in results]
         self.splits = in_order({row.task.split for row in results})

@@ -43,7 +43,7 @@ class ClassifierInfo:
         head: which features of the network are read.
         network: architecture of the network below.
         clip: the clips that it was trained on.
-        extraction: the parameters of its training shards; empty in files before 0.5.0.
+        extraction: the parameters of its training shards; empty if the file lacks them.
     """
 
     task: Task
@@ -190,7 +190,7 @@ def predict(
 def _check_extraction(path: Path, info: ClassifierInfo, shards: ShardSet) -> None:
     """Refuse shards that were extracted with other settings than the classifier's training shards."""
     expected, view = info.extraction, info.task.view
-    if not expected:  # an older file; in its project the training shards say it
+    if not expected:  # in its project the training shards say it
         projects = [folder for folder in path.resolve().parents[:6] if folder.name == info.task.dataset]
         found = [shard for folder in projects for shard in sorted(folder.glob(f"shards/{view}/[0-9]*.h5"))]
         if not found:

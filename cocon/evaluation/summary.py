@@ -38,7 +38,7 @@ _FIRST = "run the evaluation first"
 _AGAIN = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
 _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]
 _FIGURES = ["top1", "ci95_low", "ci95_high", "coverage", "n", "chance", "seed"]
-#: in notes of 0.4.0; the tables show the weights of the views
+#: marks a stored note that is left out: the tables show the weights of the views
 _VIEWS_OF_ENSEMBLE = ": the ensemble is of "
 
 
@@ -106,7 +106,7 @@ def read_results(paths: Iterable[Path]) -> dict[Path, Result]:
 def reviewed(result: Result, scores: Path, duplicates: Duplicates) -> Result:
     """The row with its baseline, mean accuracy per class and accuracies without duplicates.
 
-    They are computed from the file ``scores``, so rows of earlier releases get them too. Without that file
+    They are computed from the file ``scores``, so rows stored without them get them too. Without that file
     the row stays as it is.
 
     Raises:

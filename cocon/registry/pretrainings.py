@@ -231,7 +231,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
 
 
 class Presets(dict[str, PretrainingMethod]):
-    """Pretrainings by name; a tuple of terms, which was an entry in 0.1.0, becomes one."""
+    """Pretrainings by name; a tuple of terms that is entered becomes one."""
 
     def __setitem__(self, name: str, method: PretrainingMethod | Sequence[str]) -> None:
         if not isinstance(method, PretrainingMethod):

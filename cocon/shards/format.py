@@ -120,7 +120,7 @@ class VideoInfo:
     """One row of a shard's video table.
 
     ``frames`` is 0 when the video was skipped. ``nobody`` counts the frames in which no person was found; -1:
-    the view does not show persons, or the count is not known. Older shards lack the columns that have a
+    the view does not show persons, or the count is not known. A shard may lack the columns that have a
     default.
     """
 

@@ -95,7 +95,7 @@ class Shard:
             raise ValueError("the offsets or checksums do not fit the frames")
         if offsets[0] != 0 or offsets[-1] != header.size or np.any(offsets[1:] < offsets[:-1]):
             raise ValueError("the offsets are not in order")
-        if "videos/nobody" not in file:  # written by 0.1.0 or 0.2.0
+        if "videos/nobody" not in file:  # the column is optional
             rows = with_nobody_counted(rows, view, codec, offsets, checksums)
         self.view: str = view
         self.codec: str = codec

@@ -52,7 +52,7 @@ class ShardWriter:
         codec: how frames are coded, see :data:`cocon.shards.format.Codec`. With ``dct`` new videos
             are JPEG, and those that exist are reused in either codec.
         sources: the state of every video's file by id, stored with it, so that work from another version of a
-            video is not reused; a missing entry means unknown. Programs for 0.1.0 give a list with size and
+            video is not reused; a missing entry means unknown. It can also be a list with size and
             time (ns) of every file, or anything else that identifies their state.
         remember: keep a hidden second name of the shard, for the next one to take videos from.
     """

@@ -225,7 +225,7 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
 def read_tensors(path: Path, hint: str) -> tuple[str, dict[str, Tensor]]:
     """The text of the metadata and the tensors of a safetensors file of this project.
 
-    The checksum is compared; a file of an earlier version has none.
+    The checksum is compared, if the file has one.
 
     Raises:
         CheckpointError: when the file is missing, damaged, or from another program.

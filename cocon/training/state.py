@@ -39,7 +39,7 @@ class RunState:
         description: everything that the result depends on, as a JSON-like document; a run with another
             description has another folder, so it cannot resume from this state by accident.
         keep: how many checkpoints are kept.
-        usual: values by dotted key that a description of an earlier release may leave out.
+        usual: values by dotted key that a stored description may leave out.
     """
 
     def __init__(
@@ -125,7 +125,7 @@ class RunState:
         """Unfinished runs for the same purpose (the entry ``run``) with other settings or data.
 
         Yields:
-            Their folder and the differences to this run in words; none: an earlier release began this run.
+            Their folder and the differences to this run in words; none: it is this very run.
         """
         for folder in sorted(self.root.glob("*/")):
             paths = sorted(folder.glob(f"{_PREFIX}*.pt"))
@@ -141,7 +141,7 @@ class RunState:
                 yield folder, self._changes(theirs)
 
     def adopt(self) -> None:
-        """Take over the checkpoints of this run that an earlier release has described in other words."""
+        """Take over the checkpoints of this run from a folder that describes it in other words."""
         for folder, changes in self.relatives():
             if changes or self._checkpoints():
                 continue

@@ -221,7 +221,7 @@ def picture_start(path: Path) -> float:
 
 
 def picture_delay(path: Path) -> float:
-    """The s by which the header puts the picture behind the sound; releases up to 0.5.0 count from there.
+    """The s by which the header puts the picture behind the sound; ``from_picture`` counts from there.
 
     Raises:
         VideoError: the file cannot be read, is not a video, or has no picture.

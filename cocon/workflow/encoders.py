@@ -86,7 +86,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
     training = replace(training, read_provenance=partial(data.read_provenance, training))
 
     def spare_inputs() -> tuple[str, ...]:
-        together = f"{os.path.dirname(log)}/together"  # of stage 2; 0.1.0 had none
+        together = f"{os.path.dirname(log)}/together"  # of stage 2; results may lack it
         own = stage != STAGE1 and os.path.exists(together)
         outputs = [log, *([] if own else paths.encoders(dataset, run, pretraining, views))]
         alone = views if stage != STAGE1 and start_of(pretraining) == STAGE1 else []

@@ -77,7 +77,7 @@ def why_not_to_choose(config: Config) -> str:
     if changed := [key for key in own | shipped if own.get(key) != shipped.get(key)]:
         return (
             f"{outcome} since you have changed its {', '.join(changed)}. For one that is made for "
-            f"recordings, start anew with the recipe '{OF_RECORDINGS}' or '{CROPPED}'."
+            f"recordings, delete the new settings and name the recipe '{OF_RECORDINGS}' or '{CROPPED}'."
         )
     return ""
 

@@ -84,7 +84,7 @@ class TrainingData:
             records.reasons(job)  # completes its record, too
             extracted.append({**job.depends, **records.settings(job)}["extraction"])
         table = records.settings(self._table_job())
-        # 0.1.0 trained from the manifest.
+        # Results without this table were trained from the manifest.
         read = self.table if os.path.exists(self.table) else self.project.paths.manifest(self.dataset)
         return {
             **found,

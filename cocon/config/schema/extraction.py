@@ -62,8 +62,8 @@ class Extraction(Section):
     fps: float = Field(
         0.0,
         ge=0,
-        description="frames per second that are stored, the same ones in every view; flow is computed "
-        "from all frames of the video. 0: all",
+        description="frames per second that are stored, the same ones in every view; flow also "
+        "reads frames in between; 0: all",
     )
     rgb: RgbExtraction = RgbExtraction()
     flow: FlowExtraction = FlowExtraction()
@@ -72,7 +72,7 @@ class Extraction(Section):
     published: PublishedExtraction = PublishedExtraction()
     max_failed_fraction: Fraction = Field(
         MAX_FAILED_FRACTION,
-        description="fraction of a shard's videos; now under jobs.extract, which counts if both are given",
+        description="fraction of a shard's videos; belongs under jobs.extract, which counts if both are given",
     )
 
     def in_use(self, views: Iterable[str]) -> dict[str, Any]:

@@ -115,7 +115,7 @@ class FlowExtraction(ViewExtraction):
     raft: RaftParameters = RaftParameters()
 
     def in_use(self) -> dict[str, Any]:
-        """As for every view; a ``reference_fps`` of 0 is left out, as in the shards of earlier releases."""
+        """As for every view; a ``reference_fps`` of 0 is off, and so is left out."""
         document = super().in_use()
         if not self.reference_fps:
             del document["reference_fps"]

@@ -34,8 +34,8 @@ def with_ranges(
     """The videos with the ranges of their rows, which are appended to their ids.
 
     An empty start is the beginning of the file, an empty end its end. Times are those that a player
-    shows; with ``from_picture`` they count from where the picture begins, as in projects up to 0.5.0. Only
-    this and frame numbers need the files.
+    shows; with ``from_picture`` they count from where the picture begins. Only this and frame numbers
+    need the files.
 
     Raises:
         DatasetError: with the line of a cell that is no time, or of an end that is not after its start.

@@ -107,7 +107,7 @@ def write_features(path: Path, features: Features) -> None:
 
 
 def read_features(path: Path) -> Features:
-    """Read what `write_features` wrote; a file of 0.1.0 has no checksum.
+    """Read what `write_features` wrote; the checksum is compared if the file has one.
 
     Raises:
         DatasetError: The file is missing, damaged, or no file of features.

@@ -35,7 +35,7 @@ class _File:
         index: its rows.
         views: ``width`` and ``sha256``; ``model`` of a published one, ``share`` of a view of a model.
         model: the folder of the model that made it, if one did.
-        paths: the videos' files when it was made, absolute, by id; empty in files of earlier releases.
+        paths: the videos' files when it was made, absolute, by id; empty if the file lacks them.
     """
 
     path: Path
