@@ -72,7 +72,7 @@ class Extraction(Section):
     published: PublishedExtraction = PublishedExtraction()
     max_failed_fraction: Fraction = Field(
         MAX_FAILED_FRACTION,
-        description="fraction of a shard's videos; belongs under jobs.extract, which counts if both are given",
+        description="fraction of a shard's videos; the same key under jobs.extract overrides it",
     )
 
     def in_use(self, views: Iterable[str]) -> dict[str, Any]:
