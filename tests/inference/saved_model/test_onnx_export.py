@@ -1,0 +1,88 @@
+import sys
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import cocon
+from cocon.cli import main
+from cocon.config.schema import Clip, Network
+from cocon.errors import CheckpointError
+from cocon.features.steps.network import StepNetwork
+from cocon.inference.saved_model.config import read_config
+from cocon.inference.saved_model.load import Model
+from cocon.inference.saved_model.onnx_export import converted
+from cocon.inference.saved_model.onnx_files import verified_onnx
+from cocon.inference.views.extraction import Machine
+from cocon.inference.views.onnx_encoder import OnnxEncoder
+from cocon.registry.views import VIEWS
+from cocon.training.initialise import initial_network
+from tests.releases.archives import unpacked
+
+RESNET = Network(layers=(1, 1, 1, 1), width=4, features=8, keypoint_encoder=True)
+CONVNET = Network(encoder="convnet", width=4, features=8)
+
+
+def step_network(view: str, settings: Network) -> StepNetwork:
+    clip = Clip(frames_per_block=3, crop={view: 52})
+    return StepNetwork(initial_network(view, settings, seed=0), view, clip, mirror=True)
+
+
+@pytest.mark.parametrize(("view", "settings"), [("flow", CONVNET), *((view, RESNET) for view in VIEWS)])
+def test_both_engines_give_the_same_features(view: str, settings: Network) -> None:
+    network = step_network(view, settings)
+    x_BKHWC = np.random.default_rng(1).integers(256, size=(17, 3, 52, 52, VIEWS[view].channels), dtype="u1")
+    x_BKHWC[0] = VIEWS[view].zero
+    found_BD = OnnxEncoder(converted(network), threads=2)(x_BKHWC)
+    np.testing.assert_allclose(found_BD, network.encode(x_BKHWC), atol=1e-4)
+
+
+def test_an_encoder_that_is_traced_wrongly_is_refused() -> None:
+    network = step_network("rgb", CONVNET)
+    network.encoder.grid = lambda x_FCKHW: x_FCKHW.mean((2, 3, 4)) * len(x_FCKHW)
+    with pytest.raises(
+        CheckpointError, match="rgb cannot be converted to ONNX: it would give other features"
+    ):
+        converted(network)
+
+
+@pytest.fixture
+def earlier(tmp_path: Path) -> Path:
+    """A model without ONNX files."""
+    return unpacked("0.7.0", tmp_path) / "results" / "rec" / "model"
+
+
+def test_an_earlier_model_gains_the_files_and_keeps_its_answers(
+    earlier: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    project, before = earlier.parents[2], read_config(earlier)
+    assert main(["model", "--output", str(earlier)]) == 0
+    assert read_config(earlier) == before
+    assert not verified_onnx(earlier, before.model_copy(update={"mirror": not before.mirror}))
+    monkeypatch.delattr(StepNetwork, "encode")
+    with cocon.load(earlier, "cpu") as model:
+        (found,) = model.annotate(project / "new" / "day.mp4", timeline=True)
+    (then,) = cocon.Results.load(project / "scores.npz").decode()
+    assert [each.label for each in found.segments] == [each.label for each in then.segments]
+    np.testing.assert_allclose(found.over_time.probabilities, then.over_time.probabilities, atol=0.05)
+
+
+def test_a_damaged_file_is_named_and_written_again(earlier: Path) -> None:
+    assert main(["model", "--output", str(earlier)]) == 0
+    (earlier / "rgb.onnx").write_bytes(b"cut")
+    with pytest.raises(CheckpointError, match=r"rgb\.onnx is missing or damaged"):
+        Model(earlier)
+    assert main(["model", "--output", str(earlier)]) == 0
+    assert list(verified_onnx(earlier, read_config(earlier))) == ["rgb", "flow"]
+
+
+def test_torch_encodes_on_a_gpu_and_is_asked_for_without_the_files(
+    earlier: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as patch:
+        patch.setitem(sys.modules, "torch", None)
+        with pytest.raises(CheckpointError, match="this model has no ONNX files"):
+            Model(earlier).features._block_encoder("rgb")
+    assert main(["model", "--output", str(earlier)]) == 0
+    monkeypatch.setattr(Machine, "on_gpu", True)
+    assert not isinstance(Model(earlier).features._block_encoder("rgb"), OnnxEncoder)
