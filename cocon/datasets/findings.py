@@ -86,6 +86,8 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
             f"{len(missing):,} of {len(videos):,} videos are missing, the first of them:\n{examples}",
             known.advice.format(name=name, videos=settings.videos, archives=archives),
         )
+    for finding in _classes_without_files(videos, missing):
+        log.warning(f"data set '{name}': {finding.sentence}")
     check_ends(videos)
     for leak in _leaks(twins):
         raise DatasetError(leak.sentence, "leave out one of each pair")
@@ -249,6 +251,18 @@ def _unusable(videos: Sequence[Video], facts: Mapping[str, Facts], may_lack: flo
             reasons = named(f"{v.path} ({facts[v.id].status.partition(': ')[2]})" for v in bad)
             yield Finding(
                 f"{len(bad):,} video{'s' if len(bad) > 1 else ''} will be {word}: {reasons}", word == SKIPPED
+            )
+
+
+def _classes_without_files(videos: Sequence[Video], missing: Sequence[Video]) -> Iterator[Finding]:
+    """Classes of which every video is missing: few enough to be tolerated, but hardly by chance."""
+    listed = Counter(video.label for video in videos)
+    for label, count in Counter(video.label for video in missing if video.label).items():
+        if count == listed[label]:
+            first = next(video.path for video in missing if video.label == label)
+            yield Finding(
+                f"the class '{label}' has no video in {first.parent} ({count:,} listed), so it cannot be "
+                f"learned; the first that is missing: {with_likely_file(first)}"
             )
 
 

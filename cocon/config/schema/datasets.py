@@ -151,7 +151,15 @@ class _PublicDataset(_Dataset):
     )
 
 
-class Ucf101Dataset(_PublicDataset):
+class _InClassFolders(_PublicDataset):
+    any_case: bool = Field(
+        True,
+        description="folders and files may have other capitals than in the lists; false, as for results made "
+        "before 0.8.0: such videos are missing",
+    )
+
+
+class Ucf101Dataset(_InClassFolders):
     """UCF101 in ``videos/<Class>/v_<Class>_gXX_cYY.avi`` and its official split lists."""
 
     kind: Literal["ucf101"] = Field(description="UCF101 (Soomro et al. 2012)")
@@ -164,7 +172,7 @@ class Ucf101Dataset(_PublicDataset):
     )
 
 
-class Hmdb51Dataset(_PublicDataset):
+class Hmdb51Dataset(_InClassFolders):
     """HMDB51 in ``videos/<class>/<name>.avi`` and its official split lists."""
 
     kind: Literal["hmdb51"] = Field(description="HMDB51 (Kuehne et al. 2011)")

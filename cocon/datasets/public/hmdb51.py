@@ -5,6 +5,7 @@ from pathlib import Path
 
 from cocon.config.schema import Hmdb51Dataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.datasets.public.letter_case import find_in_any_case
 from cocon.datasets.published import Archive, Download, Extent, Official, Part, Source
 from cocon.errors import DatasetError
 from cocon.files.download import Pin
@@ -79,6 +80,8 @@ def list_videos(settings: Hmdb51Dataset) -> list[Video]:
                 file, roles = settings.videos / label / name, dict.fromkeys(SPLITS, UNUSED)
                 videos[video_id] = Video(video_id, file, label, film_of(name, label), roles)
             videos[video_id].splits[split] = ROLE_OF_FLAG[flag]
+    if settings.any_case:
+        find_in_any_case(videos.values())
     return list(videos.values())
 
 

@@ -5,6 +5,7 @@ from itertools import product
 
 from cocon.config.schema import Ucf101Dataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.datasets.public.letter_case import find_in_any_case
 from cocon.datasets.published import Archive, Download, Extent, Official, Part, Source
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
@@ -91,6 +92,8 @@ def list_videos(settings: Ucf101Dataset) -> list[Video]:
                 file, roles = settings.videos / name, dict.fromkeys(SPLITS, UNUSED)
                 videos[name] = Video(name.removesuffix(".avi"), file, label, f"{label}_{group}", roles)
             videos[name].splits[split] = role
+    if settings.any_case:
+        find_in_any_case(videos.values())
     return list(videos.values())
 
 

@@ -190,3 +190,22 @@ def test_advice_names_the_target_and_the_folder(kind: str) -> None:
     for words in ("get_mine", "HERE"):
         with refusal("1 of 1 videos are missing", hint=words):
             check_videos("mine", settings, [Video("a", "HERE/a.avi", "x", "", {})], 0)
+
+
+def test_files_are_found_in_other_capitals(ucf: Ucf101Dataset) -> None:
+    listed = list_videos(ucf)
+    files = [ucf.videos / f"{video.id.replace('Walk', 'wALK')}.avi" for video in listed]
+    for file in (*files, ucf.videos / "Run/V_RUN_g01_c01.avi"):
+        put(file)
+    found = list_videos(ucf)
+    assert [video.path for video in found] == files
+    assert [(video.id, video.label) for video in found] == [(video.id, video.label) for video in listed]
+    assert list_videos(ucf.model_copy(update={"any_case": False})) == listed
+
+
+def test_a_class_without_videos_is_named(ucf: Ucf101Dataset, caplog: pytest.LogCaptureFixture) -> None:
+    videos = list_videos(ucf)
+    put(videos[0].path)
+    check_videos("ucf", ucf, videos, 1)
+    (said,) = (line for line in caplog.messages if "has no video" in line)
+    assert f"the class 'Walk' has no video in {ucf.videos}/Walk (3 listed)" in said
