@@ -39,15 +39,22 @@ class Weights:
         url: where it is published; its last part is its name in the cache.
         sha256: of the file, hexadecimal; where not all 64 digits are published, the first ones, which
             stand in the file's name.
+        megabytes: its size, roughly, for the estimate of an extraction.
     """
 
     url: str
     sha256: str
+    megabytes: int = 0
 
     @property
     def filename(self) -> str:
         """The name of the file."""
         return self.url.rsplit("/", 1)[-1]
+
+    @property
+    def path(self) -> Path:
+        """Its place in the cache."""
+        return cache_folder() / "weights" / self.filename
 
     @property
     def urls(self) -> list[str]:
@@ -61,19 +68,23 @@ WEIGHTS: dict[str, Weights] = {
     "maskrcnn_resnet50_fpn_v2": Weights(
         f"{_PYTORCH}/maskrcnn_resnet50_fpn_v2_coco-73cbd019.pth",
         "73cbd0190fcbe3ba339921fbce2c3a0b6bb9126c9a133c85e43a2a8e060a109e",
+        megabytes=190,
     ),
     "keypointrcnn_resnet50_fpn": Weights(
         f"{_PYTORCH}/keypointrcnn_resnet50_fpn_coco-fc266e95.pth",
         "fc266e953d2b302cdcbb9ae66f71f6b0d4649928bf02dc573961e361e4918926",
+        megabytes=240,
     ),
     # torchvision's; FlyingChairs and FlyingThings3D, the large one also Sintel, KITTI and HD1K
     "raft_large": Weights(
         f"{_PYTORCH}/raft_large_C_T_SKHT_V2-ff5fadd5.pth",
         "ff5fadd56d26b40647388883af1547351ea17868b765c05b27231e72dd16a322",
+        megabytes=20,
     ),
     "raft_small": Weights(
         f"{_PYTORCH}/raft_small_C_T_V2-01064c6d.pth",
         "01064c6dba73b0fc9fc8edf772248560a00a3acfd62ac6677e9eeebad9680e27",
+        megabytes=4,
     ),
     # torchvision's; Kinetics-400, with labels
     "r2plus1d_18": Weights(
@@ -85,30 +96,35 @@ WEIGHTS: dict[str, Weights] = {
     ),
     # MMPose's RTMPose, 256 x 192; seven data sets of poses. (The hashes in the names of MMPose's weights from
     # COCO and AI Challenger are not those of the files.)
-    "rtmpose-t": Weights(f"{_RTMPOSE}/rtmpose-t_{_BODY7}-026a1439_20230504.pth", "026a1439"),
-    "rtmpose-s": Weights(f"{_RTMPOSE}/rtmpose-s_{_BODY7}-acd4a1ef_20230504.pth", "acd4a1ef"),
+    "rtmpose-t": Weights(f"{_RTMPOSE}/rtmpose-t_{_BODY7}-026a1439_20230504.pth", "026a1439", megabytes=15),
+    "rtmpose-s": Weights(f"{_RTMPOSE}/rtmpose-s_{_BODY7}-acd4a1ef_20230504.pth", "acd4a1ef", megabytes=20),
     "rtmpose-m": Weights(
         f"{_RTMPOSE}/rtmpose-m_{_BODY7}-e48f03d0_20230504.pth",
         "e48f03d0cfe1285ee8b6d3457ac3ce33a4594a92b080053ab1ec4a7e300975f2",
+        megabytes=55,
     ),
-    "rtmpose-l": Weights(f"{_RTMPOSE}/rtmpose-l_{_BODY7}-4dba18fc_20230504.pth", "4dba18fc"),
+    "rtmpose-l": Weights(f"{_RTMPOSE}/rtmpose-l_{_BODY7}-4dba18fc_20230504.pth", "4dba18fc", megabytes=110),
     # MMDetection's RTMDet; COCO
     "rtmdet-tiny": Weights(
         f"{_RTMDET}/rtmdet_tiny_8xb32-300e_coco/rtmdet_tiny_8xb32-300e_coco_20220902_112414-78e30dcc.pth",
         "78e30dcce0c6f594eaff0d6977b84b4103688b4aff0ad1aa16008a8cc854a7fb",
+        megabytes=60,
     ),
     "rtmdet-m": Weights(
         f"{_RTMDET}/rtmdet_m_8xb32-300e_coco/rtmdet_m_8xb32-300e_coco_20220719_112220-229f527c.pth",
         "229f527ca88498e8894a778a62a878a322b4a3ea2cae09ea537d34b7e907792b",
+        megabytes=220,
     ),
     # Detectron2's; COCO
     "keypoint_rcnn_R_50_FPN_3x": Weights(
         f"{_DETECTRON2}/COCO-Keypoints/keypoint_rcnn_R_50_FPN_3x/137849621/model_final_a6e10b.pkl",
         "48cc65c6f9ff63dabe64bf6082eb257d8515b42b31f0e44ff43cf9470f5107e4",
+        megabytes=240,
     ),
     "panoptic_fpn_R_101_3x": Weights(
         f"{_DETECTRON2}/COCO-PanopticSegmentation/panoptic_fpn_R_101_3x/139514519/model_final_cafdb1.pkl",
         "808c675e647298688589c895c9581f7f3963995c5708bc53f66449200321d147",
+        megabytes=260,
     ),
 }
 """The files that :func:`resolve` finds, by name. Weights of a new network need one line here."""
@@ -132,7 +148,7 @@ def resolve(name: str) -> Path:
 def fetch(name: str) -> Path:
     """As :func:`resolve`, but a file in the cache is not read."""
     weights = WEIGHTS[name]
-    path = cache_folder() / "weights" / weights.filename
+    path = weights.path
     if not path.exists():
         with cache_lock(weights.filename):
             if not path.exists():

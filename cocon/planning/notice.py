@@ -7,20 +7,25 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from cocon.config.schema import Config
+from cocon.config.schema import Config, Recipe
 from cocon.datasets.registry import source
 from cocon.errors import ConfigError, OutputError
 from cocon.files.hub import is_cached
+from cocon.files.weights import WEIGHTS
 from cocon.planning.stages import PlannedJobs, hours
 from cocon.planning.typical import GPU_TFLOPS, typical_plan
+from cocon.registry.backends import backend_named
 from cocon.registry.published_models import published_model
 from cocon.workflow.downloads import is_awaited, new_to
+from cocon.workflow.extraction import backend_of, weights_of
 
 #: by the first word of a target, how the rows of its jobs in a plan begin
 _ROWS = {"extract": ("extract",), "pretrain": ("extract", "pretrain"), "export": ("extract", "pretrain")}
 #: the share of the estimated size of the results without which a run does not start
 _SURELY = 0.5
 _DAYS = 36  # hours
+#: bytes of a backend's conda environment, most of them torch and CUDA; its packages are about half as large
+_ENVIRONMENT = 6_000_000_000
 
 
 @dataclass(frozen=True)
@@ -33,6 +38,7 @@ class Notice:
         dataset: name of the data set.
         cores: that jobs may use; None: they go to a cluster.
         gpus: that jobs may use here.
+        conda: where the environments of backends are created; None: they get none.
     """
 
     config: Config
@@ -40,6 +46,7 @@ class Notice:
     dataset: str
     cores: int | None
     gpus: int
+    conda: Path | None = None
 
     def lines(self) -> list[str]:
         """The notice, for a target that begins with a public data set."""
@@ -103,6 +110,24 @@ class Notice:
         except ConfigError:
             return None
 
+    def _views(self) -> list[tuple[Recipe, str]]:
+        config = self.config
+        return [(config.recipe_of(name), view) for name in self._new for view in config.views_of(name)]
+
+    def _weights(self) -> dict[Path, int]:
+        """Bytes of the backends' weights that the cache lacks, by their place."""
+        needed = (WEIGHTS[name] for each in self._views() for name in weights_of(*each))
+        return {each.path: each.megabytes * 10**6 for each in needed if not each.path.exists()}
+
+    def _environments(self) -> int:
+        """Bytes of the conda environments that are not there yet."""
+        if self.conda is None:
+            return 0
+        backends = (backend_named(view, backend_of(recipe, view)) for recipe, view in self._views())
+        packages = {backend.package for backend in backends if backend.environment}
+        lacking = [name for name in packages if not any(self.conda.glob(f"*/lib/*/site-packages/{name}"))]
+        return _ENVIRONMENT * len(lacking)
+
     def _title(self, dataset: str) -> str:
         return source(self.config.datasets[dataset].kind).title
 
@@ -111,16 +136,21 @@ class Notice:
         own = [name for name in self._archives if getattr(datasets[name], "from_archives", ())]
         sizes = {self._title(name): size for name, size in self._archives.items() if name not in own}
         sizes |= {m.title: m.size for m in map(published_model, models) if m.size and not is_cached(m.view)}
+        others = {"weights": sum(self._weights().values()), "conda environments": self._environments() // 2}
+        sizes |= {title: size for title, size in others.items() if size}
         each = ", ".join(f"{title} {_gb(size)}" for title, size in sizes.items())
         return f"{_gb(sum(sizes.values()))} ({each})" if len(sizes) > 1 else each
 
     def _bytes_by_disk(self, share: float) -> Counter[Path]:
-        """By a folder on each disk, the bytes of the videos and of a share of the results."""
+        """By a folder on each disk, the bytes of the downloads and of a share of what is estimated."""
         jobs = [jobs for stage in self._stages for jobs in stage]
         elsewhere = _ROWS["extract"] if self.config.shard_storage else ()
         needs = [(self.config.results, share * sum(j.bytes for j in jobs if not j.row.startswith(elsewhere)))]
         for name, size in self._archives.items():  # an archive lies beside its videos until it is unpacked
             needs.append((Path("data", self.config.datasets[name].kind), 2 * size))
+        needs += self._weights().items()
+        if self.conda and (size := self._environments()):
+            needs.append((self.conda, share * size))
         disks: dict[int, Path] = {}
         found: Counter[Path] = Counter()
         for path, needed in needs:

@@ -28,6 +28,7 @@ class Backend:
         environment: its file in ``workflow/envs``, without the suffix. Empty: the packages installed with
             Snakemake are enough.
         assets: its weights among :data:`cocon.files.assets.ASSETS`; a run fetches them before its first job.
+        weights: those among :data:`cocon.files.weights.WEIGHTS`; a name may have its options as fields.
     """
 
     view: str
@@ -40,6 +41,7 @@ class Backend:
     advice: str = ""
     environment: str = ""
     assets: tuple[str, ...] = ()
+    weights: tuple[str, ...] = ()
 
     @property
     def gpu_part(self) -> str:
@@ -73,7 +75,9 @@ _ALL = (
     Backend("flow", "tvl1_opencv", "TV-L1 of OpenCV (Zach et al. 2007)", f"{_FLOW}.tvl1_opencv:Tvl1OpenCv"),
     Backend("flow", "dis", "dense inverse search (Kroeger et al. 2016)", f"{_FLOW}.dis:Dis"),
     Backend("flow", "farneback", "polynomial expansion (Farneback 2003)", f"{_FLOW}.farneback:Farneback"),
-    _torchvision("flow", "raft", "RAFT (Teed and Deng 2020)", f"{_FLOW}.raft:Raft"),
+    _torchvision(
+        "flow", "raft", "RAFT (Teed and Deng 2020)", f"{_FLOW}.raft:Raft", weights=("raft_{model}",)
+    ),
     _movenet(
         "mask",
         "selfie",
@@ -82,16 +86,44 @@ _ALL = (
         assets=("movenet", "selfie"),
     ),
     _blazepose("mask", "blazepose", _BLAZEPOSE, f"{_MASK}.blazepose:BlazePoseMask"),
-    _torchvision("mask", "torchvision", "Mask R-CNN (He et al. 2017)", f"{_MASK}.torchvision:MaskRcnnMask"),
+    _torchvision(
+        "mask",
+        "torchvision",
+        "Mask R-CNN (He et al. 2017)",
+        f"{_MASK}.torchvision:MaskRcnnMask",
+        weights=("maskrcnn_resnet50_fpn_v2",),
+    ),
     _detectron2(
-        "mask", "detectron2", "panoptic FPN (Kirillov et al. 2019)", f"{_MASK}.detectron2:Detectron2Mask"
+        "mask",
+        "detectron2",
+        "panoptic FPN (Kirillov et al. 2019)",
+        f"{_MASK}.detectron2:Detectron2Mask",
+        weights=("panoptic_fpn_R_101_3x",),
     ),
     Backend("mask", "motion", "what differs from the still scene", f"{_MASK}.motion:MotionMask"),
     _movenet("pose", "movenet", "MoveNet MultiPose Lightning (Google 2021)", f"{_POSE}.movenet:MoveNetPose"),
     _blazepose("pose", "blazepose", _BLAZEPOSE, f"{_POSE}.blazepose:BlazePosePose"),
-    _torchvision("pose", "torchvision", _KEYPOINT_RCNN, f"{_POSE}.torchvision:KeypointRcnnPose"),
-    _detectron2("pose", "detectron2", _KEYPOINT_RCNN, f"{_POSE}.detectron2:Detectron2Pose"),
-    _mmpose("pose", "mmpose", "RTMPose (Jiang et al. 2023)", f"{_POSE}.mmpose:MmposePose"),
+    _torchvision(
+        "pose",
+        "torchvision",
+        _KEYPOINT_RCNN,
+        f"{_POSE}.torchvision:KeypointRcnnPose",
+        weights=("keypointrcnn_resnet50_fpn",),
+    ),
+    _detectron2(
+        "pose",
+        "detectron2",
+        _KEYPOINT_RCNN,
+        f"{_POSE}.detectron2:Detectron2Pose",
+        weights=("keypoint_rcnn_R_50_FPN_3x",),
+    ),
+    _mmpose(
+        "pose",
+        "mmpose",
+        "RTMPose (Jiang et al. 2023)",
+        f"{_POSE}.mmpose:MmposePose",
+        weights=("{model}", "{detector}"),
+    ),
 )
 
 BACKENDS: dict[str, dict[str, Backend]] = {

@@ -154,11 +154,11 @@ def fetch_weights(config: Config, jobs: Iterable[tuple[str, str, str]], *, conda
     """
     recipes = [(config.recipe_of(dataset), view) for dataset, view in _extracted(jobs)]
     backends = [backend_named(view, backend_of(recipe, view)) for recipe, view in recipes]
-    mmpose = [r.extraction.pose.mmpose for r, view in recipes if conda and backend_of(r, view) == "mmpose"]
+    mmpose = [weights_of(*each) for each in recipes if conda and backend_of(*each) == "mmpose"]
     try:
         for name in sorted({name for backend in backends for name in backend.assets}):
             assets.fetch(name)
-        for name in sorted({name for own in mmpose for name in (own.model, own.detector)} - {"frame"}):
+        for name in sorted({name for names in mmpose for name in names}):
             weights.fetch(name)
     except AssetError as error:
         raise AssetError(
@@ -281,6 +281,13 @@ def score_backends(project: Project, dataset: str) -> Job:
 def backend_of(recipe: Recipe, view: str) -> str:
     """The backend that infers a view; empty for rgb, which is decoded only."""
     return str(getattr(getattr(recipe.extraction, view), "backend", ""))
+
+
+def weights_of(recipe: Recipe, view: str) -> set[str]:
+    """The keys of :data:`cocon.files.weights.WEIGHTS` that the backend of a view loads."""
+    backend = backend_named(view, backend_of(recipe, view))
+    options = dict(getattr(getattr(recipe.extraction, view), backend.name, {}))
+    return {name.format(**options) for name in backend.weights} & weights.WEIGHTS.keys()
 
 
 def passes(recipe: Recipe, views: Sequence[str]) -> list[tuple[str, ...]]:

@@ -8,6 +8,7 @@ from torch.utils.flop_counter import FlopCounterMode
 
 from cocon.config.schema import Config
 from cocon.errors import OutputError
+from cocon.files.weights import WEIGHTS
 from cocon.models.network import build_network
 from cocon.planning.notice import Notice
 from cocon.planning.typical import forward_flops
@@ -49,6 +50,19 @@ def test_own_videos_may_be_pretrained_on_a_public_data_set(config: Config) -> No
     mine = MINE | {"recipe": "r18_128", "pretrain_on": "ucf101"}
     config = Config.model_validate(with_keys(shipped_with_few_shards(), {"datasets.mine": mine}))
     assert "download: UCF101 6.9 GB" in said(config, "eval_mine")
+
+
+def test_weights_and_environments_count_until_they_are_there(config: Config) -> None:
+    backends = {"mask": {"backend": "detectron2"}, "pose": {"backend": "mmpose"}}
+    document = with_keys(shipped_with_few_shards(), {"recipes.r18_128.extraction": backends})
+    notice = Notice(Config.model_validate(document), "extract", "hmdb51", 8, 1, Path("envs"))
+    _, download, disk, *_ = notice.lines()
+    assert "8.6 GB (HMDB51 2.1 GB, weights 0.5 GB, conda environments 6.0 GB)" in download
+    for there in (Path("envs/a_/lib/python3.11/site-packages/mmpose"), WEIGHTS["rtmdet-m"].path):
+        there.mkdir(parents=True)
+    _, download, less, *_ = notice.lines()
+    assert "weights 0.3 GB, conda environments 3.0 GB" in download
+    assert float(disk.split()[2]) - float(less.split()[2]) == pytest.approx(6.2, abs=1)
 
 
 def test_too_little_disk_stops_a_run(config: Config, monkeypatch: pytest.MonkeyPatch) -> None:
