@@ -1,8 +1,7 @@
 """``cocon launch -- COMMAND``: run a distributed training, as one or more processes.
 
-On one machine each process gets a GPU that no other job uses (see ``cocon lease``). In a SLURM job the
-processes form a job step on all nodes of the job; if a signal stopped the run and its state is saved, the job
-is requeued.
+Each process gets a GPU that no other job uses (see ``cocon lease``). In a SLURM job the processes form a job
+step; if a signal stopped the run and its state is saved, the job is requeued.
 """
 
 import argparse

@@ -8,7 +8,8 @@ import argparse
 import os
 
 from cocon.errors import CoConError
-from cocon.machine.gpu_lease import become, respect_scheduler
+from cocon.machine.gpu_lease import become, enter_step
+from cocon.machine.slurm import port_of_step
 
 #: SLURM's variable for each of torch.distributed's
 _NAMES = {"RANK": "SLURM_PROCID", "LOCAL_RANK": "SLURM_LOCALID", "WORLD_SIZE": "SLURM_STEP_NUM_TASKS"}
@@ -27,5 +28,6 @@ def run(args: argparse.Namespace) -> None:
         if theirs not in os.environ:
             raise CoConError(f"{theirs} is not set", "'cocon launch' starts this command, with srun")
         os.environ[ours] = os.environ[theirs]
-    respect_scheduler(args.gpus)
+    os.environ["MASTER_PORT"] = str(port_of_step())
+    enter_step(args.gpus)
     become(args.command_line)

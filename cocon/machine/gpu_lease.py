@@ -4,6 +4,7 @@ A device is a file that its holder locks. The lock belongs to the process that r
 in whatever way it ends, so that there is nothing to clean up after a crash.
 """
 
+import json
 import logging
 import os
 import re
@@ -22,6 +23,8 @@ log = logging.getLogger(__name__)
 #: seconds between two attempts while all devices are taken
 _PATIENCE = 0.5
 _DEVICE_FILES = Path("/dev")
+#: tells the processes of a job step, by node, the positions of their devices among the visible ones
+_OF_STEP = "COCON_STEP_GPUS"
 
 
 def visible_devices(environment: Mapping[str, str] = os.environ) -> list[str]:
@@ -61,6 +64,13 @@ def acquire(count: int, devices: Sequence[str], folder: Path) -> dict[str, Lock]
     Raises:
         CoConError: there are fewer devices than requested, or no folder of this machine has locks.
     """
+    return _acquire_on([""], 1, count, devices, folder)[""]
+
+
+def _acquire_on(
+    nodes: Sequence[str], wanted: int, count: int, devices: Sequence[str], folder: Path
+) -> dict[str, dict[str, Lock]]:
+    """:func:`acquire` on ``wanted`` of some equal nodes at once, by node; this machine's name is empty."""
     if count > len(devices):
         raise CoConError(
             f"{count} GPUs are requested, {len(devices)} are visible",
@@ -74,13 +84,13 @@ def acquire(count: int, devices: Sequence[str], folder: Path) -> dict[str, Lock]
         choosing = _lock(folder / "choosing", wait=True)
         assert choosing is not None
         try:
-            free: dict[str, Lock] = {}
-            for device in devices:
-                if len(free) < count and (lock := _lock(folder / re.sub(r"\W", "_", device), wait=False)):
-                    free[device] = lock
-            if len(free) == count:
-                return free
-            for lock in free.values():
+            taken: dict[str, dict[str, Lock]] = {}
+            for node in nodes:
+                if len(free := _all_or_none(node, count, devices, folder)) == count:
+                    taken[node] = free
+                if len(taken) == wanted:
+                    return taken
+            for lock in (lock for free in taken.values() for lock in free.values()):
                 lock.release()
         finally:
             choosing.release()
@@ -88,6 +98,19 @@ def acquire(count: int, devices: Sequence[str], folder: Path) -> dict[str, Lock]
             log.info("waiting for %d of %d GPUs", count, len(devices))
             waited = True
         time.sleep(_PATIENCE)
+
+
+def _all_or_none(node: str, count: int, devices: Sequence[str], folder: Path) -> dict[str, Lock]:
+    free: dict[str, Lock] = {}
+    for device in devices:
+        name = re.sub(r"\W", "_", device) + (f"@{node}" if node else "")
+        if len(free) < count and (lock := _lock(folder / name, wait=False)):
+            free[device] = lock
+    if len(free) == count:
+        return free
+    for lock in free.values():
+        lock.release()
+    return {}
 
 
 def _lock(path: Path, *, wait: bool) -> Lock | None:
@@ -111,15 +134,59 @@ def take(count: int) -> None:
     """
     devices = respect_scheduler(count)
     if count and devices:
-        # One folder for all users, but one per SLURM job: SLURM may number the devices of every job from 0.
-        job = os.environ.get("SLURM_JOB_ID")
-        name = f"cocon-gpus-{job}" if job else "cocon-gpus"
-        lease = acquire(count, devices, Path(tempfile.gettempdir(), name))
+        lease = acquire(count, devices, _folder_of_locks())
         for lock in lease.values():
             os.set_inheritable(lock.descriptor, True)
-        os.environ["CUDA_VISIBLE_DEVICES"] = ",".join(lease)
-        os.environ.update(device_order())
-        log.info("GPU %s", ", ".join(lease))
+        _use(list(lease))
+
+
+def take_for_step(count: int, nodes: Sequence[str], wanted: int) -> list[str]:
+    """Lease GPUs for a step of this SLURM job, for as long as this process lives; see :func:`enter_step`.
+
+    SLURM shows every step all GPUs of the job. All steps start on this machine, so its locks also stand for
+    the devices of the other nodes.
+
+    Args:
+        count: GPUs on each node of the step.
+        nodes: of the job; empty if it has only this one.
+        wanted: nodes of the step.
+
+    Returns:
+        The nodes that the step has to run on; empty if any will do.
+    """
+    devices = visible_devices()
+    if not 0 < count <= len(devices):  # the step itself says what is missing
+        return []
+    here = os.environ.get("SLURMD_NODENAME")
+    names = {"" if node == here else node: node for node in nodes or [""]}
+    taken = _acquire_on(list(names), wanted, count, devices, _folder_of_locks())
+    positions = {names[node]: list(map(devices.index, lease)) for node, lease in taken.items()}
+    os.environ[_OF_STEP] = json.dumps(positions)
+    return list(filter(None, positions))
+
+
+def enter_step(count: int) -> None:
+    """Keep a process of a job step to the GPUs that were leased on its node.
+
+    Raises:
+        CoConError: the node has too few.
+    """
+    leased = json.loads(os.environ.get(_OF_STEP, "{}"))
+    positions = leased.get(os.environ.get("SLURMD_NODENAME")) or leased.get("")
+    devices = respect_scheduler(max(positions) + 1 if positions else count)
+    if positions:
+        _use([devices[position] for position in positions])
+
+
+def _folder_of_locks() -> Path:
+    """One for all users, but one per SLURM job: SLURM may number the devices of every job from 0."""
+    job = os.environ.get("SLURM_JOB_ID")
+    return Path(tempfile.gettempdir(), f"cocon-gpus-{job}" if job else "cocon-gpus")
+
+
+def _use(devices: Sequence[str]) -> None:
+    os.environ.update(device_order(), CUDA_VISIBLE_DEVICES=",".join(devices))
+    log.info("GPU %s", ", ".join(devices))
 
 
 def respect_scheduler(count: int) -> list[str]:

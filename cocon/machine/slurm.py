@@ -3,6 +3,7 @@
 import logging
 import os
 import shlex
+import shutil
 import subprocess
 import sys
 import time
@@ -10,6 +11,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from cocon.errors import CoConError
+from cocon.files import write_text
+from cocon.machine.gpu_lease import take_for_step, visible_devices
 from cocon.machine.process_group import PATIENCE
 from cocon.text import messages
 
@@ -20,6 +23,15 @@ _TRY_AGAIN = 75
 _FIRST_PORT, _PORTS = 20000, 10000
 #: seconds until a controller that does not answer counts as unavailable
 _TIMEOUT = 60
+_COMMANDS = ("sacct", "sacctmgr", "sbatch", "scancel", "scontrol", "sinfo", "squeue", "srun", "sshare")
+#: another node may have the file, and the command, elsewhere
+_WRAPPER = """\
+#!/bin/sh
+if [ -r {file} ] || [ "$(uname -n)" = {host} ]; then
+    [ -n "$SLURM_CONF" ] || export SLURM_CONF={file}
+fi
+exec "$(PATH={path}; command -v {name})" "$@"
+"""
 
 
 def ask(*command: str) -> str:
@@ -39,27 +51,55 @@ def ask(*command: str) -> str:
     return done.stdout.strip()
 
 
-def _first_address(job: str) -> str:
-    """The network address, as SLURM itself uses it, of the node where rank 0 of a job runs."""
+def keep_configuration(folder: Path) -> None:
+    """Let SLURM's commands keep ``SLURM_CONF``, by wrappers in a shared folder at the front of the path.
+
+    Snakemake's executor deletes the variable in every job, and in Snakemake itself if that runs in one.
+    """
+    if not (file := os.environ.get("SLURM_CONF")):
+        return
+    folder = folder.absolute()
+    path = os.pathsep.join(each for each in os.get_exec_path() if each != str(folder))
+    quoted = {"file": shlex.quote(file), "path": shlex.quote(path), "host": shlex.quote(os.uname().nodename)}
+    for name in _COMMANDS:
+        if shutil.which(name, path=path):
+            write_text(folder / name, _WRAPPER.format(name=name, **quoted))
+            (folder / name).chmod(0o755)
+    os.environ["PATH"] = f"{folder}{os.pathsep}{path}"
+
+
+def _nodes_of(job: str) -> list[str]:
     nodes = ask("squeue", "--noheader", "--jobs", job, "--format", "%N")
-    first = ask("scontrol", "show", "hostnames", nodes).split()[0]
-    fields = ask("scontrol", "show", "--oneliner", "node", first).split()
+    return ask("scontrol", "show", "hostnames", nodes).split()
+
+
+def _address(node: str) -> str:
+    """The network address of a node, as SLURM itself uses it."""
+    fields = ask("scontrol", "show", "--oneliner", "node", node).split()
     return next(field.removeprefix("NodeAddr=") for field in fields if field.startswith("NodeAddr="))
 
 
 def step(job: str, nodes: int, processes: int, threads: int, gpus: int, command: Sequence[str]) -> list[str]:
     """The command as a job step, once per process; ``cocon rank`` sets the rank of each.
 
-    ``processes`` and ``gpus`` are those of a node, ``threads`` those of a process. With several processes,
-    sets the address where they connect in this process's environment.
+    ``processes`` and ``gpus`` are those of a node, ``threads`` those of a process. It waits for GPUs that no
+    other step uses, and notes them, and the address where the processes connect, in this process's
+    environment.
+
+    Raises:
+        CoConError: the job has too few nodes.
     """
-    count = nodes * processes
-    if count > 1:
-        os.environ["MASTER_ADDR"] = _first_address(job)
-        os.environ["MASTER_PORT"] = str(_FIRST_PORT + int(job) % _PORTS)
-    options = {
+    of_job = _nodes_of(job) if nodes > 1 or os.environ.get("SLURM_JOB_NUM_NODES", "1") != "1" else []
+    if nodes > max(1, len(of_job)):
+        raise CoConError(
+            f"{nodes} nodes are requested, SLURM has assigned {len(of_job)} to this job",
+            "request more with --nodes, or lower nodes under jobs in your settings",
+        )
+    chosen = take_for_step(gpus, of_job, nodes) or (of_job[:nodes] if nodes > 1 else [])
+    os.environ["MASTER_ADDR"] = _address(chosen[0]) if nodes > 1 else "127.0.0.1"
+    options: dict[str, object] = {
         "nodes": nodes,
-        "ntasks": count,
+        "ntasks": nodes * processes,
         "ntasks-per-node": processes,
         "cpus-per-task": threads,
         # After one has failed, the others would wait for it in vain; after a signal to all, they need a
@@ -67,9 +107,19 @@ def step(job: str, nodes: int, processes: int, threads: int, gpus: int, command:
         "kill-on-bad-exit": 0,
         "wait": round(PATIENCE),
     }
+    if chosen:
+        options["nodelist"] = ",".join(chosen)
+    if nodes < len(of_job) and (devices := visible_devices()):
+        options["gpus"] = nodes * len(devices)  # or it would ask these nodes for all GPUs of the job
     srun = ["srun", "--overlap", *(f"--{name}={value}" for name, value in options.items())]
     rank = [sys.executable, "-m", "cocon", "rank", *messages.as_options()]
     return [*srun, *rank, "--gpus", str(gpus), "--", *command]
+
+
+def port_of_step() -> int:
+    """Where the processes of this job step connect; neighbouring jobs and steps have other ports."""
+    job, number = (int(os.environ.get(name, "0")) for name in ("SLURM_JOB_ID", "SLURM_STEP_ID"))
+    return _FIRST_PORT + (job + 1009 * number) % _PORTS
 
 
 def run_step(job: str, command: Sequence[str]) -> int:

@@ -5,7 +5,8 @@ from pathlib import Path
 import pytest
 
 from cocon.errors import CoConError
-from cocon.machine.slurm import ask, cancel_orphans
+from cocon.machine.gpu_lease import acquire
+from cocon.machine.slurm import ask, cancel_orphans, keep_configuration, port_of_step
 from tests.machine.test_launch import cocon
 
 
@@ -54,3 +55,30 @@ def test_a_step_that_has_saved_its_state_requeues_its_job_unless_that_is_cancell
     assert done.stdout.endswith(" -m cocon rank --quiet --gpus 1 -- true\n")
     asked = "the job is not requeued: 'scontrol requeue 7' failed: disabled" in done.stderr
     assert asked == ((status, state) == (75, "RUNNING"))
+
+
+def test_a_step_leaves_the_gpus_of_others_in_its_job(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    task = "CUDA_VISIBLE_DEVICES=a,b SLURM_PROCID=0 SLURM_LOCALID=0 SLURM_STEP_NUM_TASKS=1"
+    pretend(tmp_path, monkeypatch, srun=f'while [ "${{1#-}}" != "$1" ]; do shift; done; {task} "$@"')
+    other = acquire(1, ["2", "3"], tmp_path / "cocon-gpus-7")["2"]
+    job = {"SLURM_JOB_ID": "7", "CUDA_VISIBLE_DEVICES": "2,3", "TMPDIR": str(tmp_path)}
+    assert cocon("launch", "--gpus", "1", "--", "printenv", "CUDA_VISIBLE_DEVICES", **job).stdout == "b\n"
+    other.release()
+
+
+def test_steps_and_jobs_on_one_node_have_their_own_ports(monkeypatch: pytest.MonkeyPatch) -> None:
+    ports = set()
+    for number in range(400):
+        monkeypatch.setenv("SLURM_JOB_ID", str(number // 20))
+        monkeypatch.setenv("SLURM_STEP_ID", str(number % 20))
+        ports.add(port_of_step())
+    assert len(ports) == 400
+
+
+def test_commands_keep_their_configuration(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    pretend(tmp_path, monkeypatch, squeue='echo "$SLURM_CONF|$1"')
+    monkeypatch.setenv("SLURM_CONF", "the site's $file")
+    for _ in range(2):  # no wrapper calls itself
+        keep_configuration(tmp_path / "wrappers")
+    monkeypatch.delenv("SLURM_CONF")
+    assert ask("squeue", "a b") == "the site's $file|a b"

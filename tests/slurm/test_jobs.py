@@ -110,3 +110,14 @@ def test_a_cancelled_job_saves_and_stays_cancelled(
     cluster.ask("scancel", job)
     assert ended(cluster, job) == {job: "CANCELLED"}
     assert len((tmp_path / "signals").read_text().splitlines()) == 4
+
+
+def test_trainings_in_one_allocation_have_their_own_gpus(cluster: Cluster, sbatch, tmp_path: Path) -> None:
+    """Three of them, beside a job that is no step."""
+    note = 'echo "$SLURMD_NODENAME $CUDA_VISIBLE_DEVICES" >> ranks; until test -e enough; do sleep 0.2; done'
+    lease, launch = (f"cocon {command} --gpus 1 -- sh -c '{note}' &\n" for command in ("lease", "launch"))
+    job = sbatch(f"{lease} until test -e ranks; do sleep 0.2; done\n{launch * 3} wait", *WIDE)
+    wait_until(lambda: len(ranks(tmp_path)) == 4, "four processes at the same time", 120)
+    (tmp_path / "enough").touch()
+    assert ended(cluster, job) == {job: "COMPLETED"}
+    assert ranks(tmp_path) == [f"{node} {device}" for node in cluster.nodes for device in range(GPUS)]
