@@ -47,7 +47,8 @@ onstart:
     if CONFIG.shard_storage:
         keep_bucket(storage, CONFIG.shard_storage)
     if on_cluster():
-        cancel_orphans(Path.cwd())
+        checked(cancel_orphans)(Path.cwd())
+        cluster.supervise(workflow.scheduler._executor, JOBS.features.runtime_minutes, logger.error)
     else:
         # Local jobs need no limit of submissions per second. Snakemake 9 keeps it with timers: every round of
         # scheduling starts another round a second later, and every finished job adds one. After a hundred jobs it
@@ -74,6 +75,7 @@ RULES_OF_OTHERS = set(workflow.rules)
 
 
 include: "workflow/rules/downloads.smk"
+include: "workflow/rules/options.smk"
 
 
 # Without a target: the report of the first data set.
@@ -97,4 +99,5 @@ include: "workflow/rules/ablations.smk"
 
 
 run_beside_snakemake(set(workflow.rules) - RULES_OF_OTHERS)
+cluster.join_options(set(workflow.rules) - RULES_OF_OTHERS)
 overwrite_as_named(workflow, logger.warning)

@@ -20,6 +20,18 @@ def read_by(config: Config, verb: str, dataset: str) -> list[str]:
     return list(dict.fromkeys(map(config.owner_of_shards, names)))
 
 
+def target_of(config: Config, file: str) -> tuple[str, str] | None:
+    """Verb and data set of the smallest target that reads the same videos as a result; None: of no videos."""
+    for dataset in config.datasets:
+        folder = Paths(config).dataset(dataset)
+        if file.startswith(f"{folder}/") and file != Paths(config).received(dataset):
+            name = file.removeprefix(f"{folder}/")
+            if name.startswith(("shards/", "manifest", "pretraining")):
+                return "extract", dataset
+            return "pretrain" if name.startswith(("pretrain/", "export/")) else "eval", dataset
+    return None
+
+
 def has_begun(config: Config, dataset: str) -> bool:
     """Whether anything was made of a data set's videos."""
     folder = Path(Paths(config).dataset(dataset))

@@ -16,6 +16,7 @@ jobs: 100
 # The lines that are commented out leave the choice to SLURM: its default partition, your default account.
 default-resources:
   # slurm_account: vision
+  # slurm_extra: "'--exclude=node7'"
   # slurm_partition: main         # one partition for everything; or a file that tells which job goes where:
   mem_mb: 2000                    # for rules that do not say; the workflow's own all do
   runtime: 60                     # minutes

@@ -15,7 +15,7 @@ from pathlib import Path
 NODES, CPUS, MEMORY_MB, GPUS = 2, 8, 8000, 2
 PROGRAMS = ("slurmctld", "slurmd", "munged", "munge", "srun", "setpriv")
 #: what people, and Snakemake's executor, call
-COMMANDS = ("sacct", "sbatch", "scancel", "scontrol", "sinfo", "squeue", "srun")
+COMMANDS = ("sacct", "sacctmgr", "sbatch", "scancel", "scontrol", "sinfo", "squeue", "srun", "sshare")
 CGROUPS = Path("/sys/fs/cgroup")
 CONTROLLERS = ("freezer", "memory", "cpuacct")
 
@@ -155,13 +155,10 @@ class Cluster:
         (self.folder / "munge.key").chmod(0o600)
         for number in range(GPUS):  # SLURM insists on character devices
             os.mknod(self.folder / f"gpu{number}", 0o020666, os.makedev(1, 3))
-        # A job's environment loses SLURM_CONF on its way through Snakemake's executor; on other clusters the
-        # file lies where the commands look for it by themselves.
+        # Snakemake's executor deletes SLURM_CONF. A command that has lost it must not search for a cluster.
         for name in COMMANDS:
             script = self.folder / "bin" / name
-            script.write_text(
-                f'#!/bin/sh\nSLURM_CONF={self.folder}/slurm.conf exec {shutil.which(name)} "$@"\n'
-            )
+            script.write_text(f'#!/bin/sh\n: "${{SLURM_CONF:?}}"\nexec {shutil.which(name)} "$@"\n')
             script.chmod(0o755)
         controller, *ports = _free_ports(1 + NODES)
         host = socket.gethostname().split(".")[0]

@@ -1,6 +1,7 @@
 """The rule that pretrains, as a job of the cluster: on two nodes, and with too little memory."""
 
 import json
+import re
 import shutil
 import time
 from pathlib import Path
@@ -93,3 +94,30 @@ def test_a_job_without_enough_memory_gets_more(blobs) -> None:
     assert len(sent) > 1
     assert sent[-1].state == "COMPLETED"
     assert {job.state for job in sent[:-1]} <= {"OUT_OF_MEMORY", "FAILED", "CANCELLED"}
+
+
+def test_a_site_gets_its_options_and_its_refusal_is_shown(
+    blobs, cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Of a training and of a group, in every attempt, from a Snakemake that is a job itself."""
+    monkeypatch.setitem(cluster.environment, "SLURM_JOB_ID", "1")
+    run = blobs("refused", batch_size=8)
+    (run.folder / "results/blobs/pretrain/random").mkdir(parents=True)
+    (run.folder / "results/blobs/pretrain/random/rgb.safetensors").touch()
+    probe = "results/blobs/evaluation/random/rgb/linear_split1.json"
+    rules = ["--allowed-rules", "pretrain_stage1", "features", "evaluate_features"]
+
+    def refused(option: str, *more: str) -> str:
+        site = ["--default-resources", f"slurm_extra='{option}'", "--max-status-checks-per-second", "10"]
+        assert run.start(CURVE, probe, *rules, *site, *more).wait(300) == 1
+        return (run.folder / "snakemake.log").read_text()
+
+    output = refused("--exclude=unknown", "--verbose")
+    for name in ("pretrain_stage1", "probes"):
+        assert re.search(rf"SLURM refused {name}\w*: sbatch: error: .*Invalid node name", output)
+    calls = re.findall(r"sbatch call: .*? rule_(pretrain|probes).*? -t (\d+) .*? (--exclude.*?) -D ", output)
+    assert sorted(calls) == [
+        *3 * [("pretrain", "2880", "--exclude=unknown --signal=USR1@300")],
+        *3 * [("probes", "240", "--exclude=unknown")],
+    ]
+    assert re.search(r"probes\w* was not submitted: .* not allowed", refused("--qos=x", "--retries", "0"))

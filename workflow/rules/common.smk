@@ -26,13 +26,13 @@ from cocon.errors import CoConError
 from cocon.files import check_folder
 from cocon.machine.host import code_for_others, gpu_count, keep_to_ourselves, put_commands_on_path
 from cocon.machine.preloader import preload_jobs
-from cocon.machine.slurm import cancel_orphans
+from cocon.machine.slurm import cancel_orphans, keep_configuration
 from cocon.machine.storage import keep_bucket, why_no_room
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS
 from cocon.registry.protocols import FEATURES, FRAMES
 from cocon.registry.views import ENSEMBLES, SKELETON
 from cocon.text.terminal import printable
-from cocon.workflow import ablations, encoders, evaluation, extraction, model, one_pass, tables
+from cocon.workflow import ablations, cluster, encoders, evaluation, extraction, model, one_pass, tables
 from cocon.workflow import wildcards as values
 from cocon.workflow.jobs import cli_options
 from cocon.workflow.plain_errors import PlainErrors
@@ -90,6 +90,8 @@ DISK_MB = 1000
 # checks that the resource exists; a value would make it request at least two tasks.)
 CALLS_SRUN = ""
 ON_ONE_MACHINE = workflow.is_main_process and workflow.resource_settings.nodes is None
+if workflow.is_main_process and not ON_ONE_MACHINE and not workflow.output_settings.dryrun:
+    keep_configuration(Path(".snakemake/slurm_commands"))
 
 # ---- What runs again: docs/reruns.md. Snakemake compares times; `settings_changed` is newer than all results,
 # and an input of the jobs whose records say other settings.
@@ -251,12 +253,19 @@ def stored(paths):
 
 
 def growing(**resources):
-    """Twice, three times each value (or what a function says) when a job is repeated; a plain run repeats none."""
+    """Twice, three times each value (or what a function says) when a job is repeated; a plain run repeats none.
 
-    def by_attempt(value):
-        return lambda wildcards, attempt: attempt * (value(wildcards) if callable(value) else value)
+    The time stays within that of `jobs.features`, which stands for the rules without a limit of their own.
+    """
 
-    return {name: by_attempt(value) for name, value in resources.items()}
+    def by_attempt(name, value):
+        def of_job(wildcards, attempt):
+            grown = attempt * (value(wildcards) if callable(value) else value)
+            return min(grown, JOBS.features.runtime_minutes) if name == "runtime" else grown
+
+        return of_job
+
+    return {name: by_attempt(name, value) for name, value in resources.items()}
 
 
 def run_beside_snakemake(own_rules):
@@ -277,7 +286,7 @@ def resources_of_training(job):
         tasks=job.nodes,
         tasks_per_gpu=0,
         mpi=CALLS_SRUN,
-        slurm_extra=bind_wildcards(GPUS.slurm_options, nodes=job.nodes, per_node=job.gpus),
+        sbatch_options=bind_wildcards(GPUS.slurm_options, nodes=job.nodes, per_node=job.gpus),
         disk_mb=DISK_MB,
         **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=job, count=job.gpus)),
         runtime=job.runtime_minutes,

@@ -1,6 +1,8 @@
 # Public data sets. The jobs of a data set follow from its lists, so its download is a checkpoint: Snakemake
 # plans the rest once it is done.
 
+from collections import defaultdict
+
 from snakemake_interface_logger_plugins.common import LogEvent
 
 from cocon.datasets.public.get import is_lacking
@@ -11,6 +13,8 @@ from cocon.workflow import downloads
 AWAITED = {}
 # What was said of the targets that begin with a public data set.
 NOTICES = []
+# By data set, the files of the command line that are planned after its download.
+POSTPONED = defaultdict(list)
 
 
 @functools.cache
@@ -42,6 +46,21 @@ def after_downloads(verb, dataset, files):
     return [of_wildcards, once_received]
 
 
+def awaited_by_file(file):
+    """The data sets whose downloads a file among the results waits for."""
+    target = downloads.target_of(CONFIG, file)
+    return list(filter(None, map(awaited_as, downloads.read_by(CONFIG, *target)))) if target else []
+
+
+def postponed_files(dataset):
+    """Further inputs of get_<dataset>: the files that wait for it."""
+    for file in POSTPONED[dataset]:
+        announce(*downloads.target_of(CONFIG, file))
+        for name in awaited_by_file(file):
+            checkpoints.get.get(dataset=name)
+    return POSTPONED[dataset]
+
+
 @functools.cache
 def announce(verb, dataset):
     """Before the first run of a public data set, say what it downloads and takes."""
@@ -50,7 +69,9 @@ def announce(verb, dataset):
     from cocon.planning.notice import Notice  # with OpenCV, which other runs need not wait for
 
     cores = min(available_cores(), workflow.resource_settings.cores or available_cores())
-    notice = Notice(CONFIG, verb, dataset, None if on_cluster() else cores, GPUS.here if GPUS.of_job() else 0)
+    gpus = GPUS.here if GPUS.of_job() else 0
+    prefix = Path(workflow.deployment_settings.conda_prefix or ".snakemake/conda") if USES_CONDA else None
+    notice = Notice(CONFIG, verb, dataset, None if on_cluster() else cores, gpus, prefix)
     NOTICES.append(notice)
     logger.warning(printable("\n".join(notice.lines()), keep="\n"))
 

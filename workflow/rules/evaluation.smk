@@ -14,9 +14,8 @@ rule features:
         f"{RUN}benchmarks/features/{{pretraining}}_{{view}}.tsv"
     threads: bind_wildcards(GPUS.threads_of_features)
     resources:
-        **growing(
-            mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.features), runtime=JOBS.features.runtime_minutes
-        ),
+        **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.features)),
+        runtime=JOBS.features.runtime_minutes,
         gpu=bind_wildcards(GPUS.of_features),
         disk_mb=DISK_MB,
     params:
@@ -71,7 +70,7 @@ rule finetune:
         **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.finetune)),
         gpu=bind_wildcards(GPUS.of_job),
         mpi=CALLS_SRUN,
-        slurm_extra=bind_wildcards(GPUS.slurm_options, nodes=1, per_node=1),
+        sbatch_options=bind_wildcards(GPUS.slurm_options, nodes=1, per_node=1),
         disk_mb=DISK_MB,
         runtime=JOBS.finetune.runtime_minutes,
     params:

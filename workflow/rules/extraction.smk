@@ -17,7 +17,8 @@ for name, suffix in values.rendering(CONFIG).items():
             f"{RESULTS}/{name}/benchmarks/render.tsv"
         threads: JOBS.render.threads
         resources:
-            **growing(mem_mb=JOBS.render.memory_mb, runtime=JOBS.render.runtime_minutes),
+            **growing(mem_mb=JOBS.render.memory_mb),
+            runtime=JOBS.render.runtime_minutes,
         params:
             **parameters(extraction.render, dataset=name),
         message:
@@ -39,7 +40,8 @@ for name, suffix in values.rendering(CONFIG).items():
             f"{RESULTS}/{name}/benchmarks/render_pairs.tsv"
         threads: JOBS.render.threads
         resources:
-            **growing(mem_mb=JOBS.render.memory_mb, runtime=JOBS.render.runtime_minutes),
+            **growing(mem_mb=JOBS.render.memory_mb),
+            runtime=JOBS.render.runtime_minutes,
         params:
             **parameters(extraction.render_pairs, dataset=name),
         message:
@@ -137,7 +139,8 @@ rule extract_in_one_pass:
         f"{RESULTS}/{{dataset}}/benchmarks/extract/all_{{shard}}.tsv"
     threads: bind_wildcards(threads_of_one_pass)
     resources:
-        **growing(mem_mb=JOBS.extract.memory_with(0), runtime=JOBS.extract.runtime_minutes),
+        **growing(mem_mb=JOBS.extract.memory_with(0)),
+        runtime=JOBS.extract.runtime_minutes,
         gpu=0,
     params:
         listing=bind_wildcards(extraction.listing),
@@ -167,7 +170,8 @@ rule extract:
         bind_wildcards(extraction.environment)
     threads: bind_wildcards(GPUS.threads_of_extraction)
     resources:
-        **growing(mem_mb=bind_wildcards(GPUS.memory_mb_of_extraction), runtime=JOBS.extract.runtime_minutes),
+        **growing(mem_mb=bind_wildcards(GPUS.memory_mb_of_extraction)),
+        runtime=JOBS.extract.runtime_minutes,
         gpu=bind_wildcards(GPUS.of_extraction),
     params:
         **parameters(extraction.extract),
@@ -203,7 +207,8 @@ rule extract_persons:
         bind_wildcards(extraction.environment)
     threads: bind_wildcards(GPUS.threads_of_extraction)
     resources:
-        **growing(mem_mb=bind_wildcards(GPUS.memory_mb_of_extraction), runtime=JOBS.extract.runtime_minutes),
+        **growing(mem_mb=bind_wildcards(GPUS.memory_mb_of_extraction)),
+        runtime=JOBS.extract.runtime_minutes,
         gpu=bind_wildcards(GPUS.of_extraction),
     params:
         **parameters(extraction.extract),

@@ -16,7 +16,7 @@ for name, ablation in CONFIG.ablations.items():
         "ablation", ablation.dataset, ablations.target(PROJECT, name)
     )
 for name in values.published(CONFIG):
-    TARGETS[f"get_{name}"] = PATHS.received(name)
+    TARGETS[f"get_{name}"] = [PATHS.received(name), bind_wildcards(postponed_files, dataset=name)]
 for name in values.rendered(CONFIG):
     TARGETS[f"score_{name}"] = PATHS.scores_of_backends(name)
 # What was set aside for a fault keeps its targets, which name the fault.

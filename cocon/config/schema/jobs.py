@@ -11,8 +11,8 @@ from cocon.config.schema.training import Probing, Running, Workers
 RuntimeMinutes = Annotated[
     PositiveInt,
     Field(
-        description="time limit of a job, minutes, for a scheduler; doubled, then tripled on a retry "
-        "of a job that cannot resume"
+        description="time limit of a job, minutes, for a scheduler; that of features also bounds the rules "
+        "that have none"
     ),
 ]
 

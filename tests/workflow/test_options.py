@@ -1,0 +1,63 @@
+"""The commands of docs/reruns.md, before the download of a data set and after it."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from tests.tiny import HMDB51, RECIPE
+from tests.workflow.conftest import FEW_VIDEOS, REPOSITORY, Workflow, jobs_in, with_keys
+from tests.workflow.test_hmdb51 import archives
+
+FORCERUN, UNTIL, ONE_FILE, TOUCH = (
+    line.split()
+    for line in re.findall(r"^snakemake --cores \d (.*)#", (REPOSITORY / "docs/reruns.md").read_text(), re.M)
+)
+
+
+@pytest.fixture
+def fresh(workflow: Workflow, tmp_path_factory: pytest.TempPathFactory) -> Workflow:
+    """A clone whose HMDB51 comes from small archives."""
+    given = tmp_path_factory.mktemp("given")
+    for name, content in zip(HMDB51["from_archives"], archives(given), strict=True):
+        (given / name).write_bytes(content)
+    places = {"videos": "data/hmdb51/videos", "lists": "data/hmdb51/lists", "from_archives": [str(given)]}
+    recipe = with_keys(RECIPE, FEW_VIDEOS | {"extraction.flow.backend": "dis"})
+    datasets = {"hmdb51": HMDB51 | places}
+    workflow.configure({"views": ["rgb", "flow"], "datasets": datasets, "recipes": {"tiny": recipe}})
+    return workflow
+
+
+def shard_files(workflow: Workflow) -> list[Path]:
+    return [path for path in workflow.folder.glob("results/hmdb51/shards/*/*") if path.stat().st_size]
+
+
+def test_each_command_before_the_download_and_after_it(fresh: Workflow) -> None:
+    assert fresh.plan(*FORCERUN)["get"] == fresh.plan(*UNTIL)["get"] == 1
+    assert "`cocon run get_hmdb51` gets them" in fresh.fail(*TOUCH)
+    assert jobs_in(fresh.run(*ONE_FILE)) == {"get": 1, "extract": 1, "get_hmdb51": 1}
+
+    assert fresh.plan(*ONE_FILE) == {"extract": 1}
+    assert fresh.plan(*UNTIL) == {"extract": 1, "index_for_pretraining": 1, "pretrain_stage1": 2}
+    assert {"pretrain_stage2", "page"} < set(fresh.plan(*FORCERUN))
+    next(fresh.folder.glob("data/hmdb51/videos/*/*")).write_bytes(b"changed")
+    fresh.run(*TOUCH)
+    assert fresh.plan(ONE_FILE[0]) == {}
+
+    for option in ("--until", "--forcerun"):
+        assert f"error: {option} finetune selects none" in fresh.fail(ONE_FILE[0], option, "finetune")
+
+    assert {path.name for path in shard_files(fresh)} == {"00000.h5", ".00000.last"}
+    fresh.run("extract_hmdb51", "--delete-all-output")
+    assert shard_files(fresh) == []
+
+
+@pytest.mark.parametrize("options", ["--until index", "--omit-from extract initialise"])
+def test_a_run_stops_at_a_stage_that_it_learns_of_by_the_download(fresh: Workflow, options: str) -> None:
+    fresh.run("eval_hmdb51", *options.split())
+    assert (fresh.folder / "results/hmdb51/manifest.csv").exists()
+    assert shard_files(fresh) == []
+
+
+def test_a_stage_that_the_download_does_not_bring_is_an_error(fresh: Workflow) -> None:
+    assert "error: --until finetune selects none" in fresh.fail("extract_hmdb51", "--until", "finetune")
