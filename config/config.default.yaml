@@ -24,8 +24,8 @@ paper: []  # data sets that fill the paper's table of results [list, each text]
 
 jobs:  # How the stages run: threads, memory, time, and all else that does not change a result.
   render:  # Resources for rendering the demo.
-    # time limit of a job, minutes, for a scheduler; doubled, then tripled on a retry of a job that cannot resume [whole
-    # number ≥ 1]
+    # time limit of a job, minutes, for a scheduler; that of features also bounds the rules that have none [whole number
+    # ≥ 1]
     runtime_minutes: 240
     threads: 2  # CPU cores of a job [whole number ≥ 1]
     memory_mb: 4000  # memory of a job, MB, for a scheduler; doubled, then tripled on a retry [whole number ≥ 1]

@@ -18,7 +18,7 @@ from cocon.config import flat
 from cocon.config.keys_read import defaults_of
 from cocon.config.problems import validated
 from cocon.config.reading import read_file
-from cocon.config.schema import Config, FolderDataset, Recipe
+from cocon.config.schema import Config, Recipe
 from cocon.errors import ConfigError
 from cocon.versions import __version__
 
@@ -37,11 +37,12 @@ FORMER: dict[str, Values] = {
     "0.5.0": {"extraction.published.own_processor": False},
     "0.7.0": {"evaluation.keep_views": False},
 }
-#: the same for the keys of a data set of own videos
+#: the same for the keys of a data set, as far as its kind has them
 FORMER_LISTING: dict[str, Values] = {
     "0.4.0": {"ranges": False, "all_formats": False, "literal_labels": True},
     "0.5.0": {"from_picture": True},
     "0.6.0": {"budget_by_rows": True},
+    "0.7.0": {"any_case": False},
 }
 _UNSET = object()
 
@@ -60,10 +61,9 @@ def with_kept_defaults(config: Config, files: Sequence[Path] = (), *, lenient: b
     for name, section in list(config.datasets.items()):
         if name not in config.datasets or (release := release_for(config, name)) == __version__:
             continue
-        if isinstance(section, FolderDataset):
-            former = _until(release, FORMER_LISTING)
-            unset = {key: former[key] for key in former.keys() - section.model_fields_set}
-            config.datasets[name] = section.model_copy(update=unset)
+        former = _until(release, FORMER_LISTING)
+        unset = former.keys() & type(section).model_fields.keys() - section.model_fields_set
+        config.datasets[name] = section.model_copy(update={key: former[key] for key in unset})
         try:
             config.keep_recipe(name, recipe_as_of(release, config, section.recipe, files))
         except ConfigError as error:

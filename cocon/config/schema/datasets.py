@@ -152,11 +152,9 @@ class _PublicDataset(_Dataset):
 
 
 class _InClassFolders(_PublicDataset):
-    any_case: bool = Field(
-        True,
-        description="folders and files may have other capitals than in the lists; false, as for results made "
-        "before 0.8.0: such videos are missing",
-    )
+    deprecated: ClassVar[frozenset[str]] = frozenset({"any_case"})
+
+    any_case: bool = Field(True, description="folders and files may have other capitals than in the lists")
 
 
 class Ucf101Dataset(_InClassFolders):

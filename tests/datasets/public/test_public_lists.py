@@ -2,7 +2,9 @@ from pathlib import Path
 
 import pytest
 
-from cocon.config.schema import Kinetics400Dataset, Ucf101Dataset
+from cocon.compat.defaults import with_kept_defaults
+from cocon.compat.releases import keep_release
+from cocon.config.schema import Config, Kinetics400Dataset, Ucf101Dataset
 from cocon.datasets.findings import check_videos, find
 from cocon.datasets.manifest import Facts, Video, videos_of
 from cocon.datasets.registry import list_videos
@@ -192,7 +194,7 @@ def test_advice_names_the_target_and_the_folder(kind: str) -> None:
             check_videos("mine", settings, [Video("a", "HERE/a.avi", "x", "", {})], 0)
 
 
-def test_files_are_found_in_other_capitals(ucf: Ucf101Dataset) -> None:
+def test_files_are_found_in_other_capitals(ucf: Ucf101Dataset, tmp_path: Path) -> None:
     listed = list_videos(ucf)
     files = [ucf.videos / f"{video.id.replace('Walk', 'wALK')}.avi" for video in listed]
     for file in (*files, ucf.videos / "Run/V_RUN_g01_c01.avi"):
@@ -200,7 +202,11 @@ def test_files_are_found_in_other_capitals(ucf: Ucf101Dataset) -> None:
     found = list_videos(ucf)
     assert [video.path for video in found] == files
     assert [(video.id, video.label) for video in found] == [(video.id, video.label) for video in listed]
-    assert list_videos(ucf.model_copy(update={"any_case": False})) == listed
+
+    # More videos would repeat the trainings of a finished project.
+    config = Config(results=tmp_path, datasets={"old": ucf}, recipes={ucf.recipe: {}})
+    keep_release(tmp_path / "old", "0.7.0")
+    assert list_videos(with_kept_defaults(config).datasets["old"]) == listed
 
 
 def test_a_class_without_videos_is_named(ucf: Ucf101Dataset, caplog: pytest.LogCaptureFixture) -> None:
