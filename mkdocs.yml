@@ -11,37 +11,43 @@ use_directory_urls: false # the site also opens from a disk
 
 nav:
   - Overview: index.md
+  - Guide:
+      - What CoCon does: introduction.md
+      - The paper's pipeline: reproduce_paper.md
+      - Your own clips: own_videos.md
+      - Your own recordings: own_recordings.md
+      - How much to annotate: how_much.md
+      - Read the report: report.md
+      - When something fails: troubleshooting.md
   - Results: results.md
-  - The paper's pipeline:
-      - Reproduce the paper: reproduce_paper.md
-      - Run a stage again: reruns.md
-      - Clusters and large data sets: cluster.md
-      - GPUs: gpu.md
-      - The method: method.md
-  - Your own videos:
-      - Tutorial: own_videos.md
-      - Data sets: datasets.md
-      - Events in recordings: events.md
-      - Annotation formats: annotations.md
-      - Active learning: few_labels.md
-      - Use a model: predict.md
-  - The stages:
-      - Extraction: extraction.md
-      - Backends: backends.md
-      - Add a backend: add_backend.md
-      - Pretrained models: published_models.md
-      - Shards: shard_format.md
-      - Training: training.md
-      - Evaluation: evaluation.md
-      - The report: report.md
+  - Limits: limits.md
   - Reference:
       - Commands: commands.md
       - Configuration: configuration.md
-      - Glossary: glossary.md
       - Python API: api.md
-      - Limits: limits.md
+      - Glossary: glossary.md
+      - Input and output:
+          - Data sets: datasets.md
+          - Annotation formats: annotations.md
+          - Predictions and search: predict.md
+          - Output files: outputs.md
+          - Shards: shard_format.md
+      - Methods:
+          - Extraction: extraction.md
+          - Backends: backends.md
+          - Pretrained models: published_models.md
+          - Pretraining: method.md
+          - Evaluation: evaluation.md
+          - Timelines: events.md
+          - Active learning: few_labels.md
+      - Running:
+          - Run a stage again: reruns.md
+          - The training loop: training.md
+          - GPUs: gpu.md
+          - Clusters and large data sets: cluster.md
   - Project:
       - Contributing: contributing.md
+      - Add a backend: add_backend.md
       - Design decisions: design.md
       - Upgrade: upgrade.md
       - Security: security.md

@@ -1,7 +1,6 @@
 """The table of unusual videos: each file, and the decoder's result for it.
 
-The tests check every row, ``docs/extraction.md`` shows the same rows, and ``benchmarks.decode`` gives the
-files to other decoders.
+The tests check every row, and ``benchmarks.decode`` gives the files to other decoders.
 """
 
 import os

@@ -2,6 +2,8 @@
 
 import posixpath
 import re
+import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -13,10 +15,13 @@ ROOT_FILES = {
     "README.md": "index.md",
     "CONTRIBUTING.md": "contributing.md",
     "SECURITY.md": "security.md",
+    "config.yaml": "config.yaml",
     "CITATION.cff": "CITATION.cff",
     "examples/read_a_shard.py": "examples/read_a_shard.py",
     "examples/embed_a_folder.py": "examples/embed_a_folder.py",
 }
+#: whose options the site shows below docs/commands.md
+_COMMANDS = ("run", "predict", "search", "suggest", "embed", "plan")
 _LINK = re.compile(r"(?<=\]\()([^)#:\s]+)(?=[)#])")
 _CODE = re.compile(r"`[^`]+`")
 #: what docs/api.md names, whose docstrings the site shows below its tables
@@ -37,12 +42,20 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
     """Links as the site has them; pipes in the code of a table, which GitHub wants escaped, as they are."""
     if page.file.src_uri == "api.md":
         markdown += "\n## In detail\n" + "".join(f"\n::: {name}\n" for name in _API.findall(markdown))
+    if page.file.src_uri == "commands.md":
+        markdown += "\n## Options\n" + "".join(map(_options_of, _COMMANDS))
     folder = "" if page.file.src_uri in ROOT_FILES.values() else "docs"
     lines = _LINK.sub(lambda link: in_site(folder, link[1]), markdown).split("\n")
     return "\n".join(
         _CODE.sub(lambda code: code[0].replace("\\|", "|"), line) if line.startswith("|") else line
         for line in lines
     )
+
+
+def _options_of(command: str) -> str:
+    arguments = [sys.executable, "-m", "cocon", command, "--help"]
+    text = subprocess.check_output(arguments, cwd=Path(__file__).parents[1], text=True)
+    return f"\n### cocon {command}\n\n```text\n{text}```\n"
 
 
 def on_page_content(html: str, **_: Any) -> str:

@@ -43,7 +43,7 @@ from tests.workflow.conftest import (
 BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)
 SPAN = re.compile(r"`((?:cocon|view-extractors|snakemake|make|python) [^`]+)`")
 #: the programs of others, whose arguments are theirs
-OTHERS = {"apptainer", "conda", "docker", "export", "pre-commit"}
+OTHERS = {"apptainer", "conda", "docker", "export", "mv", "pre-commit"}
 #: what stands for something of the reader, with an example
 PLACEHOLDERS = {
     "N": "1",

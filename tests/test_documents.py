@@ -70,6 +70,32 @@ def test_every_page_is_in_the_navigation(repository: Path) -> None:
     assert sorted(listed) == sorted(there)
 
 
+def test_the_guide_is_read_in_an_evening(repository: Path) -> None:
+    nav = yaml.safe_load((repository / "mkdocs.yml").read_text())["nav"]
+    chapters = pages([entry for entry in nav if "Guide" in entry])
+    assert 0 < sum(len((repository / "docs" / name).read_text().split()) for name in chapters) <= 10_000
+
+
+def texts_of(source: Path) -> Iterator[str]:
+    """The strings of a module but for its docstrings, with … for what an f-string fills in."""
+    nodes = list(ast.walk(ast.parse(source.read_text())))
+    docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
+    for node in nodes:
+        if isinstance(node, ast.JoinedStr):
+            yield "".join(str(part.value) if isinstance(part, ast.Constant) else "…" for part in node.values)
+        elif isinstance(node, ast.Constant) and isinstance(node.value, str) and node not in docstrings:
+            yield node.value
+
+
+def test_the_messages_that_the_guide_explains_are_those_of_the_program(repository: Path) -> None:
+    cells = re.findall(r"^\| (`.+?) \|", (repository / "docs" / "troubleshooting.md").read_text(), re.M)
+    quoted = re.findall(r"`(.+?)`", " ".join(cells))
+    assert len(quoted) > 20
+    sources = [path for name in ("cocon", "view_extractors") for path in (repository / name).rglob("*.py")]
+    texts = "\n".join(text for path in sources for text in texts_of(path))
+    assert [message for message in quoted if message.strip("… ") not in texts] == []
+
+
 def test_the_api_is_called_as_it_says(repository: Path) -> None:
     """tests/releases/surface.py reads the names of the same page."""
     page = (repository / "docs" / "api.md").read_text()

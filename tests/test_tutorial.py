@@ -41,8 +41,7 @@ def test_it_leads_from_a_folder_to_a_timeline_and_a_search(repository: Path, tmp
     write_video(tmp_path / "match.mp4", [0] * 15 + [1] * 40)
     settings = {"views": ["rgb"], "datasets": {}, "recipes": {"small": RECIPE}}
     (tmp_path / "config.yaml").write_text(yaml.safe_dump(settings))
-    # The commands of the last step are those of tests/workflow/test_events.py.
-    page = (repository / "docs" / "own_videos.md").read_text().partition("## 7.")[0]
+    page = (repository / "docs" / "own_videos.md").read_text()
     train, *others = map(shlex.split, re.findall(r"^cocon (.+)$", page, re.M))
     train += ["--published-models", str(tiny_model(tmp_path / "tiny"))]
 
@@ -52,7 +51,7 @@ def test_it_leads_from_a_folder_to_a_timeline_and_a_search(repository: Path, tmp
         assert done.returncode == 0, done.stderr
 
     assert (tmp_path / "results/videos/report.html").is_file()
-    assert column(tmp_path / "labels.csv", "label") == ["jump", "walk"]
+    assert column(tmp_path / "predicted.csv", "label") == ["jump", "walk"]
     labels = column(tmp_path / "match.csv", "label")
     assert (labels[0], labels[-1]) == ("jump", "walk")
     assert "match.mp4" in (tmp_path / "match.html").read_text()

@@ -57,7 +57,7 @@ def test_table_of_odd_videos(tmp_path, case):
         assert str(tmp_path) not in caught.value.message, "rows of a shard do not name a machine's folders"
         return
     frames, video = read(path)
-    assert ("repaired" if video.reason else "ok") == case.outcome
+    assert ("repaired" if video.reason else "ok") == case.outcome, case.policy
     assert re.search(case.reason, video.reason)
     assert video.frames == len(frames) > 0
     assert (video.height, video.width, 3) == frames[0].shape
@@ -72,12 +72,6 @@ def test_table_of_odd_videos(tmp_path, case):
         assert [frame.shape for frame in frames] == [frame.shape for frame in truth]
         for frame, right in zip(frames, truth, strict=True):
             assert np.abs(frame.astype(int) - right).mean() < CODING
-
-
-def test_table_stands_in_the_docs(repository):
-    text = (repository / "docs" / "extraction.md").read_text()
-    rows = re.findall(r"^\| (.+) \| (ok|repaired|skipped) \| (.+) \|$", text, re.MULTILINE)
-    assert rows == [(case.name, case.outcome, case.policy) for case in CASES]
 
 
 def test_lossless_video_comes_back_exactly(tmp_path):
