@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../workflow/schemas/config.schema.json
-# UT-Interaction (Ryoo and Aggarwal 2010): 120 clips of two persons, six classes. What the method is worth on real
-# people. Download the segmented sets 1 and 2 from its authors, name and sort the files as
+# UT-Interaction (Ryoo and Aggarwal 2010): 120 clips of two persons, six classes.
+# Download the segmented sets 1 and 2 from its authors, name and sort the files as
 # examples/ut_interaction.py says, and make the tables:
 #
 #   python examples/ut_interaction.py data/ut_interaction/videos --output data/ut_interaction
