@@ -43,7 +43,8 @@ class Conv7x7(nn.Conv2d):
 
     def forward(self, x_FCHW: Tensor) -> Tensor:
         """(F, channels, H, W) to (F, outputs, ceil(H / 2), ceil(W / 2))."""
-        if not torch.jit.is_tracing() and x_FCHW.shape[1] == 1 and x_FCHW.shape[3] % 2 == 0:
+        traced = torch.jit.is_tracing()  # type: ignore[attr-defined, no-untyped-call]
+        if not traced and x_FCHW.shape[1] == 1 and x_FCHW.shape[3] % 2 == 0:
             return self._folded(x_FCHW)
         return super().forward(x_FCHW)
 

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import logging
+import site
 import subprocess
 import sys
 import tempfile
@@ -40,7 +41,7 @@ class Worker:
             try:
                 self._process = subprocess.Popen(
                     [python, "-P", "-m", "view_extractors.serve"],
-                    env=environment_for_others(scratch),
+                    env=None if _finds_code(python) else environment_for_others(scratch),
                     stdin=subprocess.PIPE,
                     stdout=subprocess.PIPE,
                     stderr=self._stderr,
@@ -96,6 +97,11 @@ class Worker:
         views = ", ".join(view for view, _, _ in request["outputs"])
         last = "".join(f"\n    {line}" for line in self._stderr.read().strip().splitlines()[-20:])
         raise ShardError(f"the extraction of {views} ended with exit status {status}{last}")
+
+
+def _finds_code(python: str) -> bool:
+    """Whether it needs no ``PYTHONPATH``. With a new one, each worker imports torch to ask for a GPU."""
+    return python == sys.executable and str(Path(errors.__file__).parents[1]) in site.getsitepackages()
 
 
 #: by interpreter, the worker of :func:`head_start` until it is taken
