@@ -1,12 +1,12 @@
 """From the parameters of training shards to the settings that extract new videos in the same way."""
 
+import json
 import logging
 from collections.abc import Mapping
 from typing import Any
 
 from pydantic import ValidationError
 
-from cocon.config.load import dump_settings
 from cocon.config.schema import Extraction, ViewExtraction
 from cocon.config.schema.published import PublishedSettings
 from cocon.errors import CheckpointError
@@ -37,7 +37,7 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
             "use the version of cocon that it was extracted with, or extract it again",
         ) from error
     if view not in VIEWS:  # the hash of its weights is compared after the extraction
-        return dump_settings(settings)
+        return json.dumps(settings.in_use())
     if "short_side" not in parameters:  # which every view has; other keys may be newer than the shards
         raise CheckpointError(
             f"the extraction settings of {view} are incomplete: short_side is missing",
@@ -58,4 +58,4 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
             "which corrects it. Train and export the encoder again for the same in both",
             *(view, trained_with, backend or view, version),
         )
-    return dump_settings(settings)
+    return json.dumps(settings.in_use())
