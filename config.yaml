@@ -63,7 +63,7 @@ recipes:
   # Command:   cocon run videos/; or eval_<name> of your own data set, with `recipe: small`
   # Expected:  see docs/results.md
   small: &small
-    extraction:
+    extraction: &small_extraction
       fps: 10                     # stored frames per second
       brighten: true              # dark frames are amplified
       as_displayed: true          # HDR, pixels that are not square, 16-bit grey
@@ -142,11 +142,12 @@ recipes:
   # Expected:  see docs/results.md
   recordings:
     extraction:
-      fps: 5                      # a frame per time step
+      fps: 5                      # a frame per time step; `cocon run` takes more for quick events
       brighten: true
       as_displayed: true
       skip_unchanged: true
       scale_early: true
+      fill_gaps: true             # where a camera has dropped frames, the one before is repeated
       rgb: {short_side: 72, jpeg_quality: 85}
       flow: {backend: dis, short_side: 72, compute_short_side: 96, reference_fps: 5, bound: 12}
       mask: {short_side: 72, selfie: {movenet: *followed}}
@@ -184,11 +185,13 @@ recipes:
       pretrainings: [random, cmc]
       protocols: [segmentation]
       skeleton: true
+      motion: true
       self_training: true
 
   # ---- For long recordings of persons or of a small animal, which are cropped: the encoders of `small`.
   recordings_cropped:
     <<: *small
+    extraction: {<<: *small_extraction, fill_gaps: true}
     evaluation:
       pretrainings: [random, cmc_sync]
       protocols: [segmentation]

@@ -6,10 +6,14 @@ The camera is fixed and looks down. The animal wanders and rests, which has no r
 shape and motion, never in colour:
 
 ====== ================== ========================================================================
-groom  frequent, 3 to 8 s the head bobs from side to side, the forepaws circle
+groom  frequent, 3 to 8 s the head bobs from side to side, the forepaws circle; some bouts have
+                          a pause of only 0.8 to 1.5 s between them
 rear   2 to 5 s           the body rises, so it looks short and its shadow long; it may groom too
 jump   rare, 0.5 to 0.8 s a stretched leap
 shake  a point event      the body twists to and fro for 0.3 s around that moment
+peck   points in bursts   the head darts forward three to seven times, 0.2 to 0.4 s apart
+freeze 3 to 10 s          nothing moves; an animal that only rests sniffs about and sways its tail
+curl   4 to 9 s           the tail is bent to one side, whatever else the animal does
 ====== ================== ========================================================================
 """
 
@@ -28,9 +32,10 @@ import numpy as np
 #: from nose to rump, as a share of the picture's width
 LENGTH = 0.06
 #: how often each bout follows a stretch of background
-SHARES = {"groom": 0.42, "rear": 0.3, "jump": 0.1, "shake": 0.18}
-SECONDS = {"groom": (3.0, 8.0), "rear": (2.0, 5.0), "jump": (0.5, 0.8), "shake": (0.0, 0.0)}
-_SHAKE_SECONDS = 0.3
+SHARES = {"groom": 0.22, "rear": 0.22, "jump": 0.1, "shake": 0.14, "peck": 0.14, "freeze": 0.18}
+SECONDS = {"groom": (3.0, 8.0), "rear": (2.0, 5.0), "jump": (0.5, 0.8), "freeze": (3.0, 10.0)}
+#: how long the movement of a point event lasts
+_SHAKE_SECONDS, _PECK_SECONDS = 0.3, 0.18
 _FINER = 4  # the animal is drawn so many times larger, and reduced
 
 
@@ -44,16 +49,18 @@ class Event(NamedTuple):
 
 @dataclass
 class _Animal:
-    """Lengths are in body lengths, angles in radians; ``upright`` and ``lift`` lie between 0 and 1."""
+    """Lengths are in body lengths, angles in radians; the last four lie between 0 and 1."""
 
     place: complex
     heading: float
     stride: float = 0.0
     head: float = 0.0
     paws: float | None = None
+    twist: float = 0.0
     upright: float = 0.0
     lift: float = 0.0
-    twist: float = 0.0
+    dart: float = 0.0
+    curl: float = 0.0
 
 
 class Arena:
@@ -121,7 +128,13 @@ class Arena:
             if abs(goal - animal.place) < 1.5:
                 goal = somewhere()
 
-            speed = 0.0 if now.keys() - {"shake"} else pace
+            animal.curl += (("curl" in now) - animal.curl) * min(1.0, 10 * step)
+            if "freeze" in now:
+                yield animal
+                continue
+            pecks = [abs(time - event.start) for event in begun if event.label == "peck"]
+            animal.dart = max(0.0, 1 - 2 * min(pecks, default=1.0) / _PECK_SECONDS)
+            speed = 0.0 if pecks or now.keys() - {"shake", "curl"} else pace
             animal.lift = 0.0
             if jump := now.get("jump"):
                 speed, animal.lift = 3.5, math.sin(math.pi * (time - jump.start) / (jump.end - jump.start))
@@ -129,7 +142,7 @@ class Arena:
                 turn = math.remainder(np.angle(goal - animal.place) - animal.heading, math.tau)
                 animal.heading += np.clip(turn, -4 * step, 4 * step) + random.normal(0, 0.04)
                 animal.place += speed * step * max(math.cos(turn), 0.2) * np.exp(1j * animal.heading)
-                animal.stride += 5 * speed * step
+            animal.stride += 5 * (speed or 0.6) * step
             animal.upright += (("rear" in now) - animal.upright) * min(1.0, 6 * step)
             animal.twist = 0.55 * math.cos(math.tau * 4.5 * time) if "shake" in now else 0.0
             if "groom" in now:
@@ -163,18 +176,28 @@ def write_recordings(
 
 def _schedule(seconds: float, random: np.random.Generator) -> list[Event]:
     events, time = [], 0.0
-    while True:
+    while time < seconds:
         label = str(random.choice(list(SHARES), p=list(SHARES.values())))
-        start = time + random.uniform(1.5, 8)
-        time = start + random.uniform(*SECONDS[label])
-        bouts = [(start, time, label)]
-        if label == "rear" and random.random() < 0.4:
-            start += random.uniform(0.5, 1.2)
-            bouts.append((start, start + random.uniform(*SECONDS["groom"]), "groom"))
-            time = max(time, bouts[-1][1])
-        if time > seconds - _SHAKE_SECONDS:
-            return events
-        events += [Event(round(start, 1), round(end, 1), label) for start, end, label in bouts]
+        events += (bouts := _bouts(label, time + random.uniform(1.5, 6), random))
+        time = max(bout.end for bout in bouts)
+    time = 0.0
+    while time < seconds:
+        start = time + random.uniform(4, 30)
+        events.append(Event(start, time := start + random.uniform(4, 9), "curl"))
+    ended = (event for event in events if event.end <= seconds - _SHAKE_SECONDS)
+    return sorted(Event(round(start, 2), round(end, 2), label) for start, end, label in ended)
+
+
+def _bouts(label: str, start: float, random: np.random.Generator) -> list[Event]:
+    """An event, and those that come with it."""
+    if label not in SECONDS:
+        count = random.integers(3, 8) if label == "peck" else 1
+        return [Event(at, at, label) for at in (start + random.uniform(0.2, 0.4, count).cumsum()).tolist()]
+    bouts = [Event(start, start + random.uniform(*SECONDS[label]), label)]
+    if label in ("rear", "groom") and random.random() < 0.4:
+        start = (start if label == "rear" else bouts[0].end) + random.uniform(0.8, 1.5)
+        bouts.append(Event(start, start + random.uniform(*SECONDS["groom"]), "groom"))
+    return bouts
 
 
 def _shows(event: Event, time: float) -> bool:
@@ -222,11 +245,12 @@ def _paint(picture: np.ndarray, animal: _Animal, fur: np.ndarray, length: float)
     body = 0.75 * (1 - 0.4 * animal.upright + 0.2 * animal.lift)
     for along in np.linspace(0, 0.5, 8):
         sway = along * (0.25 * math.sin(animal.stride - 5 * along) + 1.5 * animal.twist)
-        blob(complex(-0.1 - body / 2 - along, sway), 0.12, 0.06, 1.5)
+        bent = complex(-along, sway) * np.exp(2.6j * animal.curl * along**0.5)
+        blob(bent - 0.1 - body / 2, 0.14, 0.12, 1.2)
     for flank in (-1, 1):
         blob(complex(-0.2 + 0.1 * flank * math.sin(animal.stride), 0.23 * flank), 0.16, 0.1, 1.7)
     blob(-0.1 + 0j, body, 0.46, 1.0)
-    neck, look = body / 2 - 0.16, np.exp(1j * animal.head)
+    neck, look = body / 2 - 0.16 + 0.22 * animal.dart, np.exp(1j * animal.head)
     for flank in (-1, 1):
         reach = 0.0 if animal.paws is None else 0.14 * (1 + flank * math.cos(animal.paws))
         blob(complex(neck + reach, 0.18 * flank), 0.14, 0.1, 1.7)
@@ -249,4 +273,4 @@ def _paint(picture: np.ndarray, animal: _Animal, fur: np.ndarray, length: float)
 
 
 if __name__ == "__main__":
-    write_recordings(Path(sys.argv[1]), recordings=3, seconds=300)
+    write_recordings(Path(sys.argv[1]), recordings=3, seconds=300, fps=20)

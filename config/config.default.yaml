@@ -190,6 +190,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # large frames are scaled to a shorter side of 240 px as they are decoded, for the views that read no more [true
       # or false]
       scale_early: false
+      # where a camera has dropped frames, the one before is repeated, as a player shows it [true or false]
+      fill_gaps: false
       # frames per second that are stored, the same ones in every view; flow also reads frames in between; 0: all
       # [number ≥ 0]
       fps: 0.0
@@ -456,6 +458,12 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # do nearly as well as all on folds of the training videos [true or false]
       cheapest_views: false
       skeleton: false  # statistics of the keypoints of the view pose are a further view, skeleton [true or false]
+      # timelines have two further views without a network: motion, statistics of the flow, and differences, where the
+      # picture changes [true or false]
+      motion: false
+      # of the timelines of recordings, s; cocon run chooses a finer one for quick events, together with extraction.fps
+      # [number 0.001 to 0.2]
+      time_step: 0.2
       bootstrap: 1000  # resamples of the bootstrap for the 95 % interval [whole number ≥ 1]
       linear:  # Logistic regression on cached features of the frozen encoder.
         # C of logistic regression: the inverse of the weight of the L2 penalty [number > 0]

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations
 
-from cocon.registry.views import SILHOUETTE, SKELETON, VIEWS
+from cocon.registry.views import DIFFERENCES, MOTION, SILHOUETTE, SKELETON, VIEWS, shards_of
 
 #: the classifiers of a model: of all views, the one that it uses, and that of ``--fast``
 ALL_VIEWS, DELIVERED, FAST = "all", "delivered", "fast"
@@ -81,8 +81,8 @@ def followed(framing: str) -> dict[str, bool]:
 def _networks(views: Iterable[str], follows_persons: bool, follows_mask: bool) -> set[str]:
     networks = set()
     for view in views:
-        networks.add(_SUBJECTS if view in _OF_SUBJECTS else view)
-        if (follows_persons or follows_mask) and view in VIEWS:
+        networks.add(_SUBJECTS if view in _OF_SUBJECTS else shards_of(view))
+        if (follows_persons or follows_mask) and view in (*VIEWS, MOTION, DIFFERENCES):
             networks.add(_SUBJECTS)
         if view in ("mask", SILHOUETTE) and not follows_mask:
             networks.add(_SEGMENTATION)

@@ -20,6 +20,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--framing", default="centre", help="clip.framing of the encoders: what crops follow has a cost")
     add("--self-training", action="store_true", help="also learn from unknown time, as the model labels it")
     add("--events-first", action="store_true", help="only a part is stored, and events were preferred")
+    add(
+        "--frame-rate",
+        type=float,
+        help="of the videos, for the figures of points; default: that of the steps",
+    )
+    add("--threads", type=int, default=1, help="classifiers that are fitted at once")
     add("--output", type=output_folder, required=True, help="folder for the classifiers and events.json")
 
 
@@ -27,6 +33,9 @@ def run(args: argparse.Namespace) -> None:
     """Write the classifiers and their evaluation, and print that."""
     instants = {view: Instants.read(file) for view, file in parse_inputs(args.instants, "--instants").items()}
     rows = read_events(args.table)
-    evaluation, classifiers = train(rows, instants, args.framing, args.self_training, args.events_first)
+    frame = 1 / args.frame_rate if args.frame_rate else None
+    evaluation, classifiers = train(
+        rows, instants, args.framing, args.self_training, args.events_first, frame, max(1, args.threads)
+    )
     write_trained(args.output, evaluation, classifiers)
     say(format_evaluation(evaluation))

@@ -1,4 +1,4 @@
-"""Compute the features of every instant of stored recordings, for the classifier of timelines."""
+"""Compute the features of every time step of stored recordings, for the classifier of timelines."""
 
 import argparse
 import contextlib
@@ -10,13 +10,15 @@ from cocon.config.load import parse_settings
 from cocon.config.schema import Clip
 from cocon.datasets.manifest import TRAIN, read_manifest
 from cocon.errors import ConfigError
-from cocon.evaluation.settings import FeaturesSettings
+from cocon.evaluation.settings import StepSettings
 from cocon.features.clips.selection import videos_to_encode
 from cocon.features.steps.components import Instants
-from cocon.features.steps.encode import instant_features, instant_frames, instant_times, source_of
+from cocon.features.steps.encode import instant_features, source_of
+from cocon.features.steps.frames import step_times
 from cocon.features.steps.presence import presence_of
+from cocon.features.steps.thumbnails import thumbnails_of
 from cocon.files import fingerprint, output_file
-from cocon.registry.views import VIEWS, shards_of
+from cocon.registry.views import DIFFERENCES, VIEWS, shards_of
 from cocon.shards import ShardSet
 from cocon.shards.ranges import piece_of, range_of
 
@@ -28,16 +30,21 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--manifest", type=Path, required=True, help="the table for pretraining: its recordings give the axes"
     )
     add_shards(parser)
-    add("--view", required=True, help="as of `cocon features`; or silhouette, rgb_whole, flow_whole")
+    add(
+        "--view",
+        required=True,
+        help="as of `cocon features`; or silhouette, motion, differences, rgb_whole, flow_whole",
+    )
     add("--checkpoint", type=Path, help="the encoder of a trained view, <view>.safetensors")
-    add("--settings", default="{}", help="JSON or a file: clip, mirror")
+    add("--settings", default="{}", help="JSON or a file: clip, mirror, time_step")
     add("--output", type=output_file, required=True, help="the .npz file of their principal components")
     add_device(parser)
 
 
 def run(args: argparse.Namespace) -> None:
-    """Encode all videos of the shards, and write their instants."""
-    settings = parse_settings(args.settings, FeaturesSettings)
+    """Encode all videos of the shards, and write the components of their time steps."""
+    settings = parse_settings(args.settings, StepSettings)
+    step = settings.time_step
     view, clip = source_of(args.view, settings.clip or Clip())
     if (view in VIEWS) != bool(args.checkpoint):
         raise ConfigError(f"--checkpoint is for the trained views, and each needs it: {', '.join(VIEWS)}")
@@ -56,12 +63,13 @@ def run(args: argparse.Namespace) -> None:
             network, _ = load_network(args.checkpoint, process.device, view=view)
             encoder = StepNetwork(network, view, clip, settings.mirror).encode
         instants = Instants.compute(
-            {video: instant_times(shards.times(video)) for video in ids},
-            lambda video: instant_features(view, shards, video, clip, encoder, settings.mirror),
+            {video: step_times(shards.times(video), step) for video in ids},
+            lambda video: instant_features(view, shards, video, clip, encoder, settings.mirror, step),
             fit_on,
-            standardise=not (network and network.settings.encoder == "convnet"),
+            standardise=view != DIFFERENCES and not (network and network.settings.encoder == "convnet"),
         )
-    told = {video: presence_of(shards, video, instant_frames(shards.times(video))) for video in ids}
-    replace(instants, presence={video: own for video, own in told.items() if own is not None}).write(
-        args.output
+    presence, thumbnails = (
+        {video: own for video in ids if (own := told(shards, video, step)) is not None}
+        for told in (presence_of, thumbnails_of)
     )
+    replace(instants, presence=presence, step=step, thumbnails=thumbnails).write(args.output)

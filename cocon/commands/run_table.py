@@ -13,11 +13,14 @@ from cocon.datasets.own.folder_table import unlisted
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
 from cocon.datasets.own.untrimmed.events import NONE, Event
+from cocon.datasets.own.untrimmed.listing import Untrimmed
 from cocon.datasets.registry import Listing
 from cocon.errors import DatasetError
 from cocon.machine.host import available_cores
+from cocon.registry.protocols import STEP
 from cocon.text.terminal import aligned, duration, printable, say
 from cocon.text.words import counted
+from cocon.workflow.time_step import frame_of, needed_step
 
 
 def review_table(config: Config, name: str, section: FolderDataset, listing: Listing) -> None:
@@ -33,6 +36,7 @@ def review_table(config: Config, name: str, section: FolderDataset, listing: Lis
         say(f"{section.table}: {listing.untrimmed.summary}")
         if listing.has_events:
             say(textwrap.indent(_by_class(listing.untrimmed.events), "  "))
+            say(_time_step(config, name, listing.untrimmed))
         if not (results / "shards").exists():
             say(_forecast(config, name, *listing.untrimmed.seconds))
     elif line := unlisted(section, videos):
@@ -53,11 +57,30 @@ def _by_class(events: Sequence[Event]) -> str:
     return aligned(rows)
 
 
+def _time_step(config: Config, name: str, listed: Untrimmed) -> str:
+    """Which step is taken and why; if the table needs a finer one, what that would compute."""
+    seconds, needed = config.recipe_of(name).evaluation.time_step, needed_step(listed)
+    line = f"Time step: {seconds:.2g} s" + " (one frame)" * math.isclose(
+        seconds, frame_of(listed), rel_tol=0.05
+    )
+    if math.isclose(seconds, needed.seconds, rel_tol=0.05):
+        return f"{line}, since {printable(needed.reason)}"
+    if seconds < needed.seconds:
+        return f"{line}, as the settings say"
+    return (
+        f"{line}, as the settings say; but {printable(needed.reason)}, which needs {needed.seconds:.2g} s. "
+        f"The same command in a new folder takes that step: it extracts {duration(listed.seconds[1])} "
+        "of video again, with more frames, and pretrains again"
+    )
+
+
 def _forecast(config: Config, name: str, seconds: float, stored: float) -> str:
     """How much of the recordings is extracted, and about how long that takes on this machine's cores."""
     views, cores = [*config.views_of(name), *config.published_views_of(name)], available_cores()
     share = duration(stored) + (f" of {duration(seconds)} (max_hours)" if stored < seconds - 1 else "")
-    minutes = math.ceil(stored * cost_of(views, **followed(config.recipe_of(name).clip.framing)) / cores / 60)
+    recipe = config.recipe_of(name)
+    more = max(1, STEP / 2 / recipe.evaluation.time_step)  # the costs are of two frames for a usual step
+    minutes = math.ceil(more * stored * cost_of(views, **followed(recipe.clip.framing)) / cores / 60)
     needed = duration(60 * minutes) if minutes > 59 else f"{minutes} min"
     return (
         f"Extracting {share} of video takes about {needed} "

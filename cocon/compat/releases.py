@@ -21,6 +21,8 @@ _CHOSEN_SINCE = {
     "subjects": "0.6.0",
     "recipe": "0.7.0",
     "published_models": "0.7.0",
+    "mask": "0.8.0",
+    "time_step": "0.8.0",
 }
 
 

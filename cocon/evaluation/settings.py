@@ -29,6 +29,12 @@ class FeaturesSettings(Section):
     mirror: bool = Field(True, description="whether the skeleton and temporal pooling ignore mirroring")
 
 
+class StepSettings(FeaturesSettings):
+    """Settings of ``cocon instants``."""
+
+    time_step: float = Field(_DEFAULT.time_step, gt=0, description="s from one time step to the next")
+
+
 class ProtocolSettings(Section):
     """A section for each of several protocols; one of them is used."""
 

@@ -1,56 +1,66 @@
-"""Timelines by a classifier of instants. Recordings are extracted piece by piece, so memory stays flat."""
+"""Timelines by a classifier of time steps. Recordings are extracted chunk by chunk, so memory stays flat."""
 
 import logging
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import nullcontext
 from dataclasses import dataclass
 from itertools import islice, pairwise
 from typing import ClassVar
 
 import numpy as np
 
-from cocon.classifiers.timelines.classifier import InstantClassifier
-from cocon.classifiers.timelines.decoding import Curve, Decoding, TrackScores
+from cocon.classifiers.timelines.classifier import StepClassifier
+from cocon.classifiers.timelines.curve import Curve, TrackScores
+from cocon.classifiers.timelines.decoding import read_decoding
 from cocon.classifiers.timelines.intervals import interpolated
 from cocon.datasets.manifest import OK, REPAIRED, SKIPPED, Video
 from cocon.datasets.own.untrimmed.pieces import extent_of, pieces_of
 from cocon.datasets.own.untrimmed.unmarked import gaps
 from cocon.export.embeddings import video_status
-from cocon.features.steps.encode import instant_frames, instant_times, source_of
-from cocon.features.steps.presence import ABSENT, in_any_view, presence_of
-from cocon.features.steps.tracks import tracks_of
+from cocon.features.steps.encode import source_of
+from cocon.features.steps.frames import step_times
+from cocon.features.steps.presence import ABSENT, MOVING, SEEN, in_any_view, presence_of
+from cocon.features.steps.thumbnails import thumbnails_of
+from cocon.features.steps.tracks import Chunk
 from cocon.inference.scores import Scores, Segment
-from cocon.inference.views.features import FeatureExtractor, Windows, borrowed_torch
+from cocon.inference.views.features import FeatureExtractor, Windows
 from cocon.inference.views.kept_pieces import KeptPieces, Piece, reasons_of, resumed_pieces
+from cocon.registry.views import shards_of
+from cocon.shards import ShardSet
 from cocon.text.terminal import printable
 from cocon.video import Span
 
 log = logging.getLogger(__name__)
 
 #: among the arrays of a chunk; no view has such a name
-_PRESENCE = ".presence"
+_PRESENCE, _THUMBNAILS = ".presence", ".thumbnails"
+#: frames that are so many time steps apart get a warning
+_SPARSE = 1.9
 
 
 @dataclass(frozen=True, eq=False)
 class InstantScores(Scores):
-    """A row per instant; ``decoding`` is the JSON of :class:`Decoding`.
+    """A row per time step; ``decoding`` is the JSON of the classifier's.
 
-    ``absent`` says in which rows nobody is seen and nothing moves, bool (T,); scores of 0.6.0 lack it.
+    ``still`` says in which rows nothing moves, and ``absent`` in which nobody is seen either; bool (T,).
     """
 
     kind: ClassVar[str] = "instants"
 
     decoding: str
     absent: np.ndarray | None = None
+    still: np.ndarray | None = None
 
     def curves(self) -> Iterator[Curve]:
         """The smoothed scores of each uninterrupted part of the video."""
-        smoothing = Decoding.model_validate_json(self.decoding).smoothing
+        smoothing = read_decoding(self.decoding).smoothing
         breaks = np.flatnonzero(self.times[1:, 0] > self.times[:-1, 1] + 1e-6) + 1
+        presence_T = np.full(len(self.times), MOVING, np.int8)
+        for flags_T, value in ((self.still, SEEN), (self.absent, ABSENT)):
+            if flags_T is not None:
+                presence_T[flags_T] = value
         for first, stop in pairwise([0, *breaks, len(self.times)]):
             times_T2, p_TC = self.times[first:stop], self.probabilities[first:stop]
-            absent_T = None if self.absent is None else self.absent[first:stop]
-            track = TrackScores(times_T2[0, 0], times_T2[-1, 1], times_T2[:, 0], p_TC, absent_T)
+            track = TrackScores(times_T2[0, 0], times_T2[-1, 1], times_T2[:, 0], p_TC, presence_T[first:stop])
             yield Curve.of([track], smoothing)
 
     def at(self, times_N: np.ndarray) -> np.ndarray:
@@ -60,13 +70,13 @@ class InstantScores(Scores):
 
     def segments(self, threshold: float | None = None, min_duration: float | None = None) -> list[Segment]:
         """The events, which may overlap, and the time without any; the arguments count for all classes."""
-        settings = Decoding.model_validate_json(self.decoding).overridden(threshold, min_duration)
+        decoding = read_decoding(self.decoding)
         segments = []
         for curve in self.curves():
             extent = Span(float(curve.times_N[0]), float(curve.times_N[-1]))
             found = [
                 Segment(start, end, self.classes[number], float(curve.mean(start, end)[number]))
-                for number, events_E2 in enumerate(settings.events(curve))
+                for number, events_E2 in enumerate(decoding.events(curve, threshold, min_duration))
                 for start, end in events_E2.tolist()
             ]
             empty = gaps((Span(*each[:2]) for each in found if each.end > each.start), extent, shortest=1e-3)
@@ -79,18 +89,18 @@ class InstantScores(Scores):
 
 @dataclass(frozen=True)
 class EventSegmenter:
-    """A classifier of instants.
+    """A classifier of time steps.
 
     Attributes:
         features: computes what it reads.
         classes: their names.
         classifier: from components of features to scores.
-        kept: holds the finished pieces of long recordings, so that a stopped command resumes.
+        kept: holds the finished chunks of long recordings, so that a stopped command resumes.
     """
 
     features: FeatureExtractor
     classes: tuple[str, ...]
-    classifier: InstantClassifier
+    classifier: StepClassifier
     kept: KeptPieces | None = None
 
     @property
@@ -119,31 +129,37 @@ class EventSegmenter:
                 yield Windows(video.id, REPAIRED if reason else OK, reason), highest_C
 
     def _scores(self, video: Video, pieces: Sequence[Mapping[str, np.ndarray]]) -> InstantScores | None:
-        views = list(self.classifier.projections)
-        tracks = tracks_of(
-            (
-                piece["times"],
-                {view: piece[view] for view in views},
-                in_any_view([piece.get(_PRESENCE)], len(piece["times"]) - 1),
+        chunks = [
+            Chunk.of_views(
+                arrays["times"],
+                {view: arrays[view] for view in self.classifier.projections},
+                [arrays.get(_PRESENCE)],
+                [arrays.get(_THUMBNAILS)],
             )
-            for piece in pieces
-        )
+            for arrays in pieces
+        ]
+        tracks = self.classifier.tracks(chunks)
         if not tracks:
             return None
         if unfamiliar := self.classifier.unfamiliar_views(tracks):
             text = "%s is unlike the training recordings (in %s): check its timeline"
             log.warning(text, printable(video.id), ", ".join(unfamiliar))
+        apart = np.median(np.concatenate([np.diff(chunk.times) for chunk in chunks]))
+        if apart > _SPARSE * self.classifier.step:
+            text = (
+                "%s has %.3g frames/s, and the model %.3g time steps/s: events of under %.2g s will be missed"
+            )
+            log.warning(text, printable(video.id), 1 / apart, 1 / self.classifier.step, 2 * apart)
         times = [np.c_[track.times_T, np.append(track.times_T[1:], track.end)] for track in tracks]
-        with borrowed_torch(self.features.machine.threads) if self.classifier.network else nullcontext():
-            p_TC = np.concatenate([self.classifier.scores(track).p_TC for track in tracks])
-        absent_T = np.concatenate(
-            [track.presence(slice(0, len(track.times_T))) == ABSENT for track in tracks]
-        )
+        p_TC = np.concatenate([self.classifier.scores(track).p_TC for track in tracks])
+        presence_T = np.concatenate([track.presence for track in tracks])
         decoding = self.classifier.decoding.model_dump_json()
-        return InstantScores(self.classes, np.concatenate(times), p_TC, decoding, absent_T)
+        return InstantScores(
+            self.classes, np.concatenate(times), p_TC, decoding, presence_T == ABSENT, presence_T != MOVING
+        )
 
     def _encoded(self, pieces: Sequence[Video], at_once: int) -> Iterator[Piece]:
-        projections = self.classifier.projections
+        projections, step = self.classifier.projections, self.classifier.step
         sources = {name: source_of(name, self.features.clip) for name in projections}
         # Crops need the view that they follow; the whole picture does not.
         framed = max((clip for _, clip in sources.values()), key=lambda clip: bool(clip.follows))
@@ -156,10 +172,20 @@ class EventSegmenter:
                     yield Piece({}, "it has neither timestamps nor a frame rate")
                 else:
                     components = {
-                        name: projections[name](self.features.instants(view, shards, piece.id, clip))
+                        name: projections[name](self.features.instants(view, shards, piece.id, clip, step))
                         for name, (view, clip) in sources.items()
                     }
-                    frames_T = instant_frames(times)
-                    told = [presence_of(own, piece.id, frames_T) for own in shards.values()]
-                    components[_PRESENCE] = in_any_view(told, len(frames_T))
-                    yield Piece({"times": instant_times(times), **components}, status.reason)
+                    yield Piece(
+                        components | self._scene(shards, piece.id, step_times(times, step)), status.reason
+                    )
+
+    def _scene(self, shards: Mapping[str, ShardSet], chunk: str, times: np.ndarray) -> dict[str, np.ndarray]:
+        """The arrays of a chunk that belong to no single view."""
+        told = [presence_of(own, chunk, self.classifier.step) for own in shards.values()]
+        arrays = {"times": times, _PRESENCE: in_any_view(told, len(times) - 1)}
+        for view in self.views:
+            if (
+                thumbnails_SHW := thumbnails_of(shards[shards_of(view)], chunk, self.classifier.step)
+            ) is not None:
+                return arrays | {_THUMBNAILS: thumbnails_SHW}
+        return arrays

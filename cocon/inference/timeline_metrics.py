@@ -3,23 +3,24 @@
 import logging
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 
-from cocon.classifiers.timelines.intervals import are_moments, merged, within
+from cocon.classifiers.timelines.annotated import Annotated
+from cocon.classifiers.timelines.intervals import are_points, merged
 from cocon.datasets.own.untrimmed.events import NONE, Event
+from cocon.datasets.own.untrimmed.time_step import frame_seconds
 from cocon.evaluation.timelines.metrics import Figures, always, figures_of, frames_in, most_frequent
-from cocon.evaluation.timelines.summary import always_in_words, class_table, figures_table
+from cocon.evaluation.timelines.summary import always_in_words, class_tables, figures_table
+from cocon.features.steps.tracks import Track
 from cocon.inference.outputs.result import Result
 from cocon.text.terminal import aligned, duration, printable
 from cocon.text.words import counted
 
 log = logging.getLogger(__name__)
-
-#: s between two recordings on a common clock, so that no event matches one of the next
-_APART = 10.0
 
 
 class TimelineMetrics(NamedTuple):
@@ -34,16 +35,14 @@ class TimelineMetrics(NamedTuple):
     recordings: int
 
     def describe(self) -> str:
-        """Two tables for the terminal."""
+        """The tables for the terminal."""
         events = counted(sum(row.events for row in self.model.classes), "event")
         recordings = counted(self.recordings, "recording")
         overview = figures_table(
             {"this model": self.model, always_in_words(self.most_frequent): self.baseline}
         )
-        return (
-            f"{events} in the annotated {duration(self.model.seconds)} of {recordings}\n"
-            f"{aligned(class_table(self.model))}\n\n{aligned(overview)}"
-        )
+        tables = "\n\n".join(map(aligned, [*class_tables(self.model), overview]))
+        return f"{events} in the annotated {duration(self.model.seconds)} of {recordings}\n{tables}"
 
 
 def timeline_metrics(
@@ -62,36 +61,29 @@ def timeline_metrics(
     unknown = sorted({row.label for rows in annotated.values() for row in rows} - {NONE, *classes})
     if unknown:
         log.warning("the model has no class %s: counted as missed", printable(", ".join(map(repr, unknown))))
-    labels, result_of = [*classes, *unknown], {result.path.resolve(): result for result in results}
-    true: dict[str, list[np.ndarray]] = defaultdict(list)
-    found: dict[str | None, list[np.ndarray]] = defaultdict(list)
-    frames, scores, known, offsets, offset = [], [], [], [], 0.0
-    for path, rows in annotated.items():
-        known_K2 = merged(np.array([(row.start, row.end) for row in rows]), 1e-3)
-        own_N = frames_in(known_K2)
-        scores_NC = np.zeros((len(own_N), len(labels)))
-        for row in rows:
-            true[row.label].append(np.array([row.start, row.end]) + offset)
-        if (result := result_of.get(path)) and result.over_time:
-            scores_NC[:, : len(classes)] = result.over_time.at(own_N)
-            for segment in result.segments:
-                found[segment.label] += [*within(np.array([segment[:2]]), known_K2) + offset]
-        frames.append(own_N + offset)
-        scores.append(scores_NC)
-        known.append(known_K2 + offset)
-        offsets.append(offset)
-        offset += known_K2[-1, 1] + _APART
-    true_C, found_C = (
-        [merged(np.array(spans)) for spans in each]
-        for each in ([true[label] for label in labels], [found[label] for label in labels])
+    labels, result_of = [*classes, *unknown], {str(result.path.resolve()): result for result in results}
+    scored = {name: result.over_time for name, result in result_of.items() if result.over_time}
+    truth = Annotated.of(
+        [row._replace(recording=str(path)) for path, rows in annotated.items() for row in rows],
+        {name: [Track(scores.times[:, 0], scores.span[1], {})] for name, scores in scored.items()},
+        labels,
+        folds=False,
     )
-    points = [are_moments(t_E2 if len(t_E2) else f_F2) for t_E2, f_F2 in zip(true_C, found_C, strict=True)]
-    frames_N, scores_NC = np.concatenate(frames), np.concatenate(scores)
-    number = most_frequent(points, true_C, np.concatenate(known))
-    always_C = always(number, len(labels), np.concatenate(known))
+    frames_N, spans = frames_in(truth.known_K2), defaultdict(list)
+    scores_NC = np.zeros((len(frames_N), len(labels)))
+    for name in truth.offsets.keys() & scored.keys():
+        offset = truth.offsets[name]
+        rows = slice(*np.searchsorted(frames_N, np.add(scored[name].span, offset)))
+        scores_NC[rows, : len(classes)] = scored[name].at(frames_N[rows] - offset)
+        for segment in result_of[name].segments:
+            spans[segment.label].append(np.add(segment[:2], offset))
+    found = [merged(np.array(spans[label])) for label in labels]
+    points = [are_points(t_E2 if len(t_E2) else f_F2) for t_E2, f_F2 in zip(truth.events, found, strict=True)]
+    truth, frame = replace(truth, points=tuple(points)), frame_seconds(annotated)
+    number = most_frequent(truth)
     return TimelineMetrics(
-        figures_of(labels, points, true_C, found_C, frames_N, scores_NC, offsets),
-        figures_of(labels, points, true_C, always_C, frames_N, np.zeros_like(scores_NC), offsets),
+        figures_of(truth, found, scores_NC, frame),
+        figures_of(truth, always(number, truth), np.zeros_like(scores_NC), frame),
         None if number is None else labels[number],
         len(annotated),
     )

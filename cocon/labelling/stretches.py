@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cocon.classifiers.timelines.classifier import InstantClassifier
+from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVENTS
 from cocon.classifiers.timelines.intervals import covered, merged
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
@@ -87,18 +87,19 @@ def read_stretches(results: Path) -> Stretches:
     return Stretches(videos, features, annotated, probabilities)
 
 
-def _classifier(path: Path, instants: Mapping[str, Instants]) -> InstantClassifier | None:
+def _classifier(path: Path, instants: Mapping[str, Instants]) -> StepClassifier | None:
     """None if there is none, or one of other features."""
     if not path.exists():
         return None
     hint = "delete its folder, and run `cocon run` in the project"
     with reading(path, "classifier of timelines", DatasetError, missing=hint, damaged=hint):
-        classifier = InstantClassifier.from_arrays(read_npz(path))
-    return classifier if classifier.projections.keys() <= instants.keys() else None
+        classifier = StepClassifier.from_arrays(read_npz(path))
+    fits = all(view in instants and instants[view].step == classifier.step for view in classifier.projections)
+    return classifier if fits else None
 
 
 def _stretches(track: Track, events: Sequence[Event]) -> Iterator[tuple[Span, str, str, slice]]:
-    """Time, label, role and instants of each; one that is annotated only in part is left out."""
+    """Time, label, role and time steps of each; one that is annotated only in part is left out."""
     count = max(1, int((track.end - track.times_T[0] + 1e-3) / _SECONDS))
     ends = np.minimum(track.times_T[0] + _SECONDS * np.arange(count + 1), track.end).round(3)
     spans_N2, kinds = np.array(list(pairwise(ends))), sorted({(e.label, e.split) for e in events})

@@ -15,7 +15,6 @@ from cocon.data.windows import eval_windows
 from cocon.errors import ConfigError
 from cocon.features.clips.table import ARRAYS
 from cocon.features.steps.components import COMPONENTS
-from cocon.features.steps.encode import STEP
 from cocon.planning.amount import Roles
 from cocon.planning.costs import ExtractionCosts, Rate, Rates
 from cocon.registry.pretrainings import RANDOM, STAGE1
@@ -125,7 +124,7 @@ class Plan:
     @property
     def instants(self) -> int:
         """Of all untrimmed recordings; there is at most one for each stored frame."""
-        return min(self.extraction.frames, round(self.roles.recorded / STEP))
+        return min(self.extraction.frames, round(self.roles.recorded / self.recipe.evaluation.time_step))
 
     @property
     def encoders_from(self) -> str:

@@ -13,6 +13,8 @@ FEATURES, FRAMES, STEPS = "features", "frames", "steps"
 features of the time steps of untrimmed recordings."""
 
 SEGMENTATION = "segmentation"
+#: s from one time step of a recording to the next, unless its events need less
+STEP = 0.2
 
 
 @dataclass(frozen=True)
@@ -98,7 +100,7 @@ PROTOCOLS: dict[str, Protocol] = {
     "finetune_coclr": _finetuning("Fine-tuning as in CoCLR", "FinetuneCoclr", _COCLR),
     SEGMENTATION: Protocol(
         "Temporal segmentation by a probe",
-        "frame accuracy",
+        "probe accuracy",
         "Segmentation",
         "cocon.evaluation.timelines.probe:evaluate",
         reads=STEPS,

@@ -155,12 +155,16 @@ ENSEMBLES = {
 }
 """What each ensemble joins, by its name in results, in the order of tables."""
 
-#: the features of instants that an encoder gives for the whole picture, which needs no person network
+#: the features of time steps that an encoder gives for the whole picture, which needs no person network
 WHOLE = {"rgb": "rgb_whole", "flow": "flow_whole"}
-#: the features of instants that describe the mask itself
+#: the features of time steps that describe the mask itself
 SILHOUETTE = "silhouette"
+#: those of ``evaluation.motion``: statistics of the flow, and where the picture changes
+MOTION, DIFFERENCES = "motion", "differences"
+#: all features that are computed from a stored view without a network, with that view
+DESCRIBED = {SKELETON: "pose", SILHOUETTE: "mask", MOTION: "flow", DIFFERENCES: "rgb"}
 
 
 def shards_of(view: str) -> str:
     """The stored view that the features of a view are computed from."""
-    return {SKELETON: "pose", SILHOUETTE: "mask"}.get(view, view)
+    return DESCRIBED.get(view, view)

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from cocon.video.gaps import with_gaps_filled
 from cocon.video.halving import halved, resized
 from cocon.video.motion import Frame, Repeats, motion_pairs, neighbour_pairs
 from cocon.video.opening import VideoError, per_file
@@ -148,12 +149,13 @@ class VideoReader:
         source: FileFrames | PictureFrames,
         span: Span | None = None,
         as_displayed: bool = False,
+        fill_gaps: bool = False,
     ) -> None:
         self.path, self.span = path, span
         self.rate = source.rate
         self.frames = self.height = self.width = 0
         self.end = 0.0
-        self._source = source
+        self._source, self._fill_gaps = source, fill_gaps
         self._resized = self._ends_early = ""
         self._gaps, self._before = 0, source.delay - 1 / (self.rate or USUAL_FPS)
         self._times = Times(self.rate)
@@ -260,7 +262,9 @@ class VideoReader:
     def _counted_frames(self) -> Iterator[tuple[Any, tuple[int, int], float]]:
         """Whole frames, each with the size (width, height) that all of them get, and with its time."""
         source, size = self._source, self._source.size
-        for frame, time in source:
+        start = self.span.start if self.span else 0.0
+        shown = with_gaps_filled(source, start) if self._fill_gaps else ((*each, 0.0) for each in source)
+        for frame, time, held in shown:
             size = size or (frame.width, frame.height)
             if self.span and (place := self._place(time, self.span)):
                 if place > 0:
@@ -271,7 +275,7 @@ class VideoReader:
                 self._resized = f"size changes from {sizes} at frame {self.frames}: scaled to the first"
             self.frames += 1
             self.end = max(time, min(source.end, self.span.end if self.span else math.inf))
-            self._times.add(source.pts(frame))
+            self._times.add(None if (stamp := source.pts(frame)) is None else stamp + held)
             yield frame, size, time
         else:
             if self.span:
@@ -298,7 +302,9 @@ class VideoReader:
 
 
 @contextlib.contextmanager
-def open_video(path: Path, span: Span | None = None, *, as_displayed: bool = False) -> Iterator[VideoReader]:
+def open_video(
+    path: Path, span: Span | None = None, *, as_displayed: bool = False, fill_gaps: bool = False
+) -> Iterator[VideoReader]:
     """Open a video file, or a folder of numbered pictures; of several videos, the one that FFmpeg shows.
 
     It is decoded in one thread, since with several the frames around damage depend on their timing.
@@ -309,12 +315,13 @@ def open_video(path: Path, span: Span | None = None, *, as_displayed: bool = Fal
             at a keyframe before it; in a raw stream other than H.264 at the beginning.
         as_displayed: tone-map HDR, stretch pixels that are not square, and scale grey of more than 8 bit to
             the levels that the video uses.
+        fill_gaps: where a camera has dropped frames, repeat the one before.
 
     Raises:
         VideoError: the file cannot be read, is not a video, or has no picture.
     """
     with frames_from(path, span.start if span else None) as source:
-        yield VideoReader(Path(path), source, span, as_displayed)
+        yield VideoReader(Path(path), source, span, as_displayed, fill_gaps)
 
 
 def decode(path: Path) -> Iterator[np.ndarray]:

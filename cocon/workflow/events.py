@@ -1,4 +1,4 @@
-"""Jobs of untrimmed recordings: the features of instants, the table of events, and the classifier of both."""
+"""Jobs of untrimmed recordings: the features of time steps, the table of events, and their classifier."""
 
 import os
 from pathlib import PurePath
@@ -8,24 +8,29 @@ from cocon.config.schema import Config
 from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.errors import ConfigError
 from cocon.registry.protocols import SEGMENTATION
-from cocon.registry.views import ENSEMBLES, SILHOUETTE, VIEWS, WHOLE
+from cocon.registry.views import DIFFERENCES, ENSEMBLES, MOTION, SILHOUETTE, VIEWS, WHOLE, shards_of
 from cocon.versions import STAGES, version_of
 from cocon.workflow.evaluated import joined_views
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.lists import as_text
 from cocon.workflow.project import Project
+from cocon.workflow.time_step import frame_of
 
 #: a smaller share of the recordings is stored only because of ``max_hours``
 _WHOLE = 0.99
+#: of the job that fits the model and its five folds, where there are so many cores
+THREADS = 3
 
 
 def views_of_instants(config: Config, dataset: str) -> dict[str, str]:
-    """The names of the features of instants, with their views; none unless the recordings are untrimmed."""
+    """The names of the features of time steps, with their views; none unless the recordings are untrimmed."""
     if not is_untrimmed(config.datasets[dataset]):
         return {}
     recipe = config.recipe_of(dataset)
     views = joined_views(config, dataset, recipe.evaluation.delivered)
-    views += [SILHOUETTE] * (recipe.clip.follows == "mask")
+    of_motion = recipe.evaluation.motion and "mask" in views and recipe.extraction.mask.backend == "motion"
+    views += [SILHOUETTE] * (recipe.clip.follows == "mask" or of_motion)
+    views += [name for name in (MOTION, DIFFERENCES) if recipe.evaluation.motion and shards_of(name) in views]
     whole = {name: view for view, name in WHOLE.items() if view in views and recipe.clip.follows == "pose"}
     return {view: view for view in views} | whole
 
@@ -42,21 +47,26 @@ def instants(project: Project, dataset: str, view: str, encoders: str = "") -> J
         pretraining = PurePath(encoders).name
         run = encoders.removesuffix(f"{pretraining}/")
     trained, mirror = [source] * (source in VIEWS), mirror_settings(recipe, [source])
+    cropped, step = (
+        [shards_of(source)] if source in (MOTION, DIFFERENCES) else trained,
+        {"time_step": recipe.evaluation.time_step},
+    )
     files = paths.encoders(config.trained_on(dataset), run, pretraining, trained)
     table = paths.training_videos(dataset, project.table_suffix(dataset, split))
     return project.job(
         paths.instants(dataset, view, encoders),
         f"instants of {dataset}",
-        {"manifest": table, "shards": paths.shards_read(dataset, [source]), "encoder": files},
+        {"manifest": table, "shards": paths.shards_read(dataset, cropped or [source]), "encoder": files},
         {
             "version": STAGES["instants"],
             "encoders": [os.path.relpath(path, config.results) for path in files],
             "shards of": config.owner_of_shards(dataset),
-            **(clip_settings(recipe.clip, trained, without={"predicted_blocks"}) if trained else {}),
+            **(clip_settings(recipe.clip, cropped, without={"predicted_blocks"}) if cropped else {}),
             **mirror,
+            "evaluation": step,
         },
         checkpoint=files,
-        settings={"clip": changed_keys(recipe.clip), **mirror},
+        settings={"clip": changed_keys(recipe.clip), **mirror, **step},
         device=config.device,
         shard_count=config.shard_count(dataset),
     )
@@ -124,6 +134,7 @@ def events(project: Project, dataset: str) -> Job:
         self_training=self_training,
         events_first=bool(listed and listed.seconds[1] < _WHOLE * listed.seconds[0]),
         framing=config.recipe_of(dataset).clip.framing,
+        frame_rate=round(1 / frame_of(listed), 3) if listed else None,
     )
 
 

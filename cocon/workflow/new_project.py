@@ -7,28 +7,36 @@ from typing import Any
 
 from cocon.compat.defaults import recipe_as_of
 from cocon.compat.releases import is_chosen, release_of
+from cocon.config import merged
 from cocon.config.load import first_file
 from cocon.config.schema import Columns, Config, FolderDataset, Recipe
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.folder_table import table_from_folder, table_from_videos
 from cocon.datasets.own.unlabelled import has_report
 from cocon.datasets.own.untrimmed.rows import has_times
+from cocon.datasets.own.untrimmed.time_step import TimeStep
 from cocon.datasets.registry import Listing, listing_of
 from cocon.errors import ConfigError
 from cocon.files import write_text
 from cocon.files.hub import check_available
 from cocon.machine.gpu import find_gpus
+from cocon.registry.protocols import STEP
 from cocon.text.words import counted
 from cocon.workflow.new_settings import NewSettings
 from cocon.workflow.recipe_choice import (
+    CROPPED,
+    OF_RECORDINGS,
     PUBLISHED_MODELS,
     RECIPE,
     recipe_of_recordings,
+    share_of_subject,
     shows_recordings,
+    use_of_mask,
     usual_models,
     why_not_to_choose,
 )
 from cocon.workflow.subjects import Subjects, settings_of_subjects, subjects_in
+from cocon.workflow.time_step import kept_step, keys_of_step, needed_step
 
 log = logging.getLogger(__name__)
 
@@ -106,6 +114,10 @@ def start_project(
         tell(finding)
         new.choose(f"{finding}.", {})
 
+    step, mask = TimeStep(STEP, ""), None
+    if listing.untrimmed and is_chosen("time_step", results):
+        is_stored = settings.exists() and (results / "shards").exists()
+        step = kept_step(settings, name) if is_stored else needed_step(listing.untrimmed)
     if recipe:
         why_recipe = "You have named the recipe."
     elif not listing.untrimmed or not is_chosen("recipe", results):
@@ -114,21 +126,43 @@ def start_project(
         recipe = RECIPE
         log.warning(why_recipe)
     else:
+        if step.only_quick and not subjects:
+            new.choose("All events are quick, so no person detector runs: --subjects persons adds it.", {})
+            subjects = "other"
         subjects = subjects or subjects_in(config, name, RECIPE, listing.stored, tell_and_note, download)
-        recipe, why_recipe = recipe_of_recordings(listing.stored, persons=subjects == "persons")
+        share = share_of_subject(listing.stored)
+        recipe, why_recipe = recipe_of_recordings(share, persons=subjects == "persons")
+        if subjects == "other" and "mask" in config.views and is_chosen("mask", results):
+            mask = use_of_mask(share, step)
+            recipe = OF_RECORDINGS if mask else recipe
     new.choose_for_dataset(why_recipe, recipe=recipe)
     kept = recipe_as_of(release_of(results), config, recipe, [first_file(workdir)])
     config = config.model_copy(update={"recipes": config.recipes | {recipe: kept}})
 
     _choose_models(new, config, models, why_models)
     _choose_shards(new, listing)
+    if step.seconds < STEP and "time_step" not in kept.evaluation.model_fields_set:
+        finer = keys_of_step(kept, step.seconds)
+        new.choose_for_recipe(f"The time step is {step.seconds:.2g} s, since {step.reason}.", **finer)
+        kept = Recipe.model_validate(merged(kept.model_dump(by_alias=True, exclude_unset=True), finer))
     _choose_batches(new, kept, listing)
     if (subjects or is_chosen("subjects", results)) and (
         without_persons := settings_of_subjects(
-            config, name, recipe, listing.stored, tell_and_note, subjects=subjects, download=download
+            config,
+            name,
+            recipe,
+            listing.stored,
+            tell_and_note,
+            subjects=subjects,
+            download=download,
+            mask=mask,
         )
     ):
         new.choose("Without persons there is no pose, and what moves is the subject.", without_persons)
+        if recipe == CROPPED and is_chosen("mask", results):
+            new.choose_for_recipe(
+                "Statistics of the motion stand in for the skeleton.", evaluation={"motion": True}
+            )
     if overrides:
         new.choose("These come from the call of `fit`.", overrides)
     write_text(settings, new.text(folder, is_kept=not overwrite))

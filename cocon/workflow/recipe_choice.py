@@ -17,10 +17,13 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.own.untrimmed.pieces import extent_of
 from cocon.datasets.own.untrimmed.recording import length
 from cocon.datasets.own.untrimmed.rows import has_times
+from cocon.datasets.own.untrimmed.time_step import TimeStep
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
+from cocon.registry.protocols import STEP
 from cocon.video import VideoError
 from cocon.video.samples import spread_frames
+from cocon.workflow.subjects import MaskUse
 
 RECIPE, OF_RECORDINGS, CROPPED = "small", "recordings", "recordings_cropped"
 PUBLISHED_MODELS = ("xclip", "dinov2")
@@ -33,6 +36,8 @@ _CONTRAST = 25
 #: share of the picture below which a subject is cropped. Of 64 x 64 px it would have 9 x 9, or less. Persons
 #: have fine limbs and change rooms: on folds of UR Fall, at 0.06, crops give an F1 of 0.89 against 0.80.
 _SMALL, _SMALL_PERSONS = 0.02, 0.2
+#: below this share, what moves is taken for a body, whose outline shows its posture
+_ONE_BODY = 0.125
 
 
 def shows_recordings(section: FolderDataset) -> bool:
@@ -82,15 +87,22 @@ def why_not_to_choose(config: Config) -> str:
     return ""
 
 
-def recipe_of_recordings(videos: Sequence[Video], persons: bool) -> tuple[str, str]:
-    """The recipe that sees the whole picture or, for a small subject, the one that crops it; and why."""
-    share, limit = share_of_subject(videos), _SMALL_PERSONS if persons else _SMALL
+def recipe_of_recordings(share: float, persons: bool) -> tuple[str, str]:
+    """The recipe that sees the whole picture or, for a small subject, that which crops; and why."""
+    limit = _SMALL_PERSONS if persons else _SMALL
     found = (
         f"What moves covers {share:.1%} of the picture" if share else "Nothing moves in the sampled frames"
     )
     if 0 < share < limit:
         return CROPPED, f"{found}, less than {limit:.0%}, so the encoders see a crop around it."
     return OF_RECORDINGS, f"{found}, so the encoders see the whole picture."
+
+
+def use_of_mask(share: float, step: TimeStep) -> MaskUse | None:
+    """What the mask of a subject that is no person does in the recipe that sees the whole picture."""
+    if 0 < share < _SMALL:  # its encoders of single frames tell quick events apart, at a fraction of the cost
+        return "crops" if step.seconds < STEP else None
+    return "silhouette" if 0 < share < _ONE_BODY and not step.only_quick else None
 
 
 def share_of_subject(videos: Sequence[Video]) -> float:

@@ -22,9 +22,12 @@ from cocon.video import VideoError, is_video, open_video
 log = logging.getLogger(__name__)
 
 Subjects = Literal["persons", "other"]
+MaskUse = Literal["silhouette", "crops"]
 
 #: stored px of the shorter side: an animal of a twentieth of the picture's width then has a dozen
 _SHORT_SIDE = 192
+#: px of a crop around it, in a recipe that has none of its own
+_CROP = 48
 #: videos whose size is looked up, and in which persons are looked for
 _SIZED, _SEARCHED = 5, 48
 
@@ -38,6 +41,7 @@ def settings_of_subjects(
     *,
     subjects: Subjects | None = None,
     download: bool = True,
+    mask: MaskUse | None = None,
 ) -> dict[str, Any]:
     """What a new data set's settings need on top if no persons are found in it; else nothing.
 
@@ -51,16 +55,20 @@ def settings_of_subjects(
         tell: is given one line: what the videos show, and how to overrule it.
         subjects: what the user says that they show; None: a few frames tell, in some seconds.
         download: whether the person detector may be fetched. Without it, persons are assumed.
+        mask: what the mask of what moves is for, in a recipe that sees the whole picture and needs none.
     """
     usual = config.recipes[recipe]
     subjects = subjects or subjects_in(config, name, recipe, videos, tell, download)
     views = [view for view in config.views if view != "pose"]
     if subjects != "other" or not views:
         return {}
-    if usual.clip.framing == "whole" and usual.extraction.mask.backend != "motion":
+    if usual.clip.framing == "whole" and usual.extraction.mask.backend != "motion" and not mask:
         # Nothing is cropped, and flow shows what moves.
         return {"datasets": {name: {"views": [view for view in views if view != "mask"] or views}}}
-    return {"datasets": {name: {"views": views}}, "recipes": {recipe: _following_motion(usual, videos)}}
+    return {
+        "datasets": {name: {"views": views}},
+        "recipes": {recipe: _following_motion(usual, videos, mask == "crops")},
+    }
 
 
 def subjects_in(
@@ -86,9 +94,9 @@ def subjects_in(
     return subjects
 
 
-def _following_motion(recipe: Recipe, videos: Sequence[Video]) -> dict[str, Any]:
-    """The changes of a recipe: masks by motion and, if its crops follow persons, crops by these masks."""
-    if recipe.clip.framing != "persons":
+def _following_motion(recipe: Recipe, videos: Sequence[Video], crops: bool) -> dict[str, Any]:
+    """The changes of a recipe: masks by motion and, if it crops a subject, crops by these masks."""
+    if recipe.clip.framing != "persons" and not crops:
         return {"extraction": {"mask": {"backend": "motion"}}}
     side = max(recipe.extraction.rgb.short_side, min(_SHORT_SIDE, _short_side(videos)))
     extraction = {
@@ -96,7 +104,8 @@ def _following_motion(recipe: Recipe, videos: Sequence[Video]) -> dict[str, Any]
         "flow": {"short_side": side, "compute_short_side": side},
         "mask": {"backend": "motion", "short_side": side},
     }
-    return {"extraction": extraction, "clip": {"framing": "mask"}}
+    sizes = {"crop": dict.fromkeys(extraction, _CROP)} if crops else {}
+    return {"extraction": extraction, "clip": {"framing": "mask", **sizes}}
 
 
 def _short_side(videos: Sequence[Video]) -> int:

@@ -111,6 +111,7 @@ def extract(
     as_displayed: bool = False,
     skip_unchanged: bool = False,
     scale_early: bool = False,
+    fill_gaps: bool = False,
     spans: Mapping[str, Span] | None = None,
     networks: dict[Any, SharedNetwork] | None = None,
 ) -> Summary:
@@ -143,6 +144,7 @@ def extract(
         skip_unchanged: a frame that shows nothing new gets the results of the one before.
         scale_early: scale large frames as they are decoded. Views that need them large get a decoding of
             their own, so that no shard depends on which others are written with it.
+        fill_gaps: where a camera has dropped frames, repeat the one before.
         spans: by id, the range of its file that a video is; without one it is the whole file.
         networks: keeps the networks of this call, for later calls with the same dictionary and resources.
 
@@ -161,7 +163,7 @@ def extract(
     wanted = []
     states = {path: FileState.of(path) for path in set(videos.values())}
     sources = {key: _with_range(states[path], key, spans.get(key)) for key, path in videos.items()}
-    how = Decoding(fps, brighten, as_displayed, skip_unchanged, scale_early)
+    how = Decoding(fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps)
     decoding = {key: getattr(how, key) for key in DECODING if getattr(how, key)}
     for output in outputs:
         if _up_to_date(output, sources, checksums, decoding):

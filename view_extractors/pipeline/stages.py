@@ -60,6 +60,7 @@ class Decoding(NamedTuple):
     as_displayed: bool
     skip_unchanged: bool
     scale_early: bool
+    fill_gaps: bool
 
 
 @dataclass
@@ -237,7 +238,9 @@ class Stages:
         how = self.decoding
         with contextlib.ExitStack() as stack:
             with self._summary.at_work("decode"):
-                video = stack.enter_context(open_video(item.path, item.span, as_displayed=how.as_displayed))
+                video = stack.enter_context(
+                    open_video(item.path, item.span, as_displayed=how.as_displayed, fill_gaps=how.fill_gaps)
+                )
             of_neighbours = any(each.motion and not each.reference_fps for each in item.writers.values())
             repeats = Repeats() if of_neighbours else None
             instants = self._instants(item, video, repeats)

@@ -1,7 +1,7 @@
 # Untrimmed recordings: features of every time step, which no label changes, and their classifier.
 
 from cocon.registry.protocols import STEPS
-from cocon.registry.views import ENSEMBLES, SILHOUETTE, WHOLE
+from cocon.registry.views import DESCRIBED, ENSEMBLES, WHOLE
 from cocon.workflow import events as event_jobs
 
 
@@ -17,7 +17,7 @@ rule instants:
     wildcard_constraints:
         encoders=r"(\w+/)*",
         view=values.any_of(
-            [*CONFIG.views, SKELETON, SILHOUETTE, *values.published_views(CONFIG), *WHOLE.values()]
+            [*CONFIG.views, *DESCRIBED, *values.published_views(CONFIG), *WHOLE.values()]
         ),
     resources:
         **growing(
@@ -88,6 +88,7 @@ rule events:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/events.tsv"
     priority: 1  # the longest job after a change of the table
+    threads: event_jobs.THREADS
     resources:
         **growing(mem_mb=4000, runtime=60),
         disk_mb=DISK_MB,
@@ -97,5 +98,5 @@ rule events:
     message:
         "Learning the timelines of {wildcards.dataset}"
     shell:
-        "cocon events --table {input.table:q} {params.options:q} --output {params.folder:q} > {log:q} 2>&1"
-        " && {params.record}"
+        "cocon events --table {input.table:q} {params.options:q} --threads {threads} --output {params.folder:q}"
+        " > {log:q} 2>&1 && {params.record}"

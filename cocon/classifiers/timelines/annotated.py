@@ -1,34 +1,28 @@
-"""The annotated time of recordings on one clock, its folds, and a sample of its time steps."""
+"""The annotated time of recordings on one clock, and its folds."""
 
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import combinations
 from typing import NamedTuple, Self
 
 import numpy as np
 
 from cocon.classifiers.folds import FOLDS, held_out_rows
-from cocon.classifiers.timelines.intervals import are_moments, covered, holding, merged, within
-from cocon.classifiers.timelines.network import Labelled
-from cocon.classifiers.timelines.ridge import Sample
+from cocon.classifiers.timelines.intervals import are_points, holding, merged, within
 from cocon.datasets.own.untrimmed.events import NONE, Event
 from cocon.datasets.own.untrimmed.unmarked import gaps
-from cocon.errors import DatasetError
-from cocon.features.steps.encode import STEP
 from cocon.features.steps.tracks import WINDOWS, Track
+from cocon.registry.protocols import STEP
 from cocon.video import Span
 
 #: s; annotated time of less between unknown time is an excerpt
 _EXCERPT = 15.0
 #: s between two recordings on the common clock
-_APART = 100.0
-#: s to either side of a moment in which the classifier learns it
-_AROUND_MOMENT = 0.25
-#: classes overlap if they do for more than this share of the rarer one's time; less is careless annotation
-_CARELESS = 0.1
+APART = 100.0
+#: s; less between two rows is careless annotation, and not unknown
+_CARELESS = 0.051
 
 
 class Stretch(NamedTuple):
@@ -36,7 +30,6 @@ class Stretch(NamedTuple):
 
     start: float
     end: float
-    track: int
     fold: int
 
 
@@ -50,8 +43,9 @@ class Annotated:
         offsets: by recording, the time on that clock of its second 0.
         stretches: in order.
         events: of each class, (E, 2), as far as they lie in the stretches.
-        points: whether most events of each class are moments.
+        points: whether most events of each class are points.
         held_out: what a fold consists of: ``groups``, ``recordings`` or ``stretches``.
+        step: s between the time steps of the tracks.
     """
 
     classes: tuple[str, ...]
@@ -61,6 +55,7 @@ class Annotated:
     events: Sequence[np.ndarray]
     points: tuple[bool, ...]
     held_out: str
+    step: float
 
     @classmethod
     def of(
@@ -69,47 +64,38 @@ class Annotated:
         tracks: Mapping[str, Sequence[Track]],
         classes: Sequence[str],
         folds: bool = True,
+        step: float = STEP,
     ) -> Self:
         """Put the rows of a table of events on the tracks of their recordings, in ``folds`` or in one.
 
-        Raises:
-            DatasetError: no annotated time has time steps.
+        The truth does not depend on the tracks: events in time that cannot be decoded are missed.
         """
         rows_of: dict[str, list[Event]] = defaultdict(list)
         for row in rows:
             rows_of[row.recording].append(row)
-        offsets: dict[str, float] = {}
+        offset, offsets = 0.0, {}
         moved: list[Track] = []
         known: list[tuple[Stretch, Event]] = []
         for recording, own in rows_of.items():
-            offsets[recording] = offset = np.ceil(moved[-1].end + _APART) if moved else 0.0
-            watched_K2 = merged(np.array([(row.start, row.end) for row in own]), STEP) + offset
-            for track in tracks.get(recording, ()):
-                moved.append(track._replace(times_T=track.times_T + offset, end=track.end + offset))
-                for start, end in watched_K2.clip(moved[-1].times_T[0], moved[-1].end):
-                    if np.ptp(np.searchsorted(moved[-1].times_T, [start, end])) and end - start >= STEP / 2:
-                        known.append((Stretch(start, end, len(moved) - 1, 0), own[0]))
-        if not known:
-            raise DatasetError("no annotated time could be decoded", "see `cocon shards show --status`")
+            offsets[recording], decoded = offset, tracks.get(recording, ())
+            watched_K2 = merged(np.array([(row.start, row.end) for row in own]), _CARELESS) + offset
+            known += [(Stretch(start, end, 0), own[0]) for start, end in watched_K2 if end > start]
+            moved += [each._replace(times_T=each.times_T + offset, end=each.end + offset) for each in decoded]
+            offset = np.ceil(max(watched_K2[-1, 1], moved[-1].end if moved else 0) + APART)
         held_out, stretches = _in_folds(known, rows) if folds else ("", [stretch for stretch, _ in known])
         spans: dict[str, list[np.ndarray]] = defaultdict(list)
         for row in rows:
-            if tracks.get(row.recording):
-                ends_2 = offsets[row.recording] + np.array([row.start, row.end])
-                spans[row.label].append(
-                    ends_2.clip(None, offsets[row.recording] + tracks[row.recording][-1].end)
-                )
-        known_K2 = np.array([stretch[:2] for stretch in stretches])
-        events = [within(merged(np.array(spans[label])), known_K2) for label in classes]
-        return cls(
-            tuple(classes), moved, offsets, stretches, events, tuple(map(are_moments, events)), held_out
-        )
+            spans[row.label].append(offsets[row.recording] + np.array([row.start, row.end]))
+        events = [merged(np.array(spans[label])) for label in classes]
+        points = tuple(map(are_points, events))
+        return cls(tuple(classes), moved, offsets, (), events, points, held_out, step).part(stretches)
 
     def part(self, stretches: Sequence[Stretch]) -> Self:
         """Only some of its time; the rest is unknown."""
-        known_K2 = np.reshape([stretch[:2] for stretch in stretches], (-1, 2))
+        known_K2 = merged(np.array([stretch[:2] for stretch in stretches]))
         return replace(self, stretches=stretches, events=[within(e_E2, known_K2) for e_E2 in self.events])
 
+    @cached_property
     def in_turn(self) -> list[tuple[Self, Self]]:
         """For each fold the time to learn from, which may be none, and its own."""
         folds = sorted({stretch.fold for stretch in self.stretches})
@@ -133,92 +119,37 @@ class Annotated:
     @property
     def folds(self) -> int:
         """Their number."""
-        return 1 + max(stretch.fold for stretch in self.stretches)
+        return len({stretch.fold for stretch in self.stretches})
 
     @cached_property
     def known_K2(self) -> np.ndarray:  # noqa: N802
-        """Start and end of the stretches."""
-        return np.array([stretch[:2] for stretch in self.stretches])
+        """Start and end of the annotated time."""
+        return merged(np.array([stretch[:2] for stretch in self.stretches]))
 
     @cached_property
-    def overlaps(self) -> tuple[tuple[int, int], ...]:
-        """The pairs of classes that happen at the same time."""
-        seconds_C = [np.diff(events_E2).sum() for events_E2 in self.events]
-        return tuple(
-            (first, second)
-            for first, second in combinations(range(len(self.classes)), 2)
-            if covered(self.events[first], self.events[second]).sum()
-            > _CARELESS * min(seconds_C[first], seconds_C[second])
-        )
+    def watched(self) -> list[Track]:
+        """The tracks that have an annotated time step."""
+        return [track for track in self.tracks if (holding(self.known_K2, track.times_T + 1e-6) >= 0).any()]
 
     @property
     def has_excerpts(self) -> bool:
         """Whether the annotated time is mostly short excerpts of long recordings."""
-        parts_K2 = merged(self.known_K2)
+        seconds_K = np.diff(self.known_K2)
         whole = sum(track.end - track.times_T[0] for track in self.tracks)
-        return bool(np.median(np.diff(parts_K2)) < _EXCERPT and 2 * np.diff(parts_K2).sum() < whole)
+        return bool(np.median(seconds_K) < _EXCERPT and 2 * seconds_K.sum() < whole)
+
+    @property
+    def has_unknown_gaps(self) -> bool:
+        """Whether most boundaries of events border on unknown time of their recordings."""
+        beside_N = (np.concatenate(self.events) + np.array([-STEP, STEP])).ravel()
+        recorded_N = (
+            holding(np.array([(track.times_T[0], track.end) for track in self.tracks]), beside_N) >= 0
+        )
+        return bool(2 * (recorded_N & (holding(self.known_K2, beside_N) < 0)).sum() > len(beside_N))
 
     def recording_at(self, time: float) -> str:
         """The recording that a time of the common clock belongs to."""
         return list(self.offsets)[bisect_right(list(self.offsets.values()), time + 1e-6) - 1]
-
-    def sample(self, views: Sequence[str], size: int) -> Sample:
-        """About ``size`` time steps at most, of rare classes first."""
-        labelled_L, targets_LC, weights_L = self._steps
-        likely_L = _inclusion(weights_L, size)
-        kept = np.flatnonzero(np.random.RandomState(0).random_sample(len(labelled_L)) < likely_L)
-        batches = [
-            {view: x_BPK[chosen_T[rows]] for view, x_BPK in contexts.items()}
-            for track, chosen_T in zip(
-                self.tracks, self._by_track(labelled_L[kept], np.ones(len(kept), bool)), strict=True
-            )
-            if chosen_T.any()
-            for rows, contexts in track.contexts(views)
-        ]
-        contexts = {view: np.concatenate([batch.pop(view) for batch in batches]) for view in views}
-        return Sample(contexts, targets_LC[kept], (weights_L / likely_L)[kept])
-
-    def labelled(self, views: Sequence[str]) -> list[Labelled]:
-        """The tracks that have annotated time, whole."""
-        labelled_L, *values = self._steps
-        every = zip(self.tracks, *(self._by_track(labelled_L, own) for own in values), strict=True)
-        return [Labelled(track.joined(views), y_TC, w_T) for track, y_TC, w_T in every if w_T.any()]
-
-    @cached_property
-    def _steps(self) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-        """The numbers of the annotated time steps among all, (L,), with their targets and weights."""
-        times_N = np.concatenate([track.times_T for track in self.tracks])
-        labelled_L = np.flatnonzero(holding(self.known_K2, times_N + 1e-6) >= 0)
-        return labelled_L, *self._targets(times_N[labelled_L])
-
-    def _by_track(self, steps_L: np.ndarray, values_L: np.ndarray) -> list[np.ndarray]:
-        """Values of some time steps as an array per track, with zeros for the others."""
-        stops = np.cumsum([len(track.times_T) for track in self.tracks])
-        every_N = np.zeros((stops[-1], *values_L.shape[1:]), values_L.dtype)
-        every_N[steps_L] = values_L
-        return np.split(every_N, stops[:-1])
-
-    def _targets(self, times_N: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """The share of each step that a class covers, (N, C), and the weights of the time steps, (N,).
-
-        A class counts by the root of its rarity, and within it an event by the root of its shortness.
-        """
-        around_N2 = times_N[:, None] + np.array([-0.5, 0.5]) * STEP
-        watched_N = covered(self.known_K2, around_N2).clip(1e-6)
-        targets, weights_N = [], np.zeros(len(times_N))
-        for events_E2, point in zip(self.events, self.points, strict=True):
-            short_E = np.diff(events_E2) < STEP
-            margin_2 = np.array([-1, 1]) * (_AROUND_MOMENT if point else STEP / 2)
-            events_E2 = merged(events_E2 + short_E * margin_2)
-            targets.append((covered(events_E2, around_N2) / watched_N).clip(0, 1))
-            event_N = holding(events_E2, times_N)
-            if (shown := np.flatnonzero(event_N >= 0)).size:
-                within_S = np.bincount(event_N[shown])[event_N[shown]] ** -0.5
-                weights_N[shown] = np.maximum(
-                    weights_N[shown], within_S / within_S.mean() / len(shown) ** 0.5
-                )
-        weights_N[weights_N == 0] = max(1, (weights_N == 0).sum()) ** -0.5
-        return np.stack(targets, axis=1, dtype=np.float32), weights_N
 
 
 def classes_in(rows: Sequence[Event]) -> tuple[str, ...]:
@@ -247,19 +178,8 @@ def _in_folds(known: Sequence[tuple[Stretch, Event]], rows: Sequence[Event]) -> 
         borders = (stretch.start - before + each * np.arange(FOLDS + 1)).clip(stretch.start, stretch.end)
         before += stretch.end - stretch.start
         parts += [
-            Stretch(borders[fold], borders[fold + 1], stretch.track, fold)
+            Stretch(borders[fold], borders[fold + 1], fold)
             for fold in range(FOLDS)
             if borders[fold + 1] - borders[fold] > 1e-3
         ]
     return "stretches", parts
-
-
-def _inclusion(weights_N: np.ndarray, size: int) -> np.ndarray:
-    """Probabilities in proportion to the weights, but at most 1, that add up to ``size``."""
-    likely_N = np.ones(len(weights_N))
-    if len(weights_N) > size:
-        ordered_N = np.sort(weights_N)[::-1]
-        # With the k heaviest certain, the factor of the others is (size - k) / their sum.
-        factors = (size - np.arange(size)) / np.cumsum(ordered_N[::-1])[::-1][:size]
-        likely_N = np.minimum(1, weights_N * factors[np.argmax(factors * ordered_N[:size] <= 1)])
-    return likely_N

@@ -1,87 +1,157 @@
 """The classifier of time steps, as a model stores it in ``events.npz``."""
 
 import json
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from typing import Self
 
 import numpy as np
 
-from cocon.classifiers.timelines.decoding import Decoding, TrackScores
+from cocon.classifiers.timelines.curve import TrackScores
+from cocon.classifiers.timelines.decoding import Decoder, read_decoding
+from cocon.classifiers.timelines.intervals import interpolated
 from cocon.classifiers.timelines.network import TemporalNetwork
 from cocon.classifiers.timelines.ridge import Kernel, Regression
+from cocon.compat.timelines.classifier import completed, former_tracks
 from cocon.features.steps.components import Projection
-from cocon.features.steps.presence import ABSENT
-from cocon.features.steps.tracks import Track, Windows
+from cocon.features.steps.tracks import Chunk, Track, Windows, context, tracks_of
 
-#: of the classifiers of 0.6.0, which do not store them
-_FORMER_KERNEL = '{"gamma": 0.4, "windows": [[1, 5, 13, 31], [3, 7, 15], [7]]}'
+#: time steps that are scored together: memory does not grow with a recording
+_BATCH = 4096
 
 
 @dataclass(frozen=True)
-class InstantClassifier:
-    """All that turns the features of time steps into events.
+class Head:
+    """Scores time steps of one length, by some views.
+
+    Attributes:
+        kernel: on the contexts of the views.
+        regression: on that.
+        network: where there is one, the scores are the mean of its own and those of the regression.
+        centred: the argument of :meth:`Track.with_centred`, for the regression and the network.
+        pooled: the argument of :meth:`Track.pooled`.
+        shares_C: its part in the score of each class.
+    """
+
+    kernel: Kernel
+    regression: Regression
+    network: TemporalNetwork | None
+    centred: int
+    pooled: int
+    shares_C: np.ndarray
+
+    def __call__(self, track: Track) -> np.ndarray:
+        """Its part of the scores of a track, (T, C)."""
+        own = track.pooled(self.pooled)
+        reach = self.centred // 2 + max(self.kernel.windows.reach, self.network.reach if self.network else 0)
+        p_TC = np.empty((len(own.times_T), len(self.shares_C)), np.float32)
+        for first in range(0, len(p_TC), _BATCH):
+            begin, stop = max(0, first - reach), min(first + _BATCH, len(p_TC))
+            part = own.part(slice(begin, stop + reach)).with_centred(self.centred)
+            p_TC[first:stop] = self.shares_C * self._scores(part, np.arange(first, stop) - begin)
+        return interpolated(track.times_T, own.times_T, p_TC) if self.pooled > 1 else p_TC
+
+    def _scores(self, track: Track, rows: np.ndarray) -> np.ndarray:
+        views = list(self.kernel.scales)
+        contexts = {view: context(track.components[view], rows, self.kernel.windows) for view in views}
+        p_BC = self.regression(self.kernel(contexts))
+        return (p_BC + self.network(track.joined(views))[rows]) / 2 if self.network else p_BC
+
+    def arrays(self) -> dict[str, np.ndarray]:
+        """All that :meth:`from_arrays` needs, by name."""
+        return {
+            "kernel": np.array(json.dumps({"gamma": self.kernel.gamma, "windows": self.kernel.windows})),
+            "centred": np.array(self.centred),
+            "pooled": np.array(self.pooled),
+            "shares": self.shares_C,
+            "landmarks": self.kernel.landmarks_MD,
+            **{f"{view}.parts": scales_P for view, scales_P in self.kernel.scales.items()},
+            **self.regression._asdict(),
+            **(self.network.arrays() if self.network else {}),
+        }
+
+    @classmethod
+    def from_arrays(cls, arrays: Mapping[str, np.ndarray], views: Sequence[str]) -> Self:
+        """The inverse of :meth:`arrays`."""
+        kernel, scales = (
+            json.loads(str(arrays["kernel"])),
+            {view: arrays[key] for view in views if (key := f"{view}.parts") in arrays},
+        )
+        return cls(
+            Kernel(scales, arrays["landmarks"], kernel["gamma"], Windows(*map(tuple, kernel["windows"]))),
+            Regression(*(arrays[name] for name in Regression._fields)),
+            TemporalNetwork.from_arrays(arrays),
+            int(arrays["centred"]),
+            int(arrays["pooled"]),
+            arrays["shares"],
+        )
+
+
+@dataclass(frozen=True)
+class StepClassifier:
+    """All that turns the features of a recording into events, for the folds as for a prediction.
 
     Attributes:
         projections: of the views that it needs.
-        kernel: on their contexts.
-        regression: on that.
+        heads: whose scores are added: of all views or of the invariant ones, at this step or the usual one.
         decoding: of its scores.
-        network: where there is one, the scores are the mean of its own and those of the regression.
         familiar: by view, the least :func:`explained` of a recording that is like those of the training.
-        centred: the argument of :meth:`Track.with_centred`, for the regression and the network.
+        step: s from one time step to the next.
+        sampling: from chunks to tracks of that step.
     """
 
     projections: Mapping[str, Projection]
-    kernel: Kernel
-    regression: Regression
-    decoding: Decoding
-    network: TemporalNetwork | None = None
-    familiar: Mapping[str, float] = field(default_factory=dict)
-    centred: int = 0
+    heads: Sequence[Head]
+    decoding: Decoder
+    familiar: Mapping[str, float]
+    step: float
+    sampling: Callable[[Sequence[Chunk], float], list[Track]] = tracks_of
+
+    def tracks(self, chunks: Sequence[Chunk]) -> list[Track]:
+        """The time steps of a recording."""
+        return self.sampling(chunks, self.step)
 
     def unfamiliar_views(self, tracks: Sequence[Track]) -> list[str]:
         """Those in which a recording is unlike anything in the training."""
         return [view for view, least in self.familiar.items() if explained(tracks, view) < least]
 
-    def scores(self, track: Track, span: tuple[float, float] | None = None) -> TrackScores:
-        """The scores of the time steps of a track, or of those between two times, s."""
-        span, views = span or (float(track.times_T[0]), track.end), list(self.projections)
-        rows, track = track.rows_of(*span), track.with_centred(self.centred)
-        contexts = track.contexts(views, rows, self.kernel.windows)
-        p_TC = np.concatenate([self.regression(self.kernel(x)) for _, x in contexts])
-        if self.network:
-            p_TC = (p_TC + self.network(track.joined(views), rows)) / 2
-        return TrackScores(*span, track.times_T[rows].clip(*span), p_TC, track.presence(rows) == ABSENT)
+    def scores(self, track: Track) -> TrackScores:
+        """The scores of the time steps of a track."""
+        p_TC = self.heads[0](track)
+        for head in self.heads[1:]:
+            p_TC += head(track)
+        return TrackScores(float(track.times_T[0]), track.end, track.times_T, p_TC, track.presence)
 
     def arrays(self) -> dict[str, np.ndarray]:
         """All that :meth:`from_arrays` needs, by name."""
         arrays = {
             "decoding": np.array(self.decoding.model_dump_json()),
-            "kernel": np.array(json.dumps({"gamma": self.kernel.gamma, "windows": self.kernel.windows})),
             "familiar": np.array(json.dumps(self.familiar)),
-            "centred": np.array(self.centred),
-            "landmarks": self.kernel.landmarks_MD,
+            "step": np.array(self.step),
         }
         for view, projection in self.projections.items():
             arrays |= {f"{view}.{name}": array for name, array in projection._asdict().items()}
-            arrays[f"{view}.parts"] = self.kernel.scales[view]
-        return arrays | self.regression._asdict() | (self.network.arrays() if self.network else {})
+        for number, head in enumerate(self.heads):
+            arrays |= {f"{number}/" * bool(number) + name: array for name, array in head.arrays().items()}
+        return arrays
 
     @classmethod
     def from_arrays(cls, arrays: Mapping[str, np.ndarray]) -> Self:
         """The inverse of :meth:`arrays`; raises KeyError if one is missing."""
-        views = [name.removesuffix(".parts") for name in arrays if name.endswith(".parts")]
-        kernel = json.loads(str(arrays.get("kernel", _FORMER_KERNEL)))
-        scales, windows = {view: arrays[f"{view}.parts"] for view in views}, map(tuple, kernel["windows"])
+        if "step" not in arrays:
+            return replace(cls.from_arrays(completed(arrays)), sampling=former_tracks)
+        views = [name.removesuffix(".axes_DK") for name in arrays if name.endswith(".axes_DK")]
+        of_heads: dict[str, dict[str, np.ndarray]] = defaultdict(dict)
+        for key, array in arrays.items():
+            number, _, name = key.rpartition("/")
+            of_heads[number][name] = array
         return cls(
             {view: Projection(*(arrays[f"{view}.{name}"] for name in Projection._fields)) for view in views},
-            Kernel(scales, arrays["landmarks"], kernel["gamma"], Windows(*windows)),
-            Regression(*(arrays[name] for name in Regression._fields)),
-            Decoding.model_validate_json(str(arrays["decoding"])),
-            TemporalNetwork.from_arrays(arrays),
-            json.loads(str(arrays.get("familiar", "{}"))),
-            int(arrays.get("centred", 0)),
+            [Head.from_arrays(own, views) for own in of_heads.values()],
+            read_decoding(str(arrays["decoding"])),
+            json.loads(str(arrays["familiar"])),
+            float(arrays["step"]),
         )
 
 

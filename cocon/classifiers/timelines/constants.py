@@ -1,40 +1,53 @@
 """The tuning constants of the classifier of timelines, with their reasons and where they were tried.
 
-They count only while fitting: a classifier stores all that its predictions depend on. The sets are folds of
-JIGSAWS Suturing, folds of UR Fall's training takes, and the rendered animal of ``benchmarks.arena``. Gains
-are points of the probe's F1@0.5 on the first two, where other landmarks alone move it by 0.3 and by 3.
+They count only while fitting: a classifier stores all that its predictions depend on. They were compared on
+folds of JIGSAWS Suturing, GolfDB, the ceiling camera, UR Fall's training takes and the rendered animal. Gains
+are points of F1@0.5, which chance moves by about 0.5 on the first two and by 3 on the small sets.
 """
 
-# ---- Kernel ridge regression. From the rendered animal and UR Fall; unchanged on Suturing.
+# ---- Kernel ridge regression.
 #: Of the Gaussian kernel, for rows of variance 1, and of the regression, for weights of mean 1. Half that
-#: gamma loses 0.6 and 4, and three times that penalty 9 on UR Fall; the other way, F1 stays within the noise.
+#: gamma loses 4 on UR Fall, and three times that penalty 9; the other way, F1 stays within the noise.
 GAMMA, PENALTY = 0.4, 1.0
+#: s; standard deviation of the target around a point event, unless the next one is close
+AROUND_POINT = 0.05
+#: The least share that is worth a head of the invariant views, and the largest. Suturing and golf give them
+#: none; the animal gains 14 by them.
+INVARIANT = 0.35, 0.8
 
-# ---- Temporal network. First guesses after MS-TCN, not tuned; on Suturing it adds one to three points.
-NETWORK_LAYERS, NETWORK_WIDTH = 7, 64
+# ---- Temporal network. It adds 3 to the probe on Suturing and on golf.
+NETWORK_LAYERS, NETWORK_WIDTH = 7, 32
 #: steps of AdamW; windows of a batch, and their time steps
-NETWORK_STEPS, NETWORK_BATCH = 400, (8, 192)
-NETWORK_RATE, NETWORK_DECAY, NETWORK_DROPOUT = 3e-3, 0.05, 0.3
+NETWORK_STEPS, NETWORK_BATCH = 400, (8, 128)
+NETWORK_RATE, NETWORK_DECAY = 1e-2, 0.05
+#: of channels, and of whole views: the network must not lean on one
+NETWORK_DROPOUT, VIEW_DROPOUT = 0.15, 0.5
 #: windows are played up to so many times faster or slower: people differ in pace
 NETWORK_SPEED = 1.4
-#: it needs stretches that fill its context, s, and so many events: two recordings of Suturing have them
-NETWORK_CONTEXT, NETWORK_EVENTS = 30.0, 40
-#: then the components also come less their mean over so many steps, two minutes. On Suturing that adds 1.7
-#: points to the regression, and one or five minutes do the same.
+#: it needs stretches of so many time steps, and so many events: two recordings of Suturing have them
+NETWORK_CONTEXT, NETWORK_EVENTS = 100, 40
+#: then the components also come less their mean over so many steps, two minutes of usual ones. On Suturing
+#: that adds 1.7 to the regression, and one or five minutes do the same.
 CENTRED = 601
 
-# ---- Decoding. Compared on all three sets.
-#: Of the Gaussian filter, in time steps; the order of events does the rest. It gains 0 and 2.
-SMOOTHING = 0.5
-#: The threshold unless the folds show a better one, and the gain in F1 per tenth that shows it. Suturing has
-#: no background, and so no thresholds; on UR Fall a fixed one does as well.
-THRESHOLD, CONVINCING = 0.45, 0.02
-#: nats per unit of score: of a time step, and of a whole usual event, at least. Without the second, short
-#: events cannot pay for their transitions: it gains 0.3 and 5.
-SHARPNESS, EVIDENCE = 2.0, 40.0
-#: added to the count of every transition. With 0.1, short takes of UR Fall get a fall before every lying: it
-#: gains 6 there.
-UNSEEN = 2.0
+# ---- Decoding.
+#: of the Gaussian filter, in time steps
+SMOOTHING = 0.4
+#: against the background; 0.3 loses 2 to 9
+THRESHOLD = 0.5
+#: added to a score before its logarithm is taken: no score is sure
+FLOOR = 0.05
+#: Weight of that logarithm per second, and per duration of the shortest state, at least. Without the second,
+#: short events could not pay for their changes; 4 in its place loses 4 under the ceiling.
+RATE, EVIDENCE = 1.0, 1.5
+#: that weight is so many times larger with a background, so that a pause of two seconds divides two bouts
+AGAINST_BACKGROUND = 3
+#: nats of any change of state, and what is added to the count of each in the table
+CHANGE, UNSEEN = 1.0, 0.25
+#: nats, see ``ExclusiveClasses``; and the share of durations at either end that are exceptions
+TOO_SHORT, TOO_LONG, EXCEPTIONS = 2.0, 3.0, 0.1
+#: the least peak that is a point event; and the least time to the next, as a share of that in the table
+PEAK, APART = 0.3, 0.6
 
 # ---- Self-training. As a whole it adds 2.6 points on Suturing with three annotated recordings; not tuned.
 #: mean score above which a found event is learned; the time of other found events stays unknown
@@ -43,16 +56,21 @@ SURE = 0.7
 QUIET = 0.3
 #: unknown time that is labelled, at most, as a multiple of the annotated: people's labels keep their weight
 MOST_SELF_LABELLED = 3
+#: and at least: less is the gaps between rows, and not worth a second fit
+LEAST_SELF_LABELLED = 0.25
 
-# ---- Empty scenes. Definitions, not tuned.
-#: s without anybody and without motion. A table without background has pauses within its events.
-EMPTY_SECONDS, EMPTY_SECONDS_WITHOUT_BACKGROUND = 2.0, 10.0
+# ---- Still scenes. Definitions, not tuned.
+#: s without motion. A table without background has pauses within its events.
+STILL_SECONDS, STILL_SECONDS_WITHOUT_BACKGROUND = 2.0, 10.0
 #: s; a single changed frame, such as the tick of a clock, is stored as half a second of changes
 FLICKER = 0.7
-#: score below which an event ends there: a person who is lost looks less like lying than before
+#: score with which a class goes on in an empty scene if the table hardly shows it end: a person whom the
+#: detector has lost looks less like lying than before
 GOING_ON = 0.2
-#: a class goes on whatever its score if nothing moves in this share of its time
-MOTIONLESS = 0.05
+#: the same if the table shows it end, and never in an empty scene: even a sure score bridges only seconds
+NOT_GOING_ON = 1.1
+#: a class is found in still scenes, and in empty ones, if so large a share of its time lies in them
+SOMETIMES_STILL, OFTEN_EMPTY = 0.05, 0.4
 
 # ---- A recording is unlike the training if the components of rgb keep less than this share of what they kept
 #: there. Known rooms of UR Fall have 0.95 or more, new ones 0.72 to 0.86, other data sets 0.64 to 0.77.

@@ -1,116 +1,103 @@
-"""Fits the classifier of time steps, and predicts the time that it has not learned from."""
+"""Fits the classifier of time steps."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Mapping
 from typing import NamedTuple
 
 import numpy as np
 
 from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.classifier import InstantClassifier, explained
-from cocon.classifiers.timelines.decoding import Curve, Decoding, TrackScores
-from cocon.classifiers.timelines.network import TemporalNetwork
+from cocon.classifiers.timelines.classifier import Head, StepClassifier, explained
+from cocon.classifiers.timelines.invariant import invariant_share, invariant_views
 from cocon.classifiers.timelines.ridge import Kernel, Regression
+from cocon.classifiers.timelines.targets import sample_of, targets_of
 from cocon.classifiers.timelines.tuning import decoding_of
+from cocon.datasets.own.untrimmed.time_step import SLOW
 from cocon.features.steps.components import Projection
+from cocon.registry.protocols import STEP
 from cocon.registry.views import PHOTOGRAPH, WHOLE
 
 Projections = Mapping[str, Projection]
 
 
 class Effort(NamedTuple):
-    """Time steps and landmarks of the regression, at most, and whether a temporal network may join it."""
+    """How much is fitted.
+
+    Attributes:
+        steps: time steps of the regression, at most.
+        landmarks: of its kernel, at most.
+        network: whether a temporal network may join it.
+        invariant: whether the views of :mod:`cocon.classifiers.timelines.invariant` may get own heads.
+    """
 
     steps: int
     landmarks: int
     network: bool
+    invariant: bool = False
 
 
 #: of a model; of its fast classifier; and of a probe, by which features are compared in a second or two
-FULL, FAST, PROBE = Effort(16_000, 1280, True), Effort(16_000, 1280, False), Effort(5000, 512, False)
-
-
-class Prediction(NamedTuple):
-    """The smoothed scores of annotated time, and the events (E, 2) of each class that are found in it."""
-
-    curve: Curve
-    events: list[np.ndarray]
+FULL, FAST, PROBE = (
+    Effort(12_000, 1024, True, True),
+    Effort(12_000, 1024, False, True),
+    Effort(5000, 512, False),
+)
 
 
 def fit(
-    data: Annotated,
-    projections: Projections,
-    effort: Effort,
-    decoding: Decoding | None = None,
-    long: bool | None = None,
-) -> InstantClassifier:
-    """A classifier of some views from all of ``data``.
+    data: Annotated, projections: Projections, effort: Effort, table: Annotated | None = None
+) -> StepClassifier:
+    """A classifier from all of ``data``, which must have an annotated time step.
 
     Args:
         data: the annotated time.
-        projections: of the views.
+        projections: of the views of its tracks.
         effort: how much is fitted.
-        decoding: None: that of ``data``, with the usual thresholds.
-        long: None: :func:`has_long_context`, which the scattered labels of self-training must not decide.
+        table: decides which parts the classifier has, so that those of folds are like the model's; by default
+            ``data``.
     """
-    views, long = list(projections), has_long_context(data) if long is None else long
-    scenes = [view for view in views if view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH])]
+    table = table or data
+    scenes = [view for view in projections if view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH])]
     familiar = {view: constants.FAMILIAR * explained(data.tracks, view) for view in scenes}
-    centred, used = constants.CENTRED * long, {stretch.track for stretch in data.stretches}
-    data = replace(
-        data, tracks=[each.with_centred(centred * (n in used)) for n, each in enumerate(data.tracks)]
-    )
-    sample = data.sample(views, effort.steps)
-    kernel = Kernel.fit(sample, views, effort.landmarks)
-    network = TemporalNetwork.fit(data.labelled(views)) if effort.network and long else None
-    regression, decoding = Regression.fit(kernel, sample), decoding or decoding_of(data)
-    return InstantClassifier(projections, kernel, regression, decoding, network, familiar, centred)
+    # At a fine step the context is too short for events of seconds: half of their score is of the usual step.
+    pooled = round(STEP / data.step)
+    slow_C = np.array([len(own) > 0 and np.median(np.diff(own)) >= SLOW for own in table.events])
+    coarse = _heads(data, table, effort, pooled, slow_C / 2) if pooled > 1 and slow_C.any() else []
+    fine = _heads(data, table, effort, 1, 1 - slow_C / 2 * bool(coarse))
+    return StepClassifier(projections, [*fine, *coarse], decoding_of(data), familiar, data.step)
 
 
-def has_long_context(data: Annotated) -> bool:
-    """Whether most annotated time lies in long stretches, with enough events to learn their order from."""
+def has_long_context(data: Annotated, step: float) -> bool:
+    """Whether most annotated time lies in stretches of many such steps (s), with enough events."""
     seconds_K = np.diff(data.known_K2)[:, 0]
-    long = 2 * seconds_K[seconds_K >= constants.NETWORK_CONTEXT].sum() > seconds_K.sum()
+    long = 2 * seconds_K[seconds_K >= constants.NETWORK_CONTEXT * step].sum() > seconds_K.sum()
     return bool(long and sum(map(len, data.events)) >= constants.NETWORK_EVENTS)
 
 
-def predict(data: Annotated, classifier: InstantClassifier) -> Prediction:
-    """The events that a classifier finds in annotated time."""
-    curve = Curve.of(_scores(data, classifier), classifier.decoding.smoothing)
-    return Prediction(curve, classifier.decoding.events(curve))
+def _heads(
+    data: Annotated, table: Annotated, effort: Effort, pooled: int, shares_C: np.ndarray
+) -> list[Head]:
+    """Those of one length of time steps; none if no such step is annotated."""
+    long = has_long_context(table, pooled * data.step)
+    centred = constants.CENTRED * long
+    tracks = [track.pooled(pooled).with_centred(centred) for track in data.watched]
+    targets_NC, weights_N = targets_of(data, np.concatenate([t.times_T for t in tracks]), pooled * data.step)
+    if not weights_N.any():
+        return []
+    sample = sample_of(tracks, targets_NC, weights_N, effort.steps)
 
+    def head(views: list[str], share: float) -> Head:
+        network, kernel = None, Kernel.fit(sample, views, effort.landmarks)
+        if effort.network and long:
+            from cocon.classifiers.timelines.network_training import train_network  # a probe needs no torch
 
-def cross_validate(data: Annotated, projections: Projections, effort: Effort) -> tuple[Decoding, Prediction]:
-    """Predict each fold by a classifier and a decoding that are fitted without it.
+            network = train_network(tracks, views, targets_NC, weights_N)
+        regression = Regression.fit(kernel, kernel(sample.contexts), sample.targets_NC, sample.weights_N)
+        return Head(kernel, regression, network, centred, pooled, (share * shares_C).astype(np.float32))
 
-    Returns:
-        The decoding that all folds suggest, and the prediction.
-    """
-    parts = data.in_turn()
-    # Of a single short stretch, nothing may be left beside a fold.
-    scores = [
-        _scores(own, fit(others, projections, effort)) if others.stretches else _no_scores(own)
-        for others, own in parts
-    ]
-    found = []
-    for number, (others, _) in enumerate(parts):
-        elsewhere = scores[:number] + scores[number + 1 :]
-        decoding = decoding_of(others, _curve(elsewhere)) if others.stretches else decoding_of(data)
-        found.append(decoding.events(_curve([scores[number]])))
-    events = [(own_F2 := np.concatenate(own))[own_F2[:, 0].argsort()] for own in zip(*found, strict=True)]
-    return decoding_of(data, _curve(scores)), Prediction(_curve(scores), events)
-
-
-def _scores(data: Annotated, classifier: InstantClassifier) -> list[TrackScores]:
-    return [classifier.scores(data.tracks[each.track], (each.start, each.end)) for each in data.stretches]
-
-
-def _no_scores(data: Annotated) -> list[TrackScores]:
-    p_1C = np.zeros((1, len(data.classes)), np.float32)
-    return [TrackScores(each.start, each.end, np.array([each.start]), p_1C) for each in data.stretches]
-
-
-def _curve(folds: Sequence[Sequence[TrackScores]]) -> Curve:
-    scores = sorted((each for fold in folds for each in fold), key=lambda each: each.start)
-    return Curve.of(scores, constants.SMOOTHING)
+    every, invariant, share = list(sample.contexts), invariant_views(sample.contexts), 0.0
+    if effort.invariant and 0 < len(invariant) < len(every):
+        share = invariant_share(
+            data, sample_of(tracks, targets_NC, weights_N, min(effort.steps, PROBE.steps))
+        )
+    return [head(every, 1 - share), head(invariant, share)] if share else [head(every, 1)]

@@ -28,7 +28,7 @@ def covered(intervals_E2: np.ndarray, others_N2: np.ndarray) -> np.ndarray:
 
 
 def within(events_E2: np.ndarray, known_K2: np.ndarray) -> np.ndarray:
-    """The parts of events that lie in each of the known intervals, and the moments that do."""
+    """The parts of events that lie in each of the known intervals, and the points that do."""
     parts = []
     for start, end in events_E2:
         near_K2 = known_K2[
@@ -39,9 +39,20 @@ def within(events_E2: np.ndarray, known_K2: np.ndarray) -> np.ndarray:
     return np.reshape(parts, (-1, 2))
 
 
-def are_moments(events_E2: np.ndarray) -> bool:
+def are_points(events_E2: np.ndarray) -> bool:
     """Whether most of these are point events."""
     return bool(len(events_E2) and np.median(np.diff(events_E2)) == 0)
+
+
+def spacing(points_E2: np.ndarray) -> float:
+    """The seconds between point events where they follow each other closely; infinite without two."""
+    return float(np.quantile(np.diff(points_E2[:, 0]), 0.1, method="lower")) if len(points_E2) > 1 else np.inf
+
+
+def nearest(points_E: np.ndarray, times_T: np.ndarray) -> np.ndarray:
+    """The seconds from each time to the nearest of some rising ones, (T,); infinite without any."""
+    padded, before_T = np.r_[-np.inf, points_E, np.inf], np.searchsorted(points_E, times_T)
+    return np.asarray(np.minimum(times_T - padded[before_T], padded[before_T + 1] - times_T))
 
 
 def interpolated(times_N: np.ndarray, times_M: np.ndarray, p_MC: np.ndarray) -> np.ndarray:

@@ -21,11 +21,13 @@ class Sample(NamedTuple):
         contexts: (N, P, K) by view.
         targets_NC: the share of each step that a class covers.
         weights_N: in the regression.
+        times_N: when they are, s.
     """
 
     contexts: Mapping[str, np.ndarray]
     targets_NC: np.ndarray
     weights_N: np.ndarray
+    times_N: np.ndarray
 
 
 @dataclass(frozen=True)
@@ -89,17 +91,17 @@ class Regression(NamedTuple):
         return np.asarray(k_NM @ self.weight_MC + self.bias_C, np.float32).clip(0, 1)
 
     @classmethod
-    def fit(cls, kernel: Kernel, sample: Sample) -> Self:
-        """Weighted least squares around the weighted mean of the targets."""
+    def fit(cls, kernel: Kernel, k_NM: np.ndarray, targets_NC: np.ndarray, weights_N: np.ndarray) -> Self:
+        """Weighted least squares on a kernel's similarities, around the weighted mean of the targets."""
         from scipy import linalg  # not at the top: a model that predicts needs no scipy
 
         one_MM = np.eye(len(kernel.landmarks_MD))
         # In these coordinates the penalty is the identity, and float32 is exact enough.
         root_MM = linalg.cholesky(kernel.of_rows(kernel.landmarks_MD) + 1e-3 * one_MM, lower=True)
         whiten_MM = linalg.solve_triangular(root_MM, one_MM, lower=True).T.astype(np.float32)
-        roots_N1 = np.sqrt(sample.weights_N[:, None] / sample.weights_N.mean(), dtype=np.float32)
-        x_NM = roots_N1 * (kernel(sample.contexts) @ whiten_MM)
-        bias_C = np.average(sample.targets_NC, 0, sample.weights_N).astype(np.float32)
+        roots_N1 = np.sqrt(weights_N[:, None] / weights_N.mean(), dtype=np.float32)
+        x_NM = roots_N1 * (k_NM @ whiten_MM)
+        bias_C = np.average(targets_NC, 0, weights_N).astype(np.float32)
         factor = linalg.cho_factor(x_NM.T @ x_NM + constants.PENALTY * one_MM, check_finite=False)
-        weight_MC = linalg.cho_solve(factor, x_NM.T @ (roots_N1 * (sample.targets_NC - bias_C)))
+        weight_MC = linalg.cho_solve(factor, x_NM.T @ (roots_N1 * (targets_NC - bias_C)))
         return cls((whiten_MM @ weight_MC).astype(np.float32), bias_C)

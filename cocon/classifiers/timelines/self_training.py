@@ -6,26 +6,27 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 
 from cocon.classifiers.timelines import constants
-from cocon.classifiers.timelines.classifier import InstantClassifier
-from cocon.classifiers.timelines.decoding import Curve, Decoding
-from cocon.classifiers.timelines.intervals import positive
+from cocon.classifiers.timelines.classifier import StepClassifier
+from cocon.classifiers.timelines.curve import Curve
+from cocon.classifiers.timelines.intervals import positive, within
 from cocon.datasets.manifest import TEST, TRAIN
 from cocon.datasets.own.untrimmed.events import NONE, Event
 from cocon.datasets.own.untrimmed.pieces import PIECE
 from cocon.datasets.own.untrimmed.unmarked import gaps
-from cocon.features.steps.encode import STEP
 from cocon.features.steps.tracks import Track
 from cocon.files import fingerprint
 from cocon.video import Span
 
 #: s; less unknown time lies between annotations, and has too little context of its own
 _SHORTEST = 2.0
+#: s to either side of unknown time that are decoded with it
+_AROUND = 60.0
 
 
 def pseudo_labelled(
     rows: Sequence[Event],
     tracks: Mapping[str, Sequence[Track]],
-    classifier: InstantClassifier,
+    classifier: StepClassifier,
     classes: Sequence[str],
 ) -> list[Event]:
     """Model-labelled rows for the time that ``rows`` leave unknown; none of a recording with test rows."""
@@ -41,15 +42,15 @@ def pseudo_labelled(
         for start in np.arange(gap.start, gap.end - _SHORTEST / 2, PIECE)
     ]
     annotated = sum(row.end - row.start for row in rows if row.split != TEST)
+    if sum(span.end - span.start for *_, span in unknown) < constants.LEAST_SELF_LABELLED * annotated:
+        return []
     left, found = constants.MOST_SELF_LABELLED * annotated, []
     for recording, track, span in sorted(unknown, key=lambda each: fingerprint([each[0], each[2]])):
         if left <= 0:
             break
         left -= span.end - span.start
         labelled = _sure_of(
-            Curve.of([classifier.scores(track, span)], classifier.decoding.smoothing),
-            classifier.decoding,
-            span,
+            track.part(track.rows_of(span.start - _AROUND, span.end + _AROUND)), classifier, span
         )
         found += [
             Event(recording, *time, NONE if c is None else classes[c], TRAIN, recording)
@@ -58,10 +59,12 @@ def pseudo_labelled(
     return found
 
 
-def _sure_of(curve: Curve, decoding: Decoding, span: Span) -> list[tuple[Span, int | None]]:
+def _sure_of(track: Track, classifier: StepClassifier, span: Span) -> list[tuple[Span, int | None]]:
     """Events with the numbers of their classes, and background, but for the time around doubtful events."""
-    events = [(Span(*ends), c) for c, e_E2 in enumerate(decoding.events(curve)) for ends in e_E2.tolist()]
-    doubtful = [Span(a - STEP, b + STEP) for (a, b), c in events if curve.mean(a, b)[c] <= constants.SURE]
+    curve, step = Curve.of([classifier.scores(track)], classifier.decoding.smoothing), classifier.step
+    found = (within(events_E2, np.array([span])) for events_E2 in classifier.decoding.events(curve))
+    events = [(Span(*ends), c) for c, events_E2 in enumerate(found) for ends in events_E2.tolist()]
+    doubtful = [Span(a - step, b + step) for (a, b), c in events if curve.mean(a, b)[c] <= constants.SURE]
     sure: list[tuple[Span, int | None]] = []
     for event, number in events:
         if event.end > event.start:
@@ -69,6 +72,9 @@ def _sure_of(curve: Curve, decoding: Decoding, span: Span) -> list[tuple[Span, i
         elif not any(start <= event.start <= end for start, end in doubtful):
             sure.append((event, number))
     stirring = [Span(*ends) for ends in positive(curve.times_N, curve.p_NC.max(1) - constants.QUIET).tolist()]
+    # The flanks of a point that is learned are its background.
+    points = [event.start for event, _ in sure if event.start == event.end]
+    stirring = [each for each in stirring if not any(each.start <= time <= each.end for time in points)]
     return [
         *sure,
         *((gap, None) for gap in gaps([*doubtful, *stirring, *(event for event, _ in events)], span)),

@@ -1,140 +1,122 @@
-"""Learns the decoding: the order of events from the table, and thresholds from cross-validated scores."""
+"""Learns the decoding from the table alone: overlaps, order, durations and stillness."""
 
-from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
-from itertools import combinations, pairwise
+from collections.abc import Sequence
 
 import numpy as np
 
 from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.decoding import Curve, Decoding
-from cocon.classifiers.timelines.intervals import covered, holding, runs_of
-from cocon.classifiers.timelines.matching import Matches
-from cocon.classifiers.timelines.transitions import Transitions, empty_scene
-from cocon.features.steps.presence import ABSENT, MOVING
+from cocon.classifiers.timelines.decoding import Decoding
+from cocon.classifiers.timelines.exclusive import ExclusiveClasses
+from cocon.classifiers.timelines.intervals import holding, merged, spacing, within
+from cocon.classifiers.timelines.overlaps import exclusive_sets
+from cocon.classifiers.timelines.peaks import Peaks
+from cocon.classifiers.timelines.stillness import ACTIVE, EMPTY, STILL, UNVISITED, Stillness
+from cocon.features.steps.presence import MOVING
 
-State = tuple[int, ...]
-
-_THRESHOLDS = np.arange(3, 15) / 20
-#: a table with a smaller share of background has none: the gaps are careless annotation
+#: with a smaller share of background, and no pauses between bouts, the gaps are careless annotation
 _NO_BACKGROUND = 0.02
-#: sets of overlapping classes are states, the most frequent first, up to so many: decoding takes their square
-_MOST_STATES = 256
-#: s; two peaks with less between them are one moment
-_ONE_MOMENT = 0.3
+#: s of unknown time across which one event still follows another
+_FOLLOWS = 3.0
+#: s; two peaks that are further apart are two events, however rare the class
+_ONE_POINT = 0.5
+#: s; JSON has no infinity
+_FOR_EVER = 1e9
 
 
-def decoding_of(data: Annotated, held_out: Curve | None = None) -> Decoding:
-    """The decoding that annotated time suggests.
-
-    Args:
-        data: the truth.
-        held_out: scores of its stretches, by classifiers that have not learned from them. Without them every
-            class has the usual threshold.
-    """
-    transitions, count = _transitions(data), len(data.classes)
-    competing = not (transitions.has_background or data.overlaps)
-    usual = Decoding(
+def decoding_of(data: Annotated) -> Decoding:
+    """The decoding that annotated time suggests."""
+    lasting = {c: events_E2 for c, events_E2 in enumerate(data.events) if not data.points[c]}
+    exclusive = [_exclusive(data, own) for own in exclusive_sets(lasting, np.diff(data.known_K2).sum())]
+    return Decoding(
         smoothing=constants.SMOOTHING,
-        thresholds=tuple(0 if competing and not point else constants.THRESHOLD for point in data.points),
-        shortest=(0,) * count,
-        pauses=tuple(_ONE_MOMENT * point for point in data.points),
-        points=data.points,
-        overlaps=data.overlaps,
-        transitions=transitions,
+        exclusive=tuple(exclusive),
+        peaks={
+            c: Peaks(threshold=constants.PEAK, apart=min(_ONE_POINT, constants.APART * spacing(events_E2)))
+            for c, events_E2 in enumerate(data.events)
+            if data.points[c]
+        },
+        stillness=_stillness(data, all(each.has_background for each in exclusive)),
     )
-    if held_out is None:
-        return usual
-    thresholds = (old and _threshold(data, usual, held_out, c) for c, old in enumerate(usual.thresholds))
-    return usual.model_copy(update={"thresholds": tuple(thresholds)})
 
 
-def _threshold(data: Annotated, decoding: Decoding, curve: Curve, number: int) -> float:
-    """That of the best F1 of a class: of its seconds, or of its moments."""
-    true_E2, point, f1 = data.events[number], data.points[number], []
-    for found_F2 in decoding.of_class(curve, number, _THRESHOLDS.tolist()):
-        if point:
-            right, both = len(Matches.of(true_E2, found_F2, point).hits()), len(true_E2) + len(found_F2)
-        else:
-            right, both = covered(true_E2, found_F2).sum(), np.diff(true_E2).sum() + np.diff(found_F2).sum()
-        f1.append(2 * right / max(both, 1e-9))
-    # Few events make the curve rough: a threshold is as good as its neighbours are.
-    f1_H = np.convolve(np.pad(f1, 1, "edge"), [0.25, 0.5, 0.25], "valid")
-    doubt_H = constants.CONVINCING * np.abs(_THRESHOLDS - constants.THRESHOLD) / 0.1
-    return float(_THRESHOLDS[np.argmax(f1_H - doubt_H)])
+def _exclusive(data: Annotated, classes: Sequence[int]) -> ExclusiveClasses:
+    events = [data.events[number] for number in classes]
+    between_G2 = np.r_[-np.inf, merged(np.concatenate(events)).ravel(), np.inf].reshape(-1, 2)
+    pauses_P2 = within(between_G2, data.known_K2)
+    states = [pauses_P2[np.diff(pauses_P2)[:, 0] > 1.25 * data.step], *events]
+    runs_R2, states_R = np.concatenate(states), np.repeat(np.arange(len(states)), [*map(len, states)])
+    order = np.argsort(runs_R2[:, 0])
+    runs_R2, states_R = runs_R2[order], states_R[order]
+    divides_Q = (states_R[1:-1] == 0) & (states_R[:-2] == states_R[2:])
+    has_background = bool(
+        np.diff(states[0]).sum() >= _NO_BACKGROUND * np.diff(data.known_K2).sum()
+        or divides_Q.sum() > _NO_BACKGROUND * len(states_R)
+    )
+    if not has_background:
+        runs_R2, states_R, states[0] = runs_R2[states_R > 0], states_R[states_R > 0], np.zeros((0, 2))
 
-
-def _transitions(data: Annotated) -> Transitions:
-    """Count which state follows which, and see what happens in an empty scene."""
-    steps = list(_annotated_steps(data))
-    sequences = [list(_runs(active_TC, data.overlaps)) for _, active_TC, _ in steps]
-    lengths: dict[State, list[int]] = defaultdict(list)
-    for state, length in (run for sequence in sequences for run in sequence):
-        lengths[state].append(length)
-    totals = Counter({state: sum(own) for state, own in lengths.items()})
-    single = [(number,) for number, point in enumerate(data.points) if not point]
-    several = [state for state, _ in totals.most_common() if len(state) > 1]
-    states = [(), *single, *several][: max(_MOST_STATES, 1 + len(single))]
-    has_background = totals[()] >= _NO_BACKGROUND * totals.total()
-    seconds = constants.EMPTY_SECONDS if has_background else constants.EMPTY_SECONDS_WITHOUT_BACKGROUND
-
-    active_NC, presence_N = (np.concatenate([own[part] for own in steps]) for part in (1, 2))
-    motionless_C = active_NC[presence_N != MOVING].sum(0) > constants.MOTIONLESS * active_NC.sum(0)
-    # For each class: the events that begin in an empty scene, less the others.
-    balance_C = np.zeros(len(data.classes))
-    for times_T, active_TC, presence_T in steps:
-        signs_T = np.where(empty_scene(times_T, presence_T == ABSENT, seconds, constants.FLICKER), 1, -1)
-        balance_C += [signs_T[runs_of(active_T)[:, 0]].sum() for active_T in active_TC.T]
-    usual_S = np.array([np.median(lengths.get(state, np.inf)) for state in states])
-    usual_S[0] = usual_S[0] if has_background else np.inf
-    # Against a threshold in the middle, a score can lead by half as much as against another class's.
-    sharpness_S = (1 + has_background) * np.maximum(constants.SHARPNESS, constants.EVIDENCE / usual_S)
-    return Transitions(
-        states=tuple(states),
-        costs=_costs(states, sequences, usual_S).round(3).tolist(),
-        sharpness=sharpness_S.round(3).tolist(),
+    counts_SS = np.full((len(states), len(states)), constants.UNSEEN)
+    follows_Q = runs_R2[1:, 0] - runs_R2[:-1, 1] < _FOLLOWS
+    np.add.at(counts_SS, (states_R[:-1][follows_Q], states_R[1:][follows_Q]), 1)
+    np.fill_diagonal(counts_SS, 0)
+    unusual_SS = -np.log(counts_SS / counts_SS.sum(1, keepdims=True) + np.eye(len(states)))
+    ranges_S2 = np.array([_usual_range(own_E2 if len(own_E2) else runs_R2, data) for own_E2 in states])
+    # Rare events are far apart by chance. A pause that is half as long as an event is no flicker.
+    shortest, ranges_S2[0, 0] = ranges_S2[:, 0].min(), min(ranges_S2[0, 0], ranges_S2[1:, 0].min() / 2)
+    return ExclusiveClasses(
+        classes=tuple(classes),
         has_background=has_background,
-        empty_seconds=seconds,
-        flicker=constants.FLICKER,
-        going_on=constants.GOING_ON if has_background else constants.THRESHOLD,
-        motionless=tuple(np.flatnonzero(motionless_C).tolist()),
-        unattended=tuple(np.flatnonzero(balance_C > 0).tolist()),
+        threshold=constants.THRESHOLD,
+        floor=constants.FLOOR,
+        rate=max(constants.RATE, constants.EVIDENCE / shortest)
+        * (constants.AGAINST_BACKGROUND if has_background else 1),
+        changes=(constants.CHANGE + unusual_SS).round(3).tolist(),
+        durations=ranges_S2.tolist(),
+        too_short=constants.TOO_SHORT,
+        too_long=constants.TOO_LONG,
     )
 
 
-def _costs(
-    states: Sequence[State], sequences: Sequence[Sequence[tuple[State, int]]], usual_S: np.ndarray
-) -> np.ndarray:
-    """Of a change (S, S), nats: how unusual the successor is, and how long the shorter of the two lasts.
+def _usual_range(runs_R2: np.ndarray, data: Annotated) -> tuple[float, float]:
+    """The shortest and the longest that a state lasts, but for exceptions, s.
 
-    A plain Markov chain would charge the length of the state that is left. A rare short event could then
-    never pay for interrupting a long one.
+    What unknown time cuts off may have lasted longer.
     """
-    numbers = {state: number for number, state in enumerate(states)}
-    counts_SS = constants.UNSEEN * (1 - np.eye(len(states)))
-    for sequence in sequences:
-        for before, after in pairwise(numbers[state] for state, _ in sequence if state in numbers):
-            counts_SS[before, after] += before != after
-    unusual_SS = -np.log(counts_SS / counts_SS.sum(1, keepdims=True).clip(1e-9) + np.eye(len(states)))
-    lasting_S = np.log(np.minimum(usual_S, usual_S[np.isfinite(usual_S)].max(initial=1)))
-    return np.asarray(unusual_SS + np.minimum.outer(lasting_S, lasting_S) * (1 - np.eye(len(states))))
+    seconds_R = np.diff(runs_R2)[:, 0].clip(data.step)
+    whole_R = (holding(data.known_K2, runs_R2 + np.array([-1, 1]) * data.step) >= 0).all(1)
+    if not whole_R.any():
+        return float(seconds_R.min(initial=1.0)), _FOR_EVER
+    short = np.quantile(seconds_R[whole_R], constants.EXCEPTIONS, method="lower")
+    long = np.quantile(seconds_R, 1 - constants.EXCEPTIONS, method="higher")
+    # Few events show only a part of the range.
+    more = 1 + 2 / whole_R.sum()
+    return float(short / more), float(long * more) if 2 * whole_R.sum() > len(runs_R2) else _FOR_EVER
 
 
-def _annotated_steps(data: Annotated) -> Iterator[tuple[np.ndarray, np.ndarray, np.ndarray]]:
-    """Of each stretch: its times (T,), whether each lasting class is happening (T, C), and the presence."""
-    for stretch in data.stretches:
-        track = data.tracks[stretch.track]
-        rows = track.rows_of(stretch.start, stretch.end)
-        times_T = track.times_T[rows]
-        active_CT = np.array([holding(events_E2, times_T + 1e-6) >= 0 for events_E2 in data.events])
-        yield times_T, active_CT.T & ~np.array(data.points), track.presence(rows)
-
-
-def _runs(active_TC: np.ndarray, overlaps: Sequence[tuple[int, int]]) -> Iterator[tuple[State, int]]:
-    """Each state in turn, with its time steps; overlaps of careless annotation are passed over."""
-    firsts = np.flatnonzero(np.r_[True, (active_TC[1:] != active_TC[:-1]).any(1)])
-    for first, stop in pairwise([*firsts.tolist(), len(active_TC)]):
-        state = tuple(np.flatnonzero(active_TC[first]).tolist())
-        if all(pair in overlaps for pair in combinations(state, 2)):
-            yield state, stop - first
+def _stillness(data: Annotated, has_background: bool) -> Stillness:
+    """See in which scenes each class happens."""
+    seconds = constants.STILL_SECONDS if has_background else constants.STILL_SECONDS_WITHOUT_BACKGROUND
+    rule = Stillness(seconds=seconds, flicker=constants.FLICKER, stillest=(), going_on=())
+    times_N = np.concatenate([track.times_T for track in data.watched])
+    presence_N = np.concatenate([track.presence for track in data.watched])
+    scenes_N = np.concatenate([rule.scenes(track.times_T, track.presence) for track in data.watched])
+    still_N = (presence_N != MOVING) | (scenes_N > ACTIVE)
+    unvisited_N = (scenes_N == UNVISITED) & (holding(data.known_K2, times_N) >= 0)
+    stillest, going_on = [], []
+    for events_E2 in data.events:
+        shown_N = holding(events_E2 + np.array([0, data.step]), times_N) >= 0
+        still, empty = (
+            flags_N[shown_N].sum() / max(1, shown_N.sum()) for flags_N in (still_N, scenes_N >= EMPTY)
+        )
+        # Recordings that end with an event, as those of falls do, show only its restless beginning.
+        is_cut_off = 2 * (holding(data.known_K2, events_E2[:, 1] + data.step) < 0).sum() > len(events_E2)
+        if empty >= constants.OFTEN_EMPTY:
+            stillest.append(UNVISITED if 2 * shown_N[unvisited_N].sum() > unvisited_N.sum() else EMPTY)
+        else:
+            stillest.append(STILL if still > constants.SOMETIMES_STILL or is_cut_off else ACTIVE)
+        if not is_cut_off and empty <= constants.SOMETIMES_STILL:
+            going_on.append(constants.NOT_GOING_ON)
+        else:
+            going_on.append(0 if still > 0.5 else constants.GOING_ON if is_cut_off else constants.THRESHOLD)
+    return rule.model_copy(update={"stillest": tuple(stillest), "going_on": tuple(going_on)})

@@ -64,6 +64,7 @@ recordings:
     as_displayed: true
     skip_unchanged: true
     scale_early: true
+    fill_gaps: true
     fps: 5.0
     rgb: {short_side: 72, jpeg_quality: 85}
     flow: {backend: dis, short_side: 72, compute_short_side: 96, bound: 12.0, reference_fps: 5.0}
@@ -108,12 +109,14 @@ recordings:
     protocols: [segmentation]
     self_training: true
     skeleton: true
+    motion: true
 recordings_cropped:
   extraction:
     brighten: true
     as_displayed: true
     skip_unchanged: true
     scale_early: true
+    fill_gaps: true
     fps: 10.0
     rgb: {short_side: 96, codec: jpeg, jpeg_quality: 92}
     flow:

@@ -7,7 +7,7 @@ from pydantic import Field, create_model, model_validator
 from cocon.config.schema.base import Name, PositiveFloat, PositiveInt, Section, ViewName, completed_by
 from cocon.config.schema.protocols import OwnProtocol, sections_of
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS, main_of
-from cocon.registry.protocols import FRAMES, PROTOCOLS, STEPS
+from cocon.registry.protocols import FRAMES, PROTOCOLS, STEP, STEPS
 from cocon.registry.views import VIEWS
 
 if TYPE_CHECKING:
@@ -94,6 +94,18 @@ class Evaluation(BuiltIn):
     keep_views: bool = Field(True, description=KEEP_VIEWS)
     skeleton: bool = Field(
         False, description="statistics of the keypoints of the view pose are a further view, skeleton"
+    )
+    motion: bool = Field(
+        False,
+        description="timelines have two further views without a network: motion, statistics of the flow, "
+        "and differences, where the picture changes",
+    )
+    time_step: float = Field(
+        STEP,
+        ge=0.001,
+        le=STEP,
+        description="of the timelines of recordings, s; `cocon run` chooses a finer one for quick events, "
+        "together with extraction.fps",
     )
     bootstrap: PositiveInt = Field(1000, description="resamples of the bootstrap for the 95 % interval")
 

@@ -17,7 +17,7 @@ _OWN = tuple(
 )
 MAX_FAILED_FRACTION = 0.05
 #: the keys for all views; also keywords of the extractors' ``extract`` and, unless off, parameters of a shard
-DECODING = ("fps", "brighten", "as_displayed", "skip_unchanged", "scale_early")
+DECODING = ("fps", "brighten", "as_displayed", "skip_unchanged", "scale_early", "fill_gaps")
 
 if TYPE_CHECKING:
     BackendName = str
@@ -58,6 +58,10 @@ class Extraction(Section):
         False,
         description="large frames are scaled to a shorter side of 240 px as they are decoded, for the views "
         "that read no more",
+    )
+    fill_gaps: bool = Field(
+        False,
+        description="where a camera has dropped frames, the one before is repeated, as a player shows it",
     )
     fps: float = Field(
         0.0,

@@ -5,17 +5,18 @@ from collections.abc import Iterator
 import numpy as np
 
 from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.fit import PROBE, Projections, fit, predict
+from cocon.classifiers.timelines.fit import PROBE, fit
 from cocon.evaluation.timelines.held_out import HeldOut
+from cocon.evaluation.timelines.prediction import nothing, predict
 from cocon.evaluation.timelines.result import CurvePoint, measure
 
 #: random choices of recordings for each number
 _DRAWS = 5
 
 
-def learning_curve(held_out: HeldOut, projections: Projections) -> Iterator[CurvePoint]:
+def learning_curve(held_out: HeldOut, frame: float) -> Iterator[CurvePoint]:
     """Means over random choices of 1, 3, 9, ... training recordings, and of all; nothing with only one."""
-    pairs = [(others, own) for others, own in held_out.pairs() if others.stretches]
+    pairs = [(others, own) for others, own in held_out.pairs() if others.watched]
     most = min((len(_recordings(others)) for others, _ in pairs), default=0)
     if most < 2:
         return
@@ -26,7 +27,8 @@ def learning_curve(held_out: HeldOut, projections: Projections) -> Iterator[Curv
             others, own = pairs[draw % len(pairs)]
             chosen = set(np.random.RandomState(draw).permutation(_recordings(others))[:count])
             some = others.part([s for s in others.stretches if others.recording_at(s.start) in chosen])
-            figures = measure(own, others.points, predict(own, fit(some, projections, PROBE)))
+            found = predict(own, fit(some, held_out.projections, PROBE)) if some.watched else nothing(own)
+            figures = measure(own, found, frame)
             measured.append((figures.frame_accuracy, figures.f1[-1]))
             seconds.append(figures.seconds)
         accuracy, f1 = np.average(measured, 0, seconds).tolist()

@@ -4,16 +4,40 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from cocon.classifiers.timelines.annotated import APART, Annotated
 from cocon.classifiers.timelines.files import Record
-from cocon.classifiers.timelines.intervals import holding, merged
-from cocon.classifiers.timelines.matching import OVERLAPS, Matches, average_precision
+from cocon.classifiers.timelines.intervals import holding, merged, nearest
+from cocon.evaluation.timelines.matching import (
+    NEAR_FRAMES,
+    NEAR_SECONDS,
+    OVERLAPS,
+    in_annotated_time,
+    matched_events,
+    matched_points,
+    untouched,
+)
 
 #: s between the frames that are compared
 FRAME = 0.1
 
 
+class PointFigures(Record):
+    """Of a class of point events: precision, recall and F1 within two frames, and the error of the count.
+
+    That error is the sum over the recordings of how far their counts are off, as a share of all true events.
+    """
+
+    precision: float | None
+    recall: float | None
+    f1: float | None
+    count_error: float | None
+
+
 class ClassFigures(Record):
-    """Of one class. A figure without a case is None; the error of boundaries is a median, s."""
+    """Of one class. A figure without a case is None; the error of boundaries is a median, s.
+
+    Precision, recall and F1 are at an overlap of 0.5; of points, within half a second.
+    """
 
     label: str
     events: int
@@ -25,13 +49,14 @@ class ClassFigures(Record):
     boundary_error: float | None
     false_alarms_per_hour: float
     false_seconds_per_hour: float | None = None
+    points: PointFigures | None = None
 
 
 class Figures(Record):
     """Of all classes; ``f1`` is the segmental F1 of all events at each of :data:`OVERLAPS`.
 
     ``edit`` is the mean :func:`edit_score` of the recordings. ``false_seconds_per_hour`` is the time in which
-    a class is found that is not happening. Results of 0.6.0 have neither.
+    a class is found that is not happening.
     """
 
     seconds: float
@@ -43,10 +68,17 @@ class Figures(Record):
     edit: float | None = None
     false_seconds_per_hour: float | None = None
 
+    @property
+    def only_points(self) -> bool:
+        """Whether no event lasts; the frame accuracy then says nothing."""
+        return all(row.points for row in self.classes)
+
 
 def frames_in(known_K2: np.ndarray) -> np.ndarray:
     """The times of the frames of some intervals, s."""
-    return np.concatenate([np.arange(start + FRAME / 2, end, FRAME) for start, end in known_K2])
+    return np.concatenate(
+        [np.arange(start + min(FRAME, end - start) / 2, end, FRAME) for start, end in known_K2]
+    )
 
 
 def edit_score(true: Sequence[int], found: Sequence[int]) -> float:
@@ -69,56 +101,51 @@ def _sequences(events: Sequence[np.ndarray], starts_R: np.ndarray) -> list[list[
     return sequences
 
 
-def figures_of(
-    classes: Sequence[str],
-    points: Sequence[bool],
-    true: Sequence[np.ndarray],
-    found: Sequence[np.ndarray],
-    frames_N: np.ndarray,
-    scores_NC: np.ndarray,
-    starts: Sequence[float] = (0.0,),
-) -> Figures:
-    """Compare found events with the true ones.
+def figures_of(truth: Annotated, found: Sequence[np.ndarray], scores_NC: np.ndarray, frame: float) -> Figures:
+    """Compare timelines with annotated time.
 
     Args:
-        classes: their names.
-        points: whether the events of each are moments; these do not count for the frame accuracy.
-        true: the events of each class, (E, 2), s.
-        found: the same, as predicted.
-        frames_N: from :func:`frames_in`, of the annotated time.
-        scores_NC: at these frames.
-        starts: of the recordings, s, rising.
+        truth: the annotated time. Its classes of points do not count for the frame accuracy.
+        found: the events of each class on its clock, (E, 2), s; also those in unknown time.
+        scores_NC: at :func:`frames_in` the annotated time.
+        frame: s from one frame of the videos to the next.
     """
+    known_K2, starts_R = truth.known_K2, np.array([*truth.offsets.values()])
+    frames_N = frames_in(known_K2)
+    said = [holding(found_F2, frames_N) >= 0 for found_F2 in found]
+    found = [in_annotated_time(found_F2, known_K2) for found_F2 in found]
     hours, right_N, rows = len(frames_N) * FRAME / 3600, np.ones(len(frames_N), bool), []
     hits_O, false_N = np.zeros(len(OVERLAPS)), np.zeros(len(frames_N), bool)
-    for label, point, true_E2, found_F2, scores_N in zip(
-        classes, points, true, found, scores_NC.T, strict=True
+    for label, point, true_E2, found_F2, said_N, scores_N in zip(
+        truth.classes, truth.points, truth.events, found, said, scores_NC.T, strict=True
     ):
-        shown_N = holding(true_E2 + np.array([-0.25, 0.25]) * point, frames_N) >= 0
-        said_N = holding(found_F2, frames_N) >= 0
-        if not point:
-            right_N &= shown_N == said_N
+        shown_N = holding(true_E2 + np.array([-FRAME, FRAME]) * point, frames_N) >= 0
         false_N |= said_N & ~shown_N
-        matches = Matches.of(true_E2, found_F2, point)
-        hits_O += [len(matches.hits(overlap)) for overlap in OVERLAPS]
-        hits, near = len(matches.hits()), matches.hits(OVERLAPS[0])
-        errors = np.abs(found_F2[near] - true_E2[matches.true_F[near]])
+        if point:
+            pairs = [matched_points(true_E2, found_F2, NEAR_SECONDS)] * len(OVERLAPS)
+            errors = nearest(found_F2.mean(1), true_E2[pairs[0][:, 0]].mean(1))
+        else:
+            right_N &= shown_N == said_N
+            pairs = [matched_events(true_E2, found_F2, known_K2, overlap) for overlap in OVERLAPS]
+            errors = _boundary_errors(true_E2[pairs[0][:, 0]], found_F2[pairs[0][:, 1]], known_K2)
+        hits_O += [*map(len, pairs)]
         rows.append(
             ClassFigures(
                 label=label,
                 events=len(true_E2),
                 found=len(found_F2),
-                precision=_share(hits, len(found_F2)),
-                recall=_share(hits, len(true_E2)),
-                f1=_share(2 * hits, len(true_E2) + len(found_F2)),
-                frame_ap=average_precision(shown_N, scores_N) if shown_N.any() else None,
-                boundary_error=float(np.median(errors)) if len(near) else None,
-                false_alarms_per_hour=float((matches.true_F < 0).sum() / hours),
+                precision=_share(len(pairs[-1]), len(found_F2)),
+                recall=_share(len(pairs[-1]), len(true_E2)),
+                f1=_share(2 * len(pairs[-1]), len(true_E2) + len(found_F2)),
+                frame_ap=_average_precision(shown_N, scores_N),
+                boundary_error=float(np.median(errors)) if len(errors) else None,
+                false_alarms_per_hour=float(untouched(found_F2, true_E2, point).sum() / hours),
                 false_seconds_per_hour=3600 * float((said_N & ~shown_N).mean()),
+                points=_of_points(true_E2, found_F2, starts_R, frame) if point else None,
             )
         )
     precisions = [row.frame_ap for row in rows if row.frame_ap is not None]
-    pairs = zip(*(_sequences(events, np.array(starts)) for events in (true, found)), strict=True)
+    orders = zip(*(_sequences(events, starts_R) for events in (truth.events, found)), strict=True)
     return Figures(
         seconds=3600 * hours,
         frame_accuracy=float(right_N.mean()),
@@ -126,23 +153,49 @@ def figures_of(
         f1=tuple(2 * hits_O / max(1, sum(row.events + row.found for row in rows))),
         false_alarms_per_hour=sum(row.false_alarms_per_hour for row in rows),
         classes=tuple(rows),
-        edit=float(np.mean([edit_score(*pair) for pair in pairs if any(pair)] or 1)),
+        edit=float(np.mean([edit_score(*both) for both in orders if any(both)] or 1)),
         false_seconds_per_hour=3600 * float(false_N.mean()),
     )
 
 
-def most_frequent(points: Sequence[bool], true: Sequence[np.ndarray], known_K2: np.ndarray) -> int | None:
+def _of_points(true_E2: np.ndarray, found_F2: np.ndarray, starts_R: np.ndarray, frame: float) -> PointFigures:
+    # A found time lies between frames, and counts as the nearest one.
+    hits = len(matched_points(true_E2, found_F2, (NEAR_FRAMES + 0.5) * frame - 2e-3))
+    true_R, found_R = (np.histogram(own[:, 0], np.r_[starts_R, np.inf])[0] for own in (true_E2, found_F2))
+    return PointFigures(
+        precision=_share(hits, len(found_F2)),
+        recall=_share(hits, len(true_E2)),
+        f1=_share(2 * hits, len(true_E2) + len(found_F2)),
+        count_error=_share(np.abs(true_R - found_R).sum(), len(true_E2)),
+    )
+
+
+def _boundary_errors(true_M2: np.ndarray, found_M2: np.ndarray, known_K2: np.ndarray) -> np.ndarray:
+    """Of matched events, s. An event may go on in unknown time: such ends count only without others."""
+    errors_M2, sure_M2 = np.abs(found_M2 - true_M2), holding(known_K2, true_M2 + np.array([-0.01, 0.01])) >= 0
+    return np.asarray(errors_M2[sure_M2] if sure_M2.any() else errors_M2)
+
+
+def _average_precision(shown_N: np.ndarray, scores_N: np.ndarray) -> float | None:
+    from sklearn.metrics import average_precision_score
+
+    return float(average_precision_score(shown_N, scores_N)) if shown_N.any() else None
+
+
+def most_frequent(data: Annotated) -> int | None:
     """The class that covers most of the annotated time; None if the background does."""
     seconds_C = [
-        0 if point else np.diff(events_E2).sum() for events_E2, point in zip(true, points, strict=True)
+        0 if point else np.diff(events_E2).sum()
+        for events_E2, point in zip(data.events, data.points, strict=True)
     ]
-    background = np.diff(known_K2).sum() - np.diff(merged(np.concatenate(true))).sum()
+    background = np.diff(data.known_K2).sum() - np.diff(merged(np.concatenate(data.events))).sum()
     return int(np.argmax(seconds_C)) if max(seconds_C) > background else None
 
 
-def always(number: int | None, classes: int, known_K2: np.ndarray) -> list[np.ndarray]:
+def always(number: int | None, data: Annotated) -> list[np.ndarray]:
     """The events of a timeline in which one class always happens; with None, nothing does."""
-    return [merged(known_K2) if each == number else np.zeros((0, 2)) for each in range(classes)]
+    whole_R2 = merged(data.known_K2, APART / 2)
+    return [whole_R2 if each == number else np.zeros((0, 2)) for each in range(len(data.classes))]
 
 
 def _share(part: int, whole: int) -> float | None:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.fit import PROBE, cross_validate, fit, predict
+from cocon.classifiers.timelines.fit import PROBE
 from cocon.classifiers.timelines.intervals import holding
 from cocon.datasets.own.untrimmed.events import NONE, Event
 from cocon.datasets.own.untrimmed.pieces import PIECE, range_id
@@ -19,7 +19,7 @@ from cocon.evaluation.paired import accuracy_interval
 from cocon.evaluation.scores import ClassScores
 from cocon.evaluation.timelines.held_out import HeldOut
 from cocon.evaluation.timelines.metrics import FRAME, frames_in
-from cocon.features.steps.components import Instants, recordings_in
+from cocon.features.steps.components import Instants
 from cocon.video import Span
 
 #: one frame in so many is kept, two a second: neighbours say the same
@@ -52,11 +52,8 @@ def evaluate(task: Task, rows: Sequence[Event], instants: Mapping[str, Instants]
     Raises:
         DatasetError: there is no event to learn from.
     """
-    held_out = HeldOut.of(rows, recordings_in(instants))
-    projections, tested = {view: own.projection for view, own in instants.items()}, held_out.tested
-    decoding, prediction = cross_validate(held_out.training, projections, PROBE)
-    if held_out.has_test:
-        prediction = predict(tested, fit(held_out.training, projections, PROBE, decoding))
+    held_out = HeldOut.of(rows, instants)
+    tested, prediction = held_out.tested, held_out.predicted(PROBE)
     frames_N = frames_in(tested.known_K2)[::_EVERY]
     both = [_happening(tested, events, frames_N) for events in (tested.events, prediction.events)]
     classes_C, numbers_M = np.unique(both[0] + both[1], return_inverse=True)
@@ -82,7 +79,7 @@ def evaluate(task: Task, rows: Sequence[Event], instants: Mapping[str, Instants]
 
 
 def _happening(data: Annotated, events: Sequence[np.ndarray], frames_N: np.ndarray) -> list[str]:
-    """The names of all classes at each frame, joined as in a table's cell; a moment lasts one frame."""
+    """The names of all classes at each frame, joined as in a table's cell; a point lasts one frame."""
     margins_C2 = np.outer(data.points, [-0.5, 0.5]) * _EVERY * FRAME
     active_CN = [holding(e_E2 + m_2, frames_N) >= 0 for e_E2, m_2 in zip(events, margins_C2, strict=True)]
     return [";".join(np.array(data.classes)[active_C]) or NONE for active_C in np.transpose(active_CN)]

@@ -1,31 +1,34 @@
 """From a table of events and features of time steps to the classifiers of timelines and their accuracy."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import Executor, ThreadPoolExecutor
+from contextlib import contextmanager
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 
 from cocon.classifiers.costs import cost_of, followed, view_sets
 from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.classifier import InstantClassifier
+from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVALUATION, EVENTS, FAST_EVENTS
-from cocon.classifiers.timelines.fit import (
-    FAST,
-    FULL,
-    PROBE,
-    Effort,
-    Prediction,
-    cross_validate,
-    fit,
-    has_long_context,
-    predict,
-)
+from cocon.classifiers.timelines.fit import FAST, FULL, PROBE, Effort, fit
 from cocon.classifiers.timelines.self_training import pseudo_labelled
 from cocon.classifiers.view_choice import fast_views
 from cocon.datasets.own.untrimmed.events import Event
+from cocon.evaluation.timelines.failures import failures_of
 from cocon.evaluation.timelines.held_out import HeldOut
 from cocon.evaluation.timelines.learning_curve import learning_curve
+from cocon.evaluation.timelines.prediction import (
+    Prediction,
+    cross_validate,
+    joined,
+    nothing,
+    predict,
+    predict_fold,
+)
 from cocon.evaluation.timelines.result import (
     Classifier,
     Evaluation,
@@ -35,9 +38,9 @@ from cocon.evaluation.timelines.result import (
     timelines_of,
     worst_mistakes,
 )
-from cocon.features.steps.components import Instants, Projection, recordings_in
+from cocon.features.steps.components import Instants
 from cocon.files import atomic_path, write_json
-from cocon.registry.views import SILHOUETTE, SKELETON, VIEWS, WHOLE
+from cocon.registry.views import DESCRIBED, VIEWS, WHOLE
 
 Views = tuple[str, ...]
 
@@ -48,8 +51,10 @@ def train(
     framing: str,
     self_training: bool = False,
     events_first: bool = False,
-) -> tuple[Evaluation, dict[str, InstantClassifier]]:
-    """Learn the decoding on folds of the training time, measure, and fit on all annotated time.
+    frame: float | None = None,
+    threads: int = 1,
+) -> tuple[Evaluation, dict[str, StepClassifier]]:
+    """Fit on all annotated time, and measure classifiers of the same kind on time that they have not seen.
 
     The classifier has all views; cost chooses only those of the fast one. The metrics are those of the
     table's test rows; without an event among them, of the folds.
@@ -61,6 +66,8 @@ def train(
         self_training: whether classifiers also learn from unknown time. Those of the folds never do: it
             would be labelled with what they are tested on.
         events_first: whether only a part of the recordings is stored, and chunks with events were preferred.
+        frame: s from one frame of the videos to the next; by default the time step.
+        threads: classifiers that are fitted at once; no result depends on it.
 
     Returns:
         The evaluation, and the classifiers by the names of their files.
@@ -68,72 +75,122 @@ def train(
     Raises:
         DatasetError: there is no event to learn from.
     """
-    tracks = recordings_in(instants)
-    held_out = HeldOut.of(rows, tracks)
-    training, tested, classes = held_out.training, held_out.tested, held_out.training.classes
+    held_out = HeldOut.of(rows, instants)
+    training, tested, seconds = held_out.training, held_out.tested, frame or held_out.training.step
     costs, every = _view_sets(list(instants), framing), tuple(instants)
-
-    def projections(views: Views) -> dict[str, Projection]:
-        return {view: instants[view].projection for view in views}
-
     scores: dict[Views, float] = {}
+
+    def in_views(views: Views) -> HeldOut:
+        return held_out if views == every else HeldOut.of(rows, {view: instants[view] for view in views})
 
     @cache
     def score(views: Views) -> float:
-        figures = measure(training, training.points, cross_validate(training, projections(views), PROBE)[1])
-        return scores.setdefault(views, (figures.frame_accuracy + figures.f1[-1]) / 2)
+        own = in_views(views)
+        figures = measure(own.training, cross_validate(own.training, own.projections, PROBE), seconds)
+        frames = figures.frame_map if figures.only_points else figures.frame_accuracy
+        return scores.setdefault(views, (frames + figures.f1[-1]) / 2)
 
-    def fitted(views: Views, effort: Effort) -> tuple[InstantClassifier, Classifier, Prediction]:
-        decoding, prediction = cross_validate(training, projections(views), effort)
-        classifier = fit(training, projections(views), effort, decoding)
-        guessed = pseudo_labelled(rows, tracks, classifier, classes) if self_training else []
-
-        def learned_from(own: Sequence[Event]) -> InstantClassifier:
-            data = Annotated.of([*own, *guessed], tracks, classes, folds=False)
-            return fit(data, projections(views), effort, decoding, has_long_context(training))
-
-        if held_out.has_test:
-            prediction = predict(tested, learned_from(held_out.training_rows) if guessed else classifier)
-        described = Classifier(
+    def described(views: Views, trained: _Trained) -> Classifier:
+        return Classifier(
             views=views,
             cost=costs[views],
-            figures=measure(tested, training.points, prediction),
-            self_labelled=sum(row.end - row.start for row in guessed),
-            temporal_network=classifier.network is not None,
+            figures=measure(trained.tested, trained.prediction, seconds),
+            self_labelled=trained.self_labelled,
+            temporal_network=any(head.network for head in trained.classifier.heads),
         )
-        complete = not guessed and len(held_out.training_rows) == len(rows) and not held_out.has_test
-        return classifier if complete else learned_from(rows), described, prediction
 
-    classifier, delivered, prediction = fitted(every, FULL)
-    classifiers, fast = {EVENTS: classifier}, None
-    if cheap := fast_views(costs, every, score):
-        classifiers[FAST_EVENTS], fast, _ = fitted(cheap, FAST)
+    with _workers(threads) as pool:
+        finish = _start(pool, rows, held_out, FULL, self_training)
+        choice = pool.submit(fast_views, costs, every, score)
+        curve = pool.submit(lambda: tuple(learning_curve(held_out, seconds)))
+        cheap = choice.result()
+        fast = _start(pool, rows, in_views(cheap), FAST, self_training)() if cheap else None
+        full, points = finish(), curve.result()
+    delivered, groups = described(every, full), {row.recording: row.group for row in rows}
     evaluation = Evaluation(
-        classes=classes,
+        classes=training.classes,
         held_out="test" if held_out.has_test else training.held_out,
         folds=training.folds,
         excerpts=tested.has_excerpts,
+        unknown_gaps=tested.has_unknown_gaps,
         shared_recordings=held_out.shared_recordings,
         events_first=events_first,
+        time_step=training.step,
         delivered=delivered,
-        fast=fast,
-        background=measure(tested, training.points, None),
-        baseline=baseline_of(tested, training),
+        fast=described(cheap, fast) if cheap and fast else None,
+        background=measure(tested, nothing(tested), seconds),
+        baseline=baseline_of(tested, training, seconds),
         view_sets=tuple(
             ViewSet(views=v, cost=costs[v], score=scores[v]) for v in sorted(scores, key=costs.__getitem__)
         ),
-        learning_curve=tuple(learning_curve(held_out, projections(every))),
-        thresholds=classifier.decoding.thresholds,
-        timelines=tuple(timelines_of(tested, prediction)),
-        mistakes=tuple(worst_mistakes(tested, training.points, prediction)),
+        learning_curve=points,
+        thresholds=full.classifier.decoding.thresholds,
+        timelines=tuple(timelines_of(tested, full.prediction)),
+        mistakes=tuple(worst_mistakes(tested, full.prediction)),
+        failures=tuple(
+            failures_of(training, tested, full.prediction.events, delivered.figures, groups, seconds)
+        ),
     )
-    return evaluation, classifiers
+    return evaluation, {EVENTS: full.classifier} | ({FAST_EVENTS: fast.classifier} if fast else {})
+
+
+class _Trained(NamedTuple):
+    """The classifier of all rows, the seconds that it has labelled itself, and timelines of held-out time."""
+
+    classifier: StepClassifier
+    self_labelled: float
+    tested: Annotated
+    prediction: Prediction
+
+
+def _start(
+    pool: Executor, rows: Sequence[Event], held_out: HeldOut, effort: Effort, self_training: bool
+) -> Callable[[], _Trained]:
+    """Start the fits of a classifier, the model's first; the result waits for them."""
+    training, projections = held_out.training, held_out.projections
+
+    def annotated(own: Sequence[Event]) -> Annotated:
+        data = Annotated.of(own, held_out.tracks, training.classes, step=training.step)
+        return replace(data, points=training.points)
+
+    def learned_from(own: Sequence[Event]) -> tuple[StepClassifier, float]:
+        first = fit(annotated(own), projections, effort, training)
+        guessed = pseudo_labelled(rows, held_out.tracks, first, training.classes) if self_training else []
+        if not guessed:
+            return first, 0.0
+        # Scattered guesses say nothing of order and durations.
+        second = fit(annotated([*own, *guessed]), projections, effort, training)
+        return replace(second, decoding=first.decoding), sum(row.end - row.start for row in guessed)
+
+    model = pool.submit(learned_from, rows)
+    if held_out.has_test:
+        test = pool.submit(lambda: predict(held_out.tested, learned_from(held_out.training_rows)[0]))
+        return lambda: _Trained(*model.result(), held_out.tested, test.result())
+    folds = [pool.submit(predict_fold, training, fold, projections, effort) for fold in range(training.folds)]
+    return lambda: _Trained(*model.result(), training, joined(training, [each.result() for each in folds]))
+
+
+@contextmanager
+def _workers(threads: int) -> Iterator[Executor]:
+    """Threads whose arithmetic is not divided further, so that it rounds alike on any number of cores."""
+    import scipy.linalg  # noqa: F401 - only libraries that are loaded can be limited
+    import torch
+    from threadpoolctl import threadpool_limits
+
+    before = torch.get_num_threads()
+    pool = ThreadPoolExecutor(threads, initializer=torch.set_num_threads, initargs=(1,))
+    try:
+        with threadpool_limits(1, "blas"):
+            yield pool
+    finally:
+        pool.shutdown(cancel_futures=True)
+        torch.set_num_threads(before)
 
 
 def _view_sets(views: Sequence[str], framing: str) -> dict[Views, float]:
     """The costs of all views, and of the subsets of those that need no pretrained model."""
     whole = {view: name for view, name in WHOLE.items() if name in views}
-    local = [view for view in views if view in (*VIEWS, SKELETON, SILHOUETTE)]
+    local = [view for view in views if view in (*VIEWS, *DESCRIBED)]
     costs = {chosen: cost_of(chosen, **followed(framing)) for chosen in view_sets(local, **followed(framing))}
     for chosen in view_sets(list(whole)) if whole else ():
         costs[tuple(whole[view] for view in chosen)] = cost_of(chosen)
@@ -141,7 +198,7 @@ def _view_sets(views: Sequence[str], framing: str) -> dict[Views, float]:
     return costs | {tuple(views): cost_of(paid, **followed(framing))}
 
 
-def write_trained(folder: Path, evaluation: Evaluation, classifiers: Mapping[str, InstantClassifier]) -> None:
+def write_trained(folder: Path, evaluation: Evaluation, classifiers: Mapping[str, StepClassifier]) -> None:
     """Write the result of :func:`train`; the evaluation comes last."""
     (folder / FAST_EVENTS).unlink(missing_ok=True)
     for name, classifier in classifiers.items():

@@ -1,20 +1,21 @@
 """The accuracy of timelines on held-out time, and the file ``events.json`` that holds it."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Literal
 
 import numpy as np
 
 from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.decoding import Curve
 from cocon.classifiers.timelines.files import Record
-from cocon.classifiers.timelines.fit import Prediction
-from cocon.classifiers.timelines.intervals import covered, interpolated, merged
-from cocon.classifiers.timelines.matching import Matches
+from cocon.classifiers.timelines.intervals import covered, interpolated
 from cocon.errors import DatasetError
+from cocon.evaluation.timelines.failures import Failure
+from cocon.evaluation.timelines.matching import in_annotated_time, untouched
 from cocon.evaluation.timelines.metrics import Figures, always, figures_of, frames_in, most_frequent
+from cocon.evaluation.timelines.prediction import Prediction, nothing
 from cocon.files.checked import read_object, reading
+from cocon.registry.protocols import STEP
 
 #: mistakes that are kept
 _MISTAKES = 12
@@ -84,6 +85,7 @@ class Evaluation(Record):
     ``background`` has the figures of a timeline in which nothing ever happens. With ``excerpts``, only
     short parts of the recordings are annotated. ``shared_recordings`` have both training and test rows. With
     ``events_first`` only a part of the recordings is stored, in which chunks with events were preferred.
+    ``time_step`` is in seconds. With ``unknown_gaps``, most events border on unknown time.
     """
 
     classes: tuple[str, ...]
@@ -101,6 +103,9 @@ class Evaluation(Record):
     events_first: bool = False
     baseline: Baseline | None = None
     learning_curve: tuple[CurvePoint, ...] = ()
+    time_step: float = STEP
+    unknown_gaps: bool = False
+    failures: tuple[Failure, ...] = ()
 
 
 def read_evaluation(path: Path) -> Evaluation:
@@ -110,58 +115,48 @@ def read_evaluation(path: Path) -> Evaluation:
         return Evaluation.model_validate(read_object(path))
 
 
-def measure(data: Annotated, points: Sequence[bool], prediction: Prediction | None) -> Figures:
-    """The figures of a prediction of annotated time; without one, those of "always background"."""
-    found = prediction.events if prediction else always(None, len(data.classes), data.known_K2)
-    return _figures(data, points, found, prediction.curve if prediction else None)
+def measure(data: Annotated, prediction: Prediction, frame: float) -> Figures:
+    """The figures of a prediction of annotated time; ``frame`` is the seconds from one frame to the next."""
+    scores_NC = interpolated(frames_in(data.known_K2), prediction.curve.times_N, prediction.curve.p_NC)
+    return figures_of(data, prediction.events, scores_NC, frame)
 
 
-def baseline_of(tested: Annotated, training: Annotated) -> Baseline | None:
+def baseline_of(tested: Annotated, training: Annotated, frame: float) -> Baseline | None:
     """The figures of always saying what is most frequent in training; None if that is the background."""
-    if (number := most_frequent(training.points, training.events, training.known_K2)) is None:
+    if (number := most_frequent(training)) is None:
         return None
-    found = always(number, len(tested.classes), tested.known_K2)
-    return Baseline(label=tested.classes[number], figures=_figures(tested, training.points, found))
-
-
-def _figures(
-    data: Annotated, points: Sequence[bool], found: Sequence[np.ndarray], curve: Curve | None = None
-) -> Figures:
-    frames_N = frames_in(data.known_K2)
-    scores_NC = np.zeros((len(frames_N), len(data.classes)))
-    if curve:
-        scores_NC = interpolated(frames_N, curve.times_N, curve.p_NC)
-    return figures_of(data.classes, points, data.events, found, frames_N, scores_NC, [*data.offsets.values()])
+    found = nothing(tested)._replace(events=always(number, tested))
+    return Baseline(label=tested.classes[number], figures=measure(tested, found, frame))
 
 
 def timelines_of(data: Annotated, prediction: Prediction) -> Iterator[Timeline]:
     """Truth and prediction by recording, in its own time."""
     stops = [*list(data.offsets.values())[1:], np.inf]
+    shown = [in_annotated_time(found_F2, data.known_K2) for found_F2 in prediction.events]
     for (recording, offset), stop in zip(data.offsets.items(), stops, strict=True):
 
         def own(intervals_E2: np.ndarray, offset: float = offset, stop: float = stop) -> list[list[float]]:
             first, last = np.searchsorted(intervals_E2[:, 0], [offset - 1e-6, stop - 1e-6])
             return list((intervals_E2[first:last] - offset).round(3).tolist())
 
-        if known := own(merged(data.known_K2)):
+        if known := own(data.known_K2):
             true, found = (
                 sorted((start, end, number) for number, e_E2 in enumerate(events) for start, end in own(e_E2))
-                for events in (data.events, prediction.events)
+                for events in (data.events, shown)
             )
             yield Timeline.model_validate(
                 {"recording": recording, "known": known, "true": true, "found": found}
             )
 
 
-def worst_mistakes(data: Annotated, points: Sequence[bool], prediction: Prediction) -> list[Mistake]:
+def worst_mistakes(data: Annotated, prediction: Prediction) -> list[Mistake]:
     """The missed events with the lowest scores, and the false alarms with the highest."""
     wrong = []
     for number, (true_E2, found_F2) in enumerate(zip(data.events, prediction.events, strict=True)):
-        true_F = Matches.of(true_E2, found_F2, points[number]).true_F
-        found_E = Matches.of(found_F2, true_E2, points[number]).true_F
-        for missed, events_N2 in ((True, true_E2[found_E < 0]), (False, found_F2[true_F < 0])):
-            for start, end in events_N2.tolist():
-                score = float(prediction.curve.mean(start - 0.1, end + 0.1)[number])
+        found_F2 = in_annotated_time(found_F2, data.known_K2)
+        for missed, own_N2, others_M2 in ((True, true_E2, found_F2), (False, found_F2, true_E2)):
+            for start, end in own_N2[untouched(own_N2, others_M2, data.points[number])].tolist():
+                score = float(prediction.curve.mean(start, end)[number])
                 wrong.append((score if missed else 1 - score, missed, number, start, end, score))
     halves = [sorted(each for each in wrong if each[1] == missed) for missed in (True, False)]
     mistakes = []

@@ -5,7 +5,7 @@ import textwrap
 from collections.abc import Mapping
 from itertools import starmap
 
-from cocon.classifiers.timelines.matching import OVERLAPS
+from cocon.evaluation.timelines.matching import NEAR_FRAMES, NEAR_SECONDS, OVERLAPS
 from cocon.evaluation.timelines.metrics import Figures
 from cocon.evaluation.timelines.result import Evaluation
 from cocon.text.terminal import aligned, duration, printable
@@ -44,6 +44,11 @@ def caveat(evaluation: Evaluation) -> str:
         reasons.append(
             f"Test rows share {counted(shared, 'recording')} with training rows, so they were pretrained on "
             "and show known scenes. New recordings may score lower."
+        )
+    if evaluation.unknown_gaps:
+        reasons.append(
+            "Most events border on unknown time. What is found there is not scored, so events may come out "
+            "too long unnoticed: annotate some background."
         )
     if evaluation.events_first:
         reasons.append(
@@ -84,6 +89,19 @@ def always_in_words(label: str | None) -> str:
 
 def figures_table(named: Mapping[str, Figures]) -> list[list[str]]:
     """A table with its headings: a row for each name."""
+    if all(figures.only_points for figures in named.values()):
+        return [
+            ["", f"F1 within {NEAR_FRAMES} frames", f"within {NEAR_SECONDS} s", "false alarms/h"],
+            *(
+                [
+                    name,
+                    _cell(strict_f1(figures)),
+                    _cell(figures.f1[-1]),
+                    f"{figures.false_alarms_per_hour:.1f}",
+                ]
+                for name, figures in named.items()
+            ),
+        ]
 
     def row(name: str, figures: Figures) -> list[str]:
         return [
@@ -100,47 +118,51 @@ def figures_table(named: Mapping[str, Figures]) -> list[list[str]]:
     return [headings, *starmap(row, named.items())]
 
 
+def strict_f1(figures: Figures) -> float:
+    """The F1 of all point events within two frames."""
+    rows = [(row.points.f1 or 0, row.events + row.found) for row in figures.classes if row.points]
+    return sum(f1 * count for f1, count in rows) / max(1, sum(count for _, count in rows))
+
+
 def natural(label: str) -> list[tuple[str, int]]:
     """A key by which G2 is sorted before G10."""
     return [(text, int(digits or -1)) for text, digits in re.findall(r"([^0-9]*)([0-9]{0,18})", label)]
 
 
-def class_table(figures: Figures) -> list[list[str]]:
-    """A table with its headings: a row for each class."""
-
-    def cell(value: float | None, unit: str = "") -> str:
-        return "-" if value is None else f"{value:.2f}{unit}"
-
-    return [
-        [
-            "class",
-            "events",
-            "found",
-            "precision",
-            "recall",
-            f"F1@{OVERLAPS[-1]}",
-            "frame AP",
-            "boundary error",
-            "false alarms/h",
-        ],
-        *(
-            [
-                printable(row.label),
-                f"{row.events:,}",
-                f"{row.found:,}",
-                *map(cell, (row.precision, row.recall, row.f1, row.frame_ap)),
-                cell(row.boundary_error, " s"),
-                f"{row.false_alarms_per_hour:.1f}",
-            ]
-            for row in sorted(figures.classes, key=lambda row: natural(row.label))
-        ),
+def class_tables(figures: Figures) -> list[list[list[str]]]:
+    """Tables with their headings: of the classes that last, and of those of points, if there are any."""
+    measures, alarms = ["precision", "recall"], "false alarms/h"
+    lasting = [
+        ["class", "events", "found", *measures, f"F1@{OVERLAPS[-1]}", "frame AP", "boundary error", alarms]
     ]
+    points = [["points", "events", "found", "count error", "within", *measures, "F1", "time error", alarms]]
+    for row in sorted(figures.classes, key=lambda row: natural(row.label)):
+        counts = [printable(row.label), f"{row.events:,}", f"{row.found:,}"]
+        usual = [*map(_cell, (row.precision, row.recall, row.f1))]
+        errors = [_cell(row.boundary_error, " s"), f"{row.false_alarms_per_hour:.1f}"]
+        if strict := row.points:
+            off = "-" if strict.count_error is None else f"{100 * strict.count_error:.0f} %"
+            near = map(_cell, (strict.precision, strict.recall, strict.f1))
+            points.append([*counts, off, f"{NEAR_FRAMES} frames", *near, "", ""])
+            points.append(["", "", "", "", f"{NEAR_SECONDS} s", *usual, *errors])
+        else:
+            lasting.append([*counts, *usual, _cell(row.frame_ap), *errors])
+    return [table for table in (lasting, points) if len(table) > 1]
+
+
+def _cell(value: float | None, unit: str = "") -> str:
+    return "-" if value is None else f"{value:.2f}{unit}"
 
 
 def format_evaluation(evaluation: Evaluation) -> str:
-    """Both tables, and the views."""
+    """The tables, the views, and why classes fail."""
     views = f"Views: {', '.join(evaluation.delivered.views)}"
     views += f"; with --fast: {', '.join(evaluation.fast.views)}" if evaluation.fast else ""
-    tables = f"{aligned(class_table(evaluation.delivered.figures))}\n\n{aligned(overview(evaluation))}"
+    tables = "\n\n".join(map(aligned, [*class_tables(evaluation.delivered.figures), overview(evaluation)]))
     notes = textwrap.fill(f"{self_training_in_words(evaluation)} {caveat(evaluation)}".strip(), 100)
-    return f"Timelines: {held_out_in_words(evaluation)}\n{tables}\n{views}\n{notes}".rstrip()
+    failures = [
+        textwrap.fill(printable(f"  {each.label}: {' '.join(each.causes)}"), 100, subsequent_indent="    ")
+        for each in evaluation.failures
+    ]
+    text = f"Timelines: {held_out_in_words(evaluation)}\n{tables}\n{views}\n{notes}".rstrip()
+    return "\n".join([text, "", "Why some classes are not found well:", *failures]) if failures else text

@@ -1,4 +1,4 @@
-"""The stored features of all instants of a data set in one view: their principal components."""
+"""The stored features of all time steps of a data set in one view: their principal components."""
 
 import json
 from collections import defaultdict
@@ -10,15 +10,16 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from cocon.errors import DatasetError
-from cocon.features.steps.presence import in_any_view
-from cocon.features.steps.tracks import Track, tracks_of
+from cocon.features.steps.thumbnails import thumbnail_rows
+from cocon.features.steps.tracks import Chunk, Track, tracks_of
 from cocon.files import atomic_path
 from cocon.files.checked import check_finite, read_npz, reading
+from cocon.registry.protocols import STEP
 from cocon.shards.ranges import piece_of
 
 #: principal components of a view that are kept
 COMPONENTS = 48
-#: instants that they are computed from, at most; labels play no part
+#: time steps that they are computed from, at most; labels play no part
 _SAMPLE = 6000
 #: in a file, in place of the presence
 _UNTOLD = -1
@@ -44,7 +45,8 @@ class Projection(NamedTuple):
         return cls(x_ND.mean(0), scale_D, np.ascontiguousarray(axes_KD.T / length, np.float32))
 
     def __call__(self, x_ND: np.ndarray) -> np.ndarray:
-        """The components, float16 (N, K)."""
+        """The components, float16 (N, K); features that a view has gained since the fit are passed over."""
+        x_ND = x_ND[:, : len(self.mean_D)]
         return np.asarray(_unit((x_ND - self.mean_D) * self.scale_D) @ self.axes_DK, np.float16)
 
 
@@ -57,19 +59,23 @@ def _unit(x_ND: np.ndarray) -> np.ndarray:
 
 @dataclass(frozen=True)
 class Instants:
-    """The instants of stored videos.
+    """The time steps of stored videos.
 
     Attributes:
-        times: by id, when its T instants are and when the video ends, (T + 1,), s.
+        times: by id, when its T time steps are and when the video ends, (T + 1,), s.
         components: by id, float16 (T, K).
         projection: that made them.
         presence: by id, (T,), where the view can tell; see :mod:`cocon.features.steps.presence`.
+        step: s between the time steps that they were computed for.
+        thumbnails: of all ids or of none; see :mod:`cocon.features.steps.thumbnails`.
     """
 
     times: Mapping[str, np.ndarray]
     components: Mapping[str, np.ndarray]
     projection: Projection
     presence: Mapping[str, np.ndarray] = field(default_factory=dict)
+    step: float = STEP
+    thumbnails: Mapping[str, np.ndarray] = field(default_factory=dict)
 
     @classmethod
     def compute(
@@ -121,6 +127,8 @@ class Instants:
                 times=np.concatenate(list(self.times.values())),
                 components=np.concatenate([self.components[video] for video in self.times]),
                 presence=np.concatenate([self.presence.get(video, untold[video]) for video in self.times]),
+                thumbnails=np.concatenate([self.thumbnails.get(video, ()) for video in self.times]),
+                step=np.array(self.step),
                 **self.projection._asdict(),
             )
 
@@ -134,21 +142,29 @@ class Instants:
             presences = np.split(
                 arrays.get("presence", np.full(counts.sum(), _UNTOLD)), np.cumsum(counts)[:-1]
             )
+            times = np.split(arrays["times"], np.cumsum(counts + 1)[:-1])
+            stops = np.cumsum([len(thumbnail_rows(own)) for own in times])
+            thumbnails = np.split(arrays.get("thumbnails", np.zeros(0)), stops[:-1])
             return cls(
-                dict(zip(ids, np.split(arrays["times"], np.cumsum(counts + 1)[:-1]), strict=True)),
+                dict(zip(ids, times, strict=True)),
                 dict(zip(ids, np.split(arrays["components"], np.cumsum(counts)[:-1]), strict=True)),
                 Projection(*(arrays[name] for name in Projection._fields)),
                 {video: own_T for video, own_T in zip(ids, presences, strict=True) if _UNTOLD not in own_T},
+                float(arrays.get("step", STEP)),
+                {video: own for video, own in zip(ids, thumbnails, strict=True) if len(own)},
             )
 
 
 def recordings_in(instants: Mapping[str, Instants]) -> dict[str, list[Track]]:
     """The tracks of each recording, from the chunks that every view has."""
-    first, pieces = next(iter(instants.values())), defaultdict(list)
+    first, chunks = next(iter(instants.values())), defaultdict(list)
     for video in sorted(first.times, key=piece_of):
         steps = len(first.components[video])
         if all(len(view.components.get(video, ())) == steps for view in instants.values()):
             components = {name: view.components[video] for name, view in instants.items()}
-            presence_T = in_any_view([view.presence.get(video) for view in instants.values()], steps)
-            pieces[piece_of(video)[0]].append((first.times[video], components, presence_T))
-    return {recording: tracks_of(own) for recording, own in pieces.items()}
+            presences = [view.presence.get(video) for view in instants.values()]
+            thumbnails = (view.thumbnails.get(video) for view in instants.values())
+            chunks[piece_of(video)[0]].append(
+                Chunk.of_views(first.times[video], components, presences, thumbnails)
+            )
+    return {recording: tracks_of(own, first.step) for recording, own in chunks.items()}

@@ -1,4 +1,4 @@
-"""The features of every instant of a stored video, in any view. Each block of frames is encoded once."""
+"""The features of every time step of a stored video, in any view. Each block of frames is encoded once."""
 
 from collections.abc import Sequence
 
@@ -8,27 +8,18 @@ from cocon.config.schema import Clip
 from cocon.data.framing import shards_of_box
 from cocon.features.skeleton import describe
 from cocon.features.steps.blocks import BlockEncoder, cropped_blocks
+from cocon.features.steps.differences import describe_pairs
+from cocon.features.steps.frames import step_frames
+from cocon.features.steps.motion import describe_flow
 from cocon.features.steps.presence import changes
-from cocon.registry.views import SILHOUETTE, SKELETON, WHOLE
+from cocon.registry.protocols import STEP
+from cocon.registry.views import DIFFERENCES, MOTION, SILHOUETTE, SKELETON, WHOLE
 from cocon.shards import ShardSet
 
-#: s from one instant to the next, as far as the stored frames allow
-STEP = 0.2
-#: s around an instant: of the frames that place its crop, and of those that describe its skeleton
+#: s around a time step: of the frames that place its crop, and of those that describe its skeleton
 _FRAMED, _DESCRIBED = 1.3, 0.5
-
-
-def instant_frames(times: np.ndarray) -> np.ndarray:
-    """The numbers of the frames that are instants, (T,), from the F + 1 times of a stored video (s).
-
-    They are the first frame of every :data:`STEP` that has one.
-    """
-    return np.unique(np.floor(times[:-1] / STEP + 0.01), return_index=True)[1]
-
-
-def instant_times(times: np.ndarray) -> np.ndarray:
-    """When these instants are, and last when the video ends, (T + 1,), s."""
-    return np.append(times[instant_frames(times)], times[-1])
+#: frames of flow that are described together
+_BATCH = 64
 
 
 def source_of(name: str, clip: Clip) -> tuple[str, Clip]:
@@ -46,22 +37,24 @@ def instant_features(
     clip: Clip,
     network: BlockEncoder | None = None,
     mirror: bool = True,
+    step: float = STEP,
 ) -> np.ndarray:
-    """The features of the instants of a video, float32 (T, D), a row for each of :func:`instant_frames`.
+    """The features of the time steps of a video, float32 (T, D), a row for each of :func:`step_frames`.
 
     Args:
-        view: a trained view, the skeleton, the silhouette, or a pretrained model.
-        shards: of that view; of ``pose`` for the skeleton, and of ``mask`` for the silhouette.
+        view: a trained view, one that is described without a network, or a pretrained model.
+        shards: of :func:`~cocon.registry.views.shards_of` that view.
         video_id: the video; it must not have been skipped.
         clip: frames of a block, framing and crops.
         network: of a trained view.
         mirror: whether a mirrored skeleton has the same features.
+        step: s between the time steps.
     """
     info, times = shards.videos[video_id], shards.times(video_id)
-    instants_T, frame_seconds = instant_frames(times), float(np.median(np.diff(times)))
+    frames_T, frame_seconds = step_frames(times, step), float(np.median(np.diff(times)))
 
     def around(count: int, stride: int = 1) -> np.ndarray:
-        return np.asarray(instants_T[:, None] + (np.arange(count) - count // 2) * stride).clip(
+        return np.asarray(frames_T[:, None] + (np.arange(count) - count // 2) * stride).clip(
             0, info.frames - 1
         )
 
@@ -76,10 +69,22 @@ def instant_features(
     if view == SILHOUETTE:
         from cocon.features.steps.silhouette import describe_masks
 
-        return np.asarray(describe_masks(shards, video_id)[around(3)].mean(1))
+        # At a fine step, the frames of a slower video change by more than those of the training did.
+        slower = max(1.0, frame_seconds / step) if step < STEP else 1.0
+        return np.asarray(describe_masks(shards, video_id, slower)[around(3 if slower < 2 else 1)].mean(1))
+    blocks_TK = around(clip.frames_per_block, clip.stride)
+    if view == MOTION and not clip.follows:  # squeezed to a square, a turned room would look different
+        batches = np.array_split(frames_T, 1 + len(frames_T) // _BATCH)
+        return np.concatenate([describe_flow(shards.read(video_id, rows)[:, None]) for rows in batches])
+    if view == MOTION:
+        blocks_TK, network = around(1), describe_flow
+    if view == DIFFERENCES:
+        apart = max(1, round(step / frame_seconds))
+        later_T = (frames_T + apart).clip(None, info.frames - 1)
+        blocks_TK, network = np.c_[(later_T - apart).clip(0), later_T], describe_pairs
     if network is None:
-        return shards.embeddings(video_id, instants_T)
-    blocks_TK, framed = around(clip.frames_per_block, clip.stride), within(_FRAMED)
+        return shards.embeddings(video_id, frames_T)
+    framed = within(_FRAMED)
     shown_F, placed_F = (_pictures(each, video_id) for each in (shards, shards_of_box(shards, clip.follows)))
     pairs = zip(blocks_TK, framed, strict=True)
     new, rows_T = _changed(

@@ -5,25 +5,27 @@ from itertools import pairwise
 
 import numpy as np
 
+from cocon.features.steps.frames import step_frames
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 
 #: the picture has not changed and nobody is found in it; somebody is; it has changed
 ABSENT, SEEN, MOVING = range(3)
-#: time steps at the start of a chunk that are stored anew in any case: the first frame counts as a change
-_SETTLING = 4
+#: s at the start of a chunk that are stored anew in any case: the first frame counts as a change
+_SETTLING = 0.8
 
 
-def presence_of(shards: ShardSet, video_id: str, frames_T: np.ndarray) -> np.ndarray | None:
-    """What one view shows at the frames of the time steps, int8 (T,); None of a pretrained model.
+def presence_of(shards: ShardSet, video_id: str, step: float) -> np.ndarray | None:
+    """What one view shows at time steps so many seconds apart, int8 (T,); None of a pretrained model.
 
     With ``extraction.skip_unchanged``, a frame that shows nothing new but noise, flicker or a clock has the
     stored bytes of the one before. The presence in several views is the maximum of theirs.
     """
+    frames_T, settled = step_frames(shards.times(video_id), step), round(_SETTLING / step)
     if shards.view not in VIEWS or len(frames_T) < 2:
         return None
     moving_T = changes(list(shards.stored(video_id, frames_T)))
-    moving_T[:_SETTLING] = moving_T[min(_SETTLING, len(moving_T) - 1) :][: _SETTLING + 1].all()
+    moving_T[:settled] = moving_T[min(settled, len(moving_T) - 1) :][: settled + 1].all()
     presence_T = np.where(moving_T, MOVING, ABSENT)
     if VIEWS[shards.view].content == "heatmaps":
         found_T = np.array([len(points_PJ3) > 0 for points_PJ3 in shards.keypoints(video_id, frames_T)])

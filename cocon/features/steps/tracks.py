@@ -1,16 +1,18 @@
 """Uninterrupted runs of time steps, and what the classifier sees of the time around each step."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple, Self
 
 import numpy as np
 
-from cocon.features.steps.presence import MOVING
+from cocon.features.steps.presence import MOVING, in_any_view
+from cocon.features.steps.thumbnails import thumbnail_rows, with_still_subjects
+from cocon.registry.views import shards_of
 
-#: steps that are described together: memory does not grow with a recording
-_BATCH = 2048
-#: a longer time between two steps, in seconds and in usual steps, interrupts a recording
-_GAP_SECONDS, _GAP_STEPS = 1.0, 5
+#: time steps that are described together: memory does not grow with a recording
+_BATCH = 4096
+#: a longer time between two frames, in seconds and in their usual distance, interrupts a recording
+_GAP_SECONDS, _GAP_FRAMES = 3.0, 5
 
 
 class Windows(NamedTuple):
@@ -26,8 +28,37 @@ class Windows(NamedTuple):
         return max(max(self.means) // 2, *self.changes, max(self.deviations) // 2)
 
 
-#: of new classifiers: 0.2 to 6 s
+#: 0.2 to 6 s at the usual step
 WINDOWS = Windows((1, 5, 13, 31), (3, 7, 15), (7,))
+
+
+class Chunk(NamedTuple):
+    """The T encoded frames of a part of a recording.
+
+    Attributes:
+        times: when they are shown, and last when the chunk ends, (T + 1,), s.
+        components: (T, K) by view.
+        presence_T: see :mod:`cocon.features.steps.presence`.
+        thumbnails_SHW: see :mod:`cocon.features.steps.thumbnails`; None: the presence says all.
+    """
+
+    times: np.ndarray
+    components: Mapping[str, np.ndarray]
+    presence_T: np.ndarray
+    thumbnails_SHW: np.ndarray | None = None
+
+    @classmethod
+    def of_views(
+        cls,
+        times: np.ndarray,
+        components: Mapping[str, np.ndarray],
+        presences: Sequence[np.ndarray | None],
+        thumbnails: Iterable[np.ndarray | None],
+    ) -> Self:
+        """From what a classifier's views show, in their order. A person detector needs no thumbnails."""
+        has_detector = "pose" in map(shards_of, components)
+        first = None if has_detector else next((own for own in thumbnails if own is not None), None)
+        return cls(times, components, in_any_view(presences, len(times) - 1), first)
 
 
 class Track(NamedTuple):
@@ -50,9 +81,42 @@ class Track(NamedTuple):
         first, stop = np.searchsorted(self.times_T, [start - 1e-6, end - 1e-6]).tolist()
         return slice(min(first, max(stop, 1) - 1), max(stop, 1))
 
-    def presence(self, rows: slice) -> np.ndarray:
-        """The presence at some steps."""
-        return np.full(rows.stop - rows.start, MOVING) if self.presence_T is None else self.presence_T[rows]
+    @property
+    def presence(self) -> np.ndarray:
+        """At each step, int8 (T,)."""
+        return np.full(len(self.times_T), MOVING, np.int8) if self.presence_T is None else self.presence_T
+
+    def part(self, rows: slice) -> "Track":
+        """Some consecutive steps."""
+        end = float(self.times_T[rows.stop]) if rows.stop < len(self.times_T) else self.end
+        components = {view: z_TK[rows] for view, z_TK in self.components.items()}
+        return Track(
+            self.times_T[rows], end, components, None if self.presence_T is None else self.presence_T[rows]
+        )
+
+    def resampled(self, step: float) -> "Track":
+        """With a step every so many seconds, whatever the frame rate: linear between the frames."""
+        times_N = self.times_T[0] + step * np.arange(max(1, round((self.end - self.times_T[0]) / step)))
+        places_N = np.interp(times_N, self.times_T, np.arange(len(self.times_T))).round(2)
+        before_N, after_N = places_N.astype(int), np.ceil(places_N).astype(int)
+        components = {view: z_TK[before_N] for view, z_TK in self.components.items()}
+        between = np.flatnonzero(after_N > before_N)
+        for rows in np.array_split(between, 1 + len(between) // _BATCH):
+            for view, z_NK in components.items():
+                z_NK[rows] += places_N[rows, None] % 1 * (self.components[view][after_N[rows]] - z_NK[rows])
+        return Track(times_N, self.end, components, self.presence[np.rint(places_N).astype(int)])
+
+    def pooled(self, steps: int) -> "Track":
+        """With the mean of every so many steps as one, and without the presence; 1: as it is."""
+        if steps == 1:
+            return self
+        first_N = np.arange(0, len(self.times_T), steps)
+        counts_N = np.diff(first_N, append=len(self.times_T))
+        components = {
+            view: (np.add.reduceat(z_TK, first_N, dtype=np.float32) / counts_N[:, None]).astype(np.float16)
+            for view, z_TK in self.components.items()
+        }
+        return Track(np.add.reduceat(self.times_T, first_N) / counts_N, self.end, components)
 
     def with_centred(self, steps: int) -> Self:
         """With twice the components: also these less their mean over an odd number of steps; 0: as it is.
@@ -74,27 +138,28 @@ class Track(NamedTuple):
         """The components of some views side by side, (T, D)."""
         return np.hstack([self.components[view] for view in views])
 
-    def contexts(
-        self, views: Sequence[str], part: slice = slice(None), windows: Windows = WINDOWS
-    ) -> Iterator[tuple[slice, dict[str, np.ndarray]]]:
-        """Batches of its steps, or of a part of them, with the result of :func:`context` by view."""
-        start, stop, _ = part.indices(len(self.times_T))
-        for first in range(start, stop, _BATCH):
-            rows = slice(first, min(first + _BATCH, stop))
-            yield rows, {view: context(self.components[view], rows, windows) for view in views}
+
+def tracks_of(chunks: Sequence[Chunk], step: float) -> list[Track]:
+    """The time steps of one recording, ``step`` seconds apart, from its chunks in order."""
+    return [track.resampled(step) for track in joined_frames(chunks, _GAP_SECONDS)]
 
 
-def tracks_of(pieces: Iterable[tuple[np.ndarray, Mapping[str, np.ndarray], np.ndarray]]) -> list[Track]:
-    """Join the chunks of one recording, in order: each has T + 1 times, components by view, and presence."""
-    pieces = list(pieces)
-    if not pieces:
+def joined_frames(chunks: Sequence[Chunk], gap: float) -> list[Track]:
+    """The frames of chunks as they are, divided where more than ``gap`` seconds are missing."""
+    if not chunks:
         return []
-    times, of_views, presences = zip(*pieces, strict=True)
+    times, of_views, presences, thumbnails = zip(*chunks, strict=True)
     times_T, ends_T = np.concatenate([own[:-1] for own in times]), np.concatenate([own[1:] for own in times])
     components = {view: np.concatenate([own[view] for own in of_views]) for view in of_views[0]}
     presence_T = np.concatenate(presences)
+    if all(own is not None for own in thumbnails):
+        starts = np.cumsum([0, *map(len, presences[:-1])])
+        rows_S = np.concatenate(
+            [start + thumbnail_rows(own) for start, own in zip(starts, times, strict=True)]
+        )
+        presence_T = with_still_subjects(presence_T, rows_S, np.concatenate(thumbnails))
     usual = float(np.quantile(ends_T - times_T, 0.5, method="lower"))
-    longest = max(_GAP_SECONDS, _GAP_STEPS * usual)
+    longest = max(gap, _GAP_FRAMES * usual)
     ends_T = np.where(ends_T - times_T > longest, times_T + usual, ends_T)
     stops = np.flatnonzero(np.append(np.diff(times_T) > longest, True)) + 1
     return [
@@ -108,18 +173,20 @@ def tracks_of(pieces: Iterable[tuple[np.ndarray, Mapping[str, np.ndarray], np.nd
     ]
 
 
-def context(z_TK: np.ndarray, rows: slice, windows: Windows = WINDOWS) -> np.ndarray:
-    """Means, changes and deviations of the components around some steps, float32 (B, P, K).
+def context(z_TK: np.ndarray, rows: np.ndarray, windows: Windows = WINDOWS) -> np.ndarray:
+    """Means, changes and deviations of the components around B steps in order, float32 (B, P, K).
 
     A track is continued by its first and last step.
     """
-    count, reach = rows.stop - rows.start, windows.reach
-    z_LK = z_TK[np.arange(rows.start - reach, rows.stop + reach).clip(0, len(z_TK) - 1)].astype(float)
+    if rows[-1] - rows[0] >= _BATCH:
+        return np.concatenate([context(z_TK, half, windows) for half in np.array_split(rows, 2)])
+    begin, stop = rows[0] - windows.reach, rows[-1] + windows.reach + 1
+    z_LK = z_TK[np.arange(begin, stop).clip(0, len(z_TK) - 1)].astype(float)
     sums_LK, squares_LK = (np.pad(x_LK.cumsum(0), ((1, 0), (0, 0))) for x_LK in (z_LK, z_LK**2))
 
     def mean(length: int, shift: int = 0, of_LK: np.ndarray = sums_LK) -> np.ndarray:
-        first = reach + shift - length // 2
-        return np.asarray(of_LK[first + length :][:count] - of_LK[first:][:count]) / length
+        first_B = rows - begin + shift - length // 2
+        return np.asarray(of_LK[first_B + length] - of_LK[first_B]) / length
 
     parts = [mean(length) for length in windows.means]
     parts += [mean(length, length // 2 + 1) - mean(length, -(length // 2) - 1) for length in windows.changes]

@@ -10,7 +10,7 @@ from cocon.evaluation.summary import Summary, seen_sentence
 from cocon.evaluation.timelines.result import Evaluation
 from cocon.evaluation.timelines.summary import (
     caveat,
-    class_table,
+    class_tables,
     held_out_in_words,
     overview,
     self_training_in_words,
@@ -122,7 +122,11 @@ def _timelines(evaluation: Evaluation) -> str:
     ]
     return (
         f"## Timelines of held-out time\n\n{held_out_in_words(evaluation)}. {caveat(evaluation)}".rstrip()
-        + f"\n\n{table(overview(evaluation))}\n\n{table(class_table(evaluation.delivered.figures))}\n\n"
+        + "\n\n"
+        + "".join(
+            f"{table(rows)}\n\n"
+            for rows in (overview(evaluation), *class_tables(evaluation.delivered.figures))
+        )
         + f"{' '.join(views)} "
         f"{self_training_in_words(evaluation)}\n\n"
     )

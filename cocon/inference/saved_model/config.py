@@ -16,8 +16,8 @@ NAME, CARD, CLASSIFIER, SIMILARITY = "model.json", "README.md", "classifier.npz"
 #: of cheaper views; a model has it only if they are nearly as accurate
 FAST_CLASSIFIER = "classifier_fast.npz"
 FORMAT: Final = "cocon-model"
-#: 2 is that of models of recordings, whose decoding earlier releases would misread; others still have 1
-VERSION = 2
+#: 3 is that of models of recordings, whose decoding earlier releases would misread; others still have 1
+VERSION = 3
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
     NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN

@@ -11,7 +11,7 @@ from typing import Self, TypeVar
 import numpy as np
 
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
-from cocon.classifiers.timelines.classifier import InstantClassifier
+from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.errors import CheckpointError, ConfigError
 from cocon.files.checked import read_npz, reading
@@ -121,7 +121,7 @@ class Model:
         """The classifiers of instants by their files; none in a model of clips."""
         return {
             name: EventSegmenter(
-                self.features, self.config.classes, self._read(name, InstantClassifier.from_arrays)
+                self.features, self.config.classes, self._read(name, StepClassifier.from_arrays)
             )
             for name in (EVENTS, FAST_EVENTS)
             if name in self.config.files

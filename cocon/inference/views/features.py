@@ -23,7 +23,7 @@ from cocon.inference.views.onnx_encoder import OnnxEncoder
 from cocon.inference.views.times import frame_times, window_times
 from cocon.installation import how_to_install, is_installed
 from cocon.machine.host import available_cores, is_forked
-from cocon.registry.views import VIEWS, shards_of
+from cocon.registry.views import DIFFERENCES, MOTION, VIEWS, shards_of
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
 
@@ -74,7 +74,7 @@ class Windows:
 
 def stored_views(views: Collection[str], clip: Clip) -> list[str]:
     """The views whose shards are read for the features of ``views``."""
-    followed = [clip.follows] if clip.follows and any(view in VIEWS for view in views) else []
+    followed = [clip.follows] if clip.follows and {*VIEWS, MOTION, DIFFERENCES} & {*views} else []
     return list(dict.fromkeys([*map(shards_of, views), *followed]))
 
 
@@ -207,11 +207,13 @@ class FeatureExtractor:
             frames_F2 = frame_times(next(iter(read.values())).times(video))
             yield Windows(video, *status, frames_F2, window_times(frames_F2, clip), features)
 
-    def instants(self, view: str, shards: Mapping[str, ShardSet], video_id: str, clip: Clip) -> np.ndarray:
-        """The features of every instant of a video, (T, D); in shards of :meth:`extracted`."""
+    def instants(
+        self, view: str, shards: Mapping[str, ShardSet], video_id: str, clip: Clip, step: float
+    ) -> np.ndarray:
+        """The features of every time step of a video, (T, D); in shards of :meth:`extracted`."""
         network = self._block_encoders[view] if view in VIEWS else None
         with without_numba():
-            return instant_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror)
+            return instant_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror, step)
 
     def _load_block_encoders(self, views: Collection[str]) -> None:
         for view in views:

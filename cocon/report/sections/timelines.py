@@ -34,7 +34,8 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "overview": summary.overview(evaluation),
         "baseline": summary.baseline(evaluation),
         "legend": sorted(enumerate(evaluation.classes), key=lambda pair: summary.natural(pair[1])),
-        "by_class": summary.class_table(evaluation.delivered.figures),
+        "by_class": summary.class_tables(evaluation.delivered.figures),
+        "strict_f1": summary.strict_f1(evaluation.delivered.figures),
         "drawings": [_drawing(timeline) for timeline in evaluation.timelines[:_DRAWN]],
         "open": _OPEN,
         "films": films,
@@ -49,11 +50,11 @@ def _drawing(timeline: Timeline) -> Values:
     def bars(intervals: Iterable[Interval]) -> list[Values]:
         return [
             {
-                "x": _WIDTH * (first - start) / (end - start),
-                "width": max(2, _WIDTH * (last - first) / (end - start)),
+                "x": _WIDTH * (max(first, start) - start) / (end - start),
+                "width": max(2, _WIDTH * (min(last, end) - max(first, start)) / (end - start)),
                 "lane": lane_of.get(number, 0),
                 "number": number,
-                "times": f"{first:.1f} to {last:.1f} s" if last > first else f"at {first:.1f} s",
+                "times": f"{first:.2f} to {last:.2f} s" if last > first else f"at {first:.2f} s",
             }
             for first, last, number in intervals
         ]

@@ -5,9 +5,10 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 
 from cocon.classifiers.timelines.annotated import Annotated, classes_in
-from cocon.classifiers.timelines.decoding import Curve, TrackScores
+from cocon.classifiers.timelines.curve import Curve, TrackScores
 from cocon.datasets.own.untrimmed.events import NONE, Event
 from cocon.datasets.own.untrimmed.unmarked import gaps
+from cocon.features.steps.presence import ABSENT, MOVING
 from cocon.features.steps.tracks import Track
 from cocon.video import Span
 
@@ -44,9 +45,10 @@ def annotated(
     return Annotated.of(rows, tracks, classes)
 
 
-def curve(*scores: np.ndarray, absent_T: np.ndarray | None = None) -> Curve:
-    """Of the scores (T,) of each class, without smoothing."""
+def curve(*scores: np.ndarray, absent_T: np.ndarray | None = None, presence: int = ABSENT) -> Curve:
+    """Of the scores (T,) of each class, without smoothing; nothing moves in ``absent_T``."""
+    presence_T = None if absent_T is None else np.where(absent_T, presence, MOVING)
     times_T = np.arange(len(scores[0])) / 5
     return Curve.of(
-        [TrackScores(0, len(times_T) / 5, times_T, np.stack(scores, 1, dtype=float), absent_T)], 0
+        [TrackScores(0, len(times_T) / 5, times_T, np.stack(scores, 1, dtype=float), presence_T)], 0
     )

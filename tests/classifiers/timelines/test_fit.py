@@ -1,10 +1,15 @@
+from dataclasses import replace
+
 import numpy as np
 import pytest
+import torch
 
-from cocon.classifiers.timelines import constants, network, ridge
+from cocon.classifiers.timelines import classifier, constants, ridge
 from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.classifier import InstantClassifier
-from cocon.classifiers.timelines.fit import Effort, fit, has_long_context, predict
+from cocon.classifiers.timelines.classifier import StepClassifier
+from cocon.classifiers.timelines.fit import Effort, fit, has_long_context
+from cocon.classifiers.timelines.network_training import logits
+from cocon.evaluation.timelines.prediction import predict
 from cocon.evaluation.timelines.result import measure
 from cocon.features.steps.components import Projection
 from cocon.features.steps.tracks import Windows
@@ -28,7 +33,7 @@ def cued() -> Annotated:
 
 
 @pytest.fixture(scope="module")
-def fitted(cued: Annotated) -> InstantClassifier:
+def fitted(cued: Annotated) -> StepClassifier:
     with pytest.MonkeyPatch.context() as patch:
         for name, value in {
             "STEPS": 200,
@@ -39,49 +44,85 @@ def fitted(cued: Annotated) -> InstantClassifier:
             "DROPOUT": 0.05,
         }.items():
             patch.setattr(constants, f"NETWORK_{name}", value)
-        return fit(cued.in_turn()[0][0], PROJECTIONS, Effort(600, 150, network=True))
+        return fit(cued.in_turn[0][0], PROJECTIONS, Effort(600, 150, network=True))
 
 
 def test_the_temporal_network_learns_what_lies_beyond_the_kernels_context(
-    cued: Annotated, fitted: InstantClassifier
+    cued: Annotated, fitted: StepClassifier
 ) -> None:
-    others, own = cued.in_turn()[0]
+    others, own = cued.in_turn[0]
     without = fit(others, PROJECTIONS, Effort(600, 150, network=False))
-    alone, joined = (measure(own, own.points, predict(own, each)).f1[-1] for each in (without, fitted))
+    alone, joined = (measure(own, predict(own, each), 0.2).f1[-1] for each in (without, fitted))
     assert alone < 0.9
     assert joined == 1
 
 
 def test_short_takes_get_no_network() -> None:
-    assert not has_long_context(annotated({str(n): [(1, 2, "a"), (3, 4, "b")] for n in range(60)}, 6))
-    assert not has_long_context(annotated({"x": [(1, 2, "a")]}, 600))
+    assert not has_long_context(annotated({str(n): [(1, 2, "a"), (3, 4, "b")] for n in range(60)}, 6), 0.2)
+    assert not has_long_context(annotated({"x": [(1, 2, "a")]}, 600), 0.2)
 
 
 def test_a_long_track_is_scored_in_parts_with_the_same_result(
-    cued: Annotated, fitted: InstantClassifier, monkeypatch: pytest.MonkeyPatch
+    cued: Annotated, fitted: StepClassifier, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     whole_TC = fitted.scores(cued.tracks[0]).p_TC
-    monkeypatch.setattr(network, "_BATCH", 70)
+    monkeypatch.setattr(classifier, "_BATCH", 70)
     np.testing.assert_allclose(fitted.scores(cued.tracks[0]).p_TC, whole_TC, atol=1e-5)
-    np.testing.assert_allclose(fitted.scores(cued.tracks[0], (40, 50)).p_TC, whole_TC[200:250], atol=1e-5)
+
+
+def test_the_network_predicts_with_numpy_what_it_was_trained_to_with_torch(fitted: StepClassifier) -> None:
+    network, z_TD = (
+        fitted.heads[0].network,
+        np.random.default_rng(0).normal(0, 0.2, (150, 16)).astype(np.float32),
+    )
+    weights = {name: torch.from_numpy(array) for name, array in network.weights.items()}
+    np.testing.assert_allclose(
+        network(z_TD), logits(weights, torch.from_numpy(z_TD)[None])[0].sigmoid(), atol=1e-4
+    )
+
+
+def test_the_classifier_of_a_fold_has_the_parts_of_the_model(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(constants, "NETWORK_STEPS", 20)
+    table = annotated({name: [(at, at + 2, "a") for at in range(1, 120, 4)] for name in "xy"}, 120)
+    others = table.in_turn[0][0]
+    assert not has_long_context(others, 0.2)
+    (head,) = fit(others, PROJECTIONS, Effort(200, 20, network=True), table).heads
+    assert (head.network is not None, head.centred) == (True, constants.CENTRED)
+
+
+def test_invariant_views_get_a_head_where_the_others_change_with_the_room() -> None:
+    data = annotated({name: [(at, at + 3, "ab"[at % 2]) for at in range(0, 60, 5)] for name in "wxyz"}, 60)
+    projections = dict.fromkeys(("rgb", "motion"), PROJECTIONS["rgb"])
+    for steady, turned, heads in (("motion", "rgb", 2), ("rgb", "motion", 1)):
+        tracks = [
+            track._replace(
+                components={steady: (z_TK := track.components["rgb"]), turned: np.roll(z_TK, room, 1)}
+            )
+            for room, track in enumerate(data.tracks)
+        ]
+        fitted = fit(
+            replace(data, tracks=tracks), projections, Effort(600, 100, network=False, invariant=True)
+        )
+        assert len(fitted.heads) == heads
+        assert sum(head.shares_C for head in fitted.heads) == pytest.approx([1, 1])
 
 
 def test_a_stored_classifier_depends_on_no_constant(
-    cued: Annotated, fitted: InstantClassifier, monkeypatch: pytest.MonkeyPatch
+    cued: Annotated, fitted: StepClassifier, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     before, arrays = predict(cued, fitted), fitted.arrays()
     for name in filter(str.isupper, dir(constants)):
         monkeypatch.delattr(constants, name)
     monkeypatch.setattr(ridge, "WINDOWS", Windows((1,), (1,), (1,)))
-    after = predict(cued, InstantClassifier.from_arrays(arrays))
+    after = predict(cued, StepClassifier.from_arrays(arrays))
     np.testing.assert_allclose(after.curve.p_NC, before.curve.p_NC, atol=1e-6)
     np.testing.assert_allclose(np.concatenate(after.events), np.concatenate(before.events), atol=1e-3)
 
 
 def test_features_that_the_components_do_not_keep_are_unfamiliar(
-    cued: Annotated, fitted: InstantClassifier
+    cued: Annotated, fitted: StepClassifier
 ) -> None:
-    known, stored = cued.tracks[0], InstantClassifier.from_arrays(fitted.arrays())
+    known, stored = cued.tracks[0], StepClassifier.from_arrays(fitted.arrays())
     strange = known._replace(components={"rgb": known.components["rgb"] / 2})
     assert (stored.unfamiliar_views([known]), stored.unfamiliar_views([strange])) == ([], ["rgb"])
 
@@ -90,11 +131,11 @@ def test_a_rare_class_is_spread_over_the_folds() -> None:
     for first in range(9):
         rare = {first, (first + 5) % 10}
         marked = {f"r{n}": [(1, 3, "walk"), (5, 6, "rare" if n in rare else "walk")] for n in range(10)}
-        assert sorted(len(own.events[0]) for _, own in annotated(marked, 8).in_turn()) == [0, 0, 0, 1, 1]
+        assert sorted(len(own.events[0]) for _, own in annotated(marked, 8).in_turn) == [0, 0, 0, 1, 1]
 
 
 def test_one_recording_has_folds_of_stretches_with_gaps() -> None:
-    others, own = annotated({"x": [(5, 9, "a"), (38, 45, "a")]}, 200).in_turn()[1]
+    others, own = annotated({"x": [(5, 9, "a"), (38, 45, "a")]}, 200).in_turn[1]
     assert own.known_K2.tolist() == [[40, 80]]
-    assert others.known_K2.tolist() == [[0, 37], [83, 120], [120, 160], [160, 200]]
+    assert others.known_K2.tolist() == [[0, 37], [83, 200]]
     assert (others.events[0].tolist(), own.events[0].tolist()) == ([[5, 9]], [[40, 45]])

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from cocon.annotations import NONE
-from cocon.classifiers.timelines.classifier import InstantClassifier
-from cocon.classifiers.timelines.decoding import Curve
+from cocon.classifiers.timelines.classifier import StepClassifier
+from cocon.classifiers.timelines.curve import Curve
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.classifiers.timelines.fit import Effort
 from cocon.classifiers.timelines.self_training import pseudo_labelled
@@ -72,11 +72,9 @@ def test_overlapping_rare_and_point_events_are_found_between_instants() -> None:
     assert all((row.boundary_error or 0) < 0.25 for row in evaluation.delivered.figures.classes)
     assert evaluation.background.frame_accuracy == pytest.approx(1 - (3 * 11.08 + 0.6) / 120, abs=0.005)
 
-    classifier = InstantClassifier.from_arrays(classifiers[EVENTS].arrays())
-    assert (classifier.decoding.overlaps, classifier.decoding.points) == (
-        ((0, 3),),
-        (False, False, True, False),
-    )
+    classifier = StepClassifier.from_arrays(classifiers[EVENTS].arrays())
+    assert not any({0, 3} <= {*each.classes} for each in classifier.decoding.exclusive)
+    assert list(classifier.decoding.peaks) == [2]
     scores = classifier.scores(recordings_in(instants)["a"][0])
     groom, _, peck, rear = classifier.decoding.events(Curve.of([scores], classifier.decoding.smoothing))
     assert (groom[0], rear[0]) == (pytest.approx((5.03, 13.11), abs=0.25), pytest.approx((9.5, 12), abs=0.1))
@@ -103,6 +101,18 @@ def test_test_rows_are_measured_and_change_no_choice() -> None:
     )
 
 
+def test_the_labels_of_a_fold_change_nothing_in_its_timeline() -> None:
+    rows, instants = made_up("ab", noise={"flow": 1.5})
+    fewer = [row._replace(label=NONE) if row.recording == "a" and row.start > 40 else row for row in rows]
+    first, second = (train(each, instants, "whole")[0].timelines[0] for each in (rows, fewer))
+    assert first.true != second.true
+    assert first.found == second.found != ()
+
+
+def test_no_result_depends_on_the_threads() -> None:
+    assert train(*made_up("ab"), "whole")[0] == train(*made_up("ab"), "whole", threads=3)[0]
+
+
 def test_one_recording_is_enough() -> None:
     evaluation, _ = train(*made_up("a", seconds=200), framing="whole")
     assert (evaluation.held_out, f1_of(evaluation)["groom"], evaluation.learning_curve) == (
@@ -115,7 +125,7 @@ def test_one_recording_is_enough() -> None:
 def test_test_rows_beside_training_rows_get_a_gap_and_a_caveat() -> None:
     rows, instants = made_up("ab")
     rows = [row._replace(split="test") if row.recording == "b" and row.start >= 85 else row for row in rows]
-    held_out = HeldOut.of(rows, recordings_in(instants))
+    held_out = HeldOut.of(rows, instants)
     assert max(row.end for row in held_out.training_rows if row.recording == "b") == pytest.approx(82.03)
     said = caveat(train(rows, instants, framing="whole", events_first=True)[0])
     assert "Test rows share 1 recording with training rows" in said

@@ -28,5 +28,5 @@ def test_presence_is_stored_and_any_view_can_tell(tmp_path: Path) -> None:
     for view, presence in told.items():
         Instants(plain.times, plain.components, plain.projection, presence).write(tmp_path / f"{view}.npz")
     read = {view: Instants.read(tmp_path / f"{view}.npz") for view in told}
-    assert recordings_in(read)["a"][0].presence(slice(0, 3)).tolist() == [MOVING, SEEN, ABSENT]
-    assert recordings_in({"xclip": read["xclip"]})["a"][0].presence(slice(0, 3)).tolist() == [MOVING] * 3
+    assert recordings_in(read)["a"][0].presence.tolist() == [MOVING, SEEN, ABSENT]
+    assert recordings_in({"xclip": read["xclip"]})["a"][0].presence.tolist() == [MOVING] * 3

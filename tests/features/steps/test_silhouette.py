@@ -19,6 +19,8 @@ def test_size_shape_and_speed_of_a_rectangle(tmp_path: Path) -> None:
     x_FD = describe_masks(shards, "right")
     assert x_FD[2, :3] == pytest.approx(np.log1p([16, (8**2 - 1) / 12, (2**2 - 1) / 12]))
     assert x_FD[2, 7] == pytest.approx(1 / 17**0.5), "a pixel per frame"
-    assert x_FD[:, -1].tolist() == [0, 0, 0, 0, 0, 1]
+    assert x_FD[:, 12].tolist() == [0, 0, 0, 0, 0, 1]
+    assert x_FD[1, 13:21] == pytest.approx(x_FD[2, 13:21]), "the trunk does not depend on the place"
+    assert x_FD[5, 13] == 0 < x_FD[1, 13] < x_FD[1, 0]
     assert describe_masks(shards, "left") == pytest.approx(x_FD, abs=1e-3)
     assert np.isfinite(describe_masks(shards, "one")).all()

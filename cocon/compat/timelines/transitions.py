@@ -11,6 +11,7 @@ from pydantic import Field
 
 from cocon.classifiers.timelines.files import Record
 from cocon.classifiers.timelines.intervals import runs_of
+from cocon.classifiers.timelines.stillness import lasting
 
 #: a margin that no path takes
 RULED_OUT = -100.0
@@ -34,7 +35,7 @@ class Path(NamedTuple):
 
 
 class Transitions(Record):
-    """What :mod:`cocon.classifiers.timelines.tuning` has learned about the order of events."""
+    """What 0.7.0 has learned about the order of events."""
 
     states: tuple[tuple[int, ...], ...] = Field(
         description="the classes of each; the first is the background"
@@ -62,7 +63,7 @@ class Transitions(Record):
             absent_N: whether nobody is seen and nothing moves, bool.
         """
         members_SC = np.array([[c in state for c in range(margins_NC.shape[1])] for state in self.states])
-        empty_N = empty_scene(times_N, absent_N, self.empty_seconds, self.flicker)
+        empty_N = lasting(times_N, absent_N, self.empty_seconds, self.flicker)
         classes_C = np.arange(p_NC.shape[1])
         gated_C = ~np.isin(classes_C, self.unattended)
         # An empty scene is missing data: it may speak against an event, and never for one.
@@ -98,16 +99,3 @@ class Transitions(Record):
         return np.asarray(
             sharpness_S.min() * margins_NS + (sharpness_S - sharpness_S.min()) * leads_NS.clip(-1, 1)
         )
-
-
-def empty_scene(times_N: np.ndarray, absent_N: np.ndarray, seconds: float, flicker: float) -> np.ndarray:
-    """Whether each time lies in an absence of ``seconds`` or more, or in one of all times; bool (N,).
-
-    A presence of less than ``flicker`` seconds does not interrupt it.
-    """
-    absent_N, empty_N = absent_N.copy(), np.zeros(len(times_N), bool)
-    for first, stop in runs_of(~absent_N) if absent_N.any() else ():
-        absent_N[first:stop] = times_N[stop - 1] - times_N[first] < flicker
-    for first, stop in runs_of(absent_N):
-        empty_N[first:stop] = times_N[stop - 1] - times_N[first] >= seconds or stop - first == len(times_N)
-    return empty_N

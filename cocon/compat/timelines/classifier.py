@@ -1,0 +1,27 @@
+"""Opens ``events.npz`` of 0.6.0 and 0.7.0."""
+
+from collections.abc import Mapping, Sequence
+
+import numpy as np
+
+from cocon.features.steps.tracks import Chunk, Track, joined_frames
+
+#: what their files leave out; those of 0.7.0 only the last two
+_UNSTORED = {
+    "kernel": '{"gamma": 0.4, "windows": [[1, 5, 13, 31], [3, 7, 15], [7]]}',
+    "familiar": "{}",
+    "centred": 0,
+    "pooled": 1,
+    "step": 0.2,
+}
+
+
+def completed(arrays: Mapping[str, np.ndarray]) -> dict[str, np.ndarray]:
+    """The arrays of such a file, with those that it lacks."""
+    unstored = {name: np.array(value) for name, value in _UNSTORED.items()}
+    return {**unstored, "shares": np.ones_like(arrays["bias_C"]), **arrays}
+
+
+def former_tracks(chunks: Sequence[Chunk], step: float) -> list[Track]:
+    """The time steps are the frames, however far apart, and only a detector sees a still subject."""
+    return joined_frames([chunk._replace(thumbnails_SHW=None) for chunk in chunks], gap=5 * step)

@@ -1,0 +1,121 @@
+"""Why a class is not found well, and what to do about it."""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+
+import numpy as np
+
+from cocon.classifiers.timelines.annotated import Annotated
+from cocon.classifiers.timelines.files import Record
+from cocon.classifiers.timelines.intervals import covered, merged, nearest
+from cocon.evaluation.timelines.matching import NEAR_SECONDS, in_annotated_time, untouched
+from cocon.evaluation.timelines.metrics import ClassFigures, Figures
+from cocon.text.words import counted
+
+#: a class fails below this F1
+_FAILS = 0.6
+#: fewer events to learn from are too few
+_FEW = 10
+#: share of a class's events in one group, and of its time that goes to another class, that is worth naming
+_IN_ONE_GROUP, _CONFUSED = 0.7, 0.25
+#: frames or time steps that an event needs, or that lie between two points
+_RESOLVED = 1.9
+
+
+class Failure(Record):
+    """A class that fails, and a sentence for each cause, with what to do."""
+
+    label: str
+    causes: tuple[str, ...]
+
+
+def failures_of(
+    training: Annotated,
+    tested: Annotated,
+    found: Sequence[np.ndarray],
+    figures: Figures,
+    groups: Mapping[str, str],
+    frame: float,
+) -> Iterator[Failure]:
+    """The classes whose F1 is low; that of points within two frames.
+
+    Args:
+        training: the time that was learned from.
+        tested: the time that was measured on.
+        found: the events of each class on its clock, (E, 2), s.
+        figures: of these.
+        groups: by recording.
+        frame: s from one frame of the videos to the next.
+    """
+    found = [in_annotated_time(found_F2, tested.known_K2) for found_F2 in found]
+    for number, row in enumerate(figures.classes):
+        if (f1 := (row.points or row).f1) is not None and f1 < _FAILS:
+            causes = (
+                *_too_few(training, number, groups),
+                *_too_short(training, number, frame),
+                *_confused(tested, found, number),
+            )
+            yield Failure(label=row.label, causes=causes or (_other_cause(tested, found, number, row),))
+
+
+def _too_few(data: Annotated, number: int, groups: Mapping[str, str]) -> Iterator[str]:
+    counts = Counter(groups[data.recording_at(start)] for start in data.events[number][:, 0])
+    if counts.total() < _FEW:
+        yield f"It has too few events to learn from ({counts.total()}): annotate {2 * _FEW} or more."
+    if counts.total() > 1 and len(set(groups.values())) > 1:
+        ((group, most),) = counts.most_common(1)
+        if most >= _IN_ONE_GROUP * counts.total():
+            some = "All" if most == counts.total() else f"{most} of"
+            yield f"{some} its {counts.total()} events are in one group, '{group}': annotate other groups."
+
+
+def _too_short(data: Annotated, number: int, frame: float) -> Iterator[str]:
+    events_E2, point = data.events[number], data.points[number]
+    if len(events_E2) <= point:
+        return
+    seconds = np.median(np.diff(events_E2[:, 0]) if point else np.diff(events_E2))
+    fact = f"Its events are {seconds:.2f} s {'apart' if point else 'long'}"
+    if seconds < _RESOLVED * frame:
+        other = "mark each burst as one event" if point else "mark them as points"
+        yield f"{fact}, shorter than {1 / frame:.3g} frames/s can show: film at a higher rate, or {other}."
+    elif seconds < _RESOLVED * data.step:
+        yield f"{fact}, too short for the time step of {data.step:.2g} s: a new project takes a finer one."
+
+
+def _confused(data: Annotated, found: Sequence[np.ndarray], number: int) -> Iterator[str]:
+    """Where another class is found in its place, or it in another's; true overlaps are no confusion."""
+    for own, others, sentence in (
+        (data.events, found, "{} of it is taken for that"),
+        (found, data.events, "{} of what is found is that"),
+    ):
+        shares = {
+            other: _share_in(own[number], merged(np.r_[others[other], own[other], others[number]]), point)
+            - _share_in(own[number], merged(np.r_[own[other], others[number]]), point)
+            for other, point in enumerate(data.points)
+            if other != number and point == data.points[number] and len(own[number])
+        }
+        if shares and shares[most := max(shares, key=shares.__getitem__)] >= _CONFUSED:
+            how = sentence.format(f"{100 * shares[most]:.0f} %")
+            yield (
+                f"It is confused with '{data.classes[most]}' ({how}): "
+                "annotate more of both, or join them if they look alike."
+            )
+            return
+
+
+def _share_in(events_E2: np.ndarray, others_F2: np.ndarray, point: bool) -> float:
+    if point:
+        return float((nearest(others_F2[:, 0], events_E2[:, 0]) <= NEAR_SECONDS).mean())
+    return float(covered(others_F2, events_E2).sum() / max(np.diff(events_E2).sum(), 1e-9))
+
+
+def _other_cause(data: Annotated, found: Sequence[np.ndarray], number: int, row: ClassFigures) -> str:
+    missed = untouched(data.events[number], found[number], data.points[number]).sum()
+    false = untouched(found[number], data.events[number], data.points[number]).sum()
+    if missed + false < _CONFUSED * (row.events + row.found):
+        return "It is found, but not at the annotated times: check that all its rows follow the same rule."
+    if false > missed:
+        return f"It has {counted(false, 'false alarm')}: see whether the table lacks these events."
+    return (
+        f"{missed} of its {row.events} events are missed: check that the picture shows it, and annotate more."
+    )

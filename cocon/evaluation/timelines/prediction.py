@@ -1,0 +1,62 @@
+"""Timelines of held-out time. Whole recordings are decoded, as in a prediction: no boundary is given."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from cocon.classifiers.timelines.annotated import Annotated
+from cocon.classifiers.timelines.classifier import StepClassifier
+from cocon.classifiers.timelines.curve import Curve, TrackScores
+from cocon.classifiers.timelines.fit import Effort, Projections, fit
+from cocon.classifiers.timelines.intervals import holding, merged, within
+
+
+class Prediction(NamedTuple):
+    """Smoothed scores, and the events (E, 2) of each class, on the clock of annotated time."""
+
+    curve: Curve
+    events: list[np.ndarray]
+
+
+def predict(data: Annotated, classifier: StepClassifier) -> Prediction:
+    """The timelines of the recordings that have annotated time."""
+    if not data.watched:
+        return nothing(data)
+    curve = Curve.of([classifier.scores(track) for track in data.watched], classifier.decoding.smoothing)
+    return Prediction(curve, classifier.decoding.events(curve))
+
+
+def nothing(data: Annotated) -> Prediction:
+    """The timeline without an event."""
+    p_1C = np.zeros((1, len(data.classes)))
+    scores = [TrackScores(start, end, np.array([start]), p_1C) for start, end in data.known_K2]
+    return Prediction(Curve.of(scores, 0), [np.zeros((0, 2))] * len(data.classes))
+
+
+def predict_fold(data: Annotated, fold: int, projections: Projections, effort: Effort) -> Prediction:
+    """By a classifier and a decoding that are fitted without the fold."""
+    others, own = data.in_turn[fold]
+    return predict(own, fit(others, projections, effort, data)) if others.watched else nothing(own)
+
+
+def joined(data: Annotated, folds: Sequence[Prediction]) -> Prediction:
+    """One prediction from that of each fold; folds of one recording each give their part of it."""
+    if data.held_out == "stretches":
+        borders = [-np.inf, *(own.known_K2[0, 0] for _, own in data.in_turn[1:]), np.inf]
+        folds = [_cut(each, np.array([borders[n : n + 2]])) for n, each in enumerate(folds)]
+    times_N, p_NC, presence_N = map(np.concatenate, zip(*(each.curve for each in folds), strict=True))
+    order = np.argsort(times_N, kind="stable")
+    events = [merged(np.concatenate(own)) for own in zip(*(each.events for each in folds), strict=True)]
+    return Prediction(Curve(times_N[order], p_NC[order], presence_N[order]), events)
+
+
+def cross_validate(data: Annotated, projections: Projections, effort: Effort) -> Prediction:
+    """Predict each fold from the others."""
+    return joined(data, [predict_fold(data, fold, projections, effort) for fold in range(data.folds)])
+
+
+def _cut(prediction: Prediction, span_12: np.ndarray) -> Prediction:
+    inside_N = holding(span_12, prediction.curve.times_N) >= 0
+    curve = Curve(*(values[inside_N] for values in prediction.curve))
+    return Prediction(curve, [within(events_E2, span_12) for events_E2 in prediction.events])

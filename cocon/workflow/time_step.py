@@ -1,0 +1,61 @@
+"""The time step of a project of recordings, and the keys of its recipe that follow from it."""
+
+import math
+from pathlib import Path
+from typing import Any
+
+from cocon.config import flat
+from cocon.config.reading import read_file
+from cocon.config.schema import Recipe
+from cocon.datasets.manifest import TRAIN
+from cocon.datasets.own.untrimmed.listing import Untrimmed
+from cocon.datasets.own.untrimmed.time_step import TimeStep, frame_seconds, time_step_of
+from cocon.registry.protocols import STEP
+
+#: s between the single frames of a clip that pretraining tells apart, and how many times more a clip has
+_CONTRASTED, _MORE_BLOCKS = 0.1, 3
+
+
+def frame_of(listed: Untrimmed) -> float:
+    """The seconds from one frame of the recordings to the next."""
+    return frame_seconds(piece.path for piece in listed.pieces)
+
+
+def needed_step(listed: Untrimmed) -> TimeStep:
+    """That of the table's training rows."""
+    return time_step_of([event for event in listed.events if event.split == TRAIN], frame_of(listed))
+
+
+def kept_step(settings: Path, name: str) -> TimeStep:
+    """The step in settings that are about to be written anew: another one would repeat the extraction."""
+    keys = flat(read_file(settings, str(settings))[0] or {})
+    recipe = f"recipes.{keys.get(f'datasets.{name}.recipe')}"
+    seconds = float(keys.get(f"{recipe}.evaluation.time_step", STEP))
+    views = {*keys.get(f"datasets.{name}.views", ["pose"])}
+    is_cropped = keys.get(f"{recipe}.clip.framing") == "mask"
+    only_quick = seconds < STEP and (is_cropped or not {"mask", "pose"} & views)
+    return TimeStep(seconds, "the stored frames have it", only_quick)
+
+
+def keys_of_step(recipe: Recipe, seconds: float) -> dict[str, Any]:
+    """The changes of a recipe for a finer step: a stored frame for each, and the flow between two."""
+    keys: dict[str, Any] = {"evaluation": {"time_step": seconds, "motion": True}}
+    rate, flow, clip = math.ceil(1000 / seconds - 0.01) / 1000, recipe.extraction.flow, recipe.clip
+    if not 0 < recipe.extraction.fps < rate:
+        return keys
+    keys["extraction"] = {"fps": rate}
+    if 0 < flow.reference_fps < rate:
+        keys["extraction"]["flow"] = {"reference_fps": rate, "bound": flow.bound / 2}
+    if clip.frames_per_block > 1:  # a block lasts as long as before
+        return keys | {"clip": {"stride": round(clip.stride * rate / recipe.extraction.fps)}}
+    stages = {"stage1": recipe.pretraining.stage1, "stage2": recipe.pretraining.stage2}
+    return keys | {
+        "clip": {"blocks": _MORE_BLOCKS * clip.blocks, "stride": max(1, round(_CONTRASTED * rate))},
+        "pretraining": {
+            name: {
+                "batch_size": max(2, stage.batch_size // _MORE_BLOCKS),
+                "min_epochs": stage.min_epochs // _MORE_BLOCKS,
+            }
+            for name, stage in stages.items()
+        },
+    }

@@ -1,0 +1,75 @@
+"""For each kind of table, the report's figures are those of ``predict --evaluate`` on the same recording."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from cocon.annotations import NONE
+from cocon.classifiers.timelines.annotated import classes_in
+from cocon.classifiers.timelines.classifier import StepClassifier
+from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
+from cocon.classifiers.timelines.fit import Effort
+from cocon.datasets.manifest import Video
+from cocon.evaluation.timelines import protocol
+from cocon.evaluation.timelines.summary import caveat, class_tables, figures_table
+from cocon.features.steps.components import Instants
+from cocon.features.steps.presence import ABSENT, MOVING, SEEN
+from cocon.inference import timeline_metrics
+from cocon.inference.events import EventSegmenter
+from cocon.inference.outputs.result import Result
+from tests.classifiers.timelines.made_up import rows_of
+
+SECONDS = 80
+#: the time step, and what happens in every 20 s
+KINDS = {
+    "in turn": (0.2, [(0, 7, "a"), (7, 12, "b"), (12, 20, "c")]),
+    "quick": (0.04, [(5, 5.12, "a"), (5.12, 5.5, "b"), (9, 15, "c")]),
+    "still": (0.2, [(3, 11, "freeze"), (14, 17, "rear")]),
+    "overlapping": (0.2, [(2, 9, "a"), (6, 13, "b"), (8, 17, "c")]),
+    "pauses": (0.2, [(2, 8, "a"), (9, 15, "a")]),
+    "bursts": (0.04, [(at, at, "peck") for at in (5, 5.16, 5.36, 5.52)]),
+    "unknown gaps": (0.2, [(1, 7, "a"), (11, 17, "b")]),
+    "dropped frames": (0.2, [(3, 11, "freeze"), (14, 17, "rear")]),
+}
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_report_is_the_prediction(kind: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    step, pattern = KINDS[kind]
+    for name in ("FULL", "FAST", "PROBE"):
+        monkeypatch.setattr(protocol, name, Effort(600, 120, network=False))
+    monkeypatch.setattr(protocol, "learning_curve", lambda *_: ())
+    monkeypatch.setattr(timeline_metrics, "frame_seconds", lambda _: step)
+    marked = [(at + start, at + end, label) for at in range(0, SECONDS, 20) for start, end, label in pattern]
+    rows = [row for name in "xyz" for row in rows_of(name, marked, SECONDS)]
+    rows = [row for row in rows if row.label != NONE or kind != "unknown gaps"]
+    learned, tested = ([row for row in rows if (row.recording == "z") == own] for own in (False, True))
+    times, classes = step * np.arange(round(SECONDS / step) + 1), classes_in(rows)
+    if kind == "dropped frames":
+        times = times[(np.abs(times % 20 - 7) > 3) | (np.arange(len(times)) % 10 == 0)]
+    x_TD, random = np.zeros((len(times) - 1, 3), np.float32), np.random.default_rng(0)
+    for start, end, label in marked:
+        x_TD[np.abs(times[:-1] - (start + end) / 2) <= (end - start + step) / 2, classes.index(label)] = 1
+    instants = {}
+    for view, still in (("rgb", ABSENT), ("pose", SEEN)):
+        own = Instants.compute(dict.fromkeys("xyz", times), lambda _: random.normal(x_TD, 0.05), "xy", False)
+        presence_T = np.where(x_TD[:, 0] * (classes[0] == "freeze"), still, MOVING)
+        instants[view] = replace(own, step=step, presence=dict.fromkeys("xyz", presence_T))
+
+    report, _ = protocol.train([*learned, *(row._replace(split="test") for row in tested)], instants, "whole")
+    assert report.delivered.figures.f1[-1] > 0.9
+    assert ("border on unknown time" in caveat(report)) == (kind == "unknown gaps")
+    assert protocol.train(rows, instants, "whole")[0].timelines[-1] == report.timelines[0], "so is a fold"
+    models, path = protocol.train(learned, instants, "whole")[1], Path("z.mp4").resolve()
+    for file, reported in ((EVENTS, report.delivered), (FAST_EVENTS, report.fast)):
+        chunk = {view: instants[view].components["z"] for view in reported.views}
+        chunk |= {"times": times, ".presence": np.max([instants[view].presence["z"] for view in chunk], 0)}
+        segmenter = EventSegmenter(None, classes, StepClassifier.from_arrays(models[file].arrays()))
+        result = Result(
+            "z", path, over_time=segmenter._scores(Video("z", path, "", "z", {}), [chunk])
+        ).decoded()
+        figures = timeline_metrics.timeline_metrics({path: tested}, [result], classes).model
+        assert class_tables(figures) == class_tables(reported.figures)
+        assert figures_table({"": figures}) == figures_table({"": reported.figures})
