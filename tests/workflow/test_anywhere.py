@@ -1,4 +1,4 @@
-"""``cocon run`` without a clone: installed from a wheel, in a folder with nothing but videos."""
+"""Without a clone, installed from a wheel: ``cocon run`` on videos, and the small installation."""
 
 import itertools
 import os
@@ -7,18 +7,23 @@ import shutil
 import subprocess
 import sys
 import sysconfig
+from importlib import metadata
 from pathlib import Path
 
 import numpy as np
 import pytest
 import yaml
+from packaging.requirements import Requirement
 
+from cocon.cli import main
 from cocon.renderer.clip import write_video
+from tests.releases.archives import unpacked
 from tests.tiny import RECIPE
 
 #: what a wheel is made of
 SOURCES = ("cocon", "view_extractors", "config", "workflow", "profiles")
 FILES = ("pyproject.toml", "README.md", "LICENSE", "Snakefile", "config.yaml")
+PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check")
 #: on top of the recipe `small`, so that it takes seconds
 SETTINGS = {
     "views": ["rgb"],
@@ -32,34 +37,55 @@ SETTINGS = {
 }
 
 
-def ended(*command: str | Path, folder: Path) -> str:
-    """Standard output and error of a command that must succeed."""
+def ended(*command: str | Path, folder: Path, status: int = 0) -> str:
+    """Standard output and error of a command that must end with this status."""
     environment = os.environ | {"PYTHONPATH": "", "COCON_PRELOAD": ""}  # as users run it
     result = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
-    assert result.returncode == 0, (result.stdout + result.stderr)[-6000:]
+    assert result.returncode == status, (result.stdout + result.stderr)[-6000:]
     return result.stdout + result.stderr
 
 
 @pytest.fixture(scope="module")
-def installed(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The programs of an environment with a wheel of this project, and the packages of this environment."""
-    folder = tmp_path_factory.mktemp("installed")
-    sources, environment = folder / "sources", folder / "environment"
+def wheel(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("wheel")
+    sources = folder / "sources"
     for name in SOURCES:
         ignored = shutil.ignore_patterns("__pycache__")
         shutil.copytree(repository / name, sources / name, symlinks=True, ignore=ignored)
     for name in FILES:
         shutil.copy(repository / name, sources)
-    pip = [sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check"]
-    ended(*pip, "wheel", "--no-deps", "--no-build-isolation", sources, folder=folder)
+    ended(*PIP, "wheel", "--no-deps", "--no-build-isolation", sources, folder=folder)
     shutil.rmtree(sources)
-    ended(sys.executable, "-m", "venv", "--without-pip", environment, folder=folder)
-    (wheel,) = folder.glob("*.whl")
+    return next(folder.glob("*.whl"))
+
+
+def install(wheel: Path, environment: Path) -> Path:
+    """Create an environment that has nothing but the wheel; returns its folder of packages."""
+    ended(sys.executable, "-m", "venv", "--without-pip", environment, folder=wheel.parent)
     into = ("--python", environment / "bin" / "python")
-    ended(*pip, *into, "install", "--no-deps", "--no-compile", wheel, folder=folder)
+    ended(*PIP, *into, "install", "--no-deps", "--no-compile", wheel, folder=wheel.parent)
     (packages,) = environment.glob("lib/python*/site-packages")
     assert {path.parent.name for path in packages.glob("*/py.typed")} == {"cocon", "view_extractors"}
-    (packages / "others.pth").write_text(sysconfig.get_path("purelib"))
+    return packages
+
+
+def link_requirements(distribution: metadata.Distribution, packages: Path, extra: str = "") -> None:
+    """Link what pip would download for a distribution, from this environment."""
+    for required in map(Requirement, distribution.requires or ()):
+        if not required.marker or required.marker.evaluate({"extra": extra}):
+            found = metadata.distribution(required.name)
+            names = {file.parts[0] for file in found.files} - {"..", "__pycache__", *os.listdir(packages)}
+            for name in names:
+                (packages / name).symlink_to(found.locate_file(name))
+            if names:
+                link_requirements(found, packages)
+
+
+@pytest.fixture(scope="module")
+def installed(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The programs of an environment with a wheel of this project, and the packages of this environment."""
+    environment = tmp_path_factory.mktemp("installed")
+    (install(wheel, environment) / "others.pth").write_text(sysconfig.get_path("purelib"))
     return environment / "bin"
 
 
@@ -104,3 +130,24 @@ def test_from_a_folder_of_videos_to_the_report(installed: Path, tmp_path: Path) 
     second = ended(*command, folder=tmp_path)
     assert "Writing" not in second
     assert f"report: {report}\n" in second
+
+
+def test_the_small_installation_draws_a_timeline_and_says_how_to_train(wheel: Path, tmp_path: Path) -> None:
+    packages, programs = install(wheel, tmp_path / "small"), tmp_path / "small" / "bin"
+    link_requirements(metadata.PathDistribution(next(packages.glob("cocon-*"))), packages, "predict")
+    assert not {"torch", "snakemake"} & set(os.listdir(packages))
+    project = unpacked("0.7.0", tmp_path / "project")
+    assert main(["model", "--output", str(project / "results" / "rec")]) == 0
+
+    command = "predict", "new/day.mp4", "--model", "results/rec", "--timeline", "--output", "day.html"
+    said = ended(programs / "python", "-X", "importtime", "-m", "cocon", *command, folder=project)
+    assert "rear" in (project / "day.html").read_text()
+    imported = set(re.findall(r"^import time:.* (\S+)$", said, re.M))
+    assert "onnxruntime" in imported
+    assert not imported & {"numba", "scipy", "sklearn", "cocon.annotations.read", "cocon.files.hub"}
+
+    code = "import cocon; print([each.label for each in cocon.load('results/rec').timeline('new/day.mp4')])"
+    assert "'rear'" in ended(programs / "python", "-c", code, folder=project)
+
+    refusal = ended(programs / "cocon", "run", "rec", folder=project, status=2)
+    assert re.fullmatch(r".*cannot train.*\n  hint: pip install .*'snakemake.*'torch.*\n", refusal)
