@@ -461,8 +461,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # timelines have two further views without a network: motion, statistics of the flow, and differences, where the
       # picture changes [true or false]
       motion: false
-      # of the timelines of recordings, s; cocon run chooses a finer one for quick events, together with extraction.fps
-      # [number 0.001 to 0.2]
+      # seconds between the steps of a timeline; cocon run chooses a finer one for quick events, together with
+      # extraction.fps [number 0.001 to 0.2]
       time_step: 0.2
       bootstrap: 1000  # resamples of the bootstrap for the 95 % interval [whole number ≥ 1]
       linear:  # Logistic regression on cached features of the frozen encoder.

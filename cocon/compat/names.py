@@ -31,6 +31,8 @@ NAMES = {
 MODULES = {
     "cocon.assets": "cocon.files.assets",
     "cocon.backends": "cocon.registry.backends",
+    "cocon.classifiers.timelines.matching": "cocon.evaluation.timelines.matching",
+    "cocon.classifiers.timelines.transitions": "cocon.compat.timelines.transitions",
     "cocon.boundary": "cocon.machine.exit_status",
     "cocon.config.config_files": "cocon.config.load",
     "cocon.config.defaults": "cocon.compat.defaults",

@@ -32,7 +32,7 @@ class FeaturesSettings(Section):
 class StepSettings(FeaturesSettings):
     """Settings of ``cocon instants``."""
 
-    time_step: float = Field(_DEFAULT.time_step, gt=0, description="s from one time step to the next")
+    time_step: float = Field(_DEFAULT.time_step, gt=0, description="seconds between the steps of a timeline")
 
 
 class ProtocolSettings(Section):

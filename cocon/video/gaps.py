@@ -9,12 +9,12 @@ from cocon.video.source import FileFrames
 
 #: frames that are further apart than so many times the closest ones have dropped frames between them
 _DROPPED = 2.5
-#: s; closer timestamps are jitter, unless the file declares such a rate
+#: s; closer timestamps are jitter, and some files declare the ticks of their clock as their rate
 _CLOSEST = 1 / 30
 
 
 def with_gaps_filled(source: FileFrames | PictureFrames, start: float) -> Iterator[tuple[Any, float, float]]:
-    """The frames of a video, each repeated at the camera's rate until the next one. Damage stays a gap.
+    """The frames of a video, each repeated up to 30 times a second until the next one. Damage stays a gap.
 
     Args:
         source: of the frames.
@@ -23,7 +23,7 @@ def with_gaps_filled(source: FileFrames | PictureFrames, start: float) -> Iterat
     Yields:
         A frame, when it is shown, and the seconds since it was first shown.
     """
-    period, lost = 1 / source.rate if source.rate else math.inf, 0
+    period, lost = max(1 / source.rate, _CLOSEST) if source.rate else math.inf, 0
     last: tuple[Any, float] | None = None
 
     def repeats(until: float) -> Iterator[tuple[Any, float, float]]:

@@ -29,14 +29,14 @@ def _with_own_options(expand: Callable[..., Any]) -> Callable[..., Any]:
     return expand_and_join
 
 
-def supervise(executor: Any, minutes: int, say: Callable[[str], object]) -> None:
+def supervise(executor: Any, minutes: int, tell: Callable[[str], object]) -> None:
     """Keep groups of jobs within a time limit, and say why a job was not submitted.
 
     Args:
         executor: Snakemake's, for a cluster.
         minutes: that a group asks for at most, unless one of its jobs has more by itself. Snakemake adds up
             their times.
-        say: gets the reasons. Snakemake drops those of a group, and ``cocon run`` shows only a job's log.
+        tell: gets the reasons. Snakemake drops those of a group, and ``cocon run`` shows only a job's log.
     """
     submit, print_error = executor.run_job, executor.print_job_error
 
@@ -48,14 +48,14 @@ def supervise(executor: Any, minutes: int, say: Callable[[str], object]) -> None
             submit(job)
         except Exception as error:
             # The executor's own handler fails for a group, in a thread, and the run would wait for ever.
-            say(f"{job.name} was not submitted: {error.__context__ or error}")
+            tell(f"{job.name} was not submitted: {error.__context__ or error}")
             executor.workflow.scheduler.error_callback(job)
 
     def print_job_error(submitted: Any, msg: str | None = None, **named: Any) -> None:
         if refusal := _REFUSAL.match(msg or ""):
-            say(f"SLURM refused {submitted.job.name}: {refusal[1]}")
+            tell(f"SLURM refused {submitted.job.name}: {refusal[1]}")
         elif msg and submitted.job.is_group():
-            say(f"{submitted.job.name}: {msg}")
+            tell(f"{submitted.job.name}: {msg}")
         print_error(submitted, msg, **named)
 
     executor.run_job, executor.print_job_error = run_job, print_job_error

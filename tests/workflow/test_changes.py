@@ -134,7 +134,7 @@ def of_extraction(path: str) -> dict[str, int]:
     match path.split("."):
         case ["max_failed_fraction"]:
             return NOTHING
-        case ["fps" | "brighten" | "as_displayed" | "skip_unchanged" | "scale_early"]:
+        case ["fps" | "brighten" | "as_displayed" | "skip_unchanged" | "scale_early" | "fill_gaps"]:
             return follows(VIEWS, more=extracted(*VIEWS))
         case ["rgb", _]:
             return follows(["rgb"], more=extracted("rgb"))

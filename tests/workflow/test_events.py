@@ -188,7 +188,7 @@ def test_a_stopped_timeline_resumes_with_the_next_piece(
     encoded, instants = [], FeatureExtractor.instants
 
     def stopping(self: FeatureExtractor, view: str, shards: dict, video: str, *rest: object) -> np.ndarray:
-        encoded.append(video)
+        encoded.extend([video] * (view == "rgb"))
         if len(encoded) == 2:
             raise KeyboardInterrupt
         return instants(self, view, shards, video, *rest)

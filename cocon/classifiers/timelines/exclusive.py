@@ -93,11 +93,12 @@ class ExclusiveClasses(Record):
     ) -> np.ndarray:
         """The scores of the states, (N, S); negative for one that cannot be."""
         counts_NK = self._counts(scenes_N, stillness)
-        rest_N = (1 - p_NK.sum(1)).clip(0) * self.threshold / (1 - self.threshold)
+        counted_NK = p_NK * counts_NK
+        rest_N = (1 - counted_NK.sum(1)).clip(0) * self.threshold / (1 - self.threshold)
         if threshold is not None:
-            rest_N = (1 - p_NK.max(1)) * threshold / max(1 - threshold, 1e-6)
+            rest_N = (1 - counted_NK.max(1)) * threshold / max(1 - threshold, 1e-6)
         if not (self.has_background or threshold):
-            rest_N = np.where(scenes_N < EMPTY, -1, 1 - (p_NK * counts_NK).sum(1).clip(0, 1))
+            rest_N = np.where(scenes_N < EMPTY, -1, 1 - counted_NK.sum(1).clip(0, 1))
         # Such a scene may speak against an event, and never for one.
         enough_NK = (p_NK + 1e-6) / (np.take(stillness.going_on, self.classes) + 1e-6)
         at_most_NK = rest_N[:, None] * np.minimum(enough_NK, self.has_background)

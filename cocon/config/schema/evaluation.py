@@ -104,7 +104,7 @@ class Evaluation(BuiltIn):
         STEP,
         ge=0.001,
         le=STEP,
-        description="of the timelines of recordings, s; `cocon run` chooses a finer one for quick events, "
+        description="seconds between the steps of a timeline; `cocon run` chooses a finer one for quick events, "
         "together with extraction.fps",
     )
     bootstrap: PositiveInt = Field(1000, description="resamples of the bootstrap for the 95 % interval")

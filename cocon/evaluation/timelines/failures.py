@@ -115,7 +115,7 @@ def _other_cause(data: Annotated, found: Sequence[np.ndarray], number: int, row:
     if missed + false < _CONFUSED * (row.events + row.found):
         return "It is found, but not at the annotated times: check that all its rows follow the same rule."
     if false > missed:
-        return f"It has {counted(false, 'false alarm')}: see whether the table lacks these events."
+        return f"It has {counted(int(false), 'false alarm')}: see whether the table lacks these events."
     return (
         f"{missed} of its {row.events} events are missed: check that the picture shows it, and annotate more."
     )

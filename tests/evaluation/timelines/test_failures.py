@@ -15,6 +15,7 @@ from tests.classifiers.timelines.made_up import annotated
         ((6, 6), 0.05, None, "0.05 s long, shorter than 25 frames/s can show"),
         ((6, 6), 0.2, None, "too short for the time step of 0.2 s"),
         ((6, 6), 2, "walk", "confused with 'walk' (100 % of it"),
+        ((6, 6), 1, "too often", "It has 24 false alarms"),
         ((6, 6), 2, "late", "not at the annotated times"),
         ((6, 6), 2, None, "12 of its 12 events are missed"),
     ],
@@ -29,6 +30,7 @@ def test_a_class_that_fails_says_why(
     found = {
         None: [rare_E2[:0], walk_E2],
         "walk": [rare_E2[:0], np.sort(np.r_[rare_E2, walk_E2], axis=0)],
+        "too often": [np.sort(np.r_[rare_E2, rare_E2 + 1.5, rare_E2 + 3], axis=0), walk_E2],
         "late": [rare_E2 + 1.5, walk_E2],
     }[found_as]
     figures = measure(data, nothing(data)._replace(events=found), 0.04)

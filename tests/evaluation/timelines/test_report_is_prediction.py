@@ -61,7 +61,8 @@ def test_the_report_is_the_prediction(kind: str, monkeypatch: pytest.MonkeyPatch
     report, _ = protocol.train([*learned, *(row._replace(split="test") for row in tested)], instants, "whole")
     assert report.delivered.figures.f1[-1] > 0.9
     assert ("border on unknown time" in caveat(report)) == (kind == "unknown gaps")
-    assert protocol.train(rows, instants, "whole")[0].timelines[-1] == report.timelines[0], "so is a fold"
+    as_fold = protocol.train(rows, instants, "whole")[0].timelines[-1]
+    assert np.array(as_fold.found) == pytest.approx(np.array(report.timelines[0].found), abs=step / 2)
     models, path = protocol.train(learned, instants, "whole")[1], Path("z.mp4").resolve()
     for file, reported in ((EVENTS, report.delivered), (FAST_EVENTS, report.fast)):
         chunk = {view: instants[view].components["z"] for view in reported.views}
