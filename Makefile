@@ -120,7 +120,7 @@ lock: .venv-lock/ready
 	$(COMPILE) pyproject.toml .venv-lock/server.in --extra s3 --constraint $(SHARED) --output-file requirements-s3.txt
 
 # Fails on a link that leads nowhere, also to a heading. (With --quiet it would not: warnings are not counted then.)
-docs: .venv-docs/ready
+docs: .venv-docs/ready .venv/run
 	$(DOCS)/mkdocs build --strict
 	@echo "$(CURDIR)/site/index.html"
 

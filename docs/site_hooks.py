@@ -53,7 +53,9 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
 
 
 def _options_of(command: str) -> str:
-    arguments = [sys.executable, "-m", "cocon", command, "--help"]
+    # The environment of the site lacks what the commands import.
+    python = Path(__file__).parents[1] / ".venv/bin/python"
+    arguments = [str(python) if python.exists() else sys.executable, "-m", "cocon", command, "--help"]
     text = subprocess.check_output(arguments, cwd=Path(__file__).parents[1], text=True)
     return f"\n### cocon {command}\n\n```text\n{text}```\n"
 

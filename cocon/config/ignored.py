@@ -59,8 +59,11 @@ def _of_recipe(config: Config, name: str) -> Iterator[str]:
     has_published = any(map(config.published_views_of, datasets))
     if _is_set(recipe.extraction, "published", f"{prefix}.") and not has_published:
         yield f"{prefix}.extraction.published is not read: none of its data sets has published_models"
+    of_events = any(getattr(config.datasets[dataset], "untrimmed", False) for dataset in datasets)
+    for key in ("motion", "time_step"):
+        if key in evaluation.model_fields_set and not of_events:
+            yield f"{prefix}.evaluation.{key} is not read: none of its data sets is untrimmed"
     if evaluation.ensemble_views != "weighted":
-        of_events = any(getattr(config.datasets[dataset], "untrimmed", False) for dataset in datasets)
         for key in ("cheapest_views", *["self_training", "keep_views"] * (not of_events)):
             if key in evaluation.model_fields_set and (key == "keep_views" or getattr(evaluation, key)):
                 yield f"{prefix}.evaluation.{key} is not read: ensemble_views is {evaluation.ensemble_views}"

@@ -141,7 +141,7 @@ class EventSegmenter:
         tracks = self.classifier.tracks(chunks)
         if not tracks:
             return None
-        if unfamiliar := self.classifier.unfamiliar_views(tracks):
+        if unfamiliar := self.classifier.unfamiliar_views(chunks):
             text = "%s is unlike the training recordings (in %s): check its timeline"
             log.warning(text, printable(video.id), ", ".join(unfamiliar))
         apart = np.median(np.concatenate([np.diff(chunk.times) for chunk in chunks]))

@@ -2,7 +2,7 @@
 
 import json
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Self
 
@@ -112,9 +112,13 @@ class StepClassifier:
         """The time steps of a recording."""
         return self.sampling(chunks, self.step)
 
-    def unfamiliar_views(self, tracks: Sequence[Track]) -> list[str]:
+    def unfamiliar_views(self, chunks: Sequence[Chunk]) -> list[str]:
         """Those in which a recording is unlike anything in the training."""
-        return [view for view, least in self.familiar.items() if explained(tracks, view) < least]
+        return [
+            view
+            for view, least in self.familiar.items()
+            if explained(chunk.components[view] for chunk in chunks) < least
+        ]
 
     def scores(self, track: Track) -> TrackScores:
         """The scores of the time steps of a track."""
@@ -155,7 +159,10 @@ class StepClassifier:
         )
 
 
-def explained(tracks: Sequence[Track], view: str) -> float:
-    """How much of a view's features its principal components usually keep; about 1 in the training."""
-    squares = [np.square(track.components[view], dtype=np.float32).sum(1) for track in tracks]
+def explained(components: Iterable[np.ndarray]) -> float:
+    """How much of a view's features its principal components usually keep; about 1 in the training.
+
+    They must be those of frames: between two, they are shorter.
+    """
+    squares = [np.square(z_TK, dtype=np.float32).sum(1) for z_TK in components]
     return float(np.median(np.concatenate(squares)))

@@ -1,6 +1,7 @@
 """Fits the classifier of time steps."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
@@ -13,7 +14,7 @@ from cocon.classifiers.timelines.ridge import Kernel, Regression
 from cocon.classifiers.timelines.targets import sample_of, targets_of
 from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.datasets.own.untrimmed.time_step import SLOW
-from cocon.features.steps.components import Projection
+from cocon.features.steps.components import Instants, Projection
 from cocon.registry.protocols import STEP
 from cocon.registry.views import PHOTOGRAPH, WHOLE
 
@@ -57,14 +58,19 @@ def fit(
             ``data``.
     """
     table = table or data
-    scenes = [view for view in projections if view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH])]
-    familiar = {view: constants.FAMILIAR * explained(data.tracks, view) for view in scenes}
     # At a fine step the context is too short for events of seconds: half of their score is of the usual step.
     pooled = round(STEP / data.step)
     slow_C = np.array([len(own) > 0 and np.median(np.diff(own)) >= SLOW for own in table.events])
     coarse = _heads(data, table, effort, pooled, slow_C / 2) if pooled > 1 and slow_C.any() else []
     fine = _heads(data, table, effort, 1, 1 - slow_C / 2 * bool(coarse))
-    return StepClassifier(projections, [*fine, *coarse], decoding_of(data), familiar, data.step)
+    return StepClassifier(projections, [*fine, *coarse], decoding_of(data), {}, data.step)
+
+
+def with_familiar(classifier: StepClassifier, instants: Mapping[str, Instants]) -> StepClassifier:
+    """The classifier, which now tells recordings that are unlike these."""
+    scenes = [view for view in classifier.projections if view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH])]
+    least = {view: constants.FAMILIAR * explained(instants[view].components.values()) for view in scenes}
+    return replace(classifier, familiar=least)
 
 
 def has_long_context(data: Annotated, step: float) -> bool:

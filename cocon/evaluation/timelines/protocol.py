@@ -14,7 +14,7 @@ from cocon.classifiers.costs import cost_of, followed, view_sets
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVALUATION, EVENTS, FAST_EVENTS
-from cocon.classifiers.timelines.fit import FAST, FULL, PROBE, Effort, fit
+from cocon.classifiers.timelines.fit import FAST, FULL, PROBE, Effort, fit, with_familiar
 from cocon.classifiers.timelines.self_training import pseudo_labelled
 from cocon.classifiers.view_choice import fast_views
 from cocon.datasets.own.untrimmed.events import Event
@@ -131,7 +131,8 @@ def train(
             failures_of(training, tested, full.prediction.events, delivered.figures, groups, seconds)
         ),
     )
-    return evaluation, {EVENTS: full.classifier} | ({FAST_EVENTS: fast.classifier} if fast else {})
+    files = {EVENTS: full} | ({FAST_EVENTS: fast} if fast else {})
+    return evaluation, {name: with_familiar(each.classifier, instants) for name, each in files.items()}
 
 
 class _Trained(NamedTuple):

@@ -7,11 +7,11 @@ import torch
 from cocon.classifiers.timelines import classifier, constants, ridge
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
-from cocon.classifiers.timelines.fit import Effort, fit, has_long_context
+from cocon.classifiers.timelines.fit import Effort, fit, has_long_context, with_familiar
 from cocon.classifiers.timelines.network_training import logits
 from cocon.evaluation.timelines.prediction import predict
 from cocon.evaluation.timelines.result import measure
-from cocon.features.steps.components import Projection
+from cocon.features.steps.components import Instants, Projection
 from cocon.features.steps.tracks import Windows
 from tests.classifiers.timelines.made_up import annotated
 
@@ -122,7 +122,9 @@ def test_a_stored_classifier_depends_on_no_constant(
 def test_features_that_the_components_do_not_keep_are_unfamiliar(
     cued: Annotated, fitted: StepClassifier
 ) -> None:
-    known, stored = cued.tracks[0], StepClassifier.from_arrays(fitted.arrays())
+    known = cued.tracks[0]
+    instants = {"rgb": Instants({}, {"v": known.components["rgb"]}, PROJECTIONS["rgb"])}
+    stored = StepClassifier.from_arrays(with_familiar(fitted, instants).arrays())
     strange = known._replace(components={"rgb": known.components["rgb"] / 2})
     assert (stored.unfamiliar_views([known]), stored.unfamiliar_views([strange])) == ([], ["rgb"])
 
