@@ -67,7 +67,7 @@ cocon run eval_mine --configfile mine.yaml
 | 1 | the defaults on this page | the paper's values |
 | 2 | the files under `include` | the public data sets and their recipes |
 | 3 | `config.yaml` of the working folder, or else the program's | [the recipes](#values-of-the-recipes) |
-| 4 | `NAME.yaml` of a run on the folder `NAME`, or `fit.yaml` of `fit` | what was chosen for your videos, and why |
+| 4 | `NAME.yaml` of a folder `NAME`, or `fit.yaml` of `fit` | what was chosen for your videos, and why |
 | 5 | the files after `--configfile`, in their order | your settings |
 | 6 | `--config seed=1`, or `settings` of `VideoClassifier` | your settings |
 

@@ -16,9 +16,7 @@ rule instants:
         f"{RESULTS}/{{dataset}}/benchmarks/instants/{{encoders}}{{view}}.tsv"
     wildcard_constraints:
         encoders=r"(\w+/)*",
-        view=values.any_of(
-            [*CONFIG.views, *DESCRIBED, *values.published_views(CONFIG), *WHOLE.values()]
-        ),
+        view=values.any_of([*CONFIG.views, *DESCRIBED, *values.published_views(CONFIG), *WHOLE.values()]),
     resources:
         **growing(
             mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.features), runtime=JOBS.features.runtime_minutes

@@ -104,8 +104,8 @@ class Evaluation(BuiltIn):
         STEP,
         ge=0.001,
         le=STEP,
-        description="seconds between the steps of a timeline; `cocon run` chooses a finer one for quick events, "
-        "together with extraction.fps",
+        description="seconds between the steps of a timeline; `cocon run` chooses a finer one for quick "
+        "events, together with extraction.fps",
     )
     bootstrap: PositiveInt = Field(1000, description="resamples of the bootstrap for the 95 % interval")
 
