@@ -73,7 +73,7 @@ def before_marks(
 ) -> dict[str, Any]:
     """What the marked ones among the values of a recipe were in a release, by dotted key."""
     found: dict[str, Any] = {}
-    for until, key, before, after in reversed(_CHANGES):  # what changed twice is taken back step by step
+    for until, key, before, after in reversed(_CHANGES):  # newest first: a key may have several rows
         # A value behind an older mark is the user's, even if it equals a later default.
         since = marks.get(f"recipes.{recipe}.{key}", "0")
         if number(release) <= number(until) < number(since) and found.get(key, values.get(key)) == after:

@@ -46,7 +46,7 @@ def keys_of_step(recipe: Recipe, seconds: float) -> dict[str, Any]:
     keys["extraction"] = {"fps": rate}
     if 0 < flow.reference_fps < rate:
         keys["extraction"]["flow"] = {"reference_fps": rate, "bound": flow.bound / 2}
-    if clip.frames_per_block > 1:  # a block lasts as long as before
+    if clip.frames_per_block > 1:  # a block keeps its duration
         return keys | {"clip": {"stride": round(clip.stride * rate / recipe.extraction.fps)}}
     stages = {"stage1": recipe.pretraining.stage1, "stage2": recipe.pretraining.stage2}
     return keys | {

@@ -1,8 +1,8 @@
 """The tuning constants of the classifier of timelines, with their reasons and where they were tried.
 
-They count only while fitting: a classifier stores all that its predictions depend on. They were compared on
-folds of JIGSAWS Suturing, GolfDB, the ceiling camera, UR Fall's training takes and the rendered animal. Gains
-are points of F1@0.5, which chance moves by about 0.5 on the first two and by 3 on the small sets.
+They count only while fitting: a classifier stores all that its predictions depend on. Those with a gain
+or a loss were compared on folds of JIGSAWS Suturing, GolfDB, the ceiling camera, UR Fall's training takes and
+the rendered animal. Gains are points of F1@0.5; on the last three, a few events make several points.
 """
 
 # ---- Kernel ridge regression.
@@ -12,7 +12,7 @@ GAMMA, PENALTY = 0.4, 1.0
 #: s; standard deviation of the target around a point event, unless the next one is close
 AROUND_POINT = 0.05
 #: The least share that is worth a head of the invariant views, and the largest. Suturing and golf give them
-#: none; the animal gains 14 by them.
+#: none; the animal and the ceiling camera need them.
 INVARIANT = 0.35, 0.8
 
 # ---- Temporal network. It adds 3 to the probe on Suturing and on golf.

@@ -60,6 +60,7 @@ def test_the_report_is_the_prediction(kind: str, monkeypatch: pytest.MonkeyPatch
 
     report, _ = protocol.train([*learned, *(row._replace(split="test") for row in tested)], instants, "whole")
     assert report.delivered.figures.f1[-1] > 0.9
+    assert report.delivered.figures.f1[-1] == 1 or kind == "bursts"
     assert ("border on unknown time" in caveat(report)) == (kind == "unknown gaps")
     as_fold = protocol.train(rows, instants, "whole")[0].timelines[-1]
     assert np.array(as_fold.found) == pytest.approx(np.array(report.timelines[0].found), abs=step / 2)

@@ -31,7 +31,7 @@ _FILES, _FRAMES = 5, 24
 
 
 class TimeStep(NamedTuple):
-    """Its seconds, why it is no longer, and whether every class is quick."""
+    """Its seconds, the reason for them, and whether every class is quick."""
 
     seconds: float
     reason: str
