@@ -4,7 +4,7 @@ import json
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Self
+from typing import NamedTuple, Self
 
 import numpy as np
 
@@ -21,36 +21,53 @@ from cocon.features.steps.tracks import Chunk, Track, Windows, context, tracks_o
 _BATCH = 4096
 
 
+class Inputs(NamedTuple):
+    """What a head reads of a track.
+
+    Attributes:
+        components: the first so many of each view.
+        pooled: the argument of :meth:`Track.pooled`.
+        centred: the argument of :meth:`Track.with_centred`.
+    """
+
+    components: int
+    pooled: int
+    centred: int
+
+    def of(self, track: Track, views: Iterable[str]) -> Track:
+        """The track in some views; it is not yet centred, which would double its size."""
+        components = {view: track.components[view][:, : self.components] for view in views}
+        return track._replace(components=components).pooled(self.pooled)
+
+
 @dataclass(frozen=True)
 class Head:
     """Scores time steps of one length, by some views.
 
     Attributes:
+        inputs: of the regression and of the network.
         kernel: on the contexts of the views.
         regression: on that.
         network: where there is one, the scores are the mean of its own and those of the regression.
-        centred: the argument of :meth:`Track.with_centred`, for the regression and the network.
-        pooled: the argument of :meth:`Track.pooled`.
         shares_C: its part in the score of each class.
     """
 
+    inputs: Inputs
     kernel: Kernel
     regression: Regression
     network: TemporalNetwork | None
-    centred: int
-    pooled: int
     shares_C: np.ndarray
 
     def __call__(self, track: Track) -> np.ndarray:
         """Its part of the scores of a track, (T, C)."""
-        own = track.pooled(self.pooled)
-        reach = self.centred // 2 + max(self.kernel.windows.reach, self.network.reach if self.network else 0)
+        own, centred = self.inputs.of(track, self.kernel.scales), self.inputs.centred
+        reach = centred // 2 + max(self.kernel.windows.reach, self.network.reach if self.network else 0)
         p_TC = np.empty((len(own.times_T), len(self.shares_C)), np.float32)
         for first in range(0, len(p_TC), _BATCH):
             begin, stop = max(0, first - reach), min(first + _BATCH, len(p_TC))
-            part = own.part(slice(begin, stop + reach)).with_centred(self.centred)
+            part = own.part(slice(begin, stop + reach)).with_centred(centred)
             p_TC[first:stop] = self.shares_C * self._scores(part, np.arange(first, stop) - begin)
-        return interpolated(track.times_T, own.times_T, p_TC) if self.pooled > 1 else p_TC
+        return interpolated(track.times_T, own.times_T, p_TC) if self.inputs.pooled > 1 else p_TC
 
     def _scores(self, track: Track, rows: np.ndarray) -> np.ndarray:
         views = list(self.kernel.scales)
@@ -62,8 +79,7 @@ class Head:
         """All that :meth:`from_arrays` needs, by name."""
         return {
             "kernel": np.array(json.dumps({"gamma": self.kernel.gamma, "windows": self.kernel.windows})),
-            "centred": np.array(self.centred),
-            "pooled": np.array(self.pooled),
+            **{name: np.array(value) for name, value in self.inputs._asdict().items()},
             "shares": self.shares_C,
             "landmarks": self.kernel.landmarks_MD,
             **{f"{view}.parts": scales_P for view, scales_P in self.kernel.scales.items()},
@@ -79,11 +95,10 @@ class Head:
             {view: arrays[key] for view in views if (key := f"{view}.parts") in arrays},
         )
         return cls(
+            Inputs(*(int(arrays[name]) for name in Inputs._fields)),
             Kernel(scales, arrays["landmarks"], kernel["gamma"], Windows(*map(tuple, kernel["windows"]))),
             Regression(*(arrays[name] for name in Regression._fields)),
             TemporalNetwork.from_arrays(arrays),
-            int(arrays["centred"]),
-            int(arrays["pooled"]),
             arrays["shares"],
         )
 

@@ -7,8 +7,11 @@ the rendered animal. Gains are points of F1@0.5; on the last three, a few events
 
 # ---- Kernel ridge regression.
 #: Of the Gaussian kernel, for rows of variance 1, and of the regression, for weights of mean 1. Half that
-#: gamma loses 4 on UR Fall, and three times that penalty 9; the other way, F1 stays within the noise.
-GAMMA, PENALTY = 0.4, 1.0
+#: gamma loses 4 on UR Fall, and a penalty of 3 loses 9; with one of 0.1, points are found twice.
+GAMMA, PENALTY = 0.4, 0.5
+#: Time steps that are pooled into one where all events last seconds: in the head of all views, and in that of
+#: the invariant ones. The longer context adds 1 point of frame accuracy on Suturing, and 4 under the ceiling.
+SLOW_STRIDES = 2, 4
 #: s; standard deviation of the target around a point event, unless the next one is close
 AROUND_POINT = 0.05
 #: The least share that is worth a head of the invariant views, and the largest. Suturing and golf give them
@@ -16,9 +19,11 @@ AROUND_POINT = 0.05
 INVARIANT = 0.35, 0.8
 
 # ---- Temporal network. It adds 3 to the probe on Suturing and on golf.
-NETWORK_LAYERS, NETWORK_WIDTH = 7, 32
-#: steps of AdamW; windows of a batch, and their time steps
-NETWORK_STEPS, NETWORK_BATCH = 400, (8, 128)
+NETWORK_WIDTH = 32
+#: windows of a batch, and their time steps; the network has the layers to span one
+NETWORK_BATCH, NETWORK_WINDOW = 8, 128
+#: passes over the annotated time, and the fewest and the most steps of AdamW
+NETWORK_EPOCHS, NETWORK_STEPS = 32, (150, 400)
 NETWORK_RATE, NETWORK_DECAY = 1e-2, 0.05
 #: of channels, and of whole views: the network must not lean on one
 NETWORK_DROPOUT, VIEW_DROPOUT = 0.15, 0.5

@@ -1,6 +1,6 @@
 """Fits the classifier of time steps."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -8,13 +8,14 @@ import numpy as np
 
 from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.classifier import Head, StepClassifier, explained
+from cocon.classifiers.timelines.classifier import Head, Inputs, StepClassifier, explained
+from cocon.classifiers.timelines.intervals import holding
 from cocon.classifiers.timelines.invariant import invariant_share, invariant_views
-from cocon.classifiers.timelines.ridge import Kernel, Regression
+from cocon.classifiers.timelines.ridge import Kernel, Regression, Sample
 from cocon.classifiers.timelines.targets import sample_of, targets_of
 from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.datasets.own.untrimmed.time_step import SLOW
-from cocon.features.steps.components import Instants, Projection
+from cocon.features.steps.components import COMPONENTS, Instants, Projection
 from cocon.registry.protocols import STEP
 from cocon.registry.views import PHOTOGRAPH, WHOLE
 
@@ -28,21 +29,17 @@ class Effort(NamedTuple):
         steps: time steps of the regression, at most.
         landmarks: of its kernel, at most.
         network: whether a temporal network may join it.
-        invariant: whether the views of :mod:`cocon.classifiers.timelines.invariant` may get own heads.
+        components: of each view, in the head of all views. The regression gains little by more than 16.
     """
 
     steps: int
     landmarks: int
     network: bool
-    invariant: bool = False
+    components: int = 32
 
 
-#: of a model; of its fast classifier; and of a probe, by which features are compared in a second or two
-FULL, FAST, PROBE = (
-    Effort(12_000, 1024, True, True),
-    Effort(12_000, 1024, False, True),
-    Effort(5000, 512, False),
-)
+#: of a model; and of a probe, by which features are compared in a second. The fast classifier is a probe.
+FULL, PROBE = Effort(10_000, 1024, True), Effort(4000, 384, False, 16)
 
 
 def fit(
@@ -61,8 +58,9 @@ def fit(
     # At a fine step the context is too short for events of seconds: half of their score is of the usual step.
     pooled = round(STEP / data.step)
     slow_C = np.array([len(own) > 0 and np.median(np.diff(own)) >= SLOW for own in table.events])
-    coarse = _heads(data, table, effort, pooled, slow_C / 2) if pooled > 1 and slow_C.any() else []
-    fine = _heads(data, table, effort, 1, 1 - slow_C / 2 * bool(coarse))
+    has_coarse = pooled > 1 and slow_C.any() and _has_steps(data, pooled)
+    coarse = _heads(data, table, effort, pooled, slow_C / 2) if has_coarse else []
+    fine = _heads(data, table, effort, 1, 1 - slow_C / 2 * has_coarse)
     return StepClassifier(projections, [*fine, *coarse], decoding_of(data), {}, data.step)
 
 
@@ -80,30 +78,61 @@ def has_long_context(data: Annotated, step: float) -> bool:
     return bool(long and sum(map(len, data.events)) >= constants.NETWORK_EVENTS)
 
 
+def is_slow(data: Annotated) -> bool:
+    """Whether the step is the usual one, and events and the pauses between bouts last seconds."""
+    if data.step < STEP or any(data.points):
+        return False
+    return all(
+        min(np.median(np.diff(own_E2)), np.quantile(own_E2[1:, 0] - own_E2[:-1, 1], 0.25)) >= SLOW
+        for own_E2 in data.events
+        if len(own_E2) > 1
+    )
+
+
+def _has_steps(data: Annotated, pooled: int) -> bool:
+    """Whether a time step is annotated when so many are pooled into one."""
+    times = (track._replace(components={}).pooled(pooled).times_T for track in data.watched)
+    return any((holding(data.known_K2, times_T + 1e-6) >= 0).any() for times_T in times)
+
+
+class _Training:
+    """The annotated time steps in some views, as a head reads them."""
+
+    def __init__(self, data: Annotated, views: Sequence[str], inputs: Inputs) -> None:
+        self.views, self.inputs = views, inputs
+        self.tracks = [inputs.of(track, views).with_centred(inputs.centred) for track in data.watched]
+        times_N = np.concatenate([track.times_T for track in self.tracks])
+        self.targets_NC, self.weights_N = targets_of(data, times_N, inputs.pooled * data.step)
+
+    def sample(self, size: int) -> Sample:
+        return sample_of(self.tracks, self.targets_NC, self.weights_N, size)
+
+    def head(self, sample: Sample, landmarks: int, shares_C: np.ndarray) -> Head:
+        kernel = Kernel.fit(sample, self.views, landmarks)
+        regression = Regression.fit(kernel, kernel(sample.contexts), sample.targets_NC, sample.weights_N)
+        return Head(self.inputs, kernel, regression, None, shares_C.astype(np.float32))
+
+
 def _heads(
     data: Annotated, table: Annotated, effort: Effort, pooled: int, shares_C: np.ndarray
 ) -> list[Head]:
-    """Those of one length of time steps; none if no such step is annotated."""
-    long = has_long_context(table, pooled * data.step)
-    centred = constants.CENTRED * long
-    tracks = [track.pooled(pooled).with_centred(centred) for track in data.watched]
-    targets_NC, weights_N = targets_of(data, np.concatenate([t.times_T for t in tracks]), pooled * data.step)
-    if not weights_N.any():
-        return []
-    sample = sample_of(tracks, targets_NC, weights_N, effort.steps)
+    """Those of one length of time steps."""
+    views, long = list(data.watched[0].components), has_long_context(table, pooled * data.step)
+    stride, invariant_stride = constants.SLOW_STRIDES
+    if not (long and is_slow(table) and _has_steps(data, stride) and _has_steps(data, invariant_stride)):
+        stride = invariant_stride = 1
+    inputs = Inputs(effort.components, pooled * stride, (constants.CENTRED // stride | 1) * long)
+    every = _Training(data, views, inputs)
+    sample = every.sample(effort.steps)
+    share = invariant_share(data, sample)
+    head = every.head(sample, effort.landmarks, (1 - share) * shares_C)
+    if effort.network and long:
+        from cocon.classifiers.timelines.network_training import train_network  # a probe needs no torch
 
-    def head(views: list[str], share: float) -> Head:
-        network, kernel = None, Kernel.fit(sample, views, effort.landmarks)
-        if effort.network and long:
-            from cocon.classifiers.timelines.network_training import train_network  # a probe needs no torch
-
-            network = train_network(tracks, views, targets_NC, weights_N)
-        regression = Regression.fit(kernel, kernel(sample.contexts), sample.targets_NC, sample.weights_N)
-        return Head(kernel, regression, network, centred, pooled, (share * shares_C).astype(np.float32))
-
-    every, invariant, share = list(sample.contexts), invariant_views(sample.contexts), 0.0
-    if effort.invariant and 0 < len(invariant) < len(every):
-        share = invariant_share(
-            data, sample_of(tracks, targets_NC, weights_N, min(effort.steps, PROBE.steps))
-        )
-    return [head(every, 1 - share), head(invariant, share)] if share else [head(every, 1)]
+        network = train_network(every.tracks, views, every.targets_NC, every.weights_N, stride)
+        head = replace(head, network=network)
+    if not share:
+        return [head]
+    # These views are measurements, which mean the same in every room: they are not centred.
+    own = _Training(data, invariant_views(views), Inputs(COMPONENTS, pooled * invariant_stride, 0))
+    return [head, own.head(own.sample(effort.steps), effort.landmarks, share * shares_C)]

@@ -29,14 +29,14 @@ def covered(intervals_E2: np.ndarray, others_N2: np.ndarray) -> np.ndarray:
 
 def within(events_E2: np.ndarray, known_K2: np.ndarray) -> np.ndarray:
     """The parts of events that lie in each of the known intervals, and the points that do."""
-    parts = []
-    for start, end in events_E2:
-        near_K2 = known_K2[
-            np.searchsorted(known_K2[:, 1], start) : np.searchsorted(known_K2[:, 0], end, "right")
-        ]
-        near_K2 = near_K2.clip(start, end)
-        parts += [*near_K2[:1]] if start == end else [*near_K2[near_K2[:, 1] > near_K2[:, 0]]]
-    return np.reshape(parts, (-1, 2))
+    starts_E, ends_E = np.reshape(events_E2, (-1, 2)).T
+    first_E = np.searchsorted(known_K2[:, 1], starts_E)
+    counts_E = (np.searchsorted(known_K2[:, 0], ends_E, "right") - first_E).clip(0)
+    event_P = np.repeat(np.arange(len(counts_E)), counts_E)
+    rank_P = np.arange(len(event_P)) - (np.cumsum(counts_E) - counts_E)[event_P]
+    parts_P2 = known_K2[first_E[event_P] + rank_P].clip(starts_E[event_P, None], ends_E[event_P, None])
+    kept_P = np.where((starts_E == ends_E)[event_P], rank_P == 0, parts_P2[:, 1] > parts_P2[:, 0])
+    return np.asarray(parts_P2[kept_P])
 
 
 def are_points(events_E2: np.ndarray) -> bool:

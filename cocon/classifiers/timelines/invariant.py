@@ -16,7 +16,7 @@ from cocon.classifiers.timelines.ridge import Kernel, Regression, Sample
 from cocon.registry.views import MOTION, SILHOUETTE, SKELETON
 
 #: of the quick regressions that are compared; and their folds, of a training that has only one
-_LANDMARKS, _PARTS = 384, 3
+_STEPS, _LANDMARKS, _PARTS = 1500, 160, 3
 
 
 def invariant_views(views: Iterable[str]) -> list[str]:
@@ -25,7 +25,10 @@ def invariant_views(views: Iterable[str]) -> list[str]:
 
 
 def invariant_share(data: Annotated, sample: Sample) -> float:
-    """The share of their scores, from 0 to 1, by a sample of annotated time steps."""
+    """The share of their scores, from 0 to 1, by a sample of annotated time steps in all views."""
+    if not 0 < len(invariant_views(sample.contexts)) < len(sample.contexts):
+        return 0.0
+    sample = sample.thinned(1 + len(sample.times_N) // _STEPS)
     stretches_K3, times_N = np.array(data.stretches), sample.times_N
     folds_N = stretches_K3[holding(stretches_K3[:, :2], times_N + 1e-6), 2]
     if not np.ptp(folds_N):

@@ -13,7 +13,7 @@ from cocon.features.steps.tracks import Track
 
 
 def train_network(
-    tracks: Sequence[Track], views: Sequence[str], targets_NC: np.ndarray, weights_N: np.ndarray
+    tracks: Sequence[Track], views: Sequence[str], targets_NC: np.ndarray, weights_N: np.ndarray, stride: int
 ) -> TemporalNetwork:
     """Train on windows around annotated time steps, played at random speeds.
 
@@ -22,20 +22,23 @@ def train_network(
         views: that it reads.
         targets_NC: of the time steps of all tracks.
         weights_N: of these; 0 for unknown time.
+        stride: time steps that the tracks pool into one, a power of 2; the network spans the same seconds.
     """
-    random, steps = np.random.default_rng(0), constants.NETWORK_STEPS
+    random, length = np.random.default_rng(0), constants.NETWORK_WINDOW // stride
     z_ND = torch.from_numpy(np.concatenate([track.joined(views) for track in tracks]))
     ends_R = np.cumsum([0, *(len(track.times_T) for track in tracks)])
     widths_V = [tracks[0].components[view].shape[1] for view in views]
     known_L = np.flatnonzero(weights_N)
+    batches = len(known_L) / (constants.NETWORK_BATCH * length)
+    steps = int(np.clip(constants.NETWORK_EPOCHS * batches, *constants.NETWORK_STEPS))
     scale = 1 / max(float(z_ND[random.choice(known_L, 4096)].float().std()), 1e-3)
-    weights = _initial(z_ND.shape[1], targets_NC[known_L].mean(0), random)
+    weights = _initial(z_ND.shape[1], int(np.log2(length)), targets_NC[known_L].mean(0), random)
     optimiser = torch.optim.AdamW(weights.values(), weight_decay=constants.NETWORK_DECAY, fused=True)
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, constants.NETWORK_RATE, steps, pct_start=0.1)
     for middles_B1 in random.choice(
-        len(weights_N), (steps, constants.NETWORK_BATCH[0], 1), p=weights_N / weights_N.sum()
+        len(weights_N), (steps, constants.NETWORK_BATCH, 1), p=weights_N / weights_N.sum()
     ):
-        rows_BT, inside_BT = _windows(middles_B1, ends_R, random)
+        rows_BT, inside_BT = _windows(middles_B1, length, ends_R, random)
         x_BTD = z_ND[rows_BT].float() * torch.from_numpy(np.float32(scale) * inside_BT[..., None])
         x_BTD *= torch.from_numpy(np.repeat(_kept_views(len(widths_V), random), widths_V, axis=1))[:, None]
         weights_BT = torch.from_numpy(weights_N[rows_BT] * inside_BT).float()
@@ -73,9 +76,11 @@ def logits(weights: Mapping[str, Tensor], x_BTD: Tensor, random: np.random.Gener
     return convolved(h_BW1T, weights["output"], weights["output_bias"])[:, :, 0].mT
 
 
-def _initial(inputs: int, shares_C: np.ndarray, random: np.random.Generator) -> dict[str, Tensor]:
+def _initial(
+    inputs: int, layers: int, shares_C: np.ndarray, random: np.random.Generator
+) -> dict[str, Tensor]:
     """Uniform weights as of torch's convolutions; the output starts at each class's share of the time."""
-    layers, width = constants.NETWORK_LAYERS, constants.NETWORK_WIDTH
+    width = constants.NETWORK_WIDTH
     shapes = {
         "input": (width, inputs, 1),
         "dilated": (layers, width, width, 3),
@@ -94,17 +99,16 @@ def _initial(inputs: int, shares_C: np.ndarray, random: np.random.Generator) -> 
 
 def _kept_views(views: int, random: np.random.Generator) -> np.ndarray:
     """Factors that drop whole views of each window, but never all, float32 (B, V); their mean is 1."""
-    draws_BV = random.random((constants.NETWORK_BATCH[0], views))
+    draws_BV = random.random((constants.NETWORK_BATCH, views))
     kept_BV = draws_BV >= draws_BV.max(1, keepdims=True).clip(None, constants.VIEW_DROPOUT)
     return np.asarray(kept_BV / kept_BV.mean(1, keepdims=True), np.float32)
 
 
 def _windows(
-    middles_B1: np.ndarray, ends_R: np.ndarray, random: np.random.Generator
+    middles_B1: np.ndarray, length: int, ends_R: np.ndarray, random: np.random.Generator
 ) -> tuple[np.ndarray, np.ndarray]:
     """The rows of a batch among those of all tracks, (B, T), and whether they lie in their window's track."""
-    batch, length = constants.NETWORK_BATCH
-    speeds_B1 = constants.NETWORK_SPEED ** random.uniform(-1, 1, (batch, 1))
+    speeds_B1 = constants.NETWORK_SPEED ** random.uniform(-1, 1, middles_B1.shape)
     rows_BT = np.rint(middles_B1 + speeds_B1 * (np.arange(length) - length // 2)).astype(int)
     track_B1 = np.searchsorted(ends_R, middles_B1, "right")
     clipped_BT = rows_BT.clip(ends_R[track_B1 - 1], ends_R[track_B1] - 1)

@@ -29,6 +29,11 @@ class Sample(NamedTuple):
     weights_N: np.ndarray
     times_N: np.ndarray
 
+    def thinned(self, every: int) -> "Sample":
+        """One of so many of its steps."""
+        contexts = {view: x_NPK[::every] for view, x_NPK in self.contexts.items()}
+        return Sample(contexts, *(values[::every] for values in self[1:]))
+
 
 @dataclass(frozen=True)
 class Kernel:

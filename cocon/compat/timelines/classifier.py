@@ -6,11 +6,12 @@ import numpy as np
 
 from cocon.features.steps.tracks import Chunk, Track, joined_frames
 
-#: what their files leave out; those of 0.7.0 only the last two
+#: what their files leave out; those of 0.7.0 only the last three
 _UNSTORED = {
     "kernel": '{"gamma": 0.4, "windows": [[1, 5, 13, 31], [3, 7, 15], [7]]}',
     "familiar": "{}",
     "centred": 0,
+    "components": 48,
     "pooled": 1,
     "step": 0.2,
 }

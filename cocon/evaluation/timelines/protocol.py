@@ -1,10 +1,10 @@
 """From a table of events and features of time steps to the classifiers of timelines and their accuracy."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -14,7 +14,7 @@ from cocon.classifiers.costs import cost_of, followed, view_sets
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVALUATION, EVENTS, FAST_EVENTS
-from cocon.classifiers.timelines.fit import FAST, FULL, PROBE, Effort, fit, with_familiar
+from cocon.classifiers.timelines.fit import FULL, PROBE, Effort, fit, with_familiar
 from cocon.classifiers.timelines.self_training import pseudo_labelled
 from cocon.classifiers.view_choice import fast_views
 from cocon.datasets.own.untrimmed.events import Event
@@ -31,6 +31,7 @@ from cocon.evaluation.timelines.prediction import (
 )
 from cocon.evaluation.timelines.result import (
     Classifier,
+    CurvePoint,
     Evaluation,
     ViewSet,
     baseline_of,
@@ -80,13 +81,17 @@ def train(
     costs, every = _view_sets(list(instants), framing), tuple(instants)
     scores: dict[Views, float] = {}
 
+    @cache
     def in_views(views: Views) -> HeldOut:
         return held_out if views == every else HeldOut.of(rows, {view: instants[view] for view in views})
 
     @cache
+    def probed(views: Views) -> Prediction:
+        """The choice of views, the fast classifier's figures and the curve share these folds."""
+        return cross_validate(in_views(views).training, in_views(views).projections, PROBE)
+
     def score(views: Views) -> float:
-        own = in_views(views)
-        figures = measure(own.training, cross_validate(own.training, own.projections, PROBE), seconds)
+        figures = measure(in_views(views).training, probed(views), seconds)
         frames = figures.frame_map if figures.only_points else figures.frame_accuracy
         return scores.setdefault(views, (frames + figures.f1[-1]) / 2)
 
@@ -94,18 +99,25 @@ def train(
         return Classifier(
             views=views,
             cost=costs[views],
-            figures=measure(trained.tested, trained.prediction, seconds),
+            figures=measure(in_views(views).tested, trained.prediction, seconds),
             self_labelled=trained.self_labelled,
             temporal_network=any(head.network for head in trained.classifier.heads),
         )
 
+    def extras() -> tuple[Views | None, _Trained | None, tuple[CurvePoint, ...]]:
+        fast = None
+        if cheap := fast_views(costs, every, score):
+            own = _Learner(rows, in_views(cheap), PROBE, self_training)
+            fast = _Trained(*own.learn(rows), own.test() if held_out.has_test else probed(cheap))
+        of_all = held_out.predicted(PROBE) if held_out.has_test else probed(every)
+        return cheap, fast, tuple(learning_curve(held_out, of_all, seconds))
+
     with _workers(threads) as pool:
-        finish = _start(pool, rows, held_out, FULL, self_training)
-        choice = pool.submit(fast_views, costs, every, score)
-        curve = pool.submit(lambda: tuple(learning_curve(held_out, seconds)))
-        cheap = choice.result()
-        fast = _start(pool, rows, in_views(cheap), FAST, self_training)() if cheap else None
-        full, points = finish(), curve.result()
+        learner = _Learner(rows, held_out, FULL, self_training)
+        # The longest tasks come first, so that the threads end together.
+        model, others = pool.submit(learner.learn, rows), pool.submit(extras)
+        prediction = pool.submit(learner.test).result() if held_out.has_test else learner.folds(pool)
+        full, (cheap, fast, points) = _Trained(*model.result(), prediction), others.result()
     delivered, groups = described(every, full), {row.recording: row.group for row in rows}
     evaluation = Evaluation(
         classes=training.classes,
@@ -140,35 +152,41 @@ class _Trained(NamedTuple):
 
     classifier: StepClassifier
     self_labelled: float
-    tested: Annotated
     prediction: Prediction
 
 
-def _start(
-    pool: Executor, rows: Sequence[Event], held_out: HeldOut, effort: Effort, self_training: bool
-) -> Callable[[], _Trained]:
-    """Start the fits of a classifier, the model's first; the result waits for them."""
-    training, projections = held_out.training, held_out.projections
+class _Learner(NamedTuple):
+    """Fits the classifiers of one kind; ``rows`` are all of the table."""
 
-    def annotated(own: Sequence[Event]) -> Annotated:
-        data = Annotated.of(own, held_out.tracks, training.classes, step=training.step)
-        return replace(data, points=training.points)
+    rows: Sequence[Event]
+    held_out: HeldOut
+    effort: Effort
+    self_training: bool
 
-    def learned_from(own: Sequence[Event]) -> tuple[StepClassifier, float]:
-        first = fit(annotated(own), projections, effort, training)
-        guessed = pseudo_labelled(rows, held_out.tracks, first, training.classes) if self_training else []
+    def learn(self, rows: Sequence[Event]) -> tuple[StepClassifier, float]:
+        """The classifier of some rows, and the seconds that it has labelled itself."""
+        first, classes = self._fit(rows), self.held_out.training.classes
+        guessed = self.self_training and pseudo_labelled(self.rows, self.held_out.tracks, first, classes)
         if not guessed:
             return first, 0.0
         # Scattered guesses say nothing of order and durations.
-        second = fit(annotated([*own, *guessed]), projections, effort, training)
-        return replace(second, decoding=first.decoding), sum(row.end - row.start for row in guessed)
+        second = replace(self._fit([*rows, *guessed]), decoding=first.decoding)
+        return second, sum(row.end - row.start for row in guessed)
 
-    model = pool.submit(learned_from, rows)
-    if held_out.has_test:
-        test = pool.submit(lambda: predict(held_out.tested, learned_from(held_out.training_rows)[0]))
-        return lambda: _Trained(*model.result(), held_out.tested, test.result())
-    folds = [pool.submit(predict_fold, training, fold, projections, effort) for fold in range(training.folds)]
-    return lambda: _Trained(*model.result(), training, joined(training, [each.result() for each in folds]))
+    def test(self) -> Prediction:
+        """The timelines of the test rows."""
+        return predict(self.held_out.tested, self.learn(self.held_out.training_rows)[0])
+
+    def folds(self, pool: Executor) -> Prediction:
+        """The timelines of each fold, by the others."""
+        training = self.held_out.training
+        of_fold = partial(predict_fold, training, projections=self.held_out.projections, effort=self.effort)
+        return joined(training, list(pool.map(of_fold, range(training.folds))))
+
+    def _fit(self, rows: Sequence[Event]) -> StepClassifier:
+        training = self.held_out.training
+        data = Annotated.of(rows, self.held_out.tracks, training.classes, step=training.step)
+        return fit(replace(data, points=training.points), self.held_out.projections, self.effort, training)
 
 
 @contextmanager

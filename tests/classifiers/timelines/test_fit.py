@@ -20,14 +20,14 @@ PROJECTIONS = {"rgb": Projection(np.zeros(8), np.ones(8), np.eye(8))}
 
 @pytest.fixture(scope="module")
 def cued() -> Annotated:
-    """Two responses look alike, and only a cue 5 s before tells them apart."""
+    """Two responses look alike, and only a cue 8 s before tells them apart."""
     random, marked = np.random.default_rng(0), {}
     for name in "vwxyz":
         trials = zip(range(0, 120, 20), random.permutation([0, 1] * 3), strict=True)
         marked[name] = [
             row
             for at, c in trials
-            for row in [(at + 1, at + 4, f"cue{c}"), (at + 9, at + 12, f"response{c}")]
+            for row in [(at + 1, at + 4, f"cue{c}"), (at + 12, at + 15, f"response{c}")]
         ]
     return annotated(marked, 120, looks_like={"response1": "response0"})
 
@@ -35,14 +35,7 @@ def cued() -> Annotated:
 @pytest.fixture(scope="module")
 def fitted(cued: Annotated) -> StepClassifier:
     with pytest.MonkeyPatch.context() as patch:
-        for name, value in {
-            "STEPS": 200,
-            "WIDTH": 24,
-            "LAYERS": 6,
-            "BATCH": (8, 128),
-            "RATE": 0.01,
-            "DROPOUT": 0.05,
-        }.items():
+        for name, value in {"STEPS": (200, 200), "WIDTH": 24, "DROPOUT": 0.05}.items():
             patch.setattr(constants, f"NETWORK_{name}", value)
         return fit(cued.in_turn[0][0], PROJECTIONS, Effort(600, 150, network=True))
 
@@ -55,6 +48,18 @@ def test_the_temporal_network_learns_what_lies_beyond_the_kernels_context(
     alone, joined = (measure(own, predict(own, each), 0.2).f1[-1] for each in (without, fitted))
     assert alone < 0.9
     assert joined == 1
+
+
+@pytest.mark.parametrize(("seconds", "pause", "pooled"), [(4, 3, 2), (6, 1, 1), (1, 6, 1)])
+def test_time_steps_are_pooled_only_if_events_and_pauses_are_long(
+    seconds: int, pause: int, pooled: int
+) -> None:
+    marked = [(at, at + seconds, "a") for at in range(1, 140, seconds + pause)]
+    data = annotated(dict.fromkeys("xyz", marked), 145)
+    others, own = data.in_turn[0]
+    fitted = fit(others, PROJECTIONS, Effort(600, 100, network=False), data)
+    assert fitted.heads[0].inputs.pooled == pooled
+    assert predict(own, fitted).events[0] == pytest.approx(own.events[0], abs=0.3)
 
 
 def test_short_takes_get_no_network() -> None:
@@ -82,12 +87,12 @@ def test_the_network_predicts_with_numpy_what_it_was_trained_to_with_torch(fitte
 
 
 def test_the_classifier_of_a_fold_has_the_parts_of_the_model(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(constants, "NETWORK_STEPS", 20)
+    monkeypatch.setattr(constants, "NETWORK_STEPS", (20, 20))
     table = annotated({name: [(at, at + 2, "a") for at in range(1, 120, 4)] for name in "xy"}, 120)
     others = table.in_turn[0][0]
     assert not has_long_context(others, 0.2)
     (head,) = fit(others, PROJECTIONS, Effort(200, 20, network=True), table).heads
-    assert (head.network is not None, head.centred) == (True, constants.CENTRED)
+    assert (head.network is not None, head.inputs.centred > 0) == (True, True)
 
 
 def test_invariant_views_get_a_head_where_the_others_change_with_the_room() -> None:
@@ -100,9 +105,7 @@ def test_invariant_views_get_a_head_where_the_others_change_with_the_room() -> N
             )
             for room, track in enumerate(data.tracks)
         ]
-        fitted = fit(
-            replace(data, tracks=tracks), projections, Effort(600, 100, network=False, invariant=True)
-        )
+        fitted = fit(replace(data, tracks=tracks), projections, Effort(600, 100, network=False))
         assert len(fitted.heads) == heads
         assert sum(head.shares_C for head in fitted.heads) == pytest.approx([1, 1])
 

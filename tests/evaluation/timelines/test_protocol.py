@@ -55,7 +55,7 @@ def made_up(
 @pytest.fixture(autouse=True)
 def small(monkeypatch: pytest.MonkeyPatch) -> None:
     """Fewer instants than the recordings have, as of many hours."""
-    for module, name in ((protocol, "FULL"), (protocol, "FAST"), (protocol, "PROBE"), (probe, "PROBE")):
+    for module, name in ((protocol, "FULL"), (protocol, "PROBE"), (probe, "PROBE")):
         monkeypatch.setattr(module, name, Effort(900, 300, network=False))
     monkeypatch.setattr(learning_curve, "PROBE", Effort(300, 100, network=False))
 

@@ -38,7 +38,7 @@ KINDS = {
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_report_is_the_prediction(kind: str, monkeypatch: pytest.MonkeyPatch) -> None:
     step, pattern = KINDS[kind]
-    for name in ("FULL", "FAST", "PROBE"):
+    for name in ("FULL", "PROBE"):
         monkeypatch.setattr(protocol, name, Effort(600, 120, network=False))
     monkeypatch.setattr(protocol, "learning_curve", lambda *_: ())
     monkeypatch.setattr(timeline_metrics, "frame_seconds", lambda _: step)
