@@ -29,6 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--features", nargs="+", default=[], metavar="VIEW=FILE", help="what they lack is computed")
     add("--split", help="whose training videos fit the similarity of search; default: the first")
     add("--summary", type=Path, help="summary.json, for the accuracies in the card")
+    add("--metrics", type=Path, nargs="+", default=[], metavar="FILE", help="accuracies, without --summary")
     add("--events", type=Path, help="events.json of `cocon events`, for timelines of untrimmed recordings")
     add("--settings", default="{}", help="JSON or a file: clip, mirror, ensemble_views, linear, ...")
     add("--output", type=output_folder, required=True, help="the output folder; an earlier model is replaced")
@@ -44,6 +45,8 @@ def run(args: argparse.Namespace) -> None:
         return
     if missing:
         raise ConfigError(f"a new model needs {' and '.join(missing)} as well", "see `cocon model --help`")
+    if args.summary:
+        warn_if_given(args, "--metrics", "the summary has the accuracies")
     from cocon.inference.saved_model.write import ModelSettings, write_model
     from cocon.inference.views.extraction import Machine
 
@@ -58,6 +61,7 @@ def run(args: argparse.Namespace) -> None:
         split=args.split,
         summary=args.summary,
         events=args.events,
+        metrics=args.metrics,
         shard_count=args.shard_count,
         machine=Machine(args.device, args.threads),
     )
@@ -71,6 +75,7 @@ def _add_onnx(args: argparse.Namespace) -> None:
     from cocon.inference.saved_model.onnx_export import write_onnx
 
     unread = "--frozen --features --split --summary --events --settings --shard-count --device --threads"
+    unread += " --metrics"
     warn_if_given(args, unread, "without --encoders no model is fitted")
     config = read_config(folder := model_folder(args.output))
     if EVENTS not in config.files:

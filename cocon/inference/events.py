@@ -42,6 +42,7 @@ class InstantScores(Scores):
     """A row per time step; ``decoding`` is the JSON of the classifier's.
 
     ``still`` says in which rows nothing moves, and ``absent`` in which nobody is seen either; bool (T,).
+    ``boundaries`` has the scores of each class's onset and offset, float16 (T, 2, C).
     """
 
     kind: ClassVar[str] = "instants"
@@ -49,6 +50,7 @@ class InstantScores(Scores):
     decoding: str
     absent: np.ndarray | None = None
     still: np.ndarray | None = None
+    boundaries: np.ndarray | None = None
 
     def curves(self) -> Iterator[Curve]:
         """The smoothed scores of each uninterrupted part of the video."""
@@ -61,11 +63,13 @@ class InstantScores(Scores):
         for first, stop in pairwise([0, *breaks, len(self.times)]):
             times_T2, p_TC = self.times[first:stop], self.probabilities[first:stop]
             track = TrackScores(times_T2[0, 0], times_T2[-1, 1], times_T2[:, 0], p_TC, presence_T[first:stop])
+            if self.boundaries is not None:
+                track = track._replace(boundaries_T2C=self.boundaries[first:stop])
             yield Curve.of([track], smoothing)
 
     def at(self, times_N: np.ndarray) -> np.ndarray:
         """The smoothed scores at any times, (N, C)."""
-        times_M, p_MC, _ = map(np.concatenate, zip(*self.curves(), strict=True))
+        times_M, p_MC, *_ = map(np.concatenate, zip(*self.curves(), strict=True))
         return interpolated(times_N, times_M, p_MC)
 
     def segments(self, threshold: float | None = None, min_duration: float | None = None) -> list[Segment]:
@@ -151,11 +155,17 @@ class EventSegmenter:
             )
             log.warning(text, printable(video.id), 1 / apart, 1 / self.classifier.step, 2 * apart)
         times = [np.c_[track.times_T, np.append(track.times_T[1:], track.end)] for track in tracks]
-        p_TC = np.concatenate([self.classifier.scores(track).p_TC for track in tracks])
+        scored = [self.classifier.scores(track) for track in tracks]
+        boundaries = [each.boundaries_T2C for each in scored if each.boundaries_T2C is not None]
         presence_T = np.concatenate([track.presence for track in tracks])
-        decoding = self.classifier.decoding.model_dump_json()
         return InstantScores(
-            self.classes, np.concatenate(times), p_TC, decoding, presence_T == ABSENT, presence_T != MOVING
+            self.classes,
+            np.concatenate(times),
+            np.concatenate([each.p_TC for each in scored]),
+            self.classifier.decoding.model_dump_json(),
+            absent=presence_T == ABSENT,
+            still=presence_T != MOVING,
+            boundaries=np.concatenate(boundaries) if boundaries else None,
         )
 
     def _encoded(self, pieces: Sequence[Video], at_once: int) -> Iterator[Piece]:

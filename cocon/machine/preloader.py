@@ -49,6 +49,8 @@ _INDIRECT = {
     "finetune": ["torch._dynamo", "numba", "cv2", "tensorboard.summary.writer.record_writer"],
     "features": ["numba", "cv2"],
     "evaluate": ["sklearn.linear_model"],
+    "segmentation": ["sklearn.model_selection", "cocon.evaluation.timelines.probe"],
+    "events": ["sklearn.model_selection", "torch"],
     "report": ["numba", "cv2", "sklearn.manifold"],
 }
 

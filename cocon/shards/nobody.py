@@ -89,13 +89,20 @@ def empty_views(shards: Mapping[str, Iterable[Path]]) -> list[str]:
 
 
 def _still_share(paths: list[Path]) -> float:
-    """The share of a sample of frames of flow in which no vector is longer than a rounding error."""
-    still: list[bool] = []
+    """The share of a sample of frames of flow in which no vector is longer than a rounding error.
+
+    The sample ends where so many frames move that the share cannot reach :data:`_NEARLY_ALL`.
+    """
+    sample = []
     for shard in (Shard(paths[index]) for index in _spread(len(paths), _SAMPLE[0])):
         rows = [row for row in shard.videos.values() if row.usable]
-        for row in (rows[index] for index in _spread(len(rows), _SAMPLE[1])):
-            flow_THW2 = shard.read(row.id, _spread(row.frames, _SAMPLE[2])).astype(np.int16) - FLOW_ZERO
-            still += (np.abs(flow_THW2).max(axis=(1, 2, 3)) <= 2).tolist()
+        sample += [(shard, rows[index]) for index in _spread(len(rows), _SAMPLE[1])]
+    still: list[bool] = []
+    for shard, row in sample:
+        flow_THW2 = shard.read(row.id, _spread(row.frames, _SAMPLE[2])).astype(np.int16) - FLOW_ZERO
+        still += (np.abs(flow_THW2).max(axis=(1, 2, 3)) <= 2).tolist()
+        if still.count(False) > (1 - _NEARLY_ALL) * len(sample) * _SAMPLE[2]:
+            break
     return sum(still) / max(1, len(still))
 
 

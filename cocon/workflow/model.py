@@ -6,7 +6,7 @@ from cocon.datasets.own.unlabelled import has_classes, has_report, is_untrimmed,
 from cocon.versions import STAGES
 from cocon.workflow import events
 from cocon.workflow.encoders import check_training
-from cocon.workflow.evaluated import features_read, joined_views
+from cocon.workflow.evaluated import cells_of, features_read, joined_views
 from cocon.workflow.evaluation import classifier_keys, features_of_all
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
@@ -29,6 +29,13 @@ def model(project: Project, dataset: str) -> Job:
         stored, manifest = False, paths.training_videos(dataset, project.table_suffix(dataset, split))
     features = {view: paths.features(dataset, run, pretraining, view) for view in views if stored}
     summary = [paths.summary(dataset)] if timelines or has_report(config.datasets[dataset], videos) else []
+    probes = []
+    if timelines and sample:  # it states the accuracies of its own encoders, and need not wait for the others
+        cells = [cell for cell in cells_of(paths, dataset, [split]) if evaluation.reads_steps(cell.protocol)]
+        summary, probes = (
+            [],
+            [paths.metrics(dataset, *cell) for cell in cells if cell.pretraining == pretraining],
+        )
     fusion = {
         "ensemble": {view: weight for view, weight in evaluation.ensemble.items() if view in views},
         "ensemble_views": evaluation.ensemble_views,
@@ -47,6 +54,7 @@ def model(project: Project, dataset: str) -> Job:
             "encoders": paths.encoders(config.trained_on(dataset), run, pretraining, trained),
             "features": list(features.values()),
             "summary": summary,
+            "metrics": probes,
             "events": timelines,
         },
         {
@@ -62,6 +70,7 @@ def model(project: Project, dataset: str) -> Job:
         features=[f"{view}={file}" for view, file in features.items()],
         split=split,
         summary=summary,
+        metrics=probes,
         events=timelines,
         settings={"clip": changed_keys(recipe.clip), **fusion, **mirror, **sample}
         | ({"table": table} if table else {})
@@ -80,4 +89,6 @@ def target(project: Project, dataset: str) -> list[str]:
     for_labels = (
         [*instants, paths.event_table(dataset)] if instants else features_read(paths, dataset, splits)
     )
-    return [f"{paths.dataset(dataset)}/model", *for_labels, *events.evaluated(project, dataset)]
+    timelines = events.evaluated(project, dataset)
+    summary = [paths.summary(dataset)] if timelines else []
+    return [f"{paths.dataset(dataset)}/model", *for_labels, *timelines, *summary]

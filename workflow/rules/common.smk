@@ -34,6 +34,7 @@ from cocon.registry.views import ENSEMBLES, SKELETON
 from cocon.text.terminal import printable
 from cocon.workflow import ablations, cluster, encoders, evaluation, extraction, model, one_pass, tables
 from cocon.workflow import wildcards as values
+from cocon.workflow import events as event_jobs
 from cocon.workflow.jobs import cli_options
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project
@@ -191,6 +192,17 @@ def prepare_jobs():
         prepare_downloads()
         prepare_device()
     keep_defaults()
+
+
+def model_first(project, dataset, pretraining):
+    """After a change of the table, the probes of other encoders wait for the model's classifier.
+
+    At other times that input would repeat those which ended before it.
+    """
+    is_extra = pretraining != CONFIG.recipe_of(dataset).evaluation.delivered
+    is_wanted = f"model_{dataset}" in workflow.dag_settings.targets
+    waits = is_extra and is_wanted and changed(event_jobs.index_events(project, dataset))
+    return event_jobs.evaluated(project, dataset) if waits else []
 
 
 def keep_defaults():

@@ -2,7 +2,6 @@
 
 from cocon.registry.protocols import STEPS
 from cocon.registry.views import DESCRIBED, ENSEMBLES, WHOLE
-from cocon.workflow import events as event_jobs
 
 
 rule instants:
@@ -55,6 +54,7 @@ rule index_events:
 rule segmentation:
     input:
         unpack(inputs(event_jobs.segmentation)),
+        after=bind_wildcards(model_first),
     output:
         metrics=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.json",
         scores=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.npz",

@@ -13,6 +13,7 @@ rule model:
         f"{RESULTS}/{{dataset}}/logs/model.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/model.tsv"
+    priority: 1  # it can be used while the report is computed
     resources:
         **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=GpuJob()), runtime=60),
         gpu=bind_wildcards(GPUS.of_job),

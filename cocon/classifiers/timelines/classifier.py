@@ -47,8 +47,8 @@ class Head:
     Attributes:
         inputs: of the regression and of the network.
         kernel: on the contexts of the views.
-        regression: on that.
-        network: where there is one, the scores are the mean of its own and those of the regression.
+        regression: on that; its outputs are the classes, then their onsets, then their offsets.
+        network: where there is one, a class's score is the mean of its own and that of the regression.
         shares_C: its part in the score of each class.
     """
 
@@ -59,21 +59,25 @@ class Head:
     shares_C: np.ndarray
 
     def __call__(self, track: Track) -> np.ndarray:
-        """Its part of the scores of a track, (T, C)."""
+        """Its part of the scores of a track, a column for each output of the regression."""
         own, centred = self.inputs.of(track, self.kernel.scales), self.inputs.centred
         reach = centred // 2 + max(self.kernel.windows.reach, self.network.reach if self.network else 0)
-        p_TC = np.empty((len(own.times_T), len(self.shares_C)), np.float32)
-        for first in range(0, len(p_TC), _BATCH):
-            begin, stop = max(0, first - reach), min(first + _BATCH, len(p_TC))
+        shares_O = np.resize(self.shares_C, len(self.regression.bias_C))
+        p_TO = np.empty((len(own.times_T), len(shares_O)), np.float32)
+        for first in range(0, len(p_TO), _BATCH):
+            begin, stop = max(0, first - reach), min(first + _BATCH, len(p_TO))
             part = own.part(slice(begin, stop + reach)).with_centred(centred)
-            p_TC[first:stop] = self.shares_C * self._scores(part, np.arange(first, stop) - begin)
-        return interpolated(track.times_T, own.times_T, p_TC) if self.inputs.pooled > 1 else p_TC
+            p_TO[first:stop] = shares_O * self._scores(part, np.arange(first, stop) - begin)
+        return interpolated(track.times_T, own.times_T, p_TO) if self.inputs.pooled > 1 else p_TO
 
     def _scores(self, track: Track, rows: np.ndarray) -> np.ndarray:
         views = list(self.kernel.scales)
         contexts = {view: context(track.components[view], rows, self.kernel.windows) for view in views}
-        p_BC = self.regression(self.kernel(contexts))
-        return (p_BC + self.network(track.joined(views))[rows]) / 2 if self.network else p_BC
+        p_BO = self.regression(self.kernel(contexts))
+        if self.network:
+            p_BC = p_BO[:, : len(self.shares_C)]
+            p_BC[:] = (p_BC + self.network(track.joined(views))[rows]) / 2
+        return p_BO
 
     def arrays(self) -> dict[str, np.ndarray]:
         """All that :meth:`from_arrays` needs, by name."""
@@ -137,10 +141,13 @@ class StepClassifier:
 
     def scores(self, track: Track) -> TrackScores:
         """The scores of the time steps of a track."""
-        p_TC = self.heads[0](track)
+        p_TO = self.heads[0](track)
         for head in self.heads[1:]:
-            p_TC += head(track)
-        return TrackScores(float(track.times_T[0]), track.end, track.times_T, p_TC, track.presence)
+            p_TO += head(track)
+        p_TC, others_TB = np.hsplit(p_TO, [len(self.heads[0].shares_C)])
+        boundaries_T2C = others_TB.astype(np.float16).reshape(len(p_TC), 2, -1) if others_TB.size else None
+        start = float(track.times_T[0])
+        return TrackScores(start, track.end, track.times_T, p_TC.copy(), track.presence, boundaries_T2C)
 
     def arrays(self) -> dict[str, np.ndarray]:
         """All that :meth:`from_arrays` needs, by name."""

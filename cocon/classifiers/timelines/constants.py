@@ -14,11 +14,13 @@ GAMMA, PENALTY = 0.4, 0.5
 SLOW_STRIDES = 2, 4
 #: s; standard deviation of the target around a point event, unless the next one is close
 AROUND_POINT = 0.05
+#: the same around the onset and the offset of other events, in the time steps of a head
+AROUND_BOUNDARY = 1.5
 #: The least share that is worth a head of the invariant views, and the largest. Suturing and golf give them
 #: none; the animal and the ceiling camera need them.
 INVARIANT = 0.35, 0.8
 
-# ---- Temporal network. It adds 3 to the probe on Suturing and on golf.
+# ---- Temporal network. It adds about 1 to the regression on golf, and less on Suturing.
 NETWORK_WIDTH = 32
 #: windows of a batch, and their time steps; the network has the layers to span one
 NETWORK_BATCH, NETWORK_WINDOW = 8, 128
@@ -51,6 +53,9 @@ AGAINST_BACKGROUND = 3
 CHANGE, UNSEEN = 1.0, 0.25
 #: nats, see ``ExclusiveClasses``; and the share of durations at either end that are exceptions
 TOO_SHORT, TOO_LONG, EXCEPTIONS = 2.0, 3.0, 0.1
+#: time steps by which a decoded boundary may be off, as a standard deviation. Refining adds 4 points of
+#: correct events on golf, and 1.7 of frame accuracy on Suturing; 3 or 14 steps do the same.
+BOUNDARY_REACH = 8
 #: the least peak that is a point event; and the least time to the next, as a share of that in the table
 PEAK, APART = 0.3, 0.6
 

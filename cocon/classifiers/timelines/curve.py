@@ -16,6 +16,7 @@ class TrackScores(NamedTuple):
     """The scores ``p_TC`` of the time steps at ``times_T`` of a track from ``start`` to ``end``, s.
 
     For ``presence_T`` see :mod:`cocon.features.steps.presence`; None: something always moves.
+    ``boundaries_T2C`` are the scores of each class's onset and offset, float16; None: there are none.
     """
 
     start: float
@@ -23,27 +24,33 @@ class TrackScores(NamedTuple):
     times_T: np.ndarray
     p_TC: np.ndarray
     presence_T: np.ndarray | None = None
+    boundaries_T2C: np.ndarray | None = None
 
 
 class Curve(NamedTuple):
-    """Smoothed scores, float32 (N, C), and the presence at N times; from :meth:`of`."""
+    """Smoothed scores, float32 (N, C), and the other arrays of :class:`TrackScores`; from :meth:`of`."""
 
     times_N: np.ndarray
     p_NC: np.ndarray
     presence_N: np.ndarray
+    boundaries_N2C: np.ndarray
 
     @classmethod
     def of(cls, tracks: Sequence[TrackScores], smoothing: float) -> Self:
         """Smooth tracks that follow each other with a Gaussian of ``smoothing`` steps, and join them."""
         times: list[np.ndarray] = []
-        scores, presences = [], []
-        for start, end, times_T, p_TC, presence_T in tracks:
+        scores, presences, boundaries = [], [], []
+        for start, end, times_T, p_TC, presence_T, boundaries_T2C in tracks:
             p_TC, never_1C = smoothed(p_TC, smoothing), np.full((1, p_TC.shape[1]), NEVER, np.float32)
             times += [np.full(2, start), times_T, np.full(2, end)]
             scores += [never_1C, p_TC[:1], p_TC, p_TC[-1:], never_1C]
             presence_T = np.full(len(p_TC), MOVING, np.int8) if presence_T is None else presence_T
             presences.append(np.pad(presence_T, 2, "edge"))
-        return cls(np.concatenate(times), np.concatenate(scores), np.concatenate(presences))
+            if boundaries_T2C is None:
+                boundaries_T2C = np.zeros((len(p_TC), 2, p_TC.shape[1]), np.float16)
+            none_22C = np.zeros((2, *boundaries_T2C.shape[1:]), np.float16)
+            boundaries += [none_22C, boundaries_T2C, none_22C]
+        return cls(*map(np.concatenate, (times, scores, presences, boundaries)))
 
     def tracks(self) -> Iterator["Curve"]:
         """Its uninterrupted parts; the first and the last time of each are its start and its end."""

@@ -5,6 +5,7 @@ from collections.abc import Callable
 import numpy as np
 from pydantic import Field
 
+from cocon.classifiers.timelines.boundaries import refined
 from cocon.classifiers.timelines.curve import Curve
 from cocon.classifiers.timelines.files import Record
 from cocon.classifiers.timelines.intervals import runs_of
@@ -15,6 +16,8 @@ from cocon.classifiers.timelines.viterbi import best_path
 _RULED_OUT = 1e6
 #: a state changes only where another takes the lead, or two classes have this score
 _DOUBT = 0.1
+#: the latter only at one time step of so many, at most, and twice in a short event
+_STRIDE = 4
 #: time steps whose scores are held at once
 _BATCH = 2048
 
@@ -31,6 +34,7 @@ class ExclusiveClasses(Record):
     durations: tuple[tuple[float, float], ...] = Field(description="the usual range of each state, s")
     too_short: float = Field(description="nats per squared logarithm of the factor to that range")
     too_long: float = Field(description="nats for an event that lasts far longer")
+    reach: float = Field(description="how far the scores of onsets and offsets may move a boundary, s")
 
     def events(
         self,
@@ -56,9 +60,11 @@ class ExclusiveClasses(Record):
 
         edges_M = np.r_[times_N[0], (times_N[1:] + times_N[:-1]) / 2, times_N[-1]]
         seconds_N, firsts, evidence = np.diff(edges_M), [], []
+        short = np.median(self.durations, axis=0)[0]
+        stride = int(np.clip(short / 2 / max(seconds_N.max(), 1e-3), 1, _STRIDE))
         for start in range(0, len(times_N), _BATCH):
             rows = slice(start, start + _BATCH)
-            first_B = _possible_changes(p_NS := scores(rows), scenes_N[rows])
+            first_B = _possible_changes(p_NS := scores(rows), scenes_N[rows], stride)
             log_NS = np.where(p_NS < 0, -_RULED_OUT, np.log(p_NS.clip(0) + self.floor))
             firsts.append(start + first_B)
             evidence.append(
@@ -78,6 +84,8 @@ class ExclusiveClasses(Record):
         parts_R = _crossings(scores(steps_R - 1), scores(steps_R), states_Q)
         inner_R = times_N[steps_R - 1] + parts_R * (times_N[steps_R] - times_N[steps_R - 1])
         borders = np.r_[times_N[0], inner_R, times_N[-1]]
+        classes = [self.classes[state - 1] if state else None for state in states_Q]
+        borders = refined(borders, classes, track, self.reach, max(shortest + 1e-6, seconds_N.max()))
         found = (borders[runs_of(states_Q == state + 1)] for state in range(len(self.classes)))
         return [events_E2[np.diff(events_E2)[:, 0] >= max(shortest, 1e-3)] for events_E2 in found]
 
@@ -120,10 +128,11 @@ class ExclusiveClasses(Record):
         return cost
 
 
-def _possible_changes(p_NS: np.ndarray, scenes_N: np.ndarray) -> np.ndarray:
+def _possible_changes(p_NS: np.ndarray, scenes_N: np.ndarray, stride: int) -> np.ndarray:
     """The time steps with which a state may begin, the first among them: sure time is one block."""
     doubtful_N = ((p_NS[:, 1:] > _DOUBT).sum(1) > 1) & (scenes_N < EMPTY)
-    changes_M = (np.diff(p_NS.argmax(1)) != 0) | (np.diff(scenes_N) != 0) | doubtful_N[1:] | doubtful_N[:-1]
+    changes_M = (np.diff(p_NS.argmax(1)) != 0) | (np.diff(scenes_N) != 0)
+    changes_M[::stride] |= (doubtful_N[1:] | doubtful_N[:-1])[::stride]
     return np.flatnonzero(np.r_[True, changes_M])
 
 

@@ -12,7 +12,7 @@ from cocon.classifiers.timelines.classifier import Head, Inputs, StepClassifier,
 from cocon.classifiers.timelines.intervals import holding
 from cocon.classifiers.timelines.invariant import invariant_share, invariant_views
 from cocon.classifiers.timelines.ridge import Kernel, Regression, Sample
-from cocon.classifiers.timelines.targets import sample_of, targets_of
+from cocon.classifiers.timelines.targets import boundary_targets, sample_of, targets_of
 from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.datasets.own.untrimmed.time_step import SLOW
 from cocon.features.steps.components import COMPONENTS, Instants, Projection
@@ -99,17 +99,18 @@ class _Training:
     """The annotated time steps in some views, as a head reads them."""
 
     def __init__(self, data: Annotated, views: Sequence[str], inputs: Inputs) -> None:
-        self.views, self.inputs = views, inputs
+        self.data, self.views, self.inputs, self.step = data, views, inputs, inputs.pooled * data.step
         self.tracks = [inputs.of(track, views).with_centred(inputs.centred) for track in data.watched]
         times_N = np.concatenate([track.times_T for track in self.tracks])
-        self.targets_NC, self.weights_N = targets_of(data, times_N, inputs.pooled * data.step)
+        self.targets_NC, self.weights_N = targets_of(data, times_N, self.step)
 
     def sample(self, size: int) -> Sample:
         return sample_of(self.tracks, self.targets_NC, self.weights_N, size)
 
     def head(self, sample: Sample, landmarks: int, shares_C: np.ndarray) -> Head:
         kernel = Kernel.fit(sample, self.views, landmarks)
-        regression = Regression.fit(kernel, kernel(sample.contexts), sample.targets_NC, sample.weights_N)
+        targets_NO = np.hstack([sample.targets_NC, boundary_targets(self.data, sample.times_N, self.step)])
+        regression = Regression.fit(kernel, kernel(sample.contexts), targets_NO, sample.weights_N)
         return Head(self.inputs, kernel, regression, None, shares_C.astype(np.float32))
 
 

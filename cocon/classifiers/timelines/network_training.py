@@ -1,15 +1,19 @@
 """Trains the temporal network, on the CPU: it is small, and the same table must give the same model."""
 
 from collections.abc import Mapping, Sequence
+from typing import Any
 
 import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
+from torch.optim.adamw import adamw
 
 from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.network import TemporalNetwork, layers_of
 from cocon.features.steps.tracks import Track
+
+_USUAL: dict[str, Any] = {"beta1": 0.9, "beta2": 0.95, "eps": 1e-8, "amsgrad": False, "maximize": False}
 
 
 def train_network(
@@ -33,11 +37,14 @@ def train_network(
     steps = int(np.clip(constants.NETWORK_EPOCHS * batches, *constants.NETWORK_STEPS))
     scale = 1 / max(float(z_ND[random.choice(known_L, 4096)].float().std()), 1e-3)
     weights = _initial(z_ND.shape[1], int(np.log2(length)), targets_NC[known_L].mean(0), random)
-    optimiser = torch.optim.AdamW(weights.values(), weight_decay=constants.NETWORK_DECAY, fused=True)
-    schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, constants.NETWORK_RATE, steps, pct_start=0.1)
-    for middles_B1 in random.choice(
+    optimiser = _AdamW(list(weights.values()))
+    rates_S = (
+        np.interp(np.arange(steps), [-1, steps / 10, steps / 2, steps], [0, 1, 1, 0]) * constants.NETWORK_RATE
+    )
+    middles_SB1 = random.choice(
         len(weights_N), (steps, constants.NETWORK_BATCH, 1), p=weights_N / weights_N.sum()
-    ):
+    )
+    for rate, middles_B1 in zip(rates_S.tolist(), middles_SB1, strict=True):
         rows_BT, inside_BT = _windows(middles_B1, length, ends_R, random)
         x_BTD = z_ND[rows_BT].float() * torch.from_numpy(np.float32(scale) * inside_BT[..., None])
         x_BTD *= torch.from_numpy(np.repeat(_kept_views(len(widths_V), random), widths_V, axis=1))[:, None]
@@ -47,10 +54,7 @@ def train_network(
             torch.from_numpy(targets_NC[rows_BT]),
             reduction="none",
         )
-        optimiser.zero_grad()
-        ((losses_BTC.sum(2) * weights_BT).sum() / weights_BT.sum()).backward()
-        optimiser.step()
-        schedule.step()
+        optimiser.step((losses_BTC.sum(2) * weights_BT).sum() / weights_BT.sum(), rate)
     arrays = {name: weight.detach().numpy() for name, weight in weights.items()}
     return TemporalNetwork(arrays | {"input": np.float32(scale) * arrays["input"]})
 
@@ -58,22 +62,33 @@ def train_network(
 def logits(weights: Mapping[str, Tensor], x_BTD: Tensor, random: np.random.Generator | None = None) -> Tensor:
     """The logits (B, T, C); with ``random``, whole channels are dropped out."""
 
-    def dropped(x_BD1T: Tensor) -> Tensor:
+    def dropped(x_BTD: Tensor) -> Tensor:
         if random is None:
-            return x_BD1T
-        kept_BD11 = random.random((*x_BD1T.shape[:2], 1, 1)) > constants.NETWORK_DROPOUT
-        return x_BD1T * torch.from_numpy(kept_BD11 / (1 - constants.NETWORK_DROPOUT)).float()
+            return x_BTD
+        kept_B1D = random.random((len(x_BTD), 1, x_BTD.shape[2])) > constants.NETWORK_DROPOUT
+        return x_BTD * torch.from_numpy(kept_B1D / np.float32(1 - constants.NETWORK_DROPOUT))
 
-    def convolved(x_BD1T: Tensor, weight: Tensor, bias: Tensor, dilation: int = 1) -> Tensor:
-        # Only in two dimensions do the channels stay last in memory, which saves reordering them.
-        padding = dilation * (weight.shape[2] // 2)
-        return F.conv2d(x_BD1T, weight[:, :, None], bias, padding=(0, padding), dilation=(1, dilation))
+    # At this size, matrix products take a quarter less time than torch's convolutions.
+    flat = {name: weight.mT.flatten(-2) if weight.dim() > 2 else weight for name, weight in weights.items()}
+    h_BTW = F.linear(dropped(x_BTD), flat["input"], flat["input_bias"])
+    for layer, (dilated, dilated_bias, mixing, mixing_bias) in enumerate(layers_of(flat)):
+        before_BTW, after_BTW = (F.pad(h_BTW, (0, 0, shift, -shift)) for shift in (2**layer, -(2**layer)))
+        y_BTW = F.linear(torch.cat([before_BTW, h_BTW, after_BTW], 2), dilated, dilated_bias).relu()
+        h_BTW = h_BTW + dropped(F.linear(y_BTW, mixing, mixing_bias))
+    return F.linear(h_BTW, flat["output"], flat["output_bias"])
 
-    h_BW1T = convolved(dropped(x_BTD[:, None].permute(0, 3, 1, 2)), weights["input"], weights["input_bias"])
-    for layer, (dilated, dilated_bias, mixing, mixing_bias) in enumerate(layers_of(weights)):
-        y_BW1T = convolved(h_BW1T, dilated, dilated_bias, 2**layer).relu_()
-        h_BW1T = h_BW1T + dropped(convolved(y_BW1T, mixing, mixing_bias))
-    return convolved(h_BW1T, weights["output"], weights["output_bias"])[:, :, 0].mT
+
+class _AdamW:
+    """Torch's function. Its class imports the compiler, which takes as long as a training."""
+
+    def __init__(self, weights: list[Tensor]) -> None:
+        self.weights, self.steps = weights, [torch.zeros(()) for _ in weights]
+        self.means, self.squares = ([torch.zeros_like(weight) for weight in weights] for _ in range(2))
+
+    @torch.no_grad()
+    def step(self, loss: Tensor, rate: float) -> None:
+        state = self.weights, list(torch.autograd.grad(loss, self.weights)), self.means, self.squares
+        adamw(*state, [], self.steps, fused=True, lr=rate, weight_decay=constants.NETWORK_DECAY, **_USUAL)
 
 
 def _initial(

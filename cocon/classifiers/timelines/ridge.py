@@ -103,7 +103,7 @@ class Regression(NamedTuple):
         one_MM = np.eye(len(kernel.landmarks_MD))
         # In these coordinates the penalty is the identity, and float32 is exact enough.
         root_MM = linalg.cholesky(kernel.of_rows(kernel.landmarks_MD) + 1e-3 * one_MM, lower=True)
-        whiten_MM = linalg.solve_triangular(root_MM, one_MM, lower=True).T.astype(np.float32)
+        whiten_MM = linalg.lapack.dtrtri(root_MM, lower=True)[0].T.astype(np.float32)
         roots_N1 = np.sqrt(weights_N[:, None] / weights_N.mean(), dtype=np.float32)
         x_NM = roots_N1 * (k_NM @ whiten_MM)
         bias_C = np.average(targets_NC, 0, weights_N).astype(np.float32)

@@ -23,9 +23,7 @@ def targets_of(data: Annotated, times_N: np.ndarray, step: float) -> tuple[np.nd
     for number, events_E2 in enumerate(data.events):
         if data.points[number]:
             width = np.clip(spacing(events_E2) / 4, step / 2, max(step, constants.AROUND_POINT))
-            targets_NC[:, number] = np.exp(
-                -0.5 * (nearest(events_E2.mean(1), times_N) / width).clip(0, 9) ** 2
-            )
+            targets_NC[:, number] = _gaussian(nearest(events_E2.mean(1), times_N), width)
             events_E2 = events_E2 + np.array([-1.5, 1.5]) * width
         else:
             lacking_E1 = (step - np.diff(events_E2)).clip(0)
@@ -38,6 +36,24 @@ def targets_of(data: Annotated, times_N: np.ndarray, step: float) -> tuple[np.nd
     background_N = known_N & (weights_N == 0)
     weights_N[background_N] = max(1, background_N.sum()) ** -0.5
     return targets_NC, weights_N
+
+
+def boundary_targets(data: Annotated, times_N: np.ndarray, step: float) -> np.ndarray:
+    """Gaussians around the onsets of each class, and then around the offsets, (N, 2 C); points have neither.
+
+    Where unknown time cuts an event off, it has no boundary.
+    """
+    targets_N2C = np.zeros((len(times_N), 2, len(data.classes)), np.float32)
+    for number, events_E2 in enumerate(data.events):
+        seen_E2 = holding(data.known_K2, events_E2 + np.array([-1, 1]) * data.step) >= 0
+        for side in () if data.points[number] else (0, 1):
+            away_N = nearest(events_E2[seen_E2[:, side], side], times_N)
+            targets_N2C[:, side, number] = _gaussian(away_N, constants.AROUND_BOUNDARY * step)
+    return targets_N2C.reshape(len(times_N), -1)
+
+
+def _gaussian(away_N: np.ndarray, deviation: float) -> np.ndarray:
+    return np.asarray(np.exp(-0.5 * (away_N / deviation).clip(0, 9) ** 2))
 
 
 def sample_of(tracks: Sequence[Track], targets_NC: np.ndarray, weights_N: np.ndarray, size: int) -> Sample:

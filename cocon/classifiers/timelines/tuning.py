@@ -75,6 +75,7 @@ def _exclusive(data: Annotated, classes: Sequence[int]) -> ExclusiveClasses:
         durations=ranges_S2.tolist(),
         too_short=constants.TOO_SHORT,
         too_long=constants.TOO_LONG,
+        reach=constants.BOUNDARY_REACH * data.step,
     )
 
 

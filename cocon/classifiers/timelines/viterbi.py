@@ -5,7 +5,7 @@ from collections.abc import Callable
 import numpy as np
 
 #: latest beginnings of each state that are kept apart; of the earlier ones only the best is
-_OPEN = 128
+_OPEN = 64
 
 
 def best_path(

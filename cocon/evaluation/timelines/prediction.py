@@ -45,10 +45,10 @@ def joined(data: Annotated, folds: Sequence[Prediction]) -> Prediction:
     if data.held_out == "stretches":
         borders = [-np.inf, *(own.known_K2[0, 0] for _, own in data.in_turn[1:]), np.inf]
         folds = [_cut(each, np.array([borders[n : n + 2]])) for n, each in enumerate(folds)]
-    times_N, p_NC, presence_N = map(np.concatenate, zip(*(each.curve for each in folds), strict=True))
-    order = np.argsort(times_N, kind="stable")
+    curve = Curve(*map(np.concatenate, zip(*(each.curve for each in folds), strict=True)))
+    order = np.argsort(curve.times_N, kind="stable")
     events = [merged(np.concatenate(own)) for own in zip(*(each.events for each in folds), strict=True)]
-    return Prediction(Curve(times_N[order], p_NC[order], presence_N[order]), events)
+    return Prediction(Curve(*(values[order] for values in curve)), events)
 
 
 def cross_validate(data: Annotated, projections: Projections, effort: Effort) -> Prediction:

@@ -21,7 +21,7 @@ from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import TRAIN, Video, read_manifest, splits_of
 from cocon.errors import CheckpointError, DatasetError
 from cocon.evaluation.fusion import fit_classifier, fit_similarity
-from cocon.evaluation.summary import read_summary
+from cocon.evaluation.summary import read_results, read_summary
 from cocon.evaluation.timelines.result import read_evaluation
 from cocon.export.parameters import settings_of
 from cocon.export.write import replaced_folder
@@ -83,6 +83,7 @@ def write_model(
     shard_count: int | None = None,
     machine: Machine | None = None,
     events: Path | None = None,
+    metrics: Sequence[Path] = (),
 ) -> ModelConfig:
     """Fit a model and write its folder.
 
@@ -103,6 +104,7 @@ def write_model(
         shard_count: shards of a view; None: all that are there.
         machine: device and threads, for features that are computed.
         events: the evaluation of timelines. The model takes its classes, and the classifiers beside it.
+        metrics: files with a row of accuracies each, where there is no summary.
 
     Raises:
         CoConError: an input is missing or does not belong to the others, or ``output`` is something else.
@@ -174,7 +176,7 @@ def write_model(
     fast = list(classifiers[FAST_CLASSIFIER].weights) if FAST_CLASSIFIER in classifiers else []
 
     evaluated = read_summary(summary) if summary else None
-    results = [r for r in evaluated.results if r.task.pretraining == first.pretraining] if evaluated else []
+    results = evaluated.results if evaluated else read_results(metrics).values()
     lengths = [next(iter(stored.values())).videos[video].frames for video in ids]
     with replaced_folder(output) as folder:
         for view, path in checkpoints.items():
@@ -198,7 +200,7 @@ def write_model(
             fast_threshold=thresholds.get(FAST_CLASSIFIER, 0.0),
             labelled_videos=len(labelled),
             pseudo_labelled_videos=pseudo_labelled,
-            accuracy=[result.row() for result in results],
+            accuracy=[result.row() for result in results if result.task.pretraining == first.pretraining],
             timelines=timelines.delivered.figures.model_dump(mode="json") if timelines else {},
             table=settings.table,
             files={path.name: sha256_of(path) for path in sorted(folder.iterdir())},
