@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations
 
-from cocon.registry.views import DIFFERENCES, MOTION, SILHOUETTE, SKELETON, VIEWS, shards_of
+from cocon.registry.views import DIFFERENCES, MOTION, VIEWS, shards_of
 
 #: the classifiers of a model: of all views, the one that it uses, and that of ``--fast``
 ALL_VIEWS, DELIVERED, FAST = "all", "delivered", "fast"
@@ -20,7 +20,7 @@ _SECONDS = {"rgb": 0.04, "flow": 0.15, _SUBJECTS: 0.2, _SEGMENTATION: 0.06, "din
 _WITHOUT_PERSONS = {_SUBJECTS: 0.04, "flow": 0.39}
 #: of a network that was not measured: as much as a transformer of the size "base"
 _UNKNOWN = 0.6
-_OF_SUBJECTS = ("mask", "pose", SKELETON, SILHOUETTE)
+_OF_SUBJECTS = ("mask", "pose")
 
 
 def cost_of(views: Iterable[str], follows_persons: bool = False, *, follows_mask: bool = False) -> float:
@@ -81,9 +81,9 @@ def followed(framing: str) -> dict[str, bool]:
 def _networks(views: Iterable[str], follows_persons: bool, follows_mask: bool) -> set[str]:
     networks = set()
     for view in views:
-        networks.add(_SUBJECTS if view in _OF_SUBJECTS else shards_of(view))
+        networks.add(_SUBJECTS if shards_of(view) in _OF_SUBJECTS else shards_of(view))
         if (follows_persons or follows_mask) and view in (*VIEWS, MOTION, DIFFERENCES):
             networks.add(_SUBJECTS)
-        if view in ("mask", SILHOUETTE) and not follows_mask:
+        if shards_of(view) == "mask" and not follows_mask:
             networks.add(_SEGMENTATION)
     return networks

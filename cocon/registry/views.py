@@ -159,10 +159,18 @@ ENSEMBLES = {
 WHOLE = {"rgb": "rgb_whole", "flow": "flow_whole"}
 #: the features of time steps that describe the mask itself
 SILHOUETTE = "silhouette"
+#: the same at three frames per second: with it, a model of a fine time step reads recordings of few frames
+SPARSE_SILHOUETTE = "silhouette_sparse"
 #: those of ``evaluation.motion``: statistics of the flow, and where the picture changes
 MOTION, DIFFERENCES = "motion", "differences"
 #: all features that are computed from a stored view without a network, with that view
-DESCRIBED = {SKELETON: "pose", SILHOUETTE: "mask", MOTION: "flow", DIFFERENCES: "rgb"}
+DESCRIBED = {
+    SKELETON: "pose",
+    SILHOUETTE: "mask",
+    SPARSE_SILHOUETTE: "mask",
+    MOTION: "flow",
+    DIFFERENCES: "rgb",
+}
 
 
 def shards_of(view: str) -> str:

@@ -7,8 +7,17 @@ from cocon.config.keys_read import clip_settings, mirror_settings
 from cocon.config.schema import Config
 from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.errors import ConfigError
-from cocon.registry.protocols import SEGMENTATION
-from cocon.registry.views import DIFFERENCES, ENSEMBLES, MOTION, SILHOUETTE, VIEWS, WHOLE, shards_of
+from cocon.registry.protocols import SEGMENTATION, STEP
+from cocon.registry.views import (
+    DIFFERENCES,
+    ENSEMBLES,
+    MOTION,
+    SILHOUETTE,
+    SPARSE_SILHOUETTE,
+    VIEWS,
+    WHOLE,
+    shards_of,
+)
 from cocon.versions import STAGES, version_of
 from cocon.workflow.evaluated import joined_views
 from cocon.workflow.jobs import Job, changed_keys
@@ -30,6 +39,7 @@ def views_of_instants(config: Config, dataset: str) -> dict[str, str]:
     views = joined_views(config, dataset, recipe.evaluation.delivered)
     of_motion = recipe.evaluation.motion and "mask" in views and recipe.extraction.mask.backend == "motion"
     views += [SILHOUETTE] * (recipe.clip.follows == "mask" or of_motion)
+    views += [SPARSE_SILHOUETTE] * (recipe.clip.follows == "mask" and recipe.evaluation.time_step <= STEP / 2)
     views += [name for name in (MOTION, DIFFERENCES) if recipe.evaluation.motion and shards_of(name) in views]
     whole = {name: view for view, name in WHOLE.items() if view in views and recipe.clip.follows == "pose"}
     return {view: view for view in views} | whole

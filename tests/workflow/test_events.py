@@ -240,3 +240,21 @@ def test_a_timeline_is_corrected_in_elan_and_trains_again(
     assert cocon.load("results/rec/model").classes_.tolist() == ["jump", "leap"]
     rows = json.loads(Path("results/rec/summary.json").read_text())["rows"]
     assert [(row["view"], row["protocol"]) for row in rows] == [("rgb", "segmentation")]
+
+
+def test_after_a_correction_the_model_comes_before_the_probes_of_untrained_encoders(
+    project: tuple[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(shutil.copytree(project[0], tmp_path / "copy"))
+    Path("short.yaml").write_text(SETTINGS.replace("[stage1]", "[random, stage1]"))
+    table, classifier = Path("events.csv").read_text(), Path("results/rec/model/events.npz")
+    first = dict(np.load(classifier))
+    for text in (table.replace(",8,11,", ",8,10,"), table):
+        Path("events.csv").write_text(text)
+        said = cocon_run(*RUN)
+        assert said.index("Learning the timelines") < said.index("Evaluating random/rgb")
+        assert said.index("Fitting the model") < said.index("Writing the report")
+        is_first = all(np.array_equal(array, first[name]) for name, array in np.load(classifier).items())
+        assert is_first == (text == table), "the same table gives the same model"
+    assert [row["protocol"] for row in cocon.load(classifier.parent).metrics_] == ["segmentation", "timeline"]
+    assert "\nsegmentation " not in cocon_run(*RUN, "-n")

@@ -14,7 +14,7 @@ from cocon.classifiers.clips.constants import (
     WEIGHT_POWER,
 )
 from cocon.classifiers.clips.ridge import held_out_scores
-from cocon.registry.views import DIFFERENCES, MOTION, PHOTOGRAPH, SILHOUETTE, SKELETON, VIEWS, WHOLE
+from cocon.registry.views import DESCRIBED, PHOTOGRAPH, SKELETON, VIEWS, WHOLE
 
 #: views that were made to describe what is done
 _ACTION_VIEWS = (SKELETON, "xclip")
@@ -29,7 +29,7 @@ def unlabelled_weights(views: Iterable[str]) -> dict[str, float]:
 
 def _prior_weight(view: str) -> float:
     """Less for rgb and for published encoders of single images."""
-    is_ours = view in (*VIEWS, SILHOUETTE, MOTION, DIFFERENCES, *WHOLE.values())
+    is_ours = view in (*VIEWS, *DESCRIBED, *WHOLE.values())
     shows_place = view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH]) or not (is_ours or view in _ACTION_VIEWS)
     return OF_PLACES if shows_place else 1.0
 

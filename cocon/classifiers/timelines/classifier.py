@@ -16,9 +16,12 @@ from cocon.classifiers.timelines.ridge import Kernel, Regression
 from cocon.compat.timelines.classifier import completed, former_tracks
 from cocon.features.steps.components import Projection
 from cocon.features.steps.tracks import Chunk, Track, Windows, context, tracks_of
+from cocon.registry.views import SPARSE_SILHOUETTE
 
 #: time steps that are scored together: memory does not grow with a recording
 _BATCH = 4096
+#: s; frames that are further apart show other motion than a fine time step does
+_SPARSE = 0.19
 
 
 class Inputs(NamedTuple):
@@ -114,6 +117,7 @@ class StepClassifier:
     Attributes:
         projections: of the views that it needs.
         heads: whose scores are added: of all views or of the invariant ones, at this step or the usual one.
+            Those of the sparse silhouette take their place in a recording of five frames per second or fewer.
         decoding: of its scores.
         familiar: by view, the least :func:`explained` of a recording that is like those of the training.
         step: s from one time step to the next.
@@ -141,10 +145,13 @@ class StepClassifier:
 
     def scores(self, track: Track) -> TrackScores:
         """The scores of the time steps of a track."""
-        p_TO = self.heads[0](track)
-        for head in self.heads[1:]:
+        is_sparse = track.frame > _SPARSE
+        own = [head for head in self.heads if (SPARSE_SILHOUETTE in head.kernel.scales) == is_sparse]
+        first, *others = own or self.heads
+        p_TO = first(track)
+        for head in others:
             p_TO += head(track)
-        p_TC, others_TB = np.hsplit(p_TO, [len(self.heads[0].shares_C)])
+        p_TC, others_TB = np.hsplit(p_TO, [len(first.shares_C)])
         boundaries_T2C = others_TB.astype(np.float16).reshape(len(p_TC), 2, -1) if others_TB.size else None
         start = float(track.times_T[0])
         return TrackScores(start, track.end, track.times_T, p_TC.copy(), track.presence, boundaries_T2C)

@@ -17,7 +17,7 @@ from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.datasets.own.untrimmed.time_step import SLOW
 from cocon.features.steps.components import COMPONENTS, Instants, Projection
 from cocon.registry.protocols import STEP
-from cocon.registry.views import PHOTOGRAPH, WHOLE
+from cocon.registry.views import PHOTOGRAPH, SPARSE_SILHOUETTE, WHOLE
 
 Projections = Mapping[str, Projection]
 
@@ -61,6 +61,9 @@ def fit(
     has_coarse = pooled > 1 and slow_C.any() and _has_steps(data, pooled)
     coarse = _heads(data, table, effort, pooled, slow_C / 2) if has_coarse else []
     fine = _heads(data, table, effort, 1, 1 - slow_C / 2 * has_coarse)
+    if SPARSE_SILHOUETTE in projections:
+        sparse = _Training(data, [SPARSE_SILHOUETTE], Inputs(COMPONENTS, 1, 0))
+        fine.append(sparse.head(sparse.sample(effort.steps), effort.landmarks, np.ones(len(slow_C))))
     return StepClassifier(projections, [*fine, *coarse], decoding_of(data), {}, data.step)
 
 
@@ -118,7 +121,8 @@ def _heads(
     data: Annotated, table: Annotated, effort: Effort, pooled: int, shares_C: np.ndarray
 ) -> list[Head]:
     """Those of one length of time steps."""
-    views, long = list(data.watched[0].components), has_long_context(table, pooled * data.step)
+    views = [view for view in data.watched[0].components if view != SPARSE_SILHOUETTE]
+    long = has_long_context(table, pooled * data.step)
     stride, invariant_stride = constants.SLOW_STRIDES
     if not (long and is_slow(table) and _has_steps(data, stride) and _has_steps(data, invariant_stride)):
         stride = invariant_stride = 1

@@ -18,6 +18,7 @@ from cocon.evaluation.timelines.prediction import Prediction, cross_validate, pr
 from cocon.features.steps.components import Instants, recordings_in
 from cocon.features.steps.tracks import WINDOWS, Track
 from cocon.registry.protocols import STEP
+from cocon.registry.views import SPARSE_SILHOUETTE
 from cocon.video import Span
 
 
@@ -47,6 +48,8 @@ class HeldOut(NamedTuple):
         own, has_test = [row for row in rows if row.split != TEST], bool(classes_in(test_rows))
         if not classes_in(own):
             raise DatasetError("the training rows have no event", "mark some, or give them the split 'train'")
+        if {*instants} == {SPARSE_SILHOUETTE}:
+            raise DatasetError(f"{SPARSE_SILHOUETTE} serves only beside other views", "add silhouette")
         tracks, step = recordings_in(instants), next(iter(instants.values())).step
         shared = {row.recording for row in own} & {row.recording for row in test_rows if has_test}
         if shared and classes_in(apart := _apart_from(own, test_rows)):

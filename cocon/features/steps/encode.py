@@ -12,8 +12,9 @@ from cocon.features.steps.differences import describe_pairs
 from cocon.features.steps.frames import step_frames
 from cocon.features.steps.motion import describe_flow
 from cocon.features.steps.presence import changes
+from cocon.features.steps.silhouette import describe_masks, describe_sparsely
 from cocon.registry.protocols import STEP
-from cocon.registry.views import DIFFERENCES, MOTION, SILHOUETTE, SKELETON, WHOLE
+from cocon.registry.views import DIFFERENCES, MOTION, SILHOUETTE, SKELETON, SPARSE_SILHOUETTE, WHOLE
 from cocon.shards import ShardSet
 
 #: s around a time step: of the frames that place its crop, and of those that describe its skeleton
@@ -66,9 +67,9 @@ def instant_features(
         windows = [[points[frame] for frame in frames] for frames in within(_DESCRIBED)]
         new, rows_T = _changed([b"|".join(each.tobytes() for each in window) for window in windows])
         return np.take([describe(windows[row], aspect, mirror) for row in new], rows_T, 0).astype(np.float32)
+    if view == SPARSE_SILHOUETTE:
+        return np.asarray(describe_sparsely(shards, video_id)[frames_T])
     if view == SILHOUETTE:
-        from cocon.features.steps.silhouette import describe_masks
-
         # At a fine step, the frames of a slower video change by more than those of the training did.
         slower = max(1.0, frame_seconds / step) if step < STEP else 1.0
         return np.asarray(describe_masks(shards, video_id, slower)[around(3 if slower < 2 else 1)].mean(1))

@@ -3,6 +3,7 @@
 import cv2
 import numpy as np
 
+from cocon.features.steps.frames import step_frames
 from cocon.shards import ShardSet
 
 #: frames that are decoded together
@@ -11,6 +12,8 @@ _BATCH = 256
 _FASTEST = 2.0
 #: a shape changes to and fro, so its change grows only with this power of the time
 _TO_AND_FRO = 0.3
+#: s between the frames of :func:`describe_sparsely`
+_SPARSE = 1 / 3
 #: px to which the longer side of a subject is scaled, to find its trunk
 _TRUNK_SIDE = 64
 
@@ -23,8 +26,19 @@ def describe_masks(shards: ShardSet, video_id: str, steps: float = 1.0) -> np.nd
     None depends on the place, or on left and right. Changes from
     frame to frame are scaled to one time step, of which ``steps`` lie between two frames.
     """
-    frames = np.arange(shards.videos[video_id].frames)
-    batches = (shards.read(video_id, frames[first : first + _BATCH]) for first in frames[::_BATCH])
+    return _described(shards, video_id, np.arange(shards.videos[video_id].frames), steps)
+
+
+def describe_sparsely(shards: ShardSet, video_id: str) -> np.ndarray:
+    """The same of three frames per second, and linear between these, whatever the frame rate."""
+    times = shards.times(video_id)
+    frames = step_frames(times, _SPARSE)
+    columns = _described(shards, video_id, frames, steps=2).T  # from 2 on, changes are taken to either side
+    return np.stack([np.interp(times[:-1], times[frames], x) for x in columns], axis=1, dtype=np.float32)
+
+
+def _described(shards: ShardSet, video_id: str, frames: np.ndarray, steps: float) -> np.ndarray:
+    batches = (shards.read(video_id, some) for some in np.array_split(frames, 1 + len(frames) // _BATCH))
     measured = [(_ellipse(mask_HW), _trunk(mask_HW)) for masks in batches for mask_HW in masks[..., 0]]
     ellipses_F6, trunks_F8 = map(np.array, zip(*measured, strict=True))
     sizes_F3, centres_F2, angles_F = ellipses_F6[:, :3], ellipses_F6[:, 3:5], ellipses_F6[:, 5]

@@ -69,12 +69,14 @@ class Track(NamedTuple):
         end: of the track, s.
         components: (T, K) by view.
         presence_T: see :mod:`cocon.features.steps.presence`; None: something always moves.
+        frame: the usual seconds between the frames that it was resampled from.
     """
 
     times_T: np.ndarray
     end: float
     components: Mapping[str, np.ndarray]
     presence_T: np.ndarray | None = None
+    frame: float = 0.0
 
     def rows_of(self, start: float, end: float) -> slice:
         """Its steps between two times, s; at least one."""
@@ -90,9 +92,8 @@ class Track(NamedTuple):
         """Some consecutive steps."""
         end = float(self.times_T[rows.stop]) if rows.stop < len(self.times_T) else self.end
         components = {view: z_TK[rows] for view, z_TK in self.components.items()}
-        return Track(
-            self.times_T[rows], end, components, None if self.presence_T is None else self.presence_T[rows]
-        )
+        presence_T = None if self.presence_T is None else self.presence_T[rows]
+        return Track(self.times_T[rows], end, components, presence_T, self.frame)
 
     def resampled(self, step: float) -> "Track":
         """With a step every so many seconds, whatever the frame rate: linear between the frames."""
@@ -104,7 +105,8 @@ class Track(NamedTuple):
         for rows in np.array_split(between, 1 + len(between) // _BATCH):
             for view, z_NK in components.items():
                 z_NK[rows] += places_N[rows, None] % 1 * (self.components[view][after_N[rows]] - z_NK[rows])
-        return Track(times_N, self.end, components, self.presence[np.rint(places_N).astype(int)])
+        frame = float(np.median(np.diff(self.times_T, append=self.end)))
+        return Track(times_N, self.end, components, self.presence[np.rint(places_N).astype(int)], frame)
 
     def pooled(self, steps: int) -> "Track":
         """With the mean of every so many steps as one, and without the presence; 1: as it is."""

@@ -12,7 +12,7 @@ from cocon.classifiers.timelines.network_training import logits
 from cocon.evaluation.timelines.prediction import predict
 from cocon.evaluation.timelines.result import measure
 from cocon.features.steps.components import Instants, Projection
-from cocon.features.steps.tracks import Windows
+from cocon.features.steps.tracks import Track, Windows
 from tests.classifiers.timelines.made_up import annotated
 
 PROJECTIONS = {"rgb": Projection(np.zeros(8), np.ones(8), np.eye(8))}
@@ -108,6 +108,20 @@ def test_invariant_views_get_a_head_where_the_others_change_with_the_room() -> N
         fitted = fit(replace(data, tracks=tracks), projections, Effort(600, 100, network=False))
         assert len(fitted.heads) == heads
         assert sum(head.shares_C for head in fitted.heads) == pytest.approx([1, 1])
+
+
+def test_only_a_recording_of_few_frames_is_scored_by_the_sparse_silhouette() -> None:
+    data, views = annotated({"x": [(3, 8, "a"), (15, 21, "a")]}, 30), ("silhouette", "silhouette_sparse")
+    z_TK = data.tracks[0].components["rgb"]
+    track = data.tracks[0]._replace(components=dict.fromkeys(views, z_TK))
+    fitted = fit(
+        replace(data, tracks=[track]), dict.fromkeys(views, PROJECTIONS["rgb"]), Effort(150, 50, False)
+    )
+    stored = StepClassifier.from_arrays(fitted.arrays())
+    for apart, (read, unread) in ((0.05, views), (1 / 3, views[::-1])):
+        frames = Track(apart * np.arange(150), apart * 150, {read: z_TK, unread: np.nan * z_TK})
+        p_TC = stored.scores(frames.resampled(apart).part(slice(0, 60))).p_TC
+        assert p_TC[[5, 12, 18, 37, 43, 55], 0].round().tolist() == [0, 0, 1, 1, 0, 0]
 
 
 def test_a_stored_classifier_depends_on_no_constant(
