@@ -75,6 +75,8 @@ COMPAT = {
         [
             "cocon/__init__.py",
             "cocon/cli.py",
+            "cocon/classifiers/timelines/classifier.py",
+            "cocon/features/steps/components.py",
             "cocon/losses/clip_vectors.py",
             "cocon/models/encoder.py",
             "cocon/registry/pretrainings.py",

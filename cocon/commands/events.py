@@ -7,7 +7,7 @@ from cocon.commands.ensemble import parse_inputs
 from cocon.datasets.own.untrimmed.events import read_events
 from cocon.evaluation.timelines.protocol import train, write_trained
 from cocon.evaluation.timelines.summary import format_evaluation
-from cocon.features.steps.components import Instants
+from cocon.features.steps.components import StepFeatures
 from cocon.files import output_folder
 from cocon.text.terminal import say
 
@@ -31,11 +31,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the classifiers and their evaluation, and print that."""
-    instants = {view: Instants.read(file) for view, file in parse_inputs(args.instants, "--instants").items()}
+    features = {
+        view: StepFeatures.read(file) for view, file in parse_inputs(args.instants, "--instants").items()
+    }
     rows = read_events(args.table)
     frame = 1 / args.frame_rate if args.frame_rate else None
     evaluation, classifiers = train(
-        rows, instants, args.framing, args.self_training, args.events_first, frame, max(1, args.threads)
+        rows, features, args.framing, args.self_training, args.events_first, frame, max(1, args.threads)
     )
     write_trained(args.output, evaluation, classifiers)
     say(format_evaluation(evaluation))

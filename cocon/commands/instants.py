@@ -12,15 +12,15 @@ from cocon.datasets.manifest import TRAIN, read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.settings import StepSettings
 from cocon.features.clips.selection import videos_to_encode
-from cocon.features.steps.components import Instants
-from cocon.features.steps.encode import instant_features, source_of
+from cocon.features.steps.components import StepFeatures
+from cocon.features.steps.encode import source_of, step_features
 from cocon.features.steps.frames import step_times
 from cocon.features.steps.presence import presence_of
 from cocon.features.steps.thumbnails import thumbnails_of
 from cocon.files import fingerprint, output_file
 from cocon.registry.views import DIFFERENCES, VIEWS, shards_of
 from cocon.shards import ShardSet
-from cocon.shards.ranges import piece_of, range_of
+from cocon.shards.ranges import chunk_of, range_of
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -51,7 +51,7 @@ def run(args: argparse.Namespace) -> None:
     shards = ShardSet.of_folder(args.shards / shards_of(view), args.shard_count)
     ids = videos_to_encode(shards, sorted(shards.videos))
     trained = {range_of(v.id)[0] for v in read_manifest(args.manifest) if TRAIN in v.splits.values()}
-    fit_on = sorted([video for video in ids if piece_of(video)[0] in trained] or ids, key=fingerprint)
+    fit_on = sorted([video for video in ids if chunk_of(video)[0] in trained] or ids, key=fingerprint)
     with contextlib.ExitStack() as stack:
         network = encoder = None
         if args.checkpoint:
@@ -62,9 +62,9 @@ def run(args: argparse.Namespace) -> None:
             process = stack.enter_context(world(args.device, args.threads))
             network, _ = load_network(args.checkpoint, process.device, view=view)
             encoder = StepNetwork(network, view, clip, settings.mirror).encode
-        instants = Instants.compute(
+        features = StepFeatures.compute(
             {video: step_times(shards.times(video), step) for video in ids},
-            lambda video: instant_features(view, shards, video, clip, encoder, settings.mirror, step),
+            lambda video: step_features(view, shards, video, clip, encoder, settings.mirror, step),
             fit_on,
             standardise=view != DIFFERENCES and not (network and network.settings.encoder == "convnet"),
         )
@@ -72,4 +72,4 @@ def run(args: argparse.Namespace) -> None:
         {video: own for video in ids if (own := told(shards, video, step)) is not None}
         for told in (presence_of, thumbnails_of)
     )
-    replace(instants, presence=presence, step=step, thumbnails=thumbnails).write(args.output)
+    replace(features, presence=presence, step=step, thumbnails=thumbnails).write(args.output)

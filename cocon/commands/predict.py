@@ -142,7 +142,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     from cocon.inference.outputs.resume import resumed
     from cocon.inference.predict import predictor
     from cocon.inference.saved_model.load import Model
-    from cocon.inference.views.kept_pieces import kept_beside
+    from cocon.inference.views.kept_chunks import kept_beside
 
     if not args.model and not args.labels:
         raise ConfigError(

@@ -7,7 +7,7 @@ from cocon.commands.ensemble import parse_inputs
 from cocon.datasets.own.untrimmed.events import read_events
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import write_result
-from cocon.features.steps.components import Instants
+from cocon.features.steps.components import StepFeatures
 from cocon.files import output_file
 from cocon.registry.protocols import PROTOCOLS, SEGMENTATION
 from cocon.registry.views import ENSEMBLE
@@ -28,9 +28,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the row of metrics, and the scores of frames next to it."""
-    instants = {view: Instants.read(file) for view, file in parse_inputs(args.instants, "--instants").items()}
+    features = {
+        view: StepFeatures.read(file) for view, file in parse_inputs(args.instants, "--instants").items()
+    }
     task = Task(
         args.table.absolute().parent.name, args.pretraining, args.view, args.name, args.split, args.seed
     )
-    scores = PROTOCOLS[SEGMENTATION].load()(task, read_events(args.table), instants)
+    scores = PROTOCOLS[SEGMENTATION].load()(task, read_events(args.table), features)
     write_result(scores, args.output, scores.interval())

@@ -20,6 +20,8 @@ OPTIONS = {("finetune", "--preset"): "--protocol"}
 """Of a command."""
 
 NAMES = {
+    "cocon.classifiers.timelines.classifier": {"InstantClassifier": "StepClassifier"},
+    "cocon.features.steps.components": {"Instants": "StepFeatures"},
     "cocon.losses.clip_vectors": {"Clips": "ClipVectors"},
     "cocon.models.encoder": {"Encoder": "EncoderNetwork"},
     "cocon.registry.pretrainings": {"Pretraining": "PretrainingMethod"},
@@ -68,7 +70,8 @@ MODULES = {
     "cocon.datasets.untrimmed.budget": "cocon.datasets.own.untrimmed.budget",
     "cocon.datasets.untrimmed.events": "cocon.datasets.own.untrimmed.events",
     "cocon.datasets.untrimmed.listing": "cocon.datasets.own.untrimmed.listing",
-    "cocon.datasets.untrimmed.pieces": "cocon.datasets.own.untrimmed.pieces",
+    "cocon.datasets.untrimmed.pieces": "cocon.datasets.own.untrimmed.chunks",
+    "cocon.datasets.own.untrimmed.pieces": "cocon.datasets.own.untrimmed.chunks",
     "cocon.datasets.untrimmed.recording": "cocon.datasets.own.untrimmed.recording",
     "cocon.datasets.untrimmed.rows": "cocon.datasets.own.untrimmed.rows",
     "cocon.datasets.untrimmed.unmarked": "cocon.datasets.own.untrimmed.unmarked",
@@ -122,7 +125,8 @@ MODULES = {
     "cocon.inference.config": "cocon.inference.saved_model.config",
     "cocon.inference.extraction": "cocon.inference.views.extraction",
     "cocon.inference.features": "cocon.inference.views.features",
-    "cocon.inference.kept_pieces": "cocon.inference.views.kept_pieces",
+    "cocon.inference.kept_pieces": "cocon.inference.views.kept_chunks",
+    "cocon.inference.views.kept_pieces": "cocon.inference.views.kept_chunks",
     "cocon.inference.model": "cocon.inference.saved_model.load",
     "cocon.inference.model_copy": "cocon.inference.saved_model.copy",
     "cocon.inference.progress": "cocon.inference.views.progress",

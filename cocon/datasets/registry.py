@@ -65,7 +65,7 @@ def listing_of(settings: Any) -> Listing:
     from cocon.datasets.own.untrimmed.listing import list_untrimmed
 
     found = list_untrimmed(settings)
-    lists = [*found.ranges, *found.pieces], found.pieces, [*found.stretches, *found.pieces]
+    lists = [*found.ranges, *found.chunks], found.chunks, [*found.stretches, *found.chunks]
     videos, stored, pretrained = (sorted(each, key=lambda video: video.id) for each in lists)
     return Listing(videos, stored, pretrained, found)
 

@@ -13,7 +13,7 @@ from cocon.classifiers.timelines.curve import Curve, TrackScores
 from cocon.classifiers.timelines.decoding import read_decoding
 from cocon.classifiers.timelines.intervals import interpolated
 from cocon.datasets.manifest import OK, REPAIRED, SKIPPED, Video
-from cocon.datasets.own.untrimmed.pieces import extent_of, pieces_of
+from cocon.datasets.own.untrimmed.chunks import chunks_of, extent_of
 from cocon.datasets.own.untrimmed.unmarked import gaps
 from cocon.export.embeddings import video_status
 from cocon.features.steps.encode import source_of
@@ -23,7 +23,7 @@ from cocon.features.steps.thumbnails import thumbnails_of
 from cocon.features.steps.tracks import Chunk
 from cocon.inference.scores import Scores, Segment
 from cocon.inference.views.features import FeatureExtractor, Windows
-from cocon.inference.views.kept_pieces import KeptPieces, Piece, reasons_of, resumed_pieces
+from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 from cocon.registry.views import shards_of
 from cocon.shards import ShardSet
 from cocon.text.terminal import printable
@@ -38,7 +38,7 @@ _SPARSE = 1.9
 
 
 @dataclass(frozen=True, eq=False)
-class InstantScores(Scores):
+class StepScores(Scores):
     """A row per time step; ``decoding`` is the JSON of the classifier's.
 
     ``still`` says in which rows nothing moves, and ``absent`` in which nobody is seen either; bool (T,).
@@ -105,18 +105,18 @@ class EventSegmenter:
     features: FeatureExtractor
     classes: tuple[str, ...]
     classifier: StepClassifier
-    kept: KeptPieces | None = None
+    kept: KeptChunks | None = None
 
     @property
     def views(self) -> list[str]:
         """The views whose features it needs."""
         return [source_of(name, self.features.clip)[0] for name in self.classifier.projections]
 
-    def scores(self, videos: Sequence[Video]) -> Iterator[tuple[InstantScores | None, str]]:
+    def scores(self, videos: Sequence[Video]) -> Iterator[tuple[StepScores | None, str]]:
         """See :class:`~cocon.inference.scores.Segmenter`. Time that cannot be read has no rows."""
-        pieces = [pieces_of(video, extent_of(video.path)) for video in videos]
-        encoded = resumed_pieces(pieces, self._encoded, self.kept)
-        for video, own in zip(videos, pieces, strict=True):
+        chunks = [chunks_of(video, extent_of(video.path)) for video in videos]
+        encoded = resumed_chunks(chunks, self._encoded, self.kept)
+        for video, own in zip(videos, chunks, strict=True):
             read = list(islice(encoded, len(own)))
             yield (
                 self._scores(video, [p.arrays for p in read if p.arrays]),
@@ -132,7 +132,7 @@ class EventSegmenter:
                 highest_C = np.max([curve.p_NC.max(0) for curve in scores.curves()], axis=0)
                 yield Windows(video.id, REPAIRED if reason else OK, reason), highest_C
 
-    def _scores(self, video: Video, pieces: Sequence[Mapping[str, np.ndarray]]) -> InstantScores | None:
+    def _scores(self, video: Video, encoded: Sequence[Mapping[str, np.ndarray]]) -> StepScores | None:
         chunks = [
             Chunk.of_views(
                 arrays["times"],
@@ -140,7 +140,7 @@ class EventSegmenter:
                 [arrays.get(_PRESENCE)],
                 [arrays.get(_THUMBNAILS)],
             )
-            for arrays in pieces
+            for arrays in encoded
         ]
         tracks = self.classifier.tracks(chunks)
         if not tracks:
@@ -158,7 +158,7 @@ class EventSegmenter:
         scored = [self.classifier.scores(track) for track in tracks]
         boundaries = [each.boundaries_T2C for each in scored if each.boundaries_T2C is not None]
         presence_T = np.concatenate([track.presence for track in tracks])
-        return InstantScores(
+        return StepScores(
             self.classes,
             np.concatenate(times),
             np.concatenate([each.p_TC for each in scored]),
@@ -168,25 +168,25 @@ class EventSegmenter:
             boundaries=np.concatenate(boundaries) if boundaries else None,
         )
 
-    def _encoded(self, pieces: Sequence[Video], at_once: int) -> Iterator[Piece]:
+    def _encoded(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
         projections, step = self.classifier.projections, self.classifier.step
         sources = {name: source_of(name, self.features.clip) for name in projections}
         # Crops need the view that they follow; the whole picture does not.
         framed = max((clip for _, clip in sources.values()), key=lambda clip: bool(clip.follows))
-        for part, shards in self.features.extracted(pieces, self.views, at_once, framed):
-            for piece in part:
-                status = video_status(shards, piece.id)
+        for part, shards in self.features.extracted(chunks, self.views, at_once, framed):
+            for chunk in part:
+                status = video_status(shards, chunk.id)
                 if status.status == SKIPPED:
-                    yield Piece({}, status.reason)
-                elif np.isnan(times := next(iter(shards.values())).times(piece.id)).any():
-                    yield Piece({}, "it has neither timestamps nor a frame rate")
+                    yield EncodedChunk({}, status.reason)
+                elif np.isnan(times := next(iter(shards.values())).times(chunk.id)).any():
+                    yield EncodedChunk({}, "it has neither timestamps nor a frame rate")
                 else:
                     components = {
-                        name: projections[name](self.features.instants(view, shards, piece.id, clip, step))
+                        name: projections[name](self.features.of_steps(view, shards, chunk.id, clip, step))
                         for name, (view, clip) in sources.items()
                     }
-                    yield Piece(
-                        components | self._scene(shards, piece.id, step_times(times, step)), status.reason
+                    yield EncodedChunk(
+                        components | self._scene(shards, chunk.id, step_times(times, step)), status.reason
                     )
 
     def _scene(self, shards: Mapping[str, ShardSet], chunk: str, times: np.ndarray) -> dict[str, np.ndarray]:

@@ -8,11 +8,11 @@ import numpy as np
 
 from cocon.data.windows import stride_of
 from cocon.datasets.manifest import OK, Video
-from cocon.datasets.own.untrimmed.pieces import extent_of, pieces_of
+from cocon.datasets.own.untrimmed.chunks import chunks_of, extent_of
 from cocon.errors import ConfigError
 from cocon.inference.timeline import WindowScores
 from cocon.inference.views.features import FeatureExtractor, Windows
-from cocon.inference.views.kept_pieces import KeptPieces, Piece, reasons_of, resumed_pieces
+from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 
 #: stored frames; a timeline's windows are never shorter
 _FEWEST_FRAMES = 6
@@ -20,9 +20,9 @@ _FEWEST_FRAMES = 6
 _CONTEXT = 1.5
 #: windows that are classified in one call
 _AT_ONCE = 256
-#: pieces, some five minutes, up to which a video is extracted as a whole
+#: chunks, some five minutes, up to which a video is extracted as a whole
 _MOST_WHOLE = 6
-#: s; less time between two pieces is that up to the next frame, not a gap in the recording
+#: s; less time between two chunks is that up to the next frame, not a gap in the recording
 _SEAM = 1.0
 
 
@@ -37,7 +37,7 @@ class Labeller:
         probabilities: from (N, D) features by view to (N, C).
         threshold: score below which a timeline says "none of the classes".
         typical_frames: stored frames of a training video; 0: unknown.
-        kept: holds the finished pieces of long recordings, so that a stopped command resumes.
+        kept: holds the finished chunks of long recordings, so that a stopped command resumes.
     """
 
     features: FeatureExtractor
@@ -46,7 +46,7 @@ class Labeller:
     probabilities: Callable[[Mapping[str, np.ndarray]], np.ndarray]
     threshold: float
     typical_frames: int = 0
-    kept: KeptPieces | None = None
+    kept: KeptChunks | None = None
 
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
         """Every video with its probabilities, (C,); (0,) for one that cannot be read."""
@@ -54,56 +54,56 @@ class Labeller:
             yield video, self.probabilities(video.mean())[0] if video.usable else np.zeros(0)
 
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[WindowScores | None, str]]:
-        """See :class:`~cocon.inference.scores.Segmenter`. No window crosses the pieces of a long video."""
-        pieces = [pieces_of(video, extent_of(video.path)) for video in videos]
-        pieces = [
-            own if len(own) > _MOST_WHOLE else [video] for video, own in zip(videos, pieces, strict=True)
+        """See :class:`~cocon.inference.scores.Segmenter`. No window crosses the chunks of a long video."""
+        chunks = [chunks_of(video, extent_of(video.path)) for video in videos]
+        chunks = [
+            own if len(own) > _MOST_WHOLE else [video] for video, own in zip(videos, chunks, strict=True)
         ]
-        encoded = resumed_pieces(pieces, self._encoded, self.kept)
-        for own in pieces:
+        encoded = resumed_chunks(chunks, self._encoded, self.kept)
+        for own in chunks:
             reasons: list[str] = []
             usable = self._usable(islice(encoded, len(own)), reasons)
             scores = self.window_scores(first, usable) if (first := next(usable, None)) else None
             yield scores, reasons_of(own, reasons)
 
-    def _usable(self, pieces: Iterable[Piece], reasons: list[str]) -> Iterator[Windows]:
-        """The pieces that have windows; the reason of every piece is appended to the list."""
-        for arrays, reason in pieces:
+    def _usable(self, chunks: Iterable[EncodedChunk], reasons: list[str]) -> Iterator[Windows]:
+        """The chunks that have windows; the reason of every chunk is appended to the list."""
+        for arrays, reason in chunks:
             reasons.append(reason)
             if arrays:
                 features = {view: arrays[f"features.{view}"] for view in self.views}
                 yield Windows("", OK, "", arrays["frames"], arrays["times"], features)
 
-    def _encoded(self, pieces: Sequence[Video], at_once: int) -> Iterator[Piece]:
+    def _encoded(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
         clip = self.features.clip
         if self.typical_frames:
             # Training videos that were shorter than a window were stretched to fill it. So are these windows.
             stride = stride_of(max(self.typical_frames, _FEWEST_FRAMES), clip)
             clip = clip.model_copy(update={"stride": stride})
-        for video in self.features.of_videos(pieces, self.views, clip, at_once):
+        for video in self.features.of_videos(chunks, self.views, clip, at_once):
             if not video.usable:
-                yield Piece({}, video.reason)
+                yield EncodedChunk({}, video.reason)
             elif np.isnan(video.frames).any():
-                yield Piece({}, "it has neither timestamps nor a frame rate")
+                yield EncodedChunk({}, "it has neither timestamps nor a frame rate")
             else:
                 features = {f"features.{view}": x_WD for view, x_WD in video.features.items()}
-                yield Piece({"frames": video.frames, "times": video.times, **features}, video.reason)
+                yield EncodedChunk({"frames": video.frames, "times": video.times, **features}, video.reason)
 
     def window_scores(self, video: Windows, following: Iterable[Windows] = ()) -> WindowScores:
-        """Scores every window of a video, or of its pieces, alone and together with those that follow it."""
+        """Scores every window of a video, or of its chunks, alone and together with those that follow it."""
         # Windows overlap by half, and each lasts at most as long as the median training video.
         clip = self.features.clip
         most = round(2 * _CONTEXT * max(1, self.typical_frames / (clip.frames * clip.stride)))
         frames, times, waiting, scored = [video.frames.copy()], [video.times], video.features, []
-        for piece in following:
-            if piece.frames[0, 0] - frames[-1][-1, 1] < _SEAM:
-                frames[-1][-1, 1] = piece.frames[0, 0]
-            frames.append(piece.frames.copy())
-            times.append(piece.times)
+        for chunk in following:
+            if chunk.frames[0, 0] - frames[-1][-1, 1] < _SEAM:
+                frames[-1][-1, 1] = chunk.frames[0, 0]
+            frames.append(chunk.frames.copy())
+            times.append(chunk.times)
             p_PWC = self._pooled(waiting, most)
             ready = max(p_PWC.shape[1] - most + 1, 0)  # the others lack followers
             scored.append(p_PWC[:, :ready])
-            waiting = {view: np.r_[x_WD[ready:], piece.features[view]] for view, x_WD in waiting.items()}
+            waiting = {view: np.r_[x_WD[ready:], chunk.features[view]] for view, x_WD in waiting.items()}
         p_PWC = np.concatenate([*scored, self._pooled(waiting, most)], axis=1)
         times_W2, frames_F2 = np.concatenate(times), np.concatenate(frames)
         return WindowScores(

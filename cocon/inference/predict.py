@@ -10,14 +10,14 @@ from cocon.inference.labeller import Labeller
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.load import Model
 from cocon.inference.scores import Segmenter
-from cocon.inference.views.kept_pieces import KeptPieces
+from cocon.inference.views.kept_chunks import KeptChunks
 
 Predictor = Callable[[Sequence[Video]], Iterator[Result]]
 """Yields the scores of each video, in order; :meth:`Result.decoded` adds the segments of a timeline."""
 
 
 def predictor(
-    model: Model | Labeller, timeline: bool, fast: bool = False, kept: KeptPieces | None = None
+    model: Model | Labeller, timeline: bool, fast: bool = False, kept: KeptChunks | None = None
 ) -> Predictor:
     """What scores whole videos or timelines: with a model, perhaps its ``fast`` classifier, or zero-shot."""
     if isinstance(model, Labeller):

@@ -12,11 +12,11 @@ from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVENTS
 from cocon.classifiers.timelines.intervals import covered, merged
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
+from cocon.datasets.own.untrimmed.chunks import CHUNK, range_id
 from cocon.datasets.own.untrimmed.events import Event, read_events
-from cocon.datasets.own.untrimmed.pieces import PIECE, range_id
 from cocon.errors import DatasetError
 from cocon.features.clips.table import Features
-from cocon.features.steps.components import Instants, recordings_in
+from cocon.features.steps.components import StepFeatures, recordings_in
 from cocon.features.steps.tracks import Track
 from cocon.files.checked import read_npz, reading
 from cocon.shards.ranges import range_of
@@ -32,7 +32,7 @@ class Stretches(NamedTuple):
     """What a project of recordings has.
 
     Attributes:
-        videos: all stretches that are unknown, and those that mostly have one label. Those of one piece of a
+        videos: all stretches that are unknown, and those that mostly have one label. Those of one chunk of a
             recording are a group, so that no test stretch lies beside one that is trained on.
         features: of these, by view.
         annotated: the rows of a table: all annotated time, and one for each recording that says that its
@@ -49,7 +49,9 @@ class Stretches(NamedTuple):
 
 def read_stretches(results: Path) -> Stretches:
     """The stretches of ``results/<name>``; raises DatasetError if a file is missing or damaged."""
-    instants = {path.stem: Instants.read(path) for path in sorted((results / "instants").glob("[!.]*.npz"))}
+    instants = {
+        path.stem: StepFeatures.read(path) for path in sorted((results / "instants").glob("[!.]*.npz"))
+    }
     if not instants:
         raise DatasetError(f"there are no features in {results / 'instants'}", "run `cocon run` first")
     events: dict[str, list[Event]] = defaultdict(list)
@@ -74,7 +76,7 @@ def read_stretches(results: Path) -> Stretches:
         for track in tracks if name in paths and name not in tested else ():
             p_TC = classifier.scores(track).p_TC if classifier else None
             for span, label, role, part in _stretches(track, events[name]):
-                group = f"{name}@{span.start // PIECE}"
+                group = f"{name}@{span.start // CHUNK}"
                 videos.append(Video(range_id(name, span), paths[name], label, group, {"1": role}, span=span))
                 if p_TC is not None:
                     p_C = p_TC[part].mean(0)
@@ -87,7 +89,7 @@ def read_stretches(results: Path) -> Stretches:
     return Stretches(videos, features, annotated, probabilities)
 
 
-def _classifier(path: Path, instants: Mapping[str, Instants]) -> StepClassifier | None:
+def _classifier(path: Path, instants: Mapping[str, StepFeatures]) -> StepClassifier | None:
     """None if there is none, or one of other features."""
     if not path.exists():
         return None

@@ -25,7 +25,7 @@ class Roles:
         source: where the numbers come from.
         splits: that are evaluated.
         recorded: seconds of untrimmed recordings that are stored; 0 for a data set of clips. ``videos`` are
-            then their pieces, ``pretrained`` stretches of these, and the labelled videos marked ranges.
+            then their chunks, ``pretrained`` stretches of these, and the labelled videos marked ranges.
         marked: seconds of such a range, the mean.
     """
 
@@ -71,7 +71,7 @@ def roles_of(name: str, settings: Dataset) -> tuple[Roles, list[Video]]:
     if untrimmed:
         recorded = untrimmed.seconds[1]
         spans = [video.span for video in untrimmed.ranges if video.span]
-        # A range without an end counts as a whole piece.
+        # A range without an end counts as a whole chunk.
         lengths = [min(end - start, recorded / len(stored)) for start, end in spans]
         roles = replace(
             roles,

@@ -22,7 +22,7 @@ from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import ENSEMBLES
 from cocon.training.memory import Need, need_of
 from cocon.workflow.evaluated import Cell, cells_of, with_starts
-from cocon.workflow.events import views_of_instants
+from cocon.workflow.events import views_of_steps
 from cocon.workflow.extraction import passes
 from cocon.workflow.project import Paths
 
@@ -235,7 +235,7 @@ class Plan:
 
     def _instants(self) -> Iterator[PlannedJobs]:
         """An instant is one block of a clip, and its mirror image where the recipe has that."""
-        for name, view in views_of_instants(self.config, self.dataset).items():
+        for name, view in views_of_steps(self.config, self.dataset).items():
             seconds, gpus = 0.0, 0
             if view in self.rates.evaluated:
                 mirrored = mirror_settings(self.recipe, [view]).get("mirror", True)

@@ -1,4 +1,4 @@
-"""Ranges of recordings that are stored whole, or in pieces: ``day1@12.000-15.500`` needs no extraction."""
+"""Ranges of recordings that are stored whole, or in chunks: ``day1@12.000-15.500`` needs no extraction."""
 
 import math
 import re
@@ -13,8 +13,8 @@ import numpy as np
 from cocon.shards.format import VideoInfo
 
 _RANGE = re.compile(r"(.+)@(\d+(?:\.\d+)?)-(\d+(?:\.\d+)?|end)", re.DOTALL)
-#: unlike the ranges of tables, pieces have whole seconds
-_PIECE = re.compile(r"(.+)@(\d+)-(\d+|end)", re.DOTALL)
+#: unlike the ranges of tables, chunks have whole seconds
+_CHUNK = re.compile(r"(.+)@(\d+)-(\d+|end)", re.DOTALL)
 
 
 class Part(NamedTuple):
@@ -32,9 +32,9 @@ def range_of(video_id: str, pattern: re.Pattern[str] = _RANGE) -> tuple[str, flo
     return found[1], float(found[2]), math.inf if found[3] == "end" else float(found[3])
 
 
-def piece_of(video_id: str) -> tuple[str, float, float]:
-    """The same for a stored video, which is a piece or a whole recording."""
-    return range_of(video_id, _PIECE)
+def chunk_of(video_id: str) -> tuple[str, float, float]:
+    """The same for a stored video, which is a chunk or a whole recording."""
+    return range_of(video_id, _CHUNK)
 
 
 class VideoTable(dict[str, VideoInfo]):
@@ -48,7 +48,7 @@ class VideoTable(dict[str, VideoInfo]):
     def __init__(self, rows: Mapping[str, VideoInfo], times: Callable[[str], np.ndarray]) -> None:
         super().__init__(rows)
         self._times = times
-        self._pieces: dict[str, list[tuple[float, float, str]]] = {}
+        self._chunks: dict[str, list[tuple[float, float, str]]] = {}
         self._ranges: dict[str, tuple[VideoInfo, list[Part]]] = {}
 
     def __missing__(self, video_id: str) -> VideoInfo:
@@ -77,21 +77,21 @@ class VideoTable(dict[str, VideoInfo]):
             if not rows:
                 raise KeyError(video_id)
             usable = [row for row in rows if row.usable]
-            # The size of a stream can change, and a piece has that of its first frame.
+            # The size of a stream can change, and a chunk has that of its first frame.
             usable = [row for row in usable if (row.height, row.width) == (usable[0].height, usable[0].width)]
             parts = self._parts(usable, start, end)
             self._ranges[video_id] = _row(video_id, usable or rows, parts), parts
         return self._ranges[video_id]
 
     def _covering(self, recording: str, start: float, end: float) -> list[VideoInfo]:
-        if not self._pieces:
+        if not self._chunks:
             for video_id in self:
-                name, first, last = piece_of(video_id)
-                self._pieces.setdefault(name, []).append((first, last, video_id))
-            for pieces in self._pieces.values():
-                pieces.sort()
-        pieces = self._pieces.get(recording, [])
-        near = pieces[max(0, bisect_right(pieces, (start,)) - 1) : bisect_right(pieces, (end,))]
+                name, first, last = chunk_of(video_id)
+                self._chunks.setdefault(name, []).append((first, last, video_id))
+            for chunks in self._chunks.values():
+                chunks.sort()
+        chunks = self._chunks.get(recording, [])
+        near = chunks[max(0, bisect_right(chunks, (start,)) - 1) : bisect_right(chunks, (end,))]
         return [self[video_id] for _, last, video_id in near if last > start]
 
     def _parts(self, rows: list[VideoInfo], start: float, end: float) -> list[Part]:

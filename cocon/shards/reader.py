@@ -236,7 +236,7 @@ class Listed(Protocol):
 class ShardSet:
     """All shards of one view of a data set, addressed by video id.
 
-    Any range of a recording that is stored whole or in pieces is a video too: ``day1@12.000-15.500``.
+    Any range of a recording that is stored whole or in chunks is a video too: ``day1@12.000-15.500``.
 
     Raises:
         ShardError: when there is no shard, the shards hold different views, or a video is in two shards.
@@ -369,7 +369,7 @@ class ShardSet:
     def _of_range(
         self, read: Callable[[Shard, str, Indices], T], video_id: str, indices: Indices | None
     ) -> list[T]:
-        """What a method of :class:`Shard` gives for the frames of a range, for each run in one piece."""
+        """What a method of :class:`Shard` gives for the frames of a range, for each run in one chunk."""
         parts = self._parts(video_id)
         ends = list(accumulate(part.stop - part.first for part in parts))
         numbers = range(ends[-1]) if indices is None else np.asarray(indices, np.int64).reshape(-1).tolist()

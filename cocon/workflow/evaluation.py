@@ -83,7 +83,7 @@ def _kept_features(project: Project, dataset: str, run: str, pretraining: str, v
 def features_of_all(config: Config, dataset: str) -> bool:
     """Whether all videos of a data set get features, whatever their labels and roles."""
     section, self_training = config.datasets[dataset], classifier_keys(config, dataset).get("self_training")
-    if is_untrimmed(section):  # its shards hold pieces, and features are of the marked ranges
+    if is_untrimmed(section):  # its shards hold chunks, and features are of the marked ranges
         return False
     return uses_unlabelled(section) or (isinstance(section, FolderDataset) and bool(self_training))
 

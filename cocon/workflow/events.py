@@ -31,7 +31,7 @@ _WHOLE = 0.99
 THREADS = 3
 
 
-def views_of_instants(config: Config, dataset: str) -> dict[str, str]:
+def views_of_steps(config: Config, dataset: str) -> dict[str, str]:
     """The names of the features of time steps, with their views; none unless the recordings are untrimmed."""
     if not is_untrimmed(config.datasets[dataset]):
         return {}
@@ -50,7 +50,7 @@ def instants(project: Project, dataset: str, view: str, encoders: str = "") -> J
     config, paths, recipe = project.config, project.paths, project.config.recipe_of(dataset)
     pretraining, split = recipe.evaluation.delivered, project.lists.splits(dataset)[0]
     source, run = (
-        views_of_instants(config, dataset).get(view, view),
+        views_of_steps(config, dataset).get(view, view),
         paths.run_for(dataset, pretraining, split),
     )
     if encoders:
@@ -134,7 +134,7 @@ def events(project: Project, dataset: str) -> Job:
     config, paths = project.config, project.paths
     listed = project.lists.listing(dataset).untrimmed
     self_training = config.recipe_of(dataset).evaluation.self_training
-    files = {view: paths.instants(dataset, view) for view in views_of_instants(config, dataset)}
+    files = {view: paths.instants(dataset, view) for view in views_of_steps(config, dataset)}
     return project.job(
         paths.events(dataset),
         f"timelines of {dataset}",

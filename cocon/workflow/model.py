@@ -85,7 +85,7 @@ def target(project: Project, dataset: str) -> list[str]:
     config, paths = project.config, project.paths
     check_training(project, dataset, [config.recipe_of(dataset).evaluation.delivered])
     splits = project.lists.splits(dataset)[:1] if uses_unlabelled(config.datasets[dataset]) else ()
-    instants = [paths.instants(dataset, view) for view in events.views_of_instants(config, dataset)]
+    instants = [paths.instants(dataset, view) for view in events.views_of_steps(config, dataset)]
     for_labels = (
         [*instants, paths.event_table(dataset)] if instants else features_read(paths, dataset, splits)
     )

@@ -14,7 +14,7 @@ from cocon.config.keys_read import defaults_of
 from cocon.config.load import load_config
 from cocon.config.schema import Columns, Config, FolderDataset
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.untrimmed.pieces import extent_of
+from cocon.datasets.own.untrimmed.chunks import extent_of
 from cocon.datasets.own.untrimmed.recording import length
 from cocon.datasets.own.untrimmed.rows import has_times
 from cocon.datasets.own.untrimmed.time_step import TimeStep

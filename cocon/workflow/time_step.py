@@ -18,7 +18,7 @@ _CONTRASTED, _MORE_BLOCKS = 0.1, 3
 
 def frame_of(listed: Untrimmed) -> float:
     """The seconds from one frame of the recordings to the next."""
-    return frame_seconds(piece.path for piece in listed.pieces)
+    return frame_seconds(chunk.path for chunk in listed.chunks)
 
 
 def needed_step(listed: Untrimmed) -> TimeStep:

@@ -67,7 +67,7 @@ def test_a_missing_table_writes_nothing() -> None:
     assert list(Path().glob("*.*")) == []
 
 
-def test_marked_ranges_get_features_not_the_stored_pieces() -> None:
+def test_marked_ranges_get_features_not_the_stored_chunks() -> None:
     write_table("1234")
     describe_folder(
         Path("recordings"),

@@ -229,17 +229,17 @@ def test_the_extraction_can_start_before_torch_is_imported() -> None:
     assert json.loads(subprocess.run([sys.executable, "-c", code], capture_output=True).stdout) == []
 
 
-def test_a_long_video_is_scored_in_pieces_and_resumes(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_long_video_is_scored_in_chunks_and_resumes(monkeypatch: pytest.MonkeyPatch) -> None:
     write_video(Path("long.mp4"), [0] * 300 + [2] * 500 + [1] * 300)
     monkeypatch.setattr("cocon.inference.labeller._MOST_WHOLE", 2)
     encoded, of_videos = [], FeatureExtractor.of_videos
 
     def stopping(*arguments: Any) -> Iterator[Windows]:
-        for piece in of_videos(*arguments):
-            encoded.append(piece.id.partition("@")[2])
+        for chunk in of_videos(*arguments):
+            encoded.append(chunk.id.partition("@")[2])
             if len(encoded) == 2:
                 raise KeyboardInterrupt
-            yield piece
+            yield chunk
 
     monkeypatch.setattr(FeatureExtractor, "of_videos", stopping)
     command = ["predict", "long.mp4", "--model", "model", "--timeline", "--threshold", 0, "--output", "t.csv"]

@@ -95,19 +95,19 @@ def test_kept_scores_give_the_segments_that_the_features_give(
 
 
 @pytest.mark.parametrize("typical_frames", [10, 400])
-def test_pieces_are_scored_as_the_whole_video(typical_frames: int) -> None:
+def test_chunks_are_scored_as_the_whole_video(typical_frames: int) -> None:
     x_WC = np.random.default_rng(0).normal(0, 2, (90, 3)).astype(np.float32)
     times_W2, frames_F2 = np.arange(90)[:, None] + [0.0, 1.0], frame_times(np.arange(901) / 10)
 
-    def piece(first: int, stop: int) -> Windows:
+    def chunk(first: int, stop: int) -> Windows:
         own_F2 = frames_F2[10 * first : 10 * stop].copy()
         own_F2[-1, 1] -= 0.02 * (stop < 90)  # a range ends before the next frame
         return Windows("a", "ok", "", own_F2, times_W2[first:stop], {"rgb": x_WC[first:stop]})
 
     features = FeatureExtractor(Clip(blocks=8, frames_per_block=3, stride=1), {})
     labeller = Labeller(features, tuple("abc"), ["rgb"], lambda x: softmax(x["rgb"], 1), 0.6, typical_frames)
-    whole = labeller.window_scores(piece(0, 90))
-    joined = labeller.window_scores(piece(0, 40), [piece(40, 41), piece(41, 88), piece(88, 90)])
+    whole = labeller.window_scores(chunk(0, 90))
+    joined = labeller.window_scores(chunk(0, 40), [chunk(40, 41), chunk(41, 88), chunk(88, 90)])
     np.testing.assert_equal(vars(joined), vars(whole))
 
 

@@ -11,9 +11,9 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import write_manifest
 from cocon.datasets.own.untrimmed.events import Event, write_events
 from cocon.datasets.own.untrimmed.listing import list_untrimmed
-from cocon.features.steps.components import Instants
+from cocon.features.steps.components import StepFeatures
 from cocon.labelling import suggest
-from cocon.shards.ranges import piece_of
+from cocon.shards.ranges import chunk_of
 from tests.inference.project import write_video
 
 SECONDS, RARE = 96, (60, 65)
@@ -23,17 +23,17 @@ def finish(folder: Path, table: Path | None) -> list[Event]:
     """The results of a run on the recordings of ``folder``: in ``b``, something happens once."""
     own = {"videos": folder / "rec", "table": table, "untrimmed": True}
     found = list_untrimmed(FolderDataset(kind="folder", recipe="small", shards=1, **own))
-    write_manifest(folder / "results/manifest.csv", [*found.pieces, *found.ranges])
+    write_manifest(folder / "results/manifest.csv", [*found.chunks, *found.ranges])
     write_manifest(folder / "results/pretraining.csv", found.stretches)
     write_events(folder / "results/events.csv", found.events)
-    times = {piece.id: piece_of(piece.id)[1] + np.arange(241) / 5 for piece in found.pieces}
+    times = {chunk.id: chunk_of(chunk.id)[1] + np.arange(241) / 5 for chunk in found.chunks}
     rng = np.random.default_rng(0)
 
-    def features(piece: str) -> np.ndarray:
-        happens_T = piece.startswith("b") & (RARE[0] <= times[piece][:-1]) & (times[piece][:-1] < RARE[1])
+    def features(chunk: str) -> np.ndarray:
+        happens_T = chunk.startswith("b") & (RARE[0] <= times[chunk][:-1]) & (times[chunk][:-1] < RARE[1])
         return (rng.normal(size=(240, 8)) + 4 * happens_T[:, None]).astype(np.float32)
 
-    Instants.compute(times, features, list(times)).write(folder / "results/instants/flow.npz")
+    StepFeatures.compute(times, features, list(times)).write(folder / "results/instants/flow.npz")
     return found.events
 
 

@@ -163,7 +163,7 @@ def test_folds_are_planned_with_their_pretrainings(tmp_path: Path) -> None:
         assert replace(plan(settings), roles=roles).trainings == trainings
 
 
-def test_recordings_count_by_their_pieces_and_instants(
+def test_recordings_count_by_their_chunks_and_instants(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Two of a minute, one of them to test on; six ranges of 3 s are marked in each."""

@@ -1,4 +1,4 @@
-"""Ranges are read from recordings that are stored whole or in pieces."""
+"""Ranges are read from recordings that are stored whole or in chunks."""
 
 import pickle
 
@@ -15,8 +15,8 @@ from view_extractors.cli import main as extract
 
 @pytest.fixture(scope="module")
 def shards(tmp_path_factory: pytest.TempPathFactory) -> ShardSet:
-    """One file of 4 s and 25 frames/s: whole, in pieces, and without its second second."""
-    folder = tmp_path_factory.mktemp("pieces")
+    """One file of 4 s and 25 frames/s: whole, in chunks, and without its second second."""
+    folder = tmp_path_factory.mktemp("chunks")
     path = write(folder / "a.mp4", moving(100, 32, 32))
     spans = {"whole": None, "cut@0-2": Span(0, 2), "cut@2-end": Span(2, np.inf)}
     spans |= {"gap@0-1": Span(0, 1), "gap@2-end": Span(2, np.inf), "old@0.000-2.000": Span(0, 2)}

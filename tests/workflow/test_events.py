@@ -50,7 +50,7 @@ def film(path: str, seconds: int, events: dict[float, str], seed: int) -> None:
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, str]]:
-    """Only the jumps are marked. The first one of day0 lies across two pieces, and day3 has no rows."""
+    """Only the jumps are marked. The first one of day0 lies across two chunks, and day3 has no rows."""
     folder, before = tmp_path_factory.mktemp("events"), Path.cwd()
     os.chdir(folder)
     Path("rec").mkdir()
@@ -182,18 +182,18 @@ def test_the_first_search_by_text_extracts_what_it_needs(
     assert list(cocon.search("a white square", "results/rec", k=200)) == list(hits)
 
 
-def test_a_stopped_timeline_resumes_with_the_next_piece(
+def test_a_stopped_timeline_resumes_with_the_next_chunk(
     project: tuple[Path, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    encoded, instants = [], FeatureExtractor.instants
+    encoded, of_steps = [], FeatureExtractor.of_steps
 
     def stopping(self: FeatureExtractor, view: str, shards: dict, video: str, *rest: object) -> np.ndarray:
         encoded.extend([video] * (view == "rgb"))
         if len(encoded) == 2:
             raise KeyboardInterrupt
-        return instants(self, view, shards, video, *rest)
+        return of_steps(self, view, shards, video, *rest)
 
-    monkeypatch.setattr(FeatureExtractor, "instants", stopping)
+    monkeypatch.setattr(FeatureExtractor, "of_steps", stopping)
     command = ["predict", "new.mp4", "--model", "results/rec/model", "--timeline", "--output"]
     assert main([*command, "resumed.csv"]) == 130
     assert not Path("resumed.csv").exists()

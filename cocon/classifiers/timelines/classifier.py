@@ -13,10 +13,13 @@ from cocon.classifiers.timelines.decoding import Decoder, read_decoding
 from cocon.classifiers.timelines.intervals import interpolated
 from cocon.classifiers.timelines.network import TemporalNetwork
 from cocon.classifiers.timelines.ridge import Kernel, Regression
+from cocon.compat.names import in_module
 from cocon.compat.timelines.classifier import completed, former_tracks
 from cocon.features.steps.components import Projection
 from cocon.features.steps.tracks import Chunk, Track, Windows, context, tracks_of
 from cocon.registry.views import SPARSE_SILHOUETTE
+
+__getattr__ = in_module(__name__)
 
 #: time steps that are scored together: memory does not grow with a recording
 _BATCH = 4096

@@ -15,7 +15,7 @@ from cocon.classifiers.timelines.ridge import Kernel, Regression, Sample
 from cocon.classifiers.timelines.targets import boundary_targets, sample_of, targets_of
 from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.datasets.own.untrimmed.time_step import SLOW
-from cocon.features.steps.components import COMPONENTS, Instants, Projection
+from cocon.features.steps.components import COMPONENTS, Projection, StepFeatures
 from cocon.registry.protocols import STEP
 from cocon.registry.views import PHOTOGRAPH, SPARSE_SILHOUETTE, WHOLE
 
@@ -67,10 +67,10 @@ def fit(
     return StepClassifier(projections, [*fine, *coarse], decoding_of(data), {}, data.step)
 
 
-def with_familiar(classifier: StepClassifier, instants: Mapping[str, Instants]) -> StepClassifier:
+def with_familiar(classifier: StepClassifier, features: Mapping[str, StepFeatures]) -> StepClassifier:
     """The classifier, which now tells recordings that are unlike these."""
     scenes = [view for view in classifier.projections if view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH])]
-    least = {view: constants.FAMILIAR * explained(instants[view].components.values()) for view in scenes}
+    least = {view: constants.FAMILIAR * explained(features[view].components.values()) for view in scenes}
     return replace(classifier, familiar=least)
 
 

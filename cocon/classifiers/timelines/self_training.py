@@ -10,8 +10,8 @@ from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.curve import Curve
 from cocon.classifiers.timelines.intervals import positive, within
 from cocon.datasets.manifest import TEST, TRAIN
+from cocon.datasets.own.untrimmed.chunks import CHUNK
 from cocon.datasets.own.untrimmed.events import NONE, Event
-from cocon.datasets.own.untrimmed.pieces import PIECE
 from cocon.datasets.own.untrimmed.unmarked import gaps
 from cocon.features.steps.tracks import Track
 from cocon.files import fingerprint
@@ -35,11 +35,11 @@ def pseudo_labelled(
         known[row.recording].append(Span(row.start, row.end))
     tested = {row.recording for row in rows if row.split == TEST}
     unknown = [
-        (recording, track, Span(float(start), min(start + PIECE, gap.end)))
+        (recording, track, Span(float(start), min(start + CHUNK, gap.end)))
         for recording, own in tracks.items()
         for track in (() if recording in tested else own)
         for gap in gaps(known[recording], Span(float(track.times_T[0]), track.end), _SHORTEST)
-        for start in np.arange(gap.start, gap.end - _SHORTEST / 2, PIECE)
+        for start in np.arange(gap.start, gap.end - _SHORTEST / 2, CHUNK)
     ]
     annotated = sum(row.end - row.start for row in rows if row.split != TEST)
     if sum(span.end - span.start for *_, span in unknown) < constants.LEAST_SELF_LABELLED * annotated:

@@ -15,7 +15,7 @@ from cocon.datasets.own.untrimmed.events import Event
 from cocon.datasets.own.untrimmed.unmarked import gaps
 from cocon.errors import DatasetError
 from cocon.evaluation.timelines.prediction import Prediction, cross_validate, predict
-from cocon.features.steps.components import Instants, recordings_in
+from cocon.features.steps.components import StepFeatures, recordings_in
 from cocon.features.steps.tracks import WINDOWS, Track
 from cocon.registry.protocols import STEP
 from cocon.registry.views import SPARSE_SILHOUETTE
@@ -42,15 +42,15 @@ class HeldOut(NamedTuple):
     projections: Projections
 
     @classmethod
-    def of(cls, rows: Sequence[Event], instants: Mapping[str, Instants]) -> Self:
+    def of(cls, rows: Sequence[Event], features: Mapping[str, StepFeatures]) -> Self:
         """Divide the rows by their split; raises DatasetError if there is no event to learn from."""
         classes, test_rows = classes_in(rows), [row for row in rows if row.split == TEST]
         own, has_test = [row for row in rows if row.split != TEST], bool(classes_in(test_rows))
         if not classes_in(own):
             raise DatasetError("the training rows have no event", "mark some, or give them the split 'train'")
-        if {*instants} == {SPARSE_SILHOUETTE}:
+        if {*features} == {SPARSE_SILHOUETTE}:
             raise DatasetError(f"{SPARSE_SILHOUETTE} serves only beside other views", "add silhouette")
-        tracks, step = recordings_in(instants), next(iter(instants.values())).step
+        tracks, step = recordings_in(features), next(iter(features.values())).step
         shared = {row.recording for row in own} & {row.recording for row in test_rows if has_test}
         if shared and classes_in(apart := _apart_from(own, test_rows)):
             own = apart
@@ -65,7 +65,7 @@ class HeldOut(NamedTuple):
             raise DatasetError("points alone annotate no time", "add --unmarked background")
         if not (training.watched and tested.watched):
             raise DatasetError("no annotated time could be decoded", "see `cocon shards show --status`")
-        projections = {view: each.projection for view, each in instants.items()}
+        projections = {view: each.projection for view, each in features.items()}
         return cls(own, training, tested, len(shared), tracks, projections)
 
     @property

@@ -12,14 +12,14 @@ import numpy as np
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.fit import PROBE
 from cocon.classifiers.timelines.intervals import holding
+from cocon.datasets.own.untrimmed.chunks import CHUNK, range_id
 from cocon.datasets.own.untrimmed.events import NONE, Event
-from cocon.datasets.own.untrimmed.pieces import PIECE, range_id
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.paired import accuracy_interval
 from cocon.evaluation.scores import ClassScores
 from cocon.evaluation.timelines.held_out import HeldOut
 from cocon.evaluation.timelines.metrics import FRAME, frames_in
-from cocon.features.steps.components import Instants
+from cocon.features.steps.components import StepFeatures
 from cocon.video import Span
 
 #: one frame in so many is kept, two a second: neighbours say the same
@@ -46,13 +46,13 @@ class FrameScores(ClassScores):
         return accuracy_interval(hits, dict(zip(self.ids, self.groups.tolist(), strict=True)), self.task.seed)
 
 
-def evaluate(task: Task, rows: Sequence[Event], instants: Mapping[str, Instants]) -> FrameScores:
+def evaluate(task: Task, rows: Sequence[Event], features: Mapping[str, StepFeatures]) -> FrameScores:
     """Predict the table's test rows; without an event among them, each fold from the others.
 
     Raises:
         DatasetError: there is no event to learn from.
     """
-    held_out = HeldOut.of(rows, instants)
+    held_out = HeldOut.of(rows, features)
     tested, prediction = held_out.tested, held_out.predicted(PROBE)
     frames_N = frames_in(tested.known_K2)[::_EVERY]
     both = [_happening(tested, events, frames_N) for events in (tested.events, prediction.events)]
@@ -60,7 +60,7 @@ def evaluate(task: Task, rows: Sequence[Event], instants: Mapping[str, Instants]
     labels_N, found_N = np.split(numbers_M, 2)
     recordings = [tested.recording_at(time) for time in frames_N]
     starts_N = frames_N - [tested.offsets[recording] for recording in recordings]
-    chunks = [f"{name}@{start // PIECE}" for name, start in zip(recordings, starts_N, strict=True)]
+    chunks = [f"{name}@{start // CHUNK}" for name, start in zip(recordings, starts_N, strict=True)]
     group_of = {row.recording: row.group for row in rows}
     kinds = [group_of[name] for name in recordings], recordings
     return FrameScores(

@@ -39,7 +39,7 @@ from cocon.evaluation.timelines.result import (
     timelines_of,
     worst_mistakes,
 )
-from cocon.features.steps.components import Instants
+from cocon.features.steps.components import StepFeatures
 from cocon.files import atomic_path, write_json
 from cocon.registry.views import DESCRIBED, VIEWS, WHOLE
 
@@ -48,7 +48,7 @@ Views = tuple[str, ...]
 
 def train(
     rows: Sequence[Event],
-    instants: Mapping[str, Instants],
+    features: Mapping[str, StepFeatures],
     framing: str,
     self_training: bool = False,
     events_first: bool = False,
@@ -62,7 +62,7 @@ def train(
 
     Args:
         rows: all annotated time.
-        instants: by view.
+        features: by view.
         framing: of the clip; what crops follow is extracted as well.
         self_training: whether classifiers also learn from unknown time. Those of the folds never do: it
             would be labelled with what they are tested on.
@@ -76,14 +76,14 @@ def train(
     Raises:
         DatasetError: there is no event to learn from.
     """
-    held_out = HeldOut.of(rows, instants)
+    held_out = HeldOut.of(rows, features)
     training, tested, seconds = held_out.training, held_out.tested, frame or held_out.training.step
-    costs, every = _view_sets(list(instants), framing), tuple(instants)
+    costs, every = _view_sets(list(features), framing), tuple(features)
     scores: dict[Views, float] = {}
 
     @cache
     def in_views(views: Views) -> HeldOut:
-        return held_out if views == every else HeldOut.of(rows, {view: instants[view] for view in views})
+        return held_out if views == every else HeldOut.of(rows, {view: features[view] for view in views})
 
     @cache
     def probed(views: Views) -> Prediction:
@@ -144,7 +144,7 @@ def train(
         ),
     )
     files = {EVENTS: full} | ({FAST_EVENTS: fast} if fast else {})
-    return evaluation, {name: with_familiar(each.classifier, instants) for name, each in files.items()}
+    return evaluation, {name: with_familiar(each.classifier, features) for name, each in files.items()}
 
 
 class _Trained(NamedTuple):

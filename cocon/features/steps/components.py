@@ -9,13 +9,16 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
+from cocon.compat.names import in_module
 from cocon.errors import DatasetError
 from cocon.features.steps.thumbnails import thumbnail_rows
 from cocon.features.steps.tracks import Chunk, Track, tracks_of
 from cocon.files import atomic_path
 from cocon.files.checked import check_finite, read_npz, reading
 from cocon.registry.protocols import STEP
-from cocon.shards.ranges import piece_of
+from cocon.shards.ranges import chunk_of
+
+__getattr__ = in_module(__name__)
 
 #: principal components of a view that are kept
 COMPONENTS = 48
@@ -58,7 +61,7 @@ def _unit(x_ND: np.ndarray) -> np.ndarray:
 
 
 @dataclass(frozen=True)
-class Instants:
+class StepFeatures:
     """The time steps of stored videos.
 
     Attributes:
@@ -99,7 +102,7 @@ class Instants:
 
         def checked(video: str) -> np.ndarray:
             x_TD = features(video)
-            check_finite("the features of instants", [video] * len(x_TD), x_TD, "look at this video")
+            check_finite("the features of time steps", [video] * len(x_TD), x_TD, "look at this video")
             return x_TD
 
         # An empty room has the same features for hours. They count once, or the axes would describe the room.
@@ -136,7 +139,9 @@ class Instants:
     def read(cls, path: Path) -> Self:
         """The inverse of :meth:`write`; raises DatasetError if the file is missing or damaged."""
         again = "delete it, and run `cocon run` in its project"
-        with reading(path, "file of instants", DatasetError, missing="run `cocon run` first", damaged=again):
+        with reading(
+            path, "file of time steps", DatasetError, missing="run `cocon run` first", damaged=again
+        ):
             arrays = read_npz(path)
             ids, counts = json.loads(str(arrays["ids"])), arrays["counts"]
             presences = np.split(
@@ -155,16 +160,16 @@ class Instants:
             )
 
 
-def recordings_in(instants: Mapping[str, Instants]) -> dict[str, list[Track]]:
+def recordings_in(features: Mapping[str, StepFeatures]) -> dict[str, list[Track]]:
     """The tracks of each recording, from the chunks that every view has."""
-    first, chunks = next(iter(instants.values())), defaultdict(list)
-    for video in sorted(first.times, key=piece_of):
+    first, chunks = next(iter(features.values())), defaultdict(list)
+    for video in sorted(first.times, key=chunk_of):
         steps = len(first.components[video])
-        if all(len(view.components.get(video, ())) == steps for view in instants.values()):
-            components = {name: view.components[video] for name, view in instants.items()}
-            presences = [view.presence.get(video) for view in instants.values()]
-            thumbnails = (view.thumbnails.get(video) for view in instants.values())
-            chunks[piece_of(video)[0]].append(
+        if all(len(view.components.get(video, ())) == steps for view in features.values()):
+            components = {name: view.components[video] for name, view in features.items()}
+            presences = [view.presence.get(video) for view in features.values()]
+            thumbnails = (view.thumbnails.get(video) for view in features.values())
+            chunks[chunk_of(video)[0]].append(
                 Chunk.of_views(first.times[video], components, presences, thumbnails)
             )
     return {recording: tracks_of(own, first.step) for recording, own in chunks.items()}

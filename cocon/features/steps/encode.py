@@ -31,7 +31,7 @@ def source_of(name: str, clip: Clip) -> tuple[str, Clip]:
     return name, clip
 
 
-def instant_features(
+def step_features(
     view: str,
     shards: ShardSet,
     video_id: str,

@@ -11,13 +11,13 @@ import numpy as np
 from cocon.errors import DatasetError
 from cocon.files import atomic_path
 from cocon.files.checked import parse_object, read_npz, reading
-from cocon.inference.events import InstantScores
+from cocon.inference.events import StepScores
 from cocon.inference.outputs.result import Result
 from cocon.inference.scores import Scores
 from cocon.inference.timeline import WindowScores
 
 FORMAT, VERSION = "cocon-scores", 1
-_KINDS: dict[str, type[Scores]] = {WindowScores.kind: WindowScores, InstantScores.kind: InstantScores}
+_KINDS: dict[str, type[Scores]] = {WindowScores.kind: WindowScores, StepScores.kind: StepScores}
 
 
 def write_scores(path: Path, results: Sequence[Result], timeline: bool) -> None:

@@ -30,7 +30,7 @@ from cocon.inference.saved_model.onnx_files import verified_onnx
 from cocon.inference.scores import Segmenter
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
-from cocon.inference.views.kept_pieces import KeptPieces
+from cocon.inference.views.kept_chunks import KeptChunks
 from cocon.registry.views import VIEWS
 
 log = logging.getLogger(__name__)
@@ -106,8 +106,8 @@ class Model:
         log.warning(_NOT_FAST)
         return labeller
 
-    def segmenter(self, fast: bool = False, kept: KeptPieces | None = None) -> Segmenter:
-        """What scores videos for their timelines; finished pieces of long ones stay in ``kept``."""
+    def segmenter(self, fast: bool = False, kept: KeptChunks | None = None) -> Segmenter:
+        """What scores videos for their timelines; finished chunks of long ones stay in ``kept``."""
         if not self._of_events:
             return replace(self.fast_labeller if fast else self.labeller, kept=kept)
         if fast and FAST_EVENTS not in self._of_events:

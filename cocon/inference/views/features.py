@@ -17,7 +17,7 @@ from cocon.datasets.manifest import SKIPPED, Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.embeddings import video_status
 from cocon.features.steps.blocks import BlockEncoder
-from cocon.features.steps.encode import instant_features
+from cocon.features.steps.encode import step_features
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
 from cocon.inference.views.onnx_encoder import OnnxEncoder
 from cocon.inference.views.times import frame_times, window_times
@@ -207,13 +207,13 @@ class FeatureExtractor:
             frames_F2 = frame_times(next(iter(read.values())).times(video))
             yield Windows(video, *status, frames_F2, window_times(frames_F2, clip), features)
 
-    def instants(
+    def of_steps(
         self, view: str, shards: Mapping[str, ShardSet], video_id: str, clip: Clip, step: float
     ) -> np.ndarray:
         """The features of every time step of a video, (T, D); in shards of :meth:`extracted`."""
         network = self._block_encoders[view] if view in VIEWS else None
         with without_numba():
-            return instant_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror, step)
+            return step_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror, step)
 
     def _load_block_encoders(self, views: Collection[str]) -> None:
         for view in views:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from cocon.datasets.own.untrimmed.pieces import range_id
+from cocon.datasets.own.untrimmed.chunks import range_id
 from cocon.evaluation.timelines import summary
 from cocon.evaluation.timelines.result import Interval, Timeline
 from cocon.report.inputs import Inputs, Missing, Values

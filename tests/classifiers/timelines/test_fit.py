@@ -11,7 +11,7 @@ from cocon.classifiers.timelines.fit import Effort, fit, has_long_context, with_
 from cocon.classifiers.timelines.network_training import logits
 from cocon.evaluation.timelines.prediction import predict
 from cocon.evaluation.timelines.result import measure
-from cocon.features.steps.components import Instants, Projection
+from cocon.features.steps.components import Projection, StepFeatures
 from cocon.features.steps.tracks import Track, Windows
 from tests.classifiers.timelines.made_up import annotated
 
@@ -140,7 +140,7 @@ def test_features_that_the_components_do_not_keep_are_unfamiliar(
     cued: Annotated, fitted: StepClassifier
 ) -> None:
     known = cued.tracks[0]
-    instants = {"rgb": Instants({}, {"v": known.components["rgb"]}, PROJECTIONS["rgb"])}
+    instants = {"rgb": StepFeatures({}, {"v": known.components["rgb"]}, PROJECTIONS["rgb"])}
     stored = StepClassifier.from_arrays(with_familiar(fitted, instants).arrays())
     strange = known._replace(components={"rgb": known.components["rgb"] / 2})
     assert (stored.unfamiliar_views([known]), stored.unfamiliar_views([strange])) == ([], ["rgb"])

@@ -1,4 +1,4 @@
-"""A table of events over whole recordings: pieces, background, roles and the budget."""
+"""A table of events over whole recordings: chunks, background, roles and the budget."""
 
 import math
 from pathlib import Path
@@ -10,8 +10,8 @@ from cocon.annotations import NONE
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.untrimmed import recording
+from cocon.datasets.own.untrimmed.chunks import chunks_of
 from cocon.datasets.own.untrimmed.listing import Untrimmed, list_untrimmed
-from cocon.datasets.own.untrimmed.pieces import pieces_of
 from cocon.datasets.own.untrimmed.unmarked import annotated_parts
 from cocon.errors import DatasetError
 from cocon.video import Span
@@ -51,14 +51,14 @@ def events(found: Untrimmed, name: str) -> list[tuple[float, float, str]]:
         (None, ["x"]),
     ],
 )
-def test_no_piece_is_tiny_or_without_a_picture(extent: Span | None, ids: list[str]) -> None:
-    assert [piece.id for piece in pieces_of(Video("x", "x.mp4", "", "", {}), extent)] == ids
+def test_no_chunk_is_tiny_or_without_a_picture(extent: Span | None, ids: list[str]) -> None:
+    assert [chunk.id for chunk in chunks_of(Video("x", "x.mp4", "", "", {}), extent)] == ids
 
 
 def test_no_row_changes_what_is_stored_or_pretrained_on() -> None:
     one, other = listed("b.mp4,2,4,x"), listed("a.mp4,40,60,y,anna", "c.mp4,1,2,x,bob", columns=",group")
-    assert [piece.id for piece in one.pieces] == ["a@0-48", "a@48-end", "b", "c"]
-    assert (one.pieces, one.stretches) == (other.pieces, other.stretches)
+    assert [chunk.id for chunk in one.chunks] == ["a@0-48", "a@48-end", "b", "c"]
+    assert (one.chunks, one.stretches) == (other.chunks, other.stretches)
     assert sum(s.span.end - s.span.start for s in one.stretches if s.span) == pytest.approx(140)
     assert [video.id for video in other.ranges] == ["a@40.000-60.000", "c@1.000-2.000"]
 
@@ -143,7 +143,7 @@ def test_the_budget_takes_rare_events_first_and_pretrains_on_what_no_label_chang
     assert 720 - 48 < found.seconds[1] <= 720
     assert (2000, 2001, "rare") in events(found, "long")
     assert found.stretches == without.stretches
-    stored = sum(piece.id.startswith("long") for piece in found.pieces)
+    stored = sum(chunk.id.startswith("long") for chunk in found.chunks)
     assert sum(end - start for start, end, _ in events(found, "long")) == 48 * stored
 
 

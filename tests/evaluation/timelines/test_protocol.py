@@ -19,7 +19,7 @@ from cocon.evaluation.timelines.held_out import HeldOut
 from cocon.evaluation.timelines.protocol import train
 from cocon.evaluation.timelines.result import Evaluation
 from cocon.evaluation.timelines.summary import caveat, overview
-from cocon.features.steps.components import Instants, recordings_in
+from cocon.features.steps.components import StepFeatures, recordings_in
 from cocon.video import Span
 
 CLASSES = ("groom", "jump", "peck", "rear")
@@ -29,7 +29,7 @@ PATTERN = [(5.03, 13.11, "groom"), (9.5, 12.0, "rear"), (20.0, 23.0, "rear"), (3
 
 def made_up(
     names: Sequence[str], seconds: int = 120, tested: str = "", noise: dict[str, float] | None = None
-) -> tuple[list[Event], dict[str, Instants]]:
+) -> tuple[list[Event], dict[str, StepFeatures]]:
     """A recording has one jump, of 0.6 s."""
     marked = [(at + start, at + end, label) for at in range(0, seconds, 40) for start, end, label in PATTERN]
     marked.append((75.0, 75.6, "jump"))
@@ -48,7 +48,7 @@ def made_up(
         features = {
             n: signal_TD + random.normal(0.0, level, signal_TD.shape).astype(np.float32) for n in names
         }
-        instants[view] = Instants.compute(dict.fromkeys(names, times), features.__getitem__, list(names))
+        instants[view] = StepFeatures.compute(dict.fromkeys(names, times), features.__getitem__, list(names))
     return rows, instants
 
 
@@ -64,7 +64,7 @@ def f1_of(evaluation: Evaluation) -> dict[str, float | None]:
     return {row.label: row.f1 for row in evaluation.delivered.figures.classes}
 
 
-def test_overlapping_rare_and_point_events_are_found_between_instants() -> None:
+def test_overlapping_rare_and_point_events_are_found_between_time_steps() -> None:
     rows, instants = made_up("abcd")
     evaluation, classifiers = train(rows, instants, framing="whole")
     assert (evaluation.held_out, evaluation.folds) == ("recordings", 4)

@@ -14,7 +14,7 @@ from cocon.classifiers.timelines.fit import Effort
 from cocon.datasets.manifest import Video
 from cocon.evaluation.timelines import protocol
 from cocon.evaluation.timelines.summary import caveat, class_tables, figures_table
-from cocon.features.steps.components import Instants
+from cocon.features.steps.components import StepFeatures
 from cocon.features.steps.presence import ABSENT, MOVING, SEEN
 from cocon.inference import timeline_metrics
 from cocon.inference.events import EventSegmenter
@@ -54,7 +54,9 @@ def test_the_report_is_the_prediction(kind: str, monkeypatch: pytest.MonkeyPatch
         x_TD[np.abs(times[:-1] - (start + end) / 2) <= (end - start + step) / 2, classes.index(label)] = 1
     instants = {}
     for view, still in (("rgb", ABSENT), ("pose", SEEN)):
-        own = Instants.compute(dict.fromkeys("xyz", times), lambda _: random.normal(x_TD, 0.05), "xy", False)
+        own = StepFeatures.compute(
+            dict.fromkeys("xyz", times), lambda _: random.normal(x_TD, 0.05), "xy", False
+        )
         presence_T = np.where(x_TD[:, 0] * (classes[0] == "freeze"), still, MOVING)
         instants[view] = replace(own, step=step, presence=dict.fromkeys("xyz", presence_T))
 

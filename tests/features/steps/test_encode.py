@@ -16,14 +16,14 @@ def test_a_pose_that_stays_is_described_once(tmp_path: Path, monkeypatch: pytest
     shards = ShardSet([write_shard(tmp_path / "0.h5", "pose", "keypoints", {"a": poses}, fps=10)])
     described = []
     monkeypatch.setattr(encode, "describe", lambda *given: described.append(given) or describe(*given))
-    x_TD = encode.instant_features("skeleton", shards, "a", Clip())
+    x_TD = encode.step_features("skeleton", shards, "a", Clip())
     stored = shards.keypoints("a")
     expected = [describe(stored[max(frame - 2, 0) : frame + 3], 16 / 12, True) for frame in range(0, 40, 2)]
     assert x_TD == pytest.approx(np.array(expected), abs=1e-5)
     assert len(described) == 6, "each pose, the two instants that see both, and both ends"
 
 
-def test_an_instant_is_cut_anew_only_if_its_frames_or_its_box_change(
+def test_a_time_step_is_cut_anew_only_if_its_frames_or_its_box_change(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     left = np.random.default_rng(0).uniform(0.1, 0.3, (1, 17, 3)).astype(np.float32)
@@ -34,9 +34,7 @@ def test_an_instant_is_cut_anew_only_if_its_frames_or_its_box_change(
     clip, counts = Clip(frames_per_block=3, stride=1, crop={"mask": 8}, framing="persons"), []
 
     def crops() -> np.ndarray:
-        return encode.instant_features(
-            "mask", shards, "a", clip, network=lambda x: counts.append(len(x)) or x
-        )
+        return encode.step_features("mask", shards, "a", clip, network=lambda x: counts.append(len(x)) or x)
 
     once = crops()
     monkeypatch.setattr(encode, "_pictures", lambda *_: np.arange(100))

@@ -75,7 +75,7 @@ def describe(
     events: Sequence[Event],
     stored: float,
 ) -> str:
-    """One line on what the time was taken for; ``stored`` is the seconds of all pieces."""
+    """One line on what the time was taken for; ``stored`` is the seconds of all chunks."""
     classes = Counter(event.label for event in events if event.label != NONE)
     spans: dict[str, list[Span]] = defaultdict(list)
     for event in events:

@@ -1,4 +1,4 @@
-"""The videos of a data set of recordings: the stored pieces, and the ranges that are read from them."""
+"""The videos of a data set of recordings: the stored chunks, and the ranges that are read from them."""
 
 import logging
 import math
@@ -15,8 +15,8 @@ from cocon.datasets.own.folder import with_dealt_roles
 from cocon.datasets.own.ranges import by_file, overlapping
 from cocon.datasets.own.untrimmed.background import describe, events_of, watched_parts
 from cocon.datasets.own.untrimmed.budget import within_budget
+from cocon.datasets.own.untrimmed.chunks import chunks_of, range_id, stretches_of
 from cocon.datasets.own.untrimmed.events import Event
-from cocon.datasets.own.untrimmed.pieces import pieces_of, range_id, stretches_of
 from cocon.datasets.own.untrimmed.recording import Recording, length, recordings_of
 from cocon.datasets.own.untrimmed.rows import Rows, read_table
 from cocon.errors import DatasetError
@@ -37,15 +37,15 @@ class Untrimmed:
 
     Attributes:
         ranges: the marked ranges that show one class, with their roles.
-        pieces: that are extracted.
+        chunks: that are extracted.
         stretches: that are pretrained on, with their roles.
-        events: all annotated time of the pieces.
-        seconds: of all recordings, and of the pieces.
+        events: all annotated time of the chunks.
+        seconds: of all recordings, and of the chunks.
         summary: one line on what the unmarked time was taken for.
     """
 
     ranges: list[Video]
-    pieces: list[Video]
+    chunks: list[Video]
     stretches: list[Video]
     events: list[Event]
     seconds: tuple[float, float]
@@ -69,10 +69,10 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     recordings = recordings_of(settings, table.rows)
     if not recordings:
         raise DatasetError(f"{settings.videos} has no videos", "put the recordings there")
-    pieces = {name: pieces_of(each.video, each.extent) for name, each in recordings.items()}
-    pretrained, stored = within_budget(recordings, pieces, 3600 * settings.max_hours, settings.budget_by_rows)
+    chunks = {name: chunks_of(each.video, each.extent) for name, each in recordings.items()}
+    pretrained, stored = within_budget(recordings, chunks, 3600 * settings.max_hours, settings.budget_by_rows)
     missing = {
-        name: [recordings[name].span_of(p) for p in own if p.id not in stored] for name, own in pieces.items()
+        name: [recordings[name].span_of(p) for p in own if p.id not in stored] for name, own in chunks.items()
     }
     ranges = _marked_ranges(settings, table, recordings, missing)
     splits = splits_of([*ranges, *table.rows]) or ["1"]
@@ -90,16 +90,16 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     stretches = [
         replace(stretch, group=name, splits=roles[name])
         for name, each in recordings.items()
-        for piece in pieces[name]
-        if each.extent and piece.id in pretrained
-        for stretch in stretches_of(name, piece, each.extent)
+        for chunk in chunks[name]
+        if each.extent and chunk.id in pretrained
+        for stretch in stretches_of(name, chunk, each.extent)
     ]
-    kept = [(each, p) for name, each in recordings.items() for p in pieces[name] if p.id in stored]
+    kept = [(each, p) for name, each in recordings.items() for p in chunks[name] if p.id in stored]
     seconds = (
         sum(length(each.extent) for each in recordings.values()),
         sum(length(e.span_of(p)) for e, p in kept),
     )
-    listed = [replace(piece, splits=dict.fromkeys(splits, UNUSED)) for _, piece in kept]
+    listed = [replace(chunk, splits=dict.fromkeys(splits, UNUSED)) for _, chunk in kept]
     return Untrimmed(
         ranges, listed, stretches, events, seconds, describe(settings, recordings, parts, events, seconds[1])
     )

@@ -8,7 +8,7 @@ from pathlib import Path, PurePosixPath
 from cocon.annotations import NONE
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TRAIN, Video
-from cocon.datasets.own.untrimmed.pieces import extent_of, within
+from cocon.datasets.own.untrimmed.chunks import extent_of, within
 from cocon.errors import DatasetError
 from cocon.files.videos import video_id, videos_below
 from cocon.video import Span
@@ -34,7 +34,7 @@ class Recording:
         return [row for row in self.rows if row.label not in ("", NONE)]
 
     def span_of(self, row: Video) -> Span:
-        """The time of a row or a piece."""
+        """The time of a row or a chunk."""
         return within(row, self.extent or Span(0.0, 0.0))
 
     def is_tested(self, split: str) -> bool:
