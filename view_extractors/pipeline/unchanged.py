@@ -34,6 +34,8 @@ _DIGITS = 1 / 6
 _LINE = 1 / 9
 #: s by which the ticks of a clock may miss whole seconds
 _JITTER = 0.15
+#: changes at the place of a tick, the next tick included, at most: a codec may sharpen a new digit later
+_UNTIL_NEXT = 3
 #: what belongs to a pixel of a digit: the codec's ringing reaches so far
 _AROUND = np.ones((5, 5), np.uint8)
 
@@ -61,6 +63,7 @@ class Changes:
         self._key_CHW: np.ndarray | None = None
         self._quiet_CHW: np.ndarray | None = None  # the frame before, if it was no change
         self._ticks: deque[_Tick] = deque(maxlen=3)
+        self._since_tick = 0
         self._clock = np.s_[:0, :0]
 
     def changed(self, frame: np.ndarray, time: float) -> bool:
@@ -77,12 +80,19 @@ class Changes:
         return True
 
     def _look_for_clock(self, where_HW: np.ndarray, now_CHW: np.ndarray, time: float) -> None:
-        """A clock changes suddenly, in one small place, and after whole seconds; a drift is not sudden."""
+        """A clock changes suddenly, in one small place, and after whole seconds; a drift is not sudden.
+
+        Between its ticks it rests, which a small animal that grooms does not.
+        """
+        self._since_tick += bool(self._ticks and self._ticks[-1].where_HW[where_HW].any())
+        if self._since_tick > _UNTIL_NEXT:
+            self._ticks.clear()
         if self._quiet_CHW is None or max(_box(where_HW)[2:]) > _DIGITS * min(where_HW.shape):
             return
         if 2 * (_different(self._quiet_CHW, now_CHW) & where_HW).sum() < where_HW.sum():
             return
         self._ticks.append(_Tick(time, cv2.dilate(where_HW.astype(np.uint8), _AROUND)))
+        self._since_tick = 0
         if len(self._ticks) == 3 and all(later.follows(earlier) for earlier, later in pairwise(self._ticks)):
             left, top, width, height = _box(np.any([tick.where_HW for tick in self._ticks], axis=0))
             # Only the strongest part of faint digits may have shown, and the tens stand on the left.

@@ -62,6 +62,11 @@ def test_a_slow_drift_adds_up(y):
     assert new.mean() < 0.5
 
 
+def test_a_small_subject_that_stirs_once_a_second_is_no_clock():
+    places = [120, 120, 120, 120, 120, 123, 120, 123, 120, 120] * 8
+    assert new_frames([with_person(x) for x in places]).reshape(8, FPS)[:, 5:9].all()
+
+
 def test_a_slow_pan_a_lamp_and_a_colour_are_changes():
     pan = [
         cv2.warpAffine(moving(9, 240, 320)[0], np.array([[1, 0, -x / 2], [0, 1, 0]]), (300, 240))
