@@ -38,7 +38,7 @@ log = logging.getLogger(__name__)
 AGREEMENT = "agreeing classes"
 NEAR = "same class among the nearest"
 COSINE = "cosine of one class"
-REFERENCES = ("random", "cmc")
+REFERENCES = ("random", "cmc", "cpc")
 """The reference pretrainings; every other one is compared with those present."""
 
 _Key = tuple[str, str, str]

@@ -98,12 +98,14 @@ def test_the_deviation_is_of_what_there_are_several(
     assert (title, rows) == (f"Linear probe, top-1, % ({over})", [row, "chance 50.0"])
 
 
-def test_every_row_is_compared_with_random_and_cmc(tables: Tables) -> None:
+def test_every_row_is_compared_with_random_cmc_and_cpc(tables: Tables) -> None:
     videos = [Video(name, Path(name), "x", f"person{n % 5}", {"1": "test"}) for n, name in enumerate(VIDEOS)]
     write_manifest(Path("manifest.csv"), videos)
     lines = tables(ALL, "--manifest", "manifest.csv")
     comparisons = {(name, one.reference): one for name, cell in cells().items() for one in cell.comparisons}
-    assert set(comparisons) == {(name, other) for name in RIGHT for other in {"random", "cmc"} - {name}}
+    assert set(comparisons) == {
+        (name, other) for name in RIGHT for other in {"random", "cmc", "cpc"} - {name}
+    }
     same, better = comparisons["cpc", "random"], comparisons["cocon", "random"]
     assert (same.difference, same.low, same.high, same.p, same.clear) == (0, 0, 0, 1, False)
     assert better.difference == pytest.approx(7 / 20)
