@@ -8,6 +8,7 @@ from functools import cached_property
 from pathlib import Path
 
 from cocon.config.schema import Config, Recipe
+from cocon.datasets.public.get import room_needed
 from cocon.datasets.registry import source
 from cocon.errors import ConfigError, OutputError
 from cocon.files.hub import is_cached
@@ -88,6 +89,12 @@ class Notice:
         return {name: download.size for name, download in downloads.items() if download}
 
     @cached_property
+    def _unpacked(self) -> dict[Path, int]:
+        """Bytes that the awaited data sets need, by their folders."""
+        awaited = (self.config.datasets[name] for name in self._archives)
+        return {Path("data", settings.kind): room_needed(settings) for settings in awaited}
+
+    @cached_property
     def _stages(self) -> list[list[PlannedJobs]]:
         """The jobs, stage by stage; of another data set only those that give its shards or encoders."""
         config, rows = self.config, dict.fromkeys(self._new, _ROWS["extract"])
@@ -146,8 +153,7 @@ class Notice:
         jobs = [jobs for stage in self._stages for jobs in stage]
         elsewhere = _ROWS["extract"] if self.config.shard_storage else ()
         needs = [(self.config.results, share * sum(j.bytes for j in jobs if not j.row.startswith(elsewhere)))]
-        for name, size in self._archives.items():  # an archive lies beside its videos until it is unpacked
-            needs.append((Path("data", self.config.datasets[name].kind), 2 * size))
+        needs += self._unpacked.items()
         needs += self._weights().items()
         if self.conda and (size := self._environments()):
             needs.append((self.conda, share * size))

@@ -72,6 +72,17 @@ def test_too_little_disk_stops_a_run(config: Config, monkeypatch: pytest.MonkeyP
         Notice(config, "eval", "hmdb51", 8, 0).check_room()
 
 
+def test_own_archives_need_room_for_their_content_only(config: Config) -> None:
+    with Path("mine.rar").open("wb") as file:
+        file.truncate(200_000_000)
+    keys = {"datasets.hmdb51_small.from_archives": ["mine.rar"], "datasets.hmdb51_small.shards": 50}
+    own = Config.model_validate(with_keys(shipped_with_few_shards(), keys))
+    downloaded, given = (
+        float(said(c, "extract_hmdb51_small").split("about ")[1].split()[0]) for c in (config, own)
+    )
+    assert downloaded - given == pytest.approx(2 * 2.1 - 0.2, abs=0.6)
+
+
 @pytest.mark.parametrize("name", ["small", "r18_128", "r34_224"])
 def test_the_operations_are_about_those_that_torch_counts(config: Config, name: str) -> None:
     recipe = config.recipes[name]

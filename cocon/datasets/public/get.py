@@ -81,6 +81,15 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
     return {"videos": len(videos) - len(missing), "listed": len(videos), "archives": receipts}
 
 
+def room_needed(settings: Any) -> int:
+    """About the bytes that :func:`get` adds to the disk; videos are as large as their archives."""
+    published = source(settings.kind).download
+    size = published.size if published else 0
+    if own := settings.from_archives:  # which are on a disk already, and may lie among other files
+        return min(size, sum(bytes_in(file) for path in own if path.exists() for file in _files(path)))
+    return 2 * size  # an archive lies beside its videos until it is unpacked
+
+
 def is_lacking(settings: Any) -> bool:
     """Whether a public data set has no lists or no videos, or lacks some since :func:`get` was cut off."""
     if _is_empty(settings.lists) or _is_empty(settings.videos):
