@@ -1,13 +1,14 @@
-"""How time and memory of ``cocon run`` on recordings grow with their hours, with tiny pictures.
+"""How time and memory of ``cocon run`` and ``cocon predict`` on recordings grow with their hours.
 
     python -m benchmarks.hours [--hours 1 10]
 
 Each recording lasts an hour, at 32 x 32 px and 5 frames/s, and has an event every two minutes. There is one
 view and no pretraining. The last line is one JSON object: CPU seconds of the run and of a second run after a
-changed row, and the memory of the largest process.
+changed row, and the memory of the largest process; the same for the timeline of one recording of all hours.
 """
 
 import argparse
+import functools
 import json
 import os
 import shutil
@@ -22,6 +23,8 @@ import numpy as np
 from benchmarks.video_files import write
 
 RATE = 5
+RUN = "run rec --table events.csv --configfile tiny.yaml --published-models none --cores 1"
+PREDICT = "predict all.mp4 --model results/rec/model --timeline --output all.csv --device cpu --threads 1"
 SETTINGS = """
 views: [rgb]
 device: cpu
@@ -34,32 +37,28 @@ recipes:
 """
 
 
+@functools.cache
+def _picture(top: int, left: int) -> np.ndarray:
+    """Frames share them, since the peak memory of a child process is at least that of its parent."""
+    frame = np.full((32, 32, 3), 100, np.uint8)
+    frame[top : top + 10, left : left + 10] = 250
+    return frame
+
+
 def film(path: Path, seconds: int) -> list[str]:
     """A square that paces, and now and then hops for 3 s; returns start, end and label of the hops."""
     times = np.arange(RATE * seconds) / RATE
-    frames = np.full((len(times), 32, 32, 3), 100, np.uint8)
-    for frame, time in zip(frames, times, strict=True):
+    frames = []
+    for time in times:
         place = round(11 + 10 * np.sin(3 * time))
-        top, left = (place, 11) if 20 <= time % 120 < 23 else (11, place)
-        frame[top : top + 10, left : left + 10] = 250
-    write(path, list(frames), times=(1000 * times).round().astype(int).tolist(), options={"g": "50"})
+        frames.append(_picture(place, 11) if 20 <= time % 120 < 23 else _picture(11, place))
+    write(path, frames, times=(1000 * times).round().astype(int).tolist(), options={"g": "50"})
     return [f"{start},{start + 3},hop" for start in range(20, seconds - 3, 120)]
 
 
-def run(folder: Path) -> tuple[float, float]:
+def run(folder: Path, arguments: str) -> tuple[float, float]:
     """CPU seconds of all processes, and MiB of the largest; forked jobs would not be counted."""
-    command = [
-        sys.executable,
-        "-m",
-        "cocon",
-        "run",
-        "rec",
-        "--table",
-        "events.csv",
-        "--configfile",
-        "tiny.yaml",
-    ]
-    command += ["--published-models", "none", "--cores", "1", "-q"]
+    command = [sys.executable, "-m", "cocon", *arguments.split(), "-q"]
     with subprocess.Popen(
         command, cwd=folder, env=os.environ | {"COCON_PRELOAD": "0"}, stdout=subprocess.DEVNULL
     ) as process:
@@ -88,12 +87,16 @@ def main(arguments: Sequence[str] | None = None) -> None:
                 *(f"{hour}.mp4,{event}" for hour in range(hours) for event in events),
             ]
             (folder / "events.csv").write_text("\n".join(rows))
-            seconds, memory = run(folder)
+            seconds, memory = run(folder, RUN)
             (folder / "events.csv").write_text("\n".join(rows).replace(",20,23,", ",20,22.8,", 1))
-            again, _ = run(folder)
+            again, _ = run(folder, RUN)
             found = json.loads((folder / "results/rec/events/events.json").read_text())
             figures[hours] = {"cpu": round(seconds), "again": round(again), "mib": round(memory)}
             figures[hours]["f1"] = round(found["delivered"]["figures"]["f1"][-1], 2)
+            film(folder / "all.mp4", hours * args.seconds)
+            seconds, memory = run(folder, PREDICT)
+            figures[hours] |= {"timeline_cpu": round(seconds), "timeline_mib": round(memory)}
+            figures[hours]["hops"] = (folder / "all.csv").read_text().count(",hop,")
     print(json.dumps(figures))
 
 

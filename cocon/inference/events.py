@@ -1,4 +1,4 @@
-"""Timelines by a classifier of time steps. Recordings are extracted chunk by chunk, so memory stays flat."""
+"""Timelines by a classifier of time steps. Recordings are extracted and encoded chunk by chunk."""
 
 import logging
 from collections.abc import Iterator, Mapping, Sequence
@@ -22,6 +22,7 @@ from cocon.features.steps.presence import ABSENT, MOVING, SEEN, in_any_view, pre
 from cocon.features.steps.thumbnails import thumbnails_of
 from cocon.features.steps.tracks import Chunk
 from cocon.inference.scores import Scores, Segment
+from cocon.inference.spooled import SpooledRecording
 from cocon.inference.views.features import FeatureExtractor, Windows
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 from cocon.registry.views import shards_of
@@ -117,11 +118,14 @@ class EventSegmenter:
         chunks = [chunks_of(video, extent_of(video.path)) for video in videos]
         encoded = resumed_chunks(chunks, self._encoded, self.kept)
         for video, own in zip(videos, chunks, strict=True):
-            read = list(islice(encoded, len(own)))
-            yield (
-                self._scores(video, [p.arrays for p in read if p.arrays]),
-                reasons_of(own, [p.reason for p in read]),
-            )
+            with SpooledRecording(self.classifier) as recording:
+                reasons = []
+                for arrays, reason in islice(encoded, len(own)):
+                    reasons.append(reason)
+                    if arrays:
+                        recording.append(self._chunk(arrays))
+                scores = self._scores(video, recording)
+            yield scores, reasons_of(own, reasons)
 
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
         """Every video with the highest smoothed score of each class, (C,); (0,) if it is unreadable."""
@@ -132,32 +136,26 @@ class EventSegmenter:
                 highest_C = np.max([curve.p_NC.max(0) for curve in scores.curves()], axis=0)
                 yield Windows(video.id, REPAIRED if reason else OK, reason), highest_C
 
-    def _scores(self, video: Video, encoded: Sequence[Mapping[str, np.ndarray]]) -> StepScores | None:
-        chunks = [
-            Chunk.of_views(
-                arrays["times"],
-                {view: arrays[view] for view in self.classifier.projections},
-                [arrays.get(_PRESENCE)],
-                [arrays.get(_THUMBNAILS)],
-            )
-            for arrays in encoded
-        ]
-        tracks = self.classifier.tracks(chunks)
-        if not tracks:
+    def _chunk(self, arrays: Mapping[str, np.ndarray]) -> Chunk:
+        components = {view: arrays[view] for view in self.classifier.projections}
+        return Chunk.of_views(arrays["times"], components, [arrays.get(_PRESENCE)], [arrays.get(_THUMBNAILS)])
+
+    def _scores(self, video: Video, recording: SpooledRecording) -> StepScores | None:
+        scored = list(recording.scores())
+        if not scored:
             return None
-        if unfamiliar := self.classifier.unfamiliar_views(chunks):
+        if unfamiliar := self.classifier.unfamiliar_views(recording):
             text = "%s is unlike the training recordings (in %s): check its timeline"
             log.warning(text, printable(video.id), ", ".join(unfamiliar))
-        apart = np.median(np.concatenate([np.diff(chunk.times) for chunk in chunks]))
+        apart = recording.frame_interval()
         if apart > _SPARSE * self.classifier.step:
             text = (
                 "%s has %.3g frames/s, and the model %.3g time steps/s: events of under %.2g s will be missed"
             )
             log.warning(text, printable(video.id), 1 / apart, 1 / self.classifier.step, 2 * apart)
-        times = [np.c_[track.times_T, np.append(track.times_T[1:], track.end)] for track in tracks]
-        scored = [self.classifier.scores(track) for track in tracks]
+        times = [np.c_[each.times_T, np.append(each.times_T[1:], each.end)] for each in scored]
         boundaries = [each.boundaries_T2C for each in scored if each.boundaries_T2C is not None]
-        presence_T = np.concatenate([track.presence for track in tracks])
+        presence_T = np.concatenate([np.asarray(each.presence_T) for each in scored])
         return StepScores(
             self.classes,
             np.concatenate(times),

@@ -10,4 +10,4 @@ from benchmarks.hours import main
 def test_the_hops_of_a_single_recording_are_found(capsys: pytest.CaptureFixture[str]) -> None:
     main(["--hours", "1", "--seconds", "280"])
     (figures,) = json.loads(capsys.readouterr().out.splitlines()[-1]).values()
-    assert figures["f1"] == 1
+    assert (figures["f1"], figures["hops"]) == (1, 3)

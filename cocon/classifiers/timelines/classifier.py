@@ -1,6 +1,7 @@
 """The classifier of time steps, as a model stores it in ``events.npz``."""
 
 import json
+import math
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -64,15 +65,21 @@ class Head:
     network: TemporalNetwork | None
     shares_C: np.ndarray
 
+    @property
+    def reach(self) -> int:
+        """Its own, pooled, time steps to either side that count."""
+        return self.inputs.centred // 2 + max(
+            self.kernel.windows.reach, self.network.reach if self.network else 0
+        )
+
     def __call__(self, track: Track) -> np.ndarray:
         """Its part of the scores of a track, a column for each output of the regression."""
         own, centred = self.inputs.of(track, self.kernel.scales), self.inputs.centred
-        reach = centred // 2 + max(self.kernel.windows.reach, self.network.reach if self.network else 0)
         shares_O = np.resize(self.shares_C, len(self.regression.bias_C))
         p_TO = np.empty((len(own.times_T), len(shares_O)), np.float32)
         for first in range(0, len(p_TO), _BATCH):
-            begin, stop = max(0, first - reach), min(first + _BATCH, len(p_TO))
-            part = own.part(slice(begin, stop + reach)).with_centred(centred)
+            begin, stop = max(0, first - self.reach), min(first + _BATCH, len(p_TO))
+            part = own.part(slice(begin, stop + self.reach)).with_centred(centred)
             p_TO[first:stop] = shares_O * self._scores(part, np.arange(first, stop) - begin)
         return interpolated(track.times_T, own.times_T, p_TO) if self.inputs.pooled > 1 else p_TO
 
@@ -134,12 +141,22 @@ class StepClassifier:
     step: float
     sampling: Callable[[Sequence[Chunk], float], list[Track]] = tracks_of
 
+    @property
+    def margin(self) -> int:
+        """Time steps to either side that a score depends on, at most."""
+        return max((head.reach + 2) * head.inputs.pooled for head in self.heads)
+
+    @property
+    def period(self) -> int:
+        """A part of a track is pooled like the whole if it begins at a multiple of so many time steps."""
+        return math.lcm(*(head.inputs.pooled for head in self.heads))
+
     def tracks(self, chunks: Sequence[Chunk]) -> list[Track]:
         """The time steps of a recording."""
         return self.sampling(chunks, self.step)
 
-    def unfamiliar_views(self, chunks: Sequence[Chunk]) -> list[str]:
-        """Those in which a recording is unlike anything in the training."""
+    def unfamiliar_views(self, chunks: Iterable[Chunk]) -> list[str]:
+        """Those in which a recording is unlike anything in the training; it reads the chunks for each."""
         return [
             view
             for view, least in self.familiar.items()

@@ -26,6 +26,13 @@ class TrackScores(NamedTuple):
     presence_T: np.ndarray | None = None
     boundaries_T2C: np.ndarray | None = None
 
+    def part(self, rows: slice) -> "TrackScores":
+        """Those of some consecutive steps."""
+        times_T = self.times_T[rows]
+        end = float(self.times_T[rows.stop]) if rows.stop < len(self.times_T) else self.end
+        others = (None if each is None else each[rows] for each in (self.presence_T, self.boundaries_T2C))
+        return TrackScores(float(times_T[0]), end, times_T, self.p_TC[rows], *others)
+
 
 class Curve(NamedTuple):
     """Smoothed scores, float32 (N, C), and the other arrays of :class:`TrackScores`; from :meth:`of`."""

@@ -3,6 +3,8 @@
 While something moves it is in ever other places, so the median of those pictures is the empty scene.
 """
 
+from collections.abc import Sequence
+
 import cv2
 import numpy as np
 
@@ -36,7 +38,9 @@ def thumbnails_of(shards: ShardSet, video_id: str, step: float) -> np.ndarray | 
     return np.asarray(np.reshape(small, (len(small), SIDE, SIDE, -1)).mean(3), np.uint8)
 
 
-def with_still_subjects(presence_T: np.ndarray, rows_S: np.ndarray, thumbnails_SHW: np.ndarray) -> np.ndarray:
+def with_still_subjects(
+    presence_T: np.ndarray, rows_S: np.ndarray, thumbnails: Sequence[np.ndarray]
+) -> np.ndarray:
     """The presence of a recording, with ``SEEN`` where the thumbnails of these steps show a still subject."""
     moving_M, presence_T = np.flatnonzero(presence_T[rows_S] == MOVING), presence_T.copy()
     if len(moving_M) < _FEWEST:
@@ -46,7 +50,8 @@ def with_still_subjects(presence_T: np.ndarray, rows_S: np.ndarray, thumbnails_S
         if still < len(rows_S) and rows_S[still] < stop:
             middle = int(np.searchsorted(moving_M, still))
             near_M = moving_M[max(0, middle - _AROUND) : middle + _AROUND]
-            if _shows_subject(thumbnails_SHW[still], thumbnails_SHW[near_M[:: 1 + len(near_M) // 48]]):
+            moving_MHW = np.array([thumbnails[row] for row in near_M[:: 1 + len(near_M) // 48]])
+            if _shows_subject(thumbnails[still], moving_MHW):
                 presence_T[first:stop] = SEEN
     return presence_T
 

@@ -1,6 +1,7 @@
 """Uninterrupted runs of time steps, and what the classifier sees of the time around each step."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import chain
 from typing import NamedTuple, Self
 
 import numpy as np
@@ -99,12 +100,7 @@ class Track(NamedTuple):
         """With a step every so many seconds, whatever the frame rate: linear between the frames."""
         times_N = self.times_T[0] + step * np.arange(max(1, round((self.end - self.times_T[0]) / step)))
         places_N = np.interp(times_N, self.times_T, np.arange(len(self.times_T))).round(2)
-        before_N, after_N = places_N.astype(int), np.ceil(places_N).astype(int)
-        components = {view: z_TK[before_N] for view, z_TK in self.components.items()}
-        between = np.flatnonzero(after_N > before_N)
-        for rows in np.array_split(between, 1 + len(between) // _BATCH):
-            for view, z_NK in components.items():
-                z_NK[rows] += places_N[rows, None] % 1 * (self.components[view][after_N[rows]] - z_NK[rows])
+        components = {view: between_rows(z_TK, places_N) for view, z_TK in self.components.items()}
         frame = float(np.median(np.diff(self.times_T, append=self.end)))
         return Track(times_N, self.end, components, self.presence[np.rint(places_N).astype(int)], frame)
 
@@ -141,6 +137,15 @@ class Track(NamedTuple):
         return np.hstack([self.components[view] for view in views])
 
 
+def between_rows(z_TK: np.ndarray, places_N: np.ndarray) -> np.ndarray:
+    """The rows at fractional indices, by linear interpolation; (N, K), of the same type."""
+    before_N, after_N = places_N.astype(int), np.ceil(places_N).astype(int)
+    z_NK, between = np.asarray(z_TK[before_N]), np.flatnonzero(after_N > before_N)
+    for rows in np.array_split(between, 1 + len(between) // _BATCH):
+        z_NK[rows] += places_N[rows, None] % 1 * (z_TK[after_N[rows]] - z_NK[rows])
+    return z_NK
+
+
 def tracks_of(chunks: Sequence[Chunk], step: float) -> list[Track]:
     """The time steps of one recording, ``step`` seconds apart, from its chunks in order."""
     return [track.resampled(step) for track in joined_frames(chunks, _GAP_SECONDS)]
@@ -159,7 +164,7 @@ def joined_frames(chunks: Sequence[Chunk], gap: float) -> list[Track]:
         rows_S = np.concatenate(
             [start + thumbnail_rows(own) for start, own in zip(starts, times, strict=True)]
         )
-        presence_T = with_still_subjects(presence_T, rows_S, np.concatenate(thumbnails))
+        presence_T = with_still_subjects(presence_T, rows_S, list(chain(*thumbnails)))
     usual = float(np.quantile(ends_T - times_T, 0.5, method="lower"))
     longest = max(gap, _GAP_FRAMES * usual)
     ends_T = np.where(ends_T - times_T > longest, times_T + usual, ends_T)

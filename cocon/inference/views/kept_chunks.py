@@ -52,7 +52,7 @@ class KeptChunks:
 
 @contextlib.contextmanager
 def kept_beside(output: Path, job: Any) -> Iterator[KeptChunks]:
-    """The chunks in ``.<output>.chunks``, which is removed when the block succeeds."""
+    """The chunks in ``.<output>.pieces``, which is removed when the block succeeds."""
     kept = KeptChunks(output.with_name(f".{output.name}.pieces"), job)
     yield kept
     shutil.rmtree(kept.folder, ignore_errors=True)

@@ -19,6 +19,7 @@ from cocon.features.steps.presence import ABSENT, MOVING, SEEN
 from cocon.inference import timeline_metrics
 from cocon.inference.events import EventSegmenter
 from cocon.inference.outputs.result import Result
+from cocon.inference.spooled import SpooledRecording
 from tests.classifiers.timelines.made_up import rows_of
 
 SECONDS = 80
@@ -71,9 +72,10 @@ def test_the_report_is_the_prediction(kind: str, monkeypatch: pytest.MonkeyPatch
         chunk = {view: instants[view].components["z"] for view in reported.views}
         chunk |= {"times": times, ".presence": np.max([instants[view].presence["z"] for view in chunk], 0)}
         segmenter = EventSegmenter(None, classes, StepClassifier.from_arrays(models[file].arrays()))
-        result = Result(
-            "z", path, over_time=segmenter._scores(Video("z", path, "", "z", {}), [chunk])
-        ).decoded()
+        with SpooledRecording(segmenter.classifier) as recording:
+            recording.append(segmenter._chunk(chunk))
+            scores = segmenter._scores(Video("z", path, "", "z", {}), recording)
+        result = Result("z", path, over_time=scores).decoded()
         figures = timeline_metrics.timeline_metrics({path: tested}, [result], classes).model
         assert class_tables(figures) == class_tables(reported.figures)
         assert figures_table({"": figures}) == figures_table({"": reported.figures})
