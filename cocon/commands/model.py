@@ -74,9 +74,8 @@ def _add_onnx(args: argparse.Namespace) -> None:
     from cocon.inference.saved_model.load import model_folder
     from cocon.inference.saved_model.onnx_export import write_onnx
 
-    unread = "--frozen --features --split --summary --events --settings --shard-count --device --threads"
-    unread += " --metrics"
-    warn_if_given(args, unread, "without --encoders no model is fitted")
+    unread = "--frozen --features --split --summary --metrics --events --settings --shard-count"
+    warn_if_given(args, f"{unread} --device --threads", "without --encoders no model is fitted")
     config = read_config(folder := model_folder(args.output))
     if EVENTS not in config.files:
         raise ConfigError(

@@ -30,6 +30,7 @@ from cocon.datasets.own.readings import read_once
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.errors import CoConError, ConfigError
 from cocon.installation import require_training
+from cocon.machine.preloader import preload_jobs
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.text.messages import level
 from cocon.text.terminal import say
@@ -149,6 +150,11 @@ def run(args: argparse.Namespace) -> None:
     config = _with_settings_of_targets(snakemake, options, choices)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
         options.cores = snakemake.parse_cores("all")
+    of_recordings = any(
+        is_untrimmed(config.datasets[name]) for name in _data_sets_of(config, options.targets)
+    )
+    if of_recordings and runs_jobs and options.executor in (None, "local") and not config.container:
+        preload_jobs(["index", "events"])  # after a corrected table, their imports run beside the planning
     with contextlib.ExitStack() as running:
         if args.new_defaults:
             running.enter_context(new_defaults(config, options.targets, keep=runs_jobs))

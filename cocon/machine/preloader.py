@@ -30,7 +30,7 @@ import sys
 import tempfile
 import threading
 import weakref
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -53,22 +53,28 @@ _INDIRECT = {
     "events": ["sklearn.model_selection", "torch"],
     "report": ["numba", "cv2", "sklearn.manifold"],
 }
+#: the folder of this process's server, once it has one
+_started: list[Path] = []
 
 
-def preload_jobs() -> None:
+def preload_jobs(expected: Sequence[str] = ()) -> None:
     """Until this process ends, fork the ``cocon`` commands that it starts; where that is unsafe, do nothing.
 
     CUDA does not survive a fork, nor do the system libraries of macOS; SLURM signals and accounts for the
     processes of a job itself. ``COCON_PRELOAD=0`` turns it off.
+
+    Args:
+        expected: commands whose modules the server imports while it waits, if this call starts it.
     """
     unsafe = sys.platform != "linux" or visible_devices() or "SLURM_JOB_ID" in os.environ
     if unsafe or os.environ.get("COCON_PRELOAD") == "0":
         return
-    stack = contextlib.ExitStack()
-    atexit.register(stack.close)
     with contextlib.suppress(OSError):  # no temporary folder, or one whose name is too long for a socket
-        folder = stack.enter_context(server(["-m", __name__], {"cocon": "cocon"}))
-        os.environ["PATH"] = os.pathsep.join([str(folder), os.environ.get("PATH", os.defpath)])
+        if not _started:
+            stack = contextlib.ExitStack()
+            atexit.register(stack.close)
+            _started.append(stack.enter_context(server(["-m", __name__, *expected], {"cocon": "cocon"})))
+        os.environ["PATH"] = os.pathsep.join([str(_started[0]), os.environ.get("PATH", os.defpath)])
 
 
 @contextlib.contextmanager
@@ -132,18 +138,24 @@ def _modules_of(command: str) -> list[str]:
     return [name for name in named if name.startswith("cocon.")] + _INDIRECT.get(command, [])
 
 
-def serve(prepare: Callable[[Sequence[str]], None]) -> NoReturn:
+def serve(prepare: Callable[[Sequence[str]], None], expected: Iterable[str] = ()) -> NoReturn:
     """Answer requests on the socket whose descriptor is the last argument, until standard input ends.
 
     A job that succeeds adds the line :data:`PEAK_MEMORY` to its log file.
 
     Args:
         prepare: imports what a command needs; it gets the module and its arguments.
+        expected: modules that are imported until the first request comes.
     """
     status = [1]
     atexit.register(_leave, status)  # before any library's, so that it runs after them
     listener = socket.socket(fileno=int(sys.argv[-1]))
     folder = os.path.dirname(listener.getsockname())
+    with contextlib.suppress(Exception):  # the job meets the same error, and reports it
+        for name in expected:
+            if select.select([0, listener.fileno()], [], [], 0)[0]:
+                break
+            importlib.import_module(name)
     while 0 not in select.select([0, listener.fileno()], [], [])[0]:
         with listener.accept()[0] as client:
             size, files, *_ = socket.recv_fds(client, 8, 250)
@@ -286,4 +298,4 @@ def _leave(status: Sequence[int]) -> None:
 
 
 if __name__ == "__main__":
-    serve(import_command)
+    serve(import_command, (name for command in sys.argv[1:-1] for name in _modules_of(command)))

@@ -31,11 +31,7 @@ def model(project: Project, dataset: str) -> Job:
     summary = [paths.summary(dataset)] if timelines or has_report(config.datasets[dataset], videos) else []
     probes = []
     if timelines and sample:  # it states the accuracies of its own encoders, and need not wait for the others
-        cells = [cell for cell in cells_of(paths, dataset, [split]) if evaluation.reads_steps(cell.protocol)]
-        summary, probes = (
-            [],
-            [paths.metrics(dataset, *cell) for cell in cells if cell.pretraining == pretraining],
-        )
+        summary, probes = [], own_probes(project, dataset)
     fusion = {
         "ensemble": {view: weight for view, weight in evaluation.ensemble.items() if view in views},
         "ensemble_views": evaluation.ensemble_views,
@@ -78,6 +74,16 @@ def model(project: Project, dataset: str) -> Job:
         device=config.device,
         shard_count=config.shard_count(dataset),
     )
+
+
+def own_probes(project: Project, dataset: str) -> list[str]:
+    """The metrics of the time steps of the model's own encoders."""
+    paths, evaluation = project.paths, project.config.recipe_of(dataset).evaluation
+    return [
+        paths.metrics(dataset, *cell)
+        for cell in cells_of(paths, dataset, project.lists.splits(dataset)[:1])
+        if evaluation.reads_steps(cell.protocol) and cell.pretraining == evaluation.delivered
+    ]
 
 
 def target(project: Project, dataset: str) -> list[str]:

@@ -139,6 +139,19 @@ def test_a_failed_import_in_the_server_is_left_to_the_job(job: Path) -> None:
     assert output(job, IS_FORKED, "import no_such_module") == "True"
 
 
+def test_a_server_that_is_started_early_is_the_workflows(tmp_path: Path) -> None:
+    code = (
+        "import os, shutil; from cocon.machine import host, preloader; "
+        "preloader.preload_jobs(['index', 'no_such_command']); first = shutil.which('cocon'); "
+        "host.put_commands_on_path(); preloader.preload_jobs(); assert shutil.which('cocon') == first; "
+        "os.system('cocon index --help 2> log')"
+    )
+    environment = {name: value for name, value in os.environ.items() if name != "SLURM_JOB_ID"}
+    environment |= {"COCON_PRELOAD": "", "CUDA_VISIBLE_DEVICES": ""}
+    subprocess.run([sys.executable, "-c", code], cwd=tmp_path, env=environment, check=True)
+    assert preloader.PEAK_MEMORY.search((tmp_path / "log").read_text())
+
+
 def test_once_the_server_has_a_thread_jobs_start_by_themselves(job: Path) -> None:
     thread = "import threading, time; threading.Thread(target=time.sleep, args=(60,)).start()"
     assert [output(job, IS_FORKED, thread), output(job, IS_FORKED)] == ["False", "False"]

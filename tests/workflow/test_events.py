@@ -14,7 +14,9 @@ import cocon
 from benchmarks.video_files import write
 from cocon.cli import main
 from cocon.evaluation.ablation import read_ablation
+from cocon.features.clips.table import read_features
 from cocon.inference.retrieval import in_project
+from cocon.inference.saved_model.config import encoder_file
 from cocon.inference.views.features import FeatureExtractor
 from tests.commands.test_run import cocon_run
 from tests.tiny_published import tiny_model
@@ -231,7 +233,7 @@ def test_a_timeline_is_corrected_in_elan_and_trains_again(
         file.write_text(file.read_text().replace("jump", "leap"))
     costly = [
         path
-        for folder in ("shards", "pretrain", "instants", ".model.onnx")
+        for folder in ("shards", "pretrain", "instants", ".model.onnx", ".model.features")
         for path in Path("results/rec", folder).rglob("*.*")
     ]
     before = [path.stat().st_mtime_ns for path in costly]
@@ -240,6 +242,25 @@ def test_a_timeline_is_corrected_in_elan_and_trains_again(
     assert cocon.load("results/rec/model").classes_.tolist() == ["jump", "leap"]
     rows = json.loads(Path("results/rec/summary.json").read_text())["rows"]
     assert [(row["view"], row["protocol"]) for row in rows] == [("rgb", "segmentation")]
+
+
+def test_kept_features_give_way_to_other_settings_and_are_mended(
+    project: tuple[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(shutil.copytree(project[0] / "results/rec", tmp_path / "rec"))
+    command = "model --manifest pretraining.csv --shards shards --events events/events.json --output new"
+    encoder, kept = f"model/{encoder_file('rgb')}", Path(".new.features/rgb.h5")
+
+    def written(sample: int) -> tuple[int, int]:
+        assert (
+            main([*command.split(), "--encoders", encoder, "--settings", json.dumps({"sample": sample})]) == 0
+        )
+        return len(read_features(kept).ids), kept.stat().st_mtime_ns
+
+    assert written(3) == written(3)
+    assert written(2)[0] == 2
+    kept.write_bytes(kept.read_bytes()[:-9])
+    assert written(2)[0] == 2
 
 
 def test_after_a_correction_the_model_comes_before_the_probes_of_untrained_encoders(
@@ -252,8 +273,7 @@ def test_after_a_correction_the_model_comes_before_the_probes_of_untrained_encod
     for text in (table.replace(",8,11,", ",8,10,"), table):
         Path("events.csv").write_text(text)
         said = cocon_run(*RUN)
-        assert said.index("Learning the timelines") < said.index("Evaluating random/rgb")
-        assert said.index("Fitting the model") < said.index("Writing the report")
+        assert said.index("Fitting the model") < said.index("Evaluating random/rgb")
         is_first = all(np.array_equal(array, first[name]) for name, array in np.load(classifier).items())
         assert is_first == (text == table), "the same table gives the same model"
     assert [row["protocol"] for row in cocon.load(classifier.parent).metrics_] == ["segmentation", "timeline"]

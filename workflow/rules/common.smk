@@ -195,14 +195,14 @@ def prepare_jobs():
 
 
 def model_first(project, dataset, pretraining):
-    """After a change of the table, the probes of other encoders wait for the model's classifier.
+    """After a change of the table, the probes of other encoders wait until the model can start.
 
-    At other times that input would repeat those which ended before it.
+    At other times these inputs would repeat those which ended before them.
     """
     is_extra = pretraining != CONFIG.recipe_of(dataset).evaluation.delivered
     is_wanted = f"model_{dataset}" in workflow.dag_settings.targets
     waits = is_extra and is_wanted and changed(event_jobs.index_events(project, dataset))
-    return event_jobs.evaluated(project, dataset) if waits else []
+    return event_jobs.evaluated(project, dataset) + model.own_probes(project, dataset) if waits else []
 
 
 def keep_defaults():

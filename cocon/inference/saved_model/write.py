@@ -1,8 +1,11 @@
 """Writes the folder of a model: encoders, fitted classifier and similarity, settings and card."""
 
+import contextlib
 import logging
 import shutil
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -25,7 +28,7 @@ from cocon.evaluation.summary import read_results, read_summary
 from cocon.evaluation.timelines.result import read_evaluation
 from cocon.export.parameters import settings_of
 from cocon.export.write import replaced_folder
-from cocon.features.clips.table import Features, check_view, read_features
+from cocon.features.clips.table import Features, check_view, read_features, write_features
 from cocon.files import fingerprint, sha256_of, write_text
 from cocon.inference.saved_model.card import model_card
 from cocon.inference.saved_model.config import (
@@ -47,6 +50,7 @@ from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters
 from cocon.training.network_file import load_network
 from cocon.training.provenance import provenance
+from cocon.versions import STAGES
 
 log = logging.getLogger(__name__)
 
@@ -136,18 +140,19 @@ def write_model(
         unlabelled = sample_of(unlabelled_ids(videos, split or splits_of(videos)[0]), len(gallery))
     ids = list(dict.fromkeys(video.id for video in (*labelled, *gallery)))
     extractor = FeatureExtractor(clip, extraction, checkpoints, settings.mirror, machine)
-    tables = {
-        view: _features(
-            view,
-            first.pretraining,
-            (features or {}).get(view),
-            ids + unlabelled,
-            extractor,
-            shards,
-            shard_count,
+    tables = {}
+    for view in views:
+        file = (features or {}).get(view)
+        compute = partial(
+            _features, view, first.pretraining, file, ids + unlabelled, extractor, shards, shard_count
         )
-        for view in views
-    }
+        if file or labelled or not timelines:
+            tables[view] = compute()
+            continue
+        frames = [[each.videos[video].crc32 for video in ids] for each in stored.values()]
+        encoder = sha256_of(checkpoints[view]) if view in checkpoints else None
+        key = [STAGES["features"], ids, frames, extraction, encoder, clip.model_dump(), settings.mirror]
+        tables[view] = _kept(output.with_name(f".{output.name}.features") / f"{view}.h5", key, compute)
 
     classes = tuple(sorted({video.label for video in labelled}))
     number = {name: index for index, name in enumerate(classes)}
@@ -256,6 +261,16 @@ def _training_videos(
         return [], sorted(taking_part, key=lambda video: fingerprint(video.id))[:sample]
     split = split or splits_of(videos)[0]
     return labelled, [video for video in labelled if video.splits.get(split) == TRAIN] or labelled
+
+
+def _kept(path: Path, key: Any, compute: Callable[[], Features]) -> Features:
+    """Features that no label changes, from ``path`` unless ``key``, all that they depend on, has changed."""
+    settings = {"key": fingerprint(key)}
+    with contextlib.suppress(DatasetError):  # missing or damaged
+        if (table := read_features(path)).settings == settings:
+            return table
+    write_features(path, replace(compute(), settings=settings))
+    return read_features(path)
 
 
 def _features(
