@@ -12,8 +12,8 @@ shard_storage: ''  # s3://bucket/folder for the shards; empty: among the results
 seed: 0  # seed of initialisation, sampling and augmentation [whole number]
 device: auto  # where networks run; auto: on a GPU if the machine has one [auto, cpu or cuda]
 views: [rgb, flow, mask, pose]  # what is extracted, pretrained and evaluated [list, each rgb, flow, mask or pose]
-# by backend, the Python of the environment that it is installed in; default: this one [for tvl1, raft, selfie,
-# blazepose, torchvision, detectron2, movenet or mmpose: path]
+# the Python interpreter of each backend that is installed in another environment [for tvl1, raft, selfie, blazepose,
+# torchvision, detectron2, movenet or mmpose: path]
 interpreters: {}
 # image that jobs run in with --sdm apptainer: a file, or a place such as docker://...; empty: none [text]
 container: ''
@@ -24,8 +24,8 @@ paper: []  # data sets that fill the paper's table of results [list, each text]
 
 jobs:  # How the stages run: threads, memory, time, and all else that does not change a result.
   render:  # Resources for rendering the demo.
-    # time limit of a job, minutes, for a scheduler; that of features also bounds the rules that have none [whole number
-    # ≥ 1]
+    # time limit of a job on a cluster, in minutes; rules without such a key never ask for more than that of features
+    # [whole number ≥ 1]
     runtime_minutes: 240
     threads: 2  # CPU cores of a job [whole number ≥ 1]
     memory_mb: 4000  # memory of a job, MB, for a scheduler; doubled, then tripled on a retry [whole number ≥ 1]
@@ -35,20 +35,20 @@ jobs:  # How the stages run: threads, memory, time, and all else that does not c
     # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: 4000, or 8000 for each of its GPUs
     # [whole number ≥ 1 or null]
     memory_mb: null
-    # fraction of a shard's videos; with more that cannot be read, the shard fails [number 0 to 1]
-    max_failed_fraction: 0.05
+    max_failed_fraction: 0.05  # a shard fails if more than this fraction of its videos cannot be read [number 0 to 1]
   pretrain_stage1:  # Resources for pretraining; threads and memory are those of a node, for all its processes.
-    # measure every so many epochs, and before training, for the curves: a linear probe, k-NN and neighbours on training
-    # videos; 0: off [whole number ≥ 0]
+    # epochs between two measurements for the training curves, which are a linear probe, k-NN and neighbours on training
+    # videos; the first comes before the training, and 0 turns them off [whole number ≥ 0]
     probe_every: 0
-    probe_videos: 400  # number of training videos that are measured on; a quarter of them tests [whole number ≥ 8]
-    # epochs between checkpoints; two are at least a minute apart, however short epochs are [whole number ≥ 1]
-    checkpoint_every: 1
-    checkpoint_minutes: 30.0  # within a longer epoch a checkpoint after so many minutes; 0: none [number ≥ 0]
+    # number of training videos in such a measurement, of which a quarter is tested [whole number ≥ 8]
+    probe_videos: 400
+    checkpoint_every: 1  # epochs between two checkpoints, which are always at least a minute apart [whole number ≥ 1]
+    # a long epoch also gets a checkpoint every so many minutes; 0 turns that off [number ≥ 0]
+    checkpoint_minutes: 30.0
     # number of checkpoints that are kept; an older one is used if the newest is damaged [whole number ≥ 1]
     keep_checkpoints: 2
-    # processes that load data; 0: in the training process; auto: on a GPU one per thread but one, as far as shared
-    # memory suffices, else 0 [whole number ≥ 0 or auto]
+    # processes that load data; with 0, the training process does it; auto is 0 on a CPU, and on a GPU one less than the
+    # threads, if shared memory suffices [whole number ≥ 0 or auto]
     workers: auto
     # memory for decoded frames, MB, of all workers together; 0: decode every time [whole number ≥ 0]
     cache_megabytes: 1000
@@ -60,7 +60,9 @@ jobs:  # How the stages run: threads, memory, time, and all else that does not c
     threads: null
     memory_mb: null
     nodes: 1  # machines of a cluster that train together [whole number ≥ 1]
-    gpus: 1  # number of GPUs of each machine, each with a process; without GPUs on the CPU [whole number ≥ 1]
+    # number of GPUs per machine, each of which gets a process; without GPUs, these processes run on the CPU [whole
+    # number ≥ 1]
+    gpus: 1
   pretrain_stage2:  # Resources for pretraining all views together.
     # as in jobs.pretrain_stage1: every key that is not given below
     threads: null  # CPU cores of a job; null: 4, or 8 for each of its GPUs [whole number ≥ 1 or null]
@@ -69,8 +71,8 @@ jobs:  # How the stages run: threads, memory, time, and all else that does not c
     memory_mb: null
   features:  # Resources for computing features.
     # as in jobs.extract: runtime_minutes, threads, memory_mb
-    # processes that decode; 0: in the computing process; auto: on a GPU one per thread but one, else 0 [whole number ≥
-    # 0 or auto]
+    # processes that decode frames; with 0, the main process does it; auto is 0 on a CPU, and on a GPU one less than the
+    # threads [whole number ≥ 0 or auto]
     workers: auto
     batch_size: 16  # windows per forward pass [whole number ≥ 1]
     amp: auto  # auto: a GPU computes in half precision, which rounds like TF32 (10 bits) [auto or 'off']
@@ -83,18 +85,19 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     recipe: r18_128  # name of the recipe, under recipes, that this data set is processed with [text]
     shards: 1  # HDF5 files per view; aim at 100-300 videos each, 600 beyond 100,000 [whole number 1 to 100000]
     splits: ['1']  # official splits to evaluate on [list, each text]
-    # those of the views of the top level that this data set has; empty: all [list, each rgb, flow, mask or pose]
+    # the views of this data set, a subset of the top-level key views; empty: all of them [list, each rgb, flow, mask or
+    # pose]
     views: []
     # frozen models that are further views: xclip, dinov2, or any image encoder of transformers by its name on the model
     # hub or its folder [list, each text]
     published_models: []
     shards_of: ''  # data set of the same videos whose shards are used; empty: its own [text]
     pretrain_on: ''  # data set whose encoders are evaluated; empty: this one [text]
-    # videos that are tested; validation: those of every split, and not its test videos, to choose settings with [test
-    # or validation]
+    # which videos are evaluated; choose validation while you compare settings, so that the test videos stay unseen
+    # [test or validation]
     evaluate_on: test
-    # the split whose training videos are pretrained on; each: encoders of its own for every split; common: videos that
-    # train in every split; all: all videos [text]
+    # name of the split whose training videos are pretrained on; with each, every split gets its own encoders; common
+    # takes the videos that train in every split, and all takes all videos [text]
     pretrain_split: '1'
     # extract again when the size or the time of a video file changes; false plans faster beyond 20,000 videos [true or
     # false]
@@ -111,7 +114,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     frames: 48  # frames per clip, at 16 frames per second [whole number ≥ 1]
     size: 160  # width and height of a clip, px [whole number ≥ 1]
     seed: 0  # seed of people, clothes, rooms and motion [whole number]
-    truth_flow_every: 6  # frames from one with ground-truth flow to the next [whole number ≥ 1]
+    truth_flow_every: 6  # ground-truth flow is rendered once in so many frames [whole number ≥ 1]
     # the report compares every installed backend with the ground truth, as score_<name> does [true or false]
     compare_backends: false
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
@@ -144,8 +147,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     recipe: r18_128
     shards: 1
     splits: []  # those to evaluate on; empty: all of the table [list, each text]
-    # each: every split has encoders of its own, of its training videos; or one pretraining for all splits: common
-    # (videos that train in every split), all, or the name of a split [text]
+    # which videos are pretrained on; with each, every split gets encoders from its own training videos; all splits
+    # share one pretraining with common (the videos that train in every split), with all, or with the name of a split
+    # [text]
     pretrain_split: each
     kind: folder  # your own videos and their table [folder]
     videos: /path/to/videos  # folder that the paths of the table start from [path]
@@ -156,8 +160,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # leave_one_group_out or null]
     folds: null
     auto_split: false  # without a column split and without folds, a quarter of the groups is tested [true or false]
-    # videos of the folder that the table lacks are training videos without a label, and other labels or roles repeat
-    # neither pretraining nor features; cocon run FOLDER sets it [true or false]
+    # videos that the table does not list are trained on without a label, and a changed label or split repeats neither
+    # pretraining nor features; cocon run FOLDER sets it [true or false]
     use_unlabelled: false
     # all videos of the folder are recordings that are stored whole, and the table marks events in them; cocon run
     # FOLDER sets it for a table with times, and for long unlabelled videos [true or false]
@@ -174,7 +178,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
       start: ''  # the column with the start, or with the time of each row [text]
       end: ''  # the column with the end [text]
       duration: ''  # the column with the duration, in place of the end [text]
-      # of times that are bare numbers; auto: as the column's name says, else seconds [auto, s, ms, min or frames]
+      # unit of times that are plain numbers; auto takes it from the column's name, and otherwise seconds [auto, s, ms,
+      # min or frames]
       unit: auto
 
 recipes:  # by name; how the videos of a data set become views, encoders and accuracies
@@ -187,8 +192,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # a frame that shows nothing new but noise, flicker or a clock gets the results of the one before, and no flow
       # [true or false]
       skip_unchanged: false
-      # large frames are scaled to a shorter side of 240 px as they are decoded, for the views that read no more [true
-      # or false]
+      # large frames are scaled to a shorter side of 240 px while they are decoded, for views that need no higher
+      # resolution [true or false]
       scale_early: false
       # where a camera has dropped frames, the one before is repeated, as a player shows it [true or false]
       fill_gaps: false
@@ -205,8 +210,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # frames are scaled to this before the flow is computed, px; 0: full size [whole number ≥ 0]
         compute_short_side: 0
         bound: 20.0  # flow is clipped to +-bound px per frame, at stored size; 20: Rai et al. 2021 [number > 0]
-        # flow is the displacement in 1 / this s, whatever a video's frame rate and repeated frames; 0: the displacement
-        # to the next frame [number ≥ 0]
+        # flow is scaled to this many frames per second, whatever a video's own rate and even if it repeats frames; with
+        # 0, it is the displacement to the next frame [number ≥ 0]
         reference_fps: 0.0
         tvl1:  # Our TV-L1 (Zach, Pock and Bischof 2007); null is the value of the preset.
           # exact: a little more accurate than OpenCV's; fast: as accurate, twice as fast [exact or fast]
@@ -218,7 +223,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           scale_step: null  # size of a level, as a fraction of the finer one [number > 0, < 1 or null]
           warps: null  # warps at the finest level, at most; twice as many at coarser ones [whole number ≥ 1 or null]
           iterations: null  # iterations per warp; coarser levels have more, by scale_step [whole number ≥ 1 or null]
-          # a level ends when a warp changes the flow by less, px (root mean square) [number ≥ 0 or null]
+          # a level ends when a warp changes the flow by less than this, px (root mean square) [number ≥ 0 or null]
           epsilon: null
           median_filter: null  # width of the median filter of the flow, px; 1: off [1, 3 or 5 or null]
         tvl1_opencv:  # OpenCV's TV-L1 (Zach, Pock and Bischof 2007), with OpenCV's names and defaults.
@@ -251,19 +256,21 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         selfie:  # MediaPipe's selfie segmentation, in a square around every person.
           margin: 1.1  # side of the square, as a multiple of the longer side of the person's box [number 1 to 4]
           movenet:  # the person detector; with equal settings in pose.movenet the two views share it
-            # longer side of the frames that the network sees, px; more finds smaller persons, slowly [whole number 32
-            # to 1280]
+            # longer side of the frames that the network sees, px; a larger one finds smaller persons, and takes longer
+            # [whole number 32 to 1280]
             frame_long_side: 256
-            # persons below this score, 0 to 1, are left out, by default also all but the best below 0.2; lower: more
-            # who are small or blurred [number 0 to 1]
+            # persons below this score, 0 to 1, are left out; with the default, a second person needs 0.2; a lower value
+            # finds more who are small or blurred [number 0 to 1]
             score: 0.08
-            persons: 6  # at most so many persons per frame, the best [whole number 1 to 6]
+            # largest number of persons per frame; those with the highest scores are kept [whole number 1 to 6]
+            persons: 6
             # only every fifth frame is searched as a whole, and the others around the persons that were found in it:
             # faster, and whoever enters is found up to four frames late [true or false]
             follow: false
         torchvision:  # Mask R-CNN or Keypoint R-CNN (He et al. 2017).
           score: 0.8  # detections below this score, 0 to 1, are left out; 0.8: Rai et al. 2021 [number 0 to 1]
-          persons: 10  # at most so many persons per frame, the best first [whole number ≥ 1]
+          # largest number of persons per frame; those with the highest scores are kept [whole number ≥ 1]
+          persons: 10
           # shorter side of the frames that the network sees, px; the published weights expect 800 [whole number ≥ 1]
           frame_short_side: 480
         detectron2:  # Panoptic FPN (Kirillov et al. 2019).
@@ -301,7 +308,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # int8: ONNX Runtime on the CPU; float32: torch, on a GPU if there is one; auto: int8 for xclip and dinov2,
         # float32 for other models [auto, int8 or float32]
         precision: auto
-        halve_short: false  # of a video of up to 1.6 s, a model sees half as many frames [true or false]
+        halve_short: false  # the model sees half as many frames if a video lasts 1.6 s or less [true or false]
     clip:  # What the network sees of a video: N blocks of K frames.
       blocks: 8  # N, blocks per clip (Rai et al. 2021) [whole number ≥ 1]
       frames_per_block: 5  # K, frames per block (Rai et al. 2021) [whole number ≥ 1]
@@ -381,8 +388,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       stage1:  # Every view alone, with L_cpc; 100 epochs on UCF101, 80 on Kinetics-400 (Rai et al. 2021).
         # passes over the training videos, one clip of each; null: steps are given [whole number ≥ 1 or null]
         epochs: 100
-        # in place of epochs: steps of the optimiser, at least, in whole epochs, so that few videos are trained on as
-        # long as many [whole number ≥ 1 or null]
+        # steps of the optimiser, in place of epochs and rounded up to whole ones; a small data set then trains as long
+        # as a large one [whole number ≥ 1 or null]
         steps: null
         # with steps: at least this many epochs, so that many videos are trained on longer [whole number ≥ 0]
         min_epochs: 0
@@ -409,9 +416,10 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         margin: 1.0
         # tau of every InfoNCE: sim: infonce, and the presets cmc, nce and coclr (Wu et al. 2018) [number > 0]
         contrast_temperature: 0.07
-        # coclr: clips of past batches that are candidates as well (Han, Xie and Zisserman 2020) [whole number ≥ 1]
+        # with coclr: number of clips from past batches that are kept as further candidates (Han, Xie and Zisserman
+        # 2020) [whole number ≥ 1]
         queue: 2048
-        # coclr: clips of the queue, the nearest in another view, that are positives (the same) [whole number ≥ 1]
+        # with coclr: so many clips of the queue, the nearest in another view, count as positives [whole number ≥ 1]
         nearest: 5
       augmentation:  # Augmentation in pretraining; the crop is random in any case.
         rgb_flip: 0.5  # probability of a horizontal flip of rgb [number 0 to 1]
@@ -425,10 +433,14 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # width / height of a resized crop, lowest and highest [list of 2, each number > 0]
         crop_aspect: [0.75, 1.3333333333333333]
         grey: 0.5  # probability per frame that rgb loses its colour [number 0 to 1]
-        brightness: 0.5  # of rgb, per frame, times a factor from 1 - this to 1 + this [number ≥ 0]
-        contrast: 0.5  # the same factor for the contrast [number ≥ 0]
-        saturation: 0.5  # the same factor for the saturation [number ≥ 0]
-        hue: 0.25  # of rgb, per frame, turned by up to this part of the circle, either way [number 0 to 0.5]
+        # the brightness of each rgb frame is multiplied by a random factor that differs from 1 by up to this value
+        # [number ≥ 0]
+        brightness: 0.5
+        contrast: 0.5  # as brightness, for the factor of the contrast [number ≥ 0]
+        saturation: 0.5  # as brightness, for the factor of the saturation [number ≥ 0]
+        # the hue of each rgb frame is shifted by up to this fraction of the colour circle, in either direction [number
+        # 0 to 0.5]
+        hue: 0.25
         # random crops of flow, mask and pose, of which the one with most content is taken; 1: off, 3: the authors' code
         # [whole number ≥ 1]
         crop_candidates: 3
@@ -440,10 +452,12 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # ways to evaluate: linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc, finetune_coclr,
       # segmentation, and the names under own [list, each text]
       protocols: [linear, retrieval, finetune]
-      # encoders that the protocols which train on frames (linear_sgd, finetune...) evaluate; they take long [list, each
-      # random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce or coclr]
+      # encoders that are evaluated by the slow protocols, which train on frames: linear_sgd and the kinds of finetune
+      # [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce or coclr]
       finetune_pretrainings: [random, cocon]
-      own: {}  # your own protocols by name: like one of the above, and what differs from its defaults [sections]
+      # your own protocols by name; each names an existing one under like, and gives the keys that differ from it
+      # [sections]
+      own: {}
       # weights of the views in the late fusion, relative to each other; those not named keep these values [for rgb,
       # flow, mask or pose: number > 0]
       ensemble: {rgb: 2.0, flow: 2.0, mask: 1.0, pose: 1.0}
@@ -458,8 +472,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # do nearly as well as all on folds of the training videos [true or false]
       cheapest_views: false
       skeleton: false  # statistics of the keypoints of the view pose are a further view, skeleton [true or false]
-      # timelines have two further views without a network: motion, statistics of the flow, and differences, where the
-      # picture changes [true or false]
+      # adds two views for timelines that need no network: motion (statistics of the flow) and differences (where the
+      # picture changes) [true or false]
       motion: false
       # seconds between the steps of a timeline; cocon run chooses a finer one for quick events, together with
       # extraction.fps [number 0.001 to 0.2]
@@ -533,7 +547,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         test_crops: 10
       relations:  # Do the views agree on which classes are alike? See cocon/evaluation/relations.py.
         neighbours: 5  # nearest classes that are compared per class (Rai et al. 2021: 5) [whole number ≥ 1]
-        # a class agrees if this number of them is the same in all views (Rai et al. 2021: 4) [whole number ≥ 1]
+        # the views agree on a class if they share this number of its nearest classes (Rai et al. 2021: 4) [whole number
+        # ≥ 1]
         shared: 4
 
 ablations:  # by name; each gives the target ablation_<name>

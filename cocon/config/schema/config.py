@@ -74,7 +74,7 @@ class Config(Section):
     )
     interpreters: dict[BackendName, Path] = Field(
         {},
-        description="by backend, the Python of the environment that it is installed in; default: this one",
+        description="the Python interpreter of each backend that is installed in another environment",
     )
     container: str = Field(
         "",

@@ -51,7 +51,7 @@ class _Dataset(Section):
     )
     splits: tuple[Name, ...] = Field(("1",), min_length=1, description="official splits to evaluate on")
     views: tuple[ViewName, ...] = Field(
-        (), description="those of the views of the top level that this data set has; empty: all"
+        (), description="the views of this data set, a subset of the top-level key views; empty: all of them"
     )
     published_models: tuple[str, ...] = Field(
         (),
@@ -64,13 +64,14 @@ class _Dataset(Section):
     pretrain_on: str = Field("", description="data set whose encoders are evaluated; empty: this one")
     evaluate_on: Literal["test", "validation"] = Field(
         "test",
-        description="videos that are tested; validation: those of every split, and not its test videos, to "
-        "choose settings with",
+        description="which videos are evaluated; choose validation while you compare settings, so that the "
+        "test videos stay unseen",
     )
     pretrain_split: str = Field(
         "1",
-        description="the split whose training videos are pretrained on; each: encoders of its own for every "
-        "split; common: videos that train in every split; all: all videos",
+        description="name of the split whose training videos are pretrained on; with each, every split "
+        "gets its own encoders; common takes the videos that train in every split, and all "
+        "takes all videos",
     )
     track_videos: bool = Field(
         True,
@@ -119,7 +120,9 @@ class DemoDataset(_Dataset):
     frames: PositiveInt = Field(48, description="frames per clip, at 16 frames per second")
     size: PositiveInt = Field(160, description="width and height of a clip, px")
     seed: int = Field(0, description="seed of people, clothes, rooms and motion")
-    truth_flow_every: PositiveInt = Field(6, description="frames from one with ground-truth flow to the next")
+    truth_flow_every: PositiveInt = Field(
+        6, description="ground-truth flow is rendered once in so many frames"
+    )
     compare_backends: bool = Field(
         False,
         description="the report compares every installed backend with the ground truth, as score_<name> does",
@@ -206,7 +209,9 @@ class Columns(Section):
     end: str = Field("", description="the column with the end")
     duration: str = Field("", description="the column with the duration, in place of the end")
     unit: Literal["auto", "s", "ms", "min", "frames"] = Field(
-        "auto", description="of times that are bare numbers; auto: as the column's name says, else seconds"
+        "auto",
+        description="unit of times that are plain numbers; auto takes it from the column's name, and "
+        "otherwise seconds",
     )
 
     @property
@@ -249,8 +254,9 @@ class FolderDataset(_Dataset):
     splits: tuple[Name, ...] = Field((), description="those to evaluate on; empty: all of the table")
     pretrain_split: str = Field(
         EACH,
-        description="each: every split has encoders of its own, of its training videos; or one pretraining "
-        "for all splits: common (videos that train in every split), all, or the name of a split",
+        description="which videos are pretrained on; with each, every split gets encoders from its own "
+        "training videos; all splits share one pretraining with common (the videos that train "
+        "in every split), with all, or with the name of a split",
     )
     folds: Folds | None = Field(
         None,
@@ -262,8 +268,8 @@ class FolderDataset(_Dataset):
     )
     use_unlabelled: bool = Field(
         False,
-        description="videos of the folder that the table lacks are training videos without a label, and "
-        "other labels or roles repeat neither pretraining nor features; `cocon run FOLDER` sets it",
+        description="videos that the table does not list are trained on without a label, and a changed "
+        "label or split repeats neither pretraining nor features; cocon run FOLDER sets it",
     )
     untrimmed: bool = Field(
         False,

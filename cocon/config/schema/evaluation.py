@@ -51,7 +51,9 @@ class Relations(Section):
         5, description="nearest classes that are compared per class (Rai et al. 2021: 5)"
     )
     shared: PositiveInt = Field(
-        4, description="a class agrees if this number of them is the same in all views (Rai et al. 2021: 4)"
+        4,
+        description="the views agree on a class if they share this number of its nearest classes (Rai et "
+        "al. 2021: 4)",
     )
 
     @model_validator(mode="after")
@@ -75,12 +77,13 @@ class Evaluation(BuiltIn):
     )
     finetune_pretrainings: tuple[PretrainingName, ...] = Field(
         ("random", "cocon"),
-        description="encoders that the protocols which train on frames (linear_sgd, finetune...) evaluate; "
-        "they take long",
+        description="encoders that are evaluated by the slow protocols, which train on frames: linear_sgd "
+        "and the kinds of finetune",
     )
     own: dict[Name, OwnProtocol] = Field(
         {},
-        description="your own protocols by name: `like` one of the above, and what differs from its defaults",
+        description="your own protocols by name; each names an existing one under like, and gives the keys "
+        "that differ from it",
     )
     relations: Relations = Relations()
     ensemble: Annotated[dict[ViewName, PositiveFloat], completed_by(_WEIGHTS)] = Field(
@@ -97,8 +100,8 @@ class Evaluation(BuiltIn):
     )
     motion: bool = Field(
         False,
-        description="timelines have two further views without a network: motion, statistics of the flow, "
-        "and differences, where the picture changes",
+        description="adds two views for timelines that need no network: motion (statistics of the flow) "
+        "and differences (where the picture changes)",
     )
     time_step: float = Field(
         STEP,

@@ -56,8 +56,8 @@ class Extraction(Section):
     )
     scale_early: bool = Field(
         False,
-        description="large frames are scaled to a shorter side of 240 px as they are decoded, for the views "
-        "that read no more",
+        description="large frames are scaled to a shorter side of 240 px while they are decoded, for views "
+        "that need no higher resolution",
     )
     fill_gaps: bool = Field(
         False,
@@ -76,7 +76,7 @@ class Extraction(Section):
     published: PublishedExtraction = PublishedExtraction()
     max_failed_fraction: Fraction = Field(
         MAX_FAILED_FRACTION,
-        description="fraction of a shard's videos; the same key under jobs.extract overrides it",
+        description="a shard fails if more than this fraction of its videos cannot be read",
     )
 
     def in_use(self, views: Iterable[str]) -> dict[str, Any]:

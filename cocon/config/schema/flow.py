@@ -56,7 +56,9 @@ class Tvl1PresetParameters(Section):
         None, description="iterations per warp; coarser levels have more, by scale_step"
     )
     epsilon: float | None = Field(
-        None, ge=0, description="a level ends when a warp changes the flow by less, px (root mean square)"
+        None,
+        ge=0,
+        description="a level ends when a warp changes the flow by less than this, px (root mean square)",
     )
     median_filter: Literal[1, 3, 5] | None = Field(None, description=_MEDIAN_FILTER)
 
@@ -105,8 +107,8 @@ class FlowExtraction(ViewExtraction):
     reference_fps: float = Field(
         0.0,
         ge=0,
-        description="flow is the displacement in 1 / this s, whatever a video's frame rate and repeated "
-        "frames; 0: the displacement to the next frame",
+        description="flow is scaled to this many frames per second, whatever a video's own rate and even "
+        "if it repeats frames; with 0, it is the displacement to the next frame",
     )
     tvl1: Tvl1PresetParameters = Tvl1PresetParameters()
     tvl1_opencv: Tvl1Parameters = Tvl1Parameters()

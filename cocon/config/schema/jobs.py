@@ -11,8 +11,8 @@ from cocon.config.schema.training import Probing, Running, Workers
 RuntimeMinutes = Annotated[
     PositiveInt,
     Field(
-        description="time limit of a job, minutes, for a scheduler; that of features also bounds the rules "
-        "that have none"
+        description="time limit of a job on a cluster, in minutes; rules without such a key never ask for "
+        "more than that of features"
     ),
 ]
 
@@ -61,7 +61,7 @@ class ExtractionJob(GpuJob):
 
     max_failed_fraction: Fraction = Field(
         MAX_FAILED_FRACTION,
-        description="fraction of a shard's videos; with more that cannot be read, the shard fails",
+        description="a shard fails if more than this fraction of its videos cannot be read",
     )
 
 
@@ -71,7 +71,9 @@ class PretrainingJob(GpuJob, Running, Probing):
     runtime_minutes: RuntimeMinutes = 2880
     nodes: PositiveInt = Field(1, description="machines of a cluster that train together")
     gpus: PositiveInt = Field(
-        1, description="number of GPUs of each machine, each with a process; without GPUs on the CPU"
+        1,
+        description="number of GPUs per machine, each of which gets a process; without GPUs, these "
+        "processes run on the CPU",
     )
 
     @property
@@ -108,8 +110,8 @@ class FeaturesJob(GpuJob):
 
     workers: Workers = Field(
         "auto",
-        description="processes that decode; 0: in the computing process; auto: on a GPU one per thread but "
-        "one, else 0",
+        description="processes that decode frames; with 0, the main process does it; auto is 0 on a CPU, "
+        "and on a GPU one less than the threads",
     )
     batch_size: PositiveInt = Field(16, description="windows per forward pass")
     amp: Literal["auto", "off"] = Field(

@@ -23,7 +23,9 @@ class RcnnParameters(Section):
     score: Fraction = Field(
         0.8, description="detections below this score, 0 to 1, are left out; 0.8: Rai et al. 2021"
     )
-    persons: PositiveInt = Field(10, description="at most so many persons per frame, the best first")
+    persons: PositiveInt = Field(
+        10, description="largest number of persons per frame; those with the highest scores are kept"
+    )
     frame_short_side: PositiveInt = Field(
         480,
         description="shorter side of the frames that the network sees, px; the published weights expect 800",
@@ -48,14 +50,20 @@ class MovenetParameters(Section):
         256,
         ge=32,
         le=1280,
-        description="longer side of the frames that the network sees, px; more finds smaller persons, slowly",
+        description="longer side of the frames that the network sees, px; a larger one finds smaller "
+        "persons, and takes longer",
     )
     score: Fraction = Field(
         0.08,
-        description="persons below this score, 0 to 1, are left out, by default also all but the best below "
-        "0.2; lower: more who are small or blurred",
+        description="persons below this score, 0 to 1, are left out; with the default, a second person "
+        "needs 0.2; a lower value finds more who are small or blurred",
     )
-    persons: int = Field(6, ge=1, le=6, description="at most so many persons per frame, the best")
+    persons: int = Field(
+        6,
+        ge=1,
+        le=6,
+        description="largest number of persons per frame; those with the highest scores are kept",
+    )
     follow: bool = Field(
         False,
         description="only every fifth frame is searched as a whole, and the others around the persons that "
@@ -111,7 +119,9 @@ class MmposeParameters(Section):
         description="the person detector: RTMDet (Lyu et al. 2022); frame: none, one person fills the frame",
     )
     detection_score: Fraction = Field(0.3, description="detections below this score, 0 to 1, are left out")
-    persons: PositiveInt = Field(10, description="at most so many persons per frame, the best first")
+    persons: PositiveInt = Field(
+        10, description="largest number of persons per frame; those with the highest scores are kept"
+    )
     score: Fraction = Field(
         0.3, description="persons whose keypoints have a lower mean score, 0 to 1, are left out"
     )

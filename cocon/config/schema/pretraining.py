@@ -49,11 +49,12 @@ class Loss(Section):
     )
     queue: PositiveInt = Field(
         2048,
-        description="coclr: clips of past batches that are candidates as well (Han, Xie and Zisserman 2020)",
+        description="with coclr: number of clips from past batches that are kept as further candidates "
+        "(Han, Xie and Zisserman 2020)",
     )
     nearest: PositiveInt = Field(
         5,
-        description="coclr: clips of the queue, the nearest in another view, that are positives (the same)",
+        description="with coclr: so many clips of the queue, the nearest in another view, count as positives",
     )
 
     @property
@@ -98,15 +99,19 @@ class Augmentation(_Flips):
     )
     grey: Fraction = Field(0.5, description="probability per frame that rgb loses its colour")
     brightness: float = Field(
-        0.5, ge=0, description="of rgb, per frame, times a factor from 1 - this to 1 + this"
+        0.5,
+        ge=0,
+        description="the brightness of each rgb frame is multiplied by a random factor that differs from 1 "
+        "by up to this value",
     )
-    contrast: float = Field(0.5, ge=0, description="the same factor for the contrast")
-    saturation: float = Field(0.5, ge=0, description="the same factor for the saturation")
+    contrast: float = Field(0.5, ge=0, description="as brightness, for the factor of the contrast")
+    saturation: float = Field(0.5, ge=0, description="as brightness, for the factor of the saturation")
     hue: float = Field(
         0.25,
         ge=0,
         le=0.5,
-        description="of rgb, per frame, turned by up to this part of the circle, either way",
+        description="the hue of each rgb frame is shifted by up to this fraction of the colour circle, in "
+        "either direction",
     )
     crop_candidates: PositiveInt = Field(
         3,

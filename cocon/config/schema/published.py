@@ -21,7 +21,7 @@ class PublishedExtraction(ViewExtraction):
         "xclip and dinov2, float32 for other models",
     )
     halve_short: bool = Field(
-        False, description="of a video of up to 1.6 s, a model sees half as many frames"
+        False, description="the model sees half as many frames if a video lasts 1.6 s or less"
     )
     own_processor: bool = Field(
         True,

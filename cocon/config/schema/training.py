@@ -21,10 +21,10 @@ class Running(Section):
     """
 
     checkpoint_every: PositiveInt = Field(
-        1, description="epochs between checkpoints; two are at least a minute apart, however short epochs are"
+        1, description="epochs between two checkpoints, which are always at least a minute apart"
     )
     checkpoint_minutes: float = Field(
-        30.0, ge=0, description="within a longer epoch a checkpoint after so many minutes; 0: none"
+        30.0, ge=0, description="a long epoch also gets a checkpoint every so many minutes; 0 turns that off"
     )
     keep_checkpoints: PositiveInt = Field(
         2,
@@ -32,8 +32,8 @@ class Running(Section):
     )
     workers: Workers = Field(
         "auto",
-        description="processes that load data; 0: in the training process; auto: on a GPU one per thread but "
-        "one, as far as shared memory suffices, else 0",
+        description="processes that load data; with 0, the training process does it; auto is 0 on a CPU, "
+        "and on a GPU one less than the threads, if shared memory suffices",
     )
     cache_megabytes: int = Field(
         1000, ge=0, description="memory for decoded frames, MB, of all workers together; 0: decode every time"
@@ -56,11 +56,12 @@ class Probing(Section):
     probe_every: int = Field(
         0,
         ge=0,
-        description="measure every so many epochs, and before training, for the curves: a linear probe, k-NN "
-        "and neighbours on training videos; 0: off",
+        description="epochs between two measurements for the training curves, which are a linear probe, "
+        "k-NN and neighbours on training videos; the first comes before the training, and 0 "
+        "turns them off",
     )
     probe_videos: int = Field(
-        400, ge=8, description="number of training videos that are measured on; a quarter of them tests"
+        400, ge=8, description="number of training videos in such a measurement, of which a quarter is tested"
     )
 
 
@@ -81,8 +82,8 @@ class Length(Section):
     epochs: Epochs = None
     steps: PositiveInt | None = Field(
         None,
-        description="in place of epochs: steps of the optimiser, at least, in whole epochs, so that few "
-        "videos are trained on as long as many",
+        description="steps of the optimiser, in place of epochs and rounded up to whole ones; a small data "
+        "set then trains as long as a large one",
     )
 
     min_epochs: int = Field(
