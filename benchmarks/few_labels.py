@@ -2,7 +2,7 @@
 
     python -m benchmarks.few_labels RESULTS [--labels N ...] [--seeds 3] [--folds] [--picture FILE.svg]
 
-RESULTS is ``results/<name>`` of a finished project whose videos all have labels. The training videos lose
+RESULTS is ``results/<name>`` of a project with a model and all videos labelled. The training videos lose
 theirs, and get them back as they are suggested or drawn; each number of labels is one round. Figures are
 means over seeds. Suggestions are not random, so each seed leaves out another tenth of the training videos.
 With ``--folds`` each seed is tested on another quarter of the training groups, and no test video is read:
