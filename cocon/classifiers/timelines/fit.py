@@ -11,6 +11,7 @@ from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import Head, Inputs, StepClassifier, explained
 from cocon.classifiers.timelines.intervals import holding
 from cocon.classifiers.timelines.invariant import invariant_share, invariant_views
+from cocon.classifiers.timelines.network_training import train_network
 from cocon.classifiers.timelines.ridge import Kernel, Regression, Sample
 from cocon.classifiers.timelines.targets import boundary_targets, sample_of, targets_of
 from cocon.classifiers.timelines.tuning import decoding_of
@@ -132,8 +133,6 @@ def _heads(
     share = invariant_share(data, sample)
     head = every.head(sample, effort.landmarks, (1 - share) * shares_C)
     if effort.network and long:
-        from cocon.classifiers.timelines.network_training import train_network  # a probe needs no torch
-
         network = train_network(every.tracks, views, every.targets_NC, every.weights_N, stride)
         head = replace(head, network=network)
     if not share:

@@ -1,19 +1,20 @@
-"""Trains the temporal network, on the CPU: it is small, and the same table must give the same model."""
+"""Trains the temporal network, on the CPU: it is small, and the same table must give the same model.
+
+Every corrected table trains six of them. At this size torch spends most of its time between the operations,
+so the gradients are written out in numpy, and the tests compare them and the optimiser with torch's.
+"""
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 import numpy as np
-import torch
-import torch.nn.functional as F
-from torch import Tensor
-from torch.optim.adamw import adamw
 
 from cocon.classifiers.timelines import constants
-from cocon.classifiers.timelines.network import TemporalNetwork, layers_of
+from cocon.classifiers.timelines.network import TemporalNetwork, convolved, layers_of, sigmoid
 from cocon.features.steps.tracks import Track
 
-_USUAL: dict[str, Any] = {"beta1": 0.9, "beta2": 0.95, "eps": 1e-8, "amsgrad": False, "maximize": False}
+Weights = Mapping[str, np.ndarray]
+
+_BETAS, _EPSILON = (0.9, 0.95), 1e-8
 
 
 def train_network(
@@ -29,15 +30,16 @@ def train_network(
         stride: time steps that the tracks pool into one, a power of 2; the network spans the same seconds.
     """
     random, length = np.random.default_rng(0), constants.NETWORK_WINDOW // stride
-    z_ND = torch.from_numpy(np.concatenate([track.joined(views) for track in tracks]))
+    z_ND = np.concatenate([track.joined(views) for track in tracks])
     ends_R = np.cumsum([0, *(len(track.times_T) for track in tracks)])
     widths_V = [tracks[0].components[view].shape[1] for view in views]
     known_L = np.flatnonzero(weights_N)
     batches = len(known_L) / (constants.NETWORK_BATCH * length)
     steps = int(np.clip(constants.NETWORK_EPOCHS * batches, *constants.NETWORK_STEPS))
-    scale = 1 / max(float(z_ND[random.choice(known_L, 4096)].float().std()), 1e-3)
-    weights = _initial(z_ND.shape[1], int(np.log2(length)), targets_NC[known_L].mean(0), random)
-    optimiser = _AdamW(list(weights.values()))
+    scale = 1 / max(float(z_ND[random.choice(known_L, 4096)].std(dtype=float, ddof=1)), 1e-3)
+    layers = int(np.log2(length))
+    weights = _initial(z_ND.shape[1], layers, targets_NC[known_L].mean(0), random)
+    optimiser = AdamW(weights)
     rates_S = (
         np.interp(np.arange(steps), [-1, steps / 10, steps / 2, steps], [0, 1, 1, 0]) * constants.NETWORK_RATE
     )
@@ -45,55 +47,92 @@ def train_network(
         len(weights_N), (steps, constants.NETWORK_BATCH, 1), p=weights_N / weights_N.sum()
     )
     for rate, middles_B1 in zip(rates_S.tolist(), middles_SB1, strict=True):
-        rows_BT, inside_BT = _windows(middles_B1, length, ends_R, random)
-        x_BTD = z_ND[rows_BT].float() * torch.from_numpy(np.float32(scale) * inside_BT[..., None])
-        x_BTD *= torch.from_numpy(np.repeat(_kept_views(len(widths_V), random), widths_V, axis=1))[:, None]
-        weights_BT = torch.from_numpy(weights_N[rows_BT] * inside_BT).float()
-        losses_BTC = F.binary_cross_entropy_with_logits(
-            logits(weights, x_BTD, random),
-            torch.from_numpy(targets_NC[rows_BT]),
-            reduction="none",
-        )
-        optimiser.step((losses_BTC.sum(2) * weights_BT).sum() / weights_BT.sum(), rate)
-    arrays = {name: weight.detach().numpy() for name, weight in weights.items()}
-    return TemporalNetwork(arrays | {"input": np.float32(scale) * arrays["input"]})
+        rows_TB, inside_TB = (each_BT.T for each_BT in _windows(middles_B1, length, ends_R, random))
+        views_BD = np.repeat(_kept_views(len(widths_V), random), widths_V, axis=1)
+        x_TBD = z_ND.take(rows_TB, 0) * (scale * views_BD * _kept_channels(views_BD.shape, random))
+        x_TBD[~inside_TB] = 0
+        kept_LBW = _kept_channels((layers, constants.NETWORK_BATCH, constants.NETWORK_WIDTH), random)
+        weights_TB = (weights_N[rows_TB] * inside_TB).astype(np.float32)
+        optimiser.step(gradients(weights, x_TBD, targets_NC[rows_TB], weights_TB, kept_LBW), rate)
+    return TemporalNetwork(weights | {"input": scale * weights["input"]})
 
 
-def logits(weights: Mapping[str, Tensor], x_BTD: Tensor, random: np.random.Generator | None = None) -> Tensor:
-    """The logits (B, T, C); with ``random``, whole channels are dropped out."""
+def gradients(
+    weights: Weights, x_TBD: np.ndarray, targets_TBC: np.ndarray, weights_TB: np.ndarray, kept_LBW: np.ndarray
+) -> Weights:
+    """Of the binary cross-entropy, which is summed over the classes and averaged over the time steps.
 
-    def dropped(x_BTD: Tensor) -> Tensor:
-        if random is None:
-            return x_BTD
-        kept_B1D = random.random((len(x_BTD), 1, x_BTD.shape[2])) > constants.NETWORK_DROPOUT
-        return x_BTD * torch.from_numpy(kept_B1D / np.float32(1 - constants.NETWORK_DROPOUT))
+    Args:
+        weights: of the network.
+        x_TBD: B windows of T time steps. Time comes first, so that a shift in time is a slice of rows.
+        targets_TBC: from 0 to 1.
+        weights_TB: of the time steps in that average.
+        kept_LBW: the factors of dropout after each residual layer.
+    """
+    length, batch = weights_TB.shape
 
-    # At this size, matrix products take a quarter less time than torch's convolutions.
-    flat = {name: weight.mT.flatten(-2) if weight.dim() > 2 else weight for name, weight in weights.items()}
-    h_BTW = F.linear(dropped(x_BTD), flat["input"], flat["input_bias"])
-    for layer, (dilated, dilated_bias, mixing, mixing_bias) in enumerate(layers_of(flat)):
-        before_BTW, after_BTW = (F.pad(h_BTW, (0, 0, shift, -shift)) for shift in (2**layer, -(2**layer)))
-        y_BTW = F.linear(torch.cat([before_BTW, h_BTW, after_BTW], 2), dilated, dilated_bias).relu()
-        h_BTW = h_BTW + dropped(F.linear(y_BTW, mixing, mixing_bias))
-    return F.linear(h_BTW, flat["output"], flat["output_bias"])
+    def dropped(y_NW: np.ndarray, layer: int) -> np.ndarray:
+        return np.reshape(y_NW.reshape(length, batch, -1) * kept_LBW[layer], y_NW.shape)
+
+    x_ND, saved = x_TBD.reshape(length * batch, -1), []
+    h_NW = convolved(x_ND, weights["input"], weights["input_bias"])
+    for layer, (dilated, dilated_bias, mixing, mixing_bias) in enumerate(layers_of(weights)):
+        y_NW = convolved(h_NW, dilated, dilated_bias, batch << layer)
+        y_NW *= y_NW > 0
+        saved.append((h_NW, y_NW))
+        h_NW = h_NW + dropped(convolved(y_NW, mixing, mixing_bias), layer)
+    p_NC = sigmoid(convolved(h_NW, weights["output"], weights["output_bias"]))
+
+    found = {name: np.empty_like(weight) for name, weight in weights.items()}
+
+    def backward(
+        name: str, at: int | slice, x_ND: np.ndarray, d_NW: np.ndarray, dilation: int = 1
+    ) -> np.ndarray:
+        """Note the gradients of a convolution, from that of its output; returns that of its input."""
+        weight_WDK = weights[name][at]
+        found[name][at], found[f"{name}_bias"][at] = _of_weights(x_ND, d_NW, weight_WDK.shape[2], dilation)
+        return convolved(d_NW, weight_WDK.swapaxes(0, 1)[..., ::-1], 0, dilation)
+
+    d_NC = (p_NC - targets_TBC.reshape(p_NC.shape)) * (weights_TB.reshape(-1, 1) / weights_TB.sum())
+    d_NW = backward("output", slice(None), h_NW, d_NC)
+    for layer, (h_NW, y_NW) in reversed(list(enumerate(saved))):
+        inner_NW = backward("mixing", layer, y_NW, dropped(d_NW, layer)) * (y_NW > 0)
+        d_NW += backward("dilated", layer, h_NW, inner_NW, batch << layer)
+    found["input"], found["input_bias"] = _of_weights(x_ND, d_NW, 1, 1)
+    return found
 
 
-class _AdamW:
-    """Torch's function. Its class imports the compiler, which takes as long as a training."""
+def _of_weights(
+    x_ND: np.ndarray, d_NW: np.ndarray, taps: int, dilation: int
+) -> tuple[np.ndarray, np.ndarray]:
+    """The gradients of a convolution's weight, (W, D, K), and of its bias, from that of its output."""
+    parts = [d_NW.T @ x_ND]
+    if taps > 1:
+        parts = [d_NW[dilation:].T @ x_ND[:-dilation], *parts, d_NW[:-dilation].T @ x_ND[dilation:]]
+    return np.array(parts).transpose(1, 2, 0), np.ones(len(d_NW), d_NW.dtype) @ d_NW
 
-    def __init__(self, weights: list[Tensor]) -> None:
-        self.weights, self.steps = weights, [torch.zeros(()) for _ in weights]
-        self.means, self.squares = ([torch.zeros_like(weight) for weight in weights] for _ in range(2))
 
-    @torch.no_grad()
-    def step(self, loss: Tensor, rate: float) -> None:
-        state = self.weights, list(torch.autograd.grad(loss, self.weights)), self.means, self.squares
-        adamw(*state, [], self.steps, fused=True, lr=rate, weight_decay=constants.NETWORK_DECAY, **_USUAL)
+class AdamW:
+    """Adam with decoupled weight decay (Loshchilov and Hutter 2019); it changes ``weights`` in place."""
+
+    def __init__(self, weights: Weights) -> None:
+        self._state = {name: (own, np.zeros_like(own), np.zeros_like(own)) for name, own in weights.items()}
+        self._steps = 0
+
+    def step(self, gradients: Weights, rate: float) -> None:
+        """Take one step at this learning rate."""
+        self._steps += 1
+        of_mean, of_square = (1 - beta**self._steps for beta in _BETAS)
+        for name, (weight, mean, square) in self._state.items():
+            mean += (1 - _BETAS[0]) * (gradients[name] - mean)
+            square += (1 - _BETAS[1]) * (gradients[name] ** 2 - square)
+            weight *= 1 - rate * constants.NETWORK_DECAY
+            weight -= rate / of_mean * mean / (np.sqrt(square / of_square) + _EPSILON)
 
 
 def _initial(
     inputs: int, layers: int, shares_C: np.ndarray, random: np.random.Generator
-) -> dict[str, Tensor]:
+) -> dict[str, np.ndarray]:
     """Uniform weights as of torch's convolutions; the output starts at each class's share of the time."""
     width = constants.NETWORK_WIDTH
     shapes = {
@@ -107,9 +146,12 @@ def _initial(
     }
     arrays |= {f"{name}_bias": np.zeros(shape[:-2]) for name, shape in shapes.items()}
     arrays["output_bias"] = np.log((shares_C + 1e-3) / (1 - shares_C + 1e-3))
-    return {
-        name: torch.tensor(array, dtype=torch.float32, requires_grad=True) for name, array in arrays.items()
-    }
+    return {name: array.astype(np.float32) for name, array in arrays.items()}
+
+
+def _kept_channels(shape: tuple[int, ...], random: np.random.Generator) -> np.ndarray:
+    """Factors of dropout, float32; their expectation is 1."""
+    return (random.random(shape) > constants.NETWORK_DROPOUT) / np.float32(1 - constants.NETWORK_DROPOUT)
 
 
 def _kept_views(views: int, random: np.random.Generator) -> np.ndarray:

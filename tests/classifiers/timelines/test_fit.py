@@ -2,13 +2,11 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-import torch
 
 from cocon.classifiers.timelines import classifier, constants, ridge
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.fit import Effort, fit, has_long_context, with_familiar
-from cocon.classifiers.timelines.network_training import logits
 from cocon.evaluation.timelines.prediction import predict
 from cocon.evaluation.timelines.result import measure
 from cocon.features.steps.components import Projection, StepFeatures
@@ -73,17 +71,6 @@ def test_a_long_track_is_scored_in_parts_with_the_same_result(
     whole_TC = fitted.scores(cued.tracks[0]).p_TC
     monkeypatch.setattr(classifier, "_BATCH", 70)
     np.testing.assert_allclose(fitted.scores(cued.tracks[0]).p_TC, whole_TC, atol=1e-5)
-
-
-def test_the_network_predicts_with_numpy_what_it_was_trained_to_with_torch(fitted: StepClassifier) -> None:
-    network, z_TD = (
-        fitted.heads[0].network,
-        np.random.default_rng(0).normal(0, 0.2, (150, 16)).astype(np.float32),
-    )
-    weights = {name: torch.from_numpy(array) for name, array in network.weights.items()}
-    np.testing.assert_allclose(
-        network(z_TD), logits(weights, torch.from_numpy(z_TD)[None])[0].sigmoid(), atol=1e-4
-    )
 
 
 def test_the_classifier_of_a_fold_has_the_parts_of_the_model(monkeypatch: pytest.MonkeyPatch) -> None:
