@@ -13,6 +13,7 @@ import sys
 import threading
 import traceback
 from collections.abc import Callable, Iterator
+from concurrent.futures import BrokenExecutor
 from types import FrameType, TracebackType
 from typing import TextIO
 
@@ -112,6 +113,8 @@ def explain(error: BaseException) -> CoConError | None:
         return of_gpu
     if _is_out_of_memory(error):
         return CoConError("not enough memory", _HINTS[errno.ENOMEM])
+    if isinstance(error, BrokenExecutor):
+        return CoConError("a worker process has died, perhaps for lack of memory", _HINTS[errno.ENOMEM])
     number = no_room(error)
     if number:
         return CoConError(f"{_name_of_full(error)} cannot be written: {os.strerror(number)}", _HINTS[number])

@@ -30,7 +30,8 @@ import sys
 import tempfile
 import threading
 import weakref
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -50,9 +51,11 @@ _INDIRECT = {
     "features": ["numba", "cv2"],
     "evaluate": ["sklearn.linear_model"],
     "segmentation": ["sklearn.model_selection", "cocon.evaluation.timelines.probe"],
-    "events": ["sklearn.model_selection", "torch"],
+    "events": ["sklearn.model_selection"],
     "report": ["numba", "cv2", "sklearn.manifold"],
 }
+#: what is imported while a job runs: later, the cores would wait for it
+_FOLLOWED_BY = {"events": ["segmentation", "model", "report"]}
 #: the folder of this process's server, once it has one
 _started: list[Path] = []
 
@@ -138,31 +141,28 @@ def _modules_of(command: str) -> list[str]:
     return [name for name in named if name.startswith("cocon.")] + _INDIRECT.get(command, [])
 
 
-def serve(prepare: Callable[[Sequence[str]], None], expected: Iterable[str] = ()) -> NoReturn:
+def serve(prepare: Callable[[Sequence[str]], Sequence[str] | None], expected: Sequence[str] = ()) -> NoReturn:
     """Answer requests on the socket whose descriptor is the last argument, until standard input ends.
 
     A job that succeeds adds the line :data:`PEAK_MEMORY` to its log file.
 
     Args:
-        prepare: imports what a command needs; it gets the module and its arguments.
-        expected: modules that are imported until the first request comes.
+        prepare: imports what a command needs; it gets the module and its arguments, and may return further
+            expected commands.
+        expected: commands of ``cocon`` whose modules are imported while no request waits.
     """
     status = [1]
     atexit.register(_leave, status)  # before any library's, so that it runs after them
     listener = socket.socket(fileno=int(sys.argv[-1]))
     folder = os.path.dirname(listener.getsockname())
-    with contextlib.suppress(Exception):  # the job meets the same error, and reports it
-        for name in expected:
-            if select.select([0, listener.fileno()], [], [], 0)[0]:
-                break
-            importlib.import_module(name)
-    while 0 not in select.select([0, listener.fileno()], [], [])[0]:
+    ahead = deque(expected)
+    while 0 not in _wait(listener, ahead):
         with listener.accept()[0] as client:
             size, files, *_ = socket.recv_fds(client, 8, 250)
             with contextlib.suppress(EOFError):  # the client was killed
                 request = marshal.loads(client.recv(int.from_bytes(size), socket.MSG_WAITALL))
                 with contextlib.suppress(Exception):  # the job meets the same error, and reports it
-                    prepare(request[0])
+                    ahead.extend(prepare(request[0]) or ())
                 if len(os.listdir("/proc/self/task")) > 1:  # a library has started a thread: no more forks
                     break
                 gc.freeze()  # or a job's garbage collection would copy every page
@@ -186,6 +186,14 @@ def serve(prepare: Callable[[Sequence[str]], None], expected: Iterable[str] = ()
         while os.wait():  # so that their CPU time counts as the workflow's
             pass
     os._exit(0)
+
+
+def _wait(listener: socket.socket, expected: deque[str]) -> list[int]:
+    """Import for expected commands until standard input or the socket can be read; returns which."""
+    while not (ready := select.select([0, listener.fileno()], [], [], 0 if expected else None)[0]):
+        with contextlib.suppress(Exception):  # the job meets the same error, and reports it
+            import_command(["cocon", expected.popleft()])
+    return ready
 
 
 def _keep_finalisers_from_jobs() -> None:
@@ -297,5 +305,10 @@ def _leave(status: Sequence[int]) -> None:
     os._exit(status[0])
 
 
+def _prepare(command: Sequence[str]) -> Sequence[str]:
+    import_command(command)
+    return _FOLLOWED_BY.get(command[1], ())
+
+
 if __name__ == "__main__":
-    serve(import_command, (name for command in sys.argv[1:-1] for name in _modules_of(command)))
+    serve(_prepare, sys.argv[1:-1])

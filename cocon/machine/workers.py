@@ -3,16 +3,22 @@
 import contextlib
 import logging
 import multiprocessing
+import operator
 import os
 import signal
+import sys
 import threading
-from collections.abc import Iterator
-from concurrent.futures import ProcessPoolExecutor
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from multiprocessing.connection import wait
+from typing import Any
 
 from cocon.text import messages
 
 log = logging.getLogger(__name__)
+
+#: in a forked worker, what it can be asked to run
+_tasks: list[Callable[[], Any]] = []
 
 
 @contextlib.contextmanager
@@ -21,8 +27,35 @@ def worker_pool(processes: int) -> Iterator[ProcessPoolExecutor]:
 
     After an error or a signal in the block the workers end at once, as they do when their parent is killed.
     """
-    context = multiprocessing.get_context("spawn")
-    with ProcessPoolExecutor(processes, context, _begin, (messages.level(),)) as pool:
+    with _pool(processes, "spawn") as pool:
+        yield pool
+
+
+def results_of(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:
+    """Run tasks side by side, and begin them in their order. They must not rely on changing anything.
+
+    Where it is safe, the workers are forks, which share the tasks' data and not the interpreter's lock. Their
+    results are pickled. Elsewhere they are threads.
+    """
+    if workers == 1:
+        return [task() for task in tasks]
+    if sys.platform == "linux" and threading.active_count() == 1:
+        with _pool(min(workers, len(tasks)), "fork", tasks) as pool:
+            return list(pool.map(_run_task, range(len(tasks))))
+    with ThreadPoolExecutor(workers) as threads:
+        return list(threads.map(operator.call, tasks))
+
+
+def _run_task(number: int) -> Any:
+    return _tasks[number]()
+
+
+@contextlib.contextmanager
+def _pool(
+    processes: int, method: str, tasks: Sequence[Callable[[], Any]] = ()
+) -> Iterator[ProcessPoolExecutor]:
+    context = multiprocessing.get_context(method)
+    with ProcessPoolExecutor(processes, context, _begin, (messages.level(), tasks)) as pool:
         try:
             yield pool
         except BaseException:
@@ -32,9 +65,11 @@ def worker_pool(processes: int) -> Iterator[ProcessPoolExecutor]:
             raise
 
 
-def _begin(level: int) -> None:
+def _begin(level: int, tasks: Sequence[Callable[[], Any]]) -> None:
     """Ignore Ctrl-C, which the parent handles; exit with the parent, even if it is killed."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)  # a fork has the handler of its parent
+    _tasks[:] = tasks
     parent = multiprocessing.parent_process()
     assert parent is not None
 

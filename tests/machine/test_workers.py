@@ -3,10 +3,12 @@ import signal
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
+from cocon.machine.workers import results_of
 from tests.machine.test_process_group import assert_they_end
 
 ROOT = Path(__file__).parents[2]
@@ -15,13 +17,16 @@ import os, sys, time
 from concurrent.futures import as_completed
 from pathlib import Path
 from cocon.machine.exit_status import run
-from cocon.machine.workers import worker_pool
+from cocon.machine.workers import results_of, worker_pool
 
 def sleep(folder):
     Path(folder, str(os.getpid())).touch()
     time.sleep(60)
 
 def command():
+    if sys.argv[2] == "forked":
+        assert results_of([lambda: 1, os.getppid, lambda: 3], 2) == [1, os.getpid(), 3]
+        results_of([lambda: sleep(sys.argv[1])] * 8, 2)
     with worker_pool(1) as pool:
         assert list(pool.map(abs, [-1, 2])) == [1, 2]
     with worker_pool(2) as pool:
@@ -33,6 +38,7 @@ if __name__ == "__main__":
 """
 
 
+@pytest.mark.parametrize("kind", ["spawned", *["forked"] * (sys.platform == "linux")])
 @pytest.mark.parametrize(
     ("number", "status", "told"),
     [
@@ -42,11 +48,11 @@ if __name__ == "__main__":
     ],
 )
 def test_workers_end_with_the_command(
-    number: signal.Signals, status: int, told: str | None, tmp_path: Path
+    number: signal.Signals, status: int, told: str | None, kind: str, tmp_path: Path
 ) -> None:
     (tmp_path / "sleepers.py").write_text(SLEEPERS)
     (tmp_path / "pids").mkdir()
-    command = [sys.executable, str(tmp_path / "sleepers.py"), str(tmp_path / "pids")]
+    command = [sys.executable, str(tmp_path / "sleepers.py"), str(tmp_path / "pids"), kind]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     with subprocess.Popen(
         command, stderr=subprocess.PIPE, text=True, env=environment, start_new_session=True
@@ -62,3 +68,23 @@ def test_workers_end_with_the_command(
     assert process.returncode == status
     assert told is None or error == told
     assert_they_end(pids)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="the workers are threads")
+@pytest.mark.parametrize(
+    ("fault", "told"),
+    [
+        ("os.kill(os.getpid(), 9)", "a worker process has died"),
+        ("raise DatasetError('a', 'b')", "a\n  hint: b"),
+    ],
+)
+def test_the_fault_of_a_fork_is_one_sentence(fault: str, told: str) -> None:
+    code = SLEEPERS.partition("def ")[0] + "from cocon.errors import DatasetError\n"
+    code += f"def task(): {fault}\nsys.exit(run(lambda: results_of([task, task], 2), 'test'))"
+    done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True)
+    assert (done.returncode, done.stderr.startswith(f"test: {told}")) == (2, True), done.stderr
+
+
+def test_a_process_with_threads_is_not_forked() -> None:
+    with ThreadPoolExecutor(1) as other:
+        assert other.submit(results_of, [os.getpid, int], 2).result() == [os.getpid(), 0]

@@ -1,12 +1,10 @@
 """From a table of events and features of time steps to the classifiers of timelines and their accuracy."""
 
-from collections.abc import Iterator, Mapping, Sequence
-from concurrent.futures import Executor, ThreadPoolExecutor
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -41,6 +39,7 @@ from cocon.evaluation.timelines.result import (
 )
 from cocon.features.steps.components import StepFeatures
 from cocon.files import atomic_path, write_json
+from cocon.machine.workers import results_of
 from cocon.registry.views import DESCRIBED, VIEWS, WHOLE
 
 Views = tuple[str, ...]
@@ -79,7 +78,6 @@ def train(
     held_out = HeldOut.of(rows, features)
     training, tested, seconds = held_out.training, held_out.tested, frame or held_out.training.step
     costs, every = _view_sets(list(features), framing), tuple(features)
-    scores: dict[Views, float] = {}
 
     @cache
     def in_views(views: Views) -> HeldOut:
@@ -90,11 +88,6 @@ def train(
         """The choice of views, the fast classifier's figures and the curve share these folds."""
         return cross_validate(in_views(views).training, in_views(views).projections, PROBE)
 
-    def score(views: Views) -> float:
-        figures = measure(in_views(views).training, probed(views), seconds)
-        frames = figures.frame_map if figures.only_points else figures.frame_accuracy
-        return scores.setdefault(views, (frames + figures.f1[-1]) / 2)
-
     def described(views: Views, trained: _Trained) -> Classifier:
         return Classifier(
             views=views,
@@ -104,20 +97,28 @@ def train(
             temporal_network=any(head.network for head in trained.classifier.heads),
         )
 
-    def extras() -> tuple[Views | None, _Trained | None, tuple[CurvePoint, ...]]:
+    def extras() -> tuple[dict[Views, float], Views | None, _Trained | None, tuple[CurvePoint, ...]]:
+        scores: dict[Views, float] = {}
+
+        def score(views: Views) -> float:
+            figures = measure(in_views(views).training, probed(views), seconds)
+            frames = figures.frame_map if figures.only_points else figures.frame_accuracy
+            return scores.setdefault(views, (frames + figures.f1[-1]) / 2)
+
         fast = None
         if cheap := fast_views(costs, every, score):
             own = _Learner(rows, in_views(cheap), PROBE, self_training)
             fast = _Trained(*own.learn(rows), own.test() if held_out.has_test else probed(cheap))
         of_all = held_out.predicted(PROBE) if held_out.has_test else probed(every)
-        return cheap, fast, tuple(learning_curve(held_out, of_all, seconds))
+        return scores, cheap, fast, tuple(learning_curve(held_out, of_all, seconds))
 
-    with _workers(threads) as pool:
-        learner = _Learner(rows, held_out, FULL, self_training)
-        # The longest tasks come first, so that the threads end together.
-        model, others = pool.submit(learner.learn, rows), pool.submit(extras)
-        prediction = pool.submit(learner.test).result() if held_out.has_test else learner.folds(pool)
-        full, (cheap, fast, points) = _Trained(*model.result(), prediction), others.result()
+    learner = _Learner(rows, held_out, FULL, self_training)
+    folds = [partial(predict_fold, training, n, held_out.projections, FULL) for n in range(training.folds)]
+    # The longest tasks come first, so that the workers end together.
+    tasks: list[Callable[[], Any]] = [partial(learner.learn, rows), extras]
+    tasks += [learner.test] if held_out.has_test else folds
+    (model, self_labelled), (scores, cheap, fast, points), *parts = _side_by_side(tasks, threads)
+    full = _Trained(model, self_labelled, parts[0] if held_out.has_test else joined(training, parts))
     delivered, groups = described(every, full), {row.recording: row.group for row in rows}
     evaluation = Evaluation(
         classes=training.classes,
@@ -177,33 +178,19 @@ class _Learner(NamedTuple):
         """The timelines of the test rows."""
         return predict(self.held_out.tested, self.learn(self.held_out.training_rows)[0])
 
-    def folds(self, pool: Executor) -> Prediction:
-        """The timelines of each fold, by the others."""
-        training = self.held_out.training
-        of_fold = partial(predict_fold, training, projections=self.held_out.projections, effort=self.effort)
-        return joined(training, list(pool.map(of_fold, range(training.folds))))
-
     def _fit(self, rows: Sequence[Event]) -> StepClassifier:
         training = self.held_out.training
         data = Annotated.of(rows, self.held_out.tracks, training.classes, step=training.step)
         return fit(replace(data, points=training.points), self.held_out.projections, self.effort, training)
 
 
-@contextmanager
-def _workers(threads: int) -> Iterator[Executor]:
-    """Threads whose arithmetic is not divided further, so that it rounds alike on any number of cores."""
+def _side_by_side(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:
+    """The arithmetic of a task is not divided further, so that it rounds alike on any number of cores."""
     import scipy.linalg  # noqa: F401 - only libraries that are loaded can be limited
-    import torch
     from threadpoolctl import threadpool_limits
 
-    before = torch.get_num_threads()
-    pool = ThreadPoolExecutor(threads, initializer=torch.set_num_threads, initargs=(1,))
-    try:
-        with threadpool_limits(1, "blas"):
-            yield pool
-    finally:
-        pool.shutdown(cancel_futures=True)
-        torch.set_num_threads(before)
+    with threadpool_limits(1, "blas"):
+        return results_of(tasks, workers)
 
 
 def _view_sets(views: Sequence[str], framing: str) -> dict[Views, float]:

@@ -1,5 +1,6 @@
 """Timelines from made-up features: each class adds a direction of its own to noise."""
 
+import subprocess
 from collections.abc import Sequence
 
 import numpy as np
@@ -21,6 +22,7 @@ from cocon.evaluation.timelines.result import Evaluation
 from cocon.evaluation.timelines.summary import caveat, overview
 from cocon.features.steps.components import StepFeatures, recordings_in
 from cocon.video import Span
+from tests import warm
 
 CLASSES = ("groom", "jump", "peck", "rear")
 #: in every 40 s: a long event with another one inside it, and a moment
@@ -111,6 +113,14 @@ def test_the_labels_of_a_fold_change_nothing_in_its_timeline() -> None:
 
 def test_no_result_depends_on_the_threads() -> None:
     assert train(*made_up("ab"), "whole")[0] == train(*made_up("ab"), "whole", threads=3)[0]
+
+
+def test_forked_workers_give_that_result_too() -> None:
+    """The process of the tests may have threads, and then it is not forked."""
+    code = (
+        "from tests.evaluation.timelines import test_protocol as t; t.test_no_result_depends_on_the_threads()"
+    )
+    subprocess.run(warm.python("-c", code), check=True)
 
 
 def test_one_recording_is_enough() -> None:
