@@ -23,7 +23,7 @@ import numpy as np
 from benchmarks.video_files import write
 
 RATE = 5
-RUN = "run rec --table events.csv --configfile tiny.yaml --published-models none --cores 1"
+RUN = "run rec --table events.csv --configfile tiny.yaml --recipe small --published-models none --cores 1"
 PREDICT = "predict all.mp4 --model results/rec/model --timeline --output all.csv --device cpu --threads 1"
 SETTINGS = """
 views: [rgb]
