@@ -5,7 +5,8 @@
 
 The last line is one JSON object, with wall-clock seconds of whole commands on all cores, and their ratios:
 
-round   `cocon run` after the last row of the CSV table is deleted, over the first run; not with --model
+round   `cocon run` after the last row of the CSV table is deleted or restored, over the first run; a median,
+        and not with --model
 short   the timeline of 5 s of a recording, over `import torch`; medians
 long    the duration of the first ten recordings, over the time for their timelines
 """
@@ -39,13 +40,18 @@ def timelines(model: Path, videos: Sequence[Path]) -> float:
     return timed("-m", "cocon", "predict", *videos, "--model", model, "--timeline", "-q")
 
 
-def a_round(recordings: Path, table: Path, options: Sequence[str], folder: Path) -> dict[str, float]:
+def a_round(
+    recordings: Path, table: Path, options: Sequence[str], repeats: int, folder: Path
+) -> dict[str, float]:
     copy = Path(shutil.copyfile(table, folder / "events.csv"))
     command = "-m", "cocon", "run", recordings.absolute(), "--table", copy, "-q", *options
     first = timed(*command, folder=folder)
-    copy.write_bytes(b"\n".join(copy.read_bytes().rstrip().splitlines()[:-1]))
-    again = timed(*command, folder=folder)
-    return {"seconds": again, "first_run": first, "ratio": again / first}
+    rows, rounds = copy.read_bytes().rstrip().splitlines(), []
+    for number in range(repeats):
+        copy.write_bytes(b"\n".join(rows if number % 2 else rows[:-1]))
+        rounds.append(timed(*command, folder=folder))
+    again = float(np.median(rounds))
+    return {"seconds": again, "slowest": max(rounds), "first_run": first, "ratio": again / first}
 
 
 def short(model: Path, recording: Path, repeats: int, folder: Path) -> dict[str, float]:
@@ -70,18 +76,18 @@ def main(arguments: Sequence[str] | None = None) -> None:
     source = parser.add_mutually_exclusive_group(required=True)
     source.add_argument("--table", type=Path, help="its events: a model is trained in a temporary folder")
     source.add_argument("--model", type=Path, help="results/NAME/model")
-    parser.add_argument("--repeats", type=int, default=5, help="of the short timeline")
+    parser.add_argument("--repeats", type=int, default=5, help="of the round and the short timeline")
     args, options = parser.parse_known_args(arguments)
     if args.model and options:
         parser.error(f"unrecognized arguments: {' '.join(options)}")
     recordings, model, rows = list(islice(videos_below(args.recordings), 10)), args.model, {}
     with tempfile.TemporaryDirectory() as temporary:
         if args.table:
-            rows["round"] = a_round(args.recordings, args.table, options, Path(temporary))
+            rows["round"] = a_round(args.recordings, args.table, options, args.repeats, Path(temporary))
             (model,) = Path(temporary).glob("results/*/model")
         rows["short"] = short(model, recordings[0], args.repeats, Path(temporary))
         rows["long"] = long(model, recordings)
-    print(json.dumps({name: {key: round(x, 2) for key, x in row.items()} for name, row in rows.items()}))
+    print(json.dumps({name: {key: round(x, 3) for key, x in row.items()} for name, row in rows.items()}))
 
 
 if __name__ == "__main__":
