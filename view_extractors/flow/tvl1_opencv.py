@@ -45,6 +45,8 @@ class Tvl1OpenCv(FlowExtractor):
     def flows(self, pictures: np.ndarray) -> np.ndarray:
         """Motion between neighbours, see the base class."""
         self._method.setScalesNumber(self.options.scales)  # OpenCV lowers it for small frames, for good
-        return np.stack(
-            [self._method.calc(first, second, None) for first, second in itertools.pairwise(pictures)]
-        )
+        # OpenCV's gradients read a second row and column, whether or not the picture has them.
+        height, width = pictures.shape[1:3]
+        padded = np.pad(pictures, ((0, 0), (0, int(height < 2)), (0, int(width < 2))), "edge")
+        flows = [self._method.calc(first, second, None) for first, second in itertools.pairwise(padded)]
+        return np.stack(flows)[:, :height, :width]

@@ -43,6 +43,17 @@ def test_any_size_will_do(make, size):
     assert len(stored_by(make(short_side=8), noise)) == 3
 
 
+@pytest.mark.parametrize("size", [(1, 1), (1, 9), (9, 1), (2, 2), (2, 9), (9, 2), (3, 3), (1, 200)])
+def test_nothing_beyond_a_tiny_picture_is_read(make, size):
+    """What lies beside it in memory would differ from call to call."""
+    pictures = grey(np.random.default_rng(0).integers(0, 256, (3, *size, 3), np.uint8))
+    first = make().flows(pictures)
+    for value in (np.nan, 1e6, -3.0):
+        litter = [np.full(length, value, np.float32) for length in range(1, 1000)]
+        del litter
+        np.testing.assert_array_equal(make().flows(pictures), first)
+
+
 def test_a_small_video_does_not_change_the_flow_of_the_next(make, moving):
     small, pictures = grey(moving(2, 20, 20)), grey(moving(2, 60, 80))
     fresh, used = make(), make()
