@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 
 from cocon.registry.views import FLOW_ZERO
+from cocon.shards.codecs import without_numba
 from cocon.shards.format import VideoInfo
 from cocon.shards.reader import Shard
 
@@ -99,7 +100,8 @@ def _still_share(paths: list[Path]) -> float:
         sample += [(shard, rows[index]) for index in _spread(len(rows), _SAMPLE[1])]
     still: list[bool] = []
     for shard, row in sample:
-        flow_THW2 = shard.read(row.id, _spread(row.frames, _SAMPLE[2])).astype(np.int16) - FLOW_ZERO
+        with without_numba():
+            flow_THW2 = shard.read(row.id, _spread(row.frames, _SAMPLE[2])).astype(np.int16) - FLOW_ZERO
         still += (np.abs(flow_THW2).max(axis=(1, 2, 3)) <= 2).tolist()
         if still.count(False) > (1 - _NEARLY_ALL) * len(sample) * _SAMPLE[2]:
             break
