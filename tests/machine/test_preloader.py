@@ -152,6 +152,17 @@ def test_a_server_that_is_started_early_is_the_workflows(tmp_path: Path) -> None
     assert preloader.PEAK_MEMORY.search((tmp_path / "log").read_text())
 
 
+def test_expected_commands_are_imported_before_any_request(tmp_path: Path) -> None:
+    code = "import os; from cocon.machine import preloader as p; "
+    code += "p.import_command = lambda command: os.mkdir(os.path.join(os.environ['NOTES'], command[1])); "
+    code += "p.serve(print, ['index', 'events'])"
+    with preloader.server(["-c", code], {}, NOTES=str(tmp_path)):
+        deadline = time.monotonic() + 60
+        while not (tmp_path / "events").exists() and time.monotonic() < deadline:
+            time.sleep(0.02)
+        assert sorted(os.listdir(tmp_path)) == ["events", "index"]
+
+
 def test_once_the_server_has_a_thread_jobs_start_by_themselves(job: Path) -> None:
     thread = "import threading, time; threading.Thread(target=time.sleep, args=(60,)).start()"
     assert [output(job, IS_FORKED, thread), output(job, IS_FORKED)] == ["False", "False"]

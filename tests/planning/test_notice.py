@@ -7,6 +7,7 @@ import torch
 from torch.utils.flop_counter import FlopCounterMode
 
 from cocon.config.schema import Config
+from cocon.datasets.public.get import room_needed
 from cocon.errors import OutputError
 from cocon.files.weights import WEIGHTS
 from cocon.models.network import build_network
@@ -81,6 +82,7 @@ def test_own_archives_need_room_for_their_content_only(config: Config) -> None:
         float(said(c, "extract_hmdb51_small").split("about ")[1].split()[0]) for c in (config, own)
     )
     assert downloaded - given == pytest.approx(2 * 2.1 - 0.2, abs=0.6)
+    assert room_needed(own.datasets["hmdb51_small"]) == 200_000_000
 
 
 @pytest.mark.parametrize("name", ["small", "r18_128", "r34_224"])

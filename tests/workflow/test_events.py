@@ -273,7 +273,9 @@ def test_after_a_correction_the_model_comes_before_the_probes_of_untrained_encod
     for text in (table.replace(",8,11,", ",8,10,"), table):
         Path("events.csv").write_text(text)
         said = cocon_run(*RUN)
+        assert said.index("Learning the timelines") < said.index("Evaluating random/rgb")
         assert said.index("Fitting the model") < said.index("Evaluating random/rgb")
+        assert said.index("Fitting the model") < said.index("Writing the report")
         is_first = all(np.array_equal(array, first[name]) for name, array in np.load(classifier).items())
         assert is_first == (text == table), "the same table gives the same model"
     assert [row["protocol"] for row in cocon.load(classifier.parent).metrics_] == ["segmentation", "timeline"]
