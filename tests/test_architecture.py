@@ -38,7 +38,7 @@ LAYERS = (
     "registry",
     "installation versions video",
     "files text",
-    "machine",
+    "machine signals",
     "config",
     "losses models shards",
     "annotations",

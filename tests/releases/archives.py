@@ -19,6 +19,9 @@
     Of ``cocon run rec/ --table events.csv --recipe recordings``, a rendered animal with a temporal network,
     and of ``cocon run clips/ --published-models none``; both with ``--configfile short.yaml``.
     ``timeline.csv`` and ``scores.npz`` are what ``cocon predict`` gave; ``use.py`` printed ``used.json``.
+0.8.0
+    The same two projects. The recordings have a time step of one frame, point events and overlaps, and their
+    model has ONNX files. ``bouts.csv`` is what ``--summary`` gave.
 """
 
 import atexit
@@ -28,7 +31,7 @@ import tarfile
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0")
+RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")
 
 
 def unpacked(release: str, folder: Path) -> Path:

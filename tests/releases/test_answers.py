@@ -76,6 +76,7 @@ def test_fine_tuned_classifiers_give_the_same_labels(tmp_path: Path) -> None:
         ("0.6.0", "predict flat/ --model results/flat/model", "predicted.csv"),
         ("0.6.0", "predict scores.npz --timeline", "timeline.csv"),
         ("0.7.0", "predict scores.npz --timeline", "timeline.csv"),
+        ("0.8.0", "predict scores.npz --timeline", "timeline.csv"),
     ],
 )
 def test_a_model_gives_the_same_table(tmp_path: Path, release: str, command: str, then: str) -> None:
@@ -91,21 +92,21 @@ def test_a_model_of_ranges_gives_the_same_timeline(tmp_path: Path) -> None:
     assert_the_same_table(folder / "today.csv", folder / "timeline.csv", "score")
 
 
-@pytest.mark.parametrize("release", ["0.6.0", "0.7.0"])
+@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0"])
 def test_a_model_of_recordings_gives_the_same_scores_timeline_and_bouts(tmp_path: Path, release: str) -> None:
     folder = unpacked(release, tmp_path)
-    video = {"0.6.0": "new/day5.mp4", "0.7.0": "new/day.mp4"}[release]
+    video = "new/day5.mp4" if release == "0.6.0" else "new/day.mp4"
     outputs = "--output today.csv --output today.npz --summary summary.csv"
     cocon(folder, f"predict {video} --model results/rec/model --timeline {outputs}")
     with np.load(folder / "today.npz") as today, np.load(folder / "scores.npz") as then:
         np.testing.assert_allclose(today["0.times"], then["0.times"], atol=1e-6)
         np.testing.assert_allclose(today["0.probabilities"], then["0.probabilities"], atol=OF_A_STEP)
     assert_the_same_table(folder / "today.csv", folder / "timeline.csv", "score")
-    if release == "0.6.0":
+    if release != "0.7.0":
         assert_the_same_table(folder / "summary.csv", folder / "bouts.csv")
 
 
-@pytest.mark.parametrize("release", ["0.6.0", "0.7.0"])
+@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0"])
 def test_a_program_that_annotates_recordings_prints_the_same(
     release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
