@@ -20,7 +20,7 @@ from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.embedding import space_of_model
 from cocon.inference.labeller import Labeller, zero_shot_labeller
 from cocon.inference.metrics import classification_metrics, true_labels
-from cocon.inference.outputs.results import Results
+from cocon.inference.outputs.results import Results, log_warnings
 from cocon.inference.predict import predictor
 from cocon.inference.retrieval import search as searching
 from cocon.inference.retrieval.hits import Hits
@@ -522,6 +522,7 @@ def _results(
         raise ConfigError("threshold and min_duration are options of a timeline", "add timeline=True")
     results = predictor(model, timeline, fast)(unique_videos(videos))
     found = {result.video: result.renamed(labels).decoded(threshold, min_duration) for result in results}
+    log_warnings(found.values())
     return Results([found[video.id] for video in videos], timeline)
 
 

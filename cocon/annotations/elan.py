@@ -154,7 +154,13 @@ def _subdivide(following: dict[str, str], slots: dict[str, float]) -> None:
             slots |= {slot: slots[first] + number * step for number, slot in enumerate(chain[:-1], start=1)}
 
 
-def write_elan(path: Path, video: Path, segments: Iterable[Segment], classes: Sequence[str] = ()) -> None:
+def write_elan(
+    path: Path,
+    video: Path,
+    segments: Iterable[Segment],
+    classes: Sequence[str] = (),
+    warnings: Sequence[str] = (),
+) -> None:
     """Write the timeline of one recording for ELAN: a tier per class, and below it one with the scores.
 
     Args:
@@ -162,6 +168,7 @@ def write_elan(path: Path, video: Path, segments: Iterable[Segment], classes: Se
         video: the recording, which is linked by its absolute and its relative path.
         segments: those of different labels may overlap. Background is left out.
         classes: they get a tier even without an event.
+        warnings: about the recording; they become a property of the document.
     """
     now = datetime.datetime.now().astimezone().isoformat(timespec="seconds")
     root = ElementTree.Element(
@@ -198,6 +205,8 @@ def write_elan(path: Path, video: Path, segments: Iterable[Segment], classes: Se
             _annotate(scores, _REFERRING, count, {"ANNOTATION_REF": f"a{count - 1}"}, f"{score:.2f}")
     for number, time in sorted(enumerate(slots, start=1), key=lambda slot: slot[1]):
         SubElement(order, "TIME_SLOT", TIME_SLOT_ID=f"ts{number}", TIME_VALUE=str(time))
+    if warnings:
+        SubElement(header, "PROPERTY", NAME="warnings").text = printable("; ".join(warnings))
     SubElement(header, "PROPERTY", NAME="lastUsedAnnotationId").text = str(len(slots))
     SubElement(root, "LINGUISTIC_TYPE", LINGUISTIC_TYPE_ID=_EVENT, TIME_ALIGNABLE="true")
     one_to_one = "Symbolic_Association"

@@ -16,7 +16,10 @@ from cocon.files import write_json
 
 
 def write_label_studio(
-    path: Path, timelines: Mapping[Path, Iterable[Segment]], classes: Sequence[str] = ()
+    path: Path,
+    timelines: Mapping[Path, Iterable[Segment]],
+    classes: Sequence[str] = (),
+    warnings: Mapping[Path, Sequence[str]] | None = None,
 ) -> Path:
     """Write timelines as tasks with predictions, and beside them the labeling configuration that shows them.
 
@@ -28,6 +31,7 @@ def write_label_studio(
         timelines: the segments of each recording; those of different labels may overlap. Background is left
             out.
         classes: they can be chosen even without an event.
+        warnings: about each recording; the list of tasks shows them as a column.
 
     Returns:
         The path of the configuration.
@@ -35,7 +39,7 @@ def write_label_studio(
     videos = [video.parent.resolve() / video.name for video in timelines]
     root = document_root(videos)
     labels, tasks = dict.fromkeys(lanes((), classes)), []
-    for video, segments in zip(videos, timelines.values(), strict=True):
+    for video, (given, segments) in zip(videos, timelines.items(), strict=True):
         events = lanes(segments, classes)
         labels |= dict.fromkeys(events)
         address = f"/data/local-files/?d={quote(os.fsencode(video.relative_to(root)))}"
@@ -43,6 +47,8 @@ def write_label_studio(
             [float(start), float(end), label] for label, lane in events.items() for start, end, _ in lane
         ]
         data = {"video": address, "fps": DEFAULT_RATE, EXACT: {"events": exact}}
+        if warnings and warnings[given]:
+            data["warnings"] = "; ".join(warnings[given])
         tasks.append(
             {"data": data, "predictions": [{"model_version": AUTHOR, "result": list(_regions(events))}]}
         )

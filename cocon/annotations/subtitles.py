@@ -125,10 +125,13 @@ def _blocks(text: str) -> _Blocks:
     return blocks
 
 
-def write_subtitles(path: Path, video: Path, segments: Iterable[Segment]) -> None:
-    """Write WebVTT with a cue for every segment but background; players stack those that overlap."""
+def write_subtitles(
+    path: Path, video: Path, segments: Iterable[Segment], warnings: Sequence[str] = ()
+) -> None:
+    """Write WebVTT with a cue for every segment but background, and a comment for every warning."""
     relative = os.path.relpath(video.parent.resolve() / video.name, path.parent.resolve())
     blocks = ["WEBVTT", _OF_VIDEO + quote(os.fsencode(relative))]
+    blocks += [f"NOTE Warning: {html.escape(shown(warning), quote=False)}" for warning in warnings]
     for number, (start, end, label, _) in enumerate(segments, start=1):
         if label is not None:
             name, end = ("", end) if end > start else (f"{_POINT}{number}\n", start + POINT_SHOWN)

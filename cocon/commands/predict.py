@@ -219,7 +219,7 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
 
 
 def _deliver(args: argparse.Namespace, results: Results) -> None:
-    from cocon.inference.outputs.results import KEPT, as_text
+    from cocon.inference.outputs.results import KEPT, as_text, log_warnings
 
     for path in args.output:
         if path.suffix.lower() in (".csv", KEPT) or any(result.usable for result in results):
@@ -238,6 +238,7 @@ def _deliver(args: argparse.Namespace, results: Results) -> None:
         else:  # a program that reads the rows gets one table
             for line in as_text(summary).splitlines():
                 log.info("%s", line)
+    log_warnings(results)  # last, where no long table pushes them off the screen
 
 
 def _from_shards(args: argparse.Namespace) -> None:

@@ -5,7 +5,7 @@ The first step is slow, and its result can be kept in a file. The second takes m
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, ClassVar, NamedTuple, Protocol
 
 import numpy as np
@@ -43,6 +43,8 @@ class Scores(ABC):
         classes: the names of the columns.
         times: begin and end of each row, (T, 2), seconds from the beginning of the file.
         probabilities: float32 (T, C).
+        warnings: why these scores may be wrong: sentences without the video's name and without a full
+            stop, such as "it is unlike the training recordings".
     """
 
     #: names the subclass in files
@@ -51,6 +53,7 @@ class Scores(ABC):
     classes: tuple[Any, ...]
     times: np.ndarray
     probabilities: np.ndarray
+    warnings: tuple[str, ...] = field(default=(), kw_only=True)
 
     @abstractmethod
     def segments(self, threshold: float | None = None, min_duration: float | None = None) -> list[Segment]:

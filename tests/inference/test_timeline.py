@@ -158,7 +158,7 @@ def test_overlapping_segments_and_point_events_are_written_and_summed_up(tmp_pat
         "00:00:05.000\na\n\npoint-2\n00:00:03.000 --> 00:00:03.500\nb\n" in (tmp_path / "a.vtt").read_text()
     )
     results.save_summary(tmp_path / "a.csv")
-    assert [list(row.values()) for row in read_csv(tmp_path / "a.csv")] == [
+    assert [list(row.values())[:6] for row in read_csv(tmp_path / "a.csv")] == [
         ["v.mp4", "a", "2", "4.000", "2.000", "1.000"],
         ["v.mp4", "b", "1", "0.000", "0.000", "2.000"],
         ["v.mp4", "c", "0", "0.000", "", ""],

@@ -38,6 +38,11 @@ class Result:
         """Whether the video could be read."""
         return bool(self.scores) or self.over_time is not None
 
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """All that speaks against the answer: the ``reason``, and what the model noticed along a timeline."""
+        return tuple(filter(None, [self.reason, *(self.over_time.warnings if self.over_time else ())]))
+
     def decoded(self, threshold: float | None = None, min_duration: float | None = None) -> Self:
         """With the segments of its scores over time, if it has such scores."""
         if self.over_time is None:

@@ -1,6 +1,7 @@
 """The answer of a model, the same in Python and in the shell: a result per video, and its files."""
 
 import contextlib
+import logging
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
@@ -15,6 +16,8 @@ from cocon.inference.outputs.timeline_files import write_elan, write_label_studi
 from cocon.inference.scores import NONE, check_decoding
 from cocon.text.terminal import aligned, printable
 
+log = logging.getLogger(__name__)
+
 Row = dict[str, Any]
 KEPT = ".npz"
 #: what holds the timeline of a single video, by suffix
@@ -22,7 +25,7 @@ _OF_ONE_TIMELINE = {".vtt": write_subtitles, ".html": write_page, ".eaf": write_
 _LABEL_STUDIO = ".json"
 #: what people correct, and train on
 _CORRECTED = (".csv", ".vtt", ".eaf", _LABEL_STUDIO)
-_SUMMARY = ["video", "label", "count", "total_duration", "mean_duration", "latency"]
+_SUMMARY = ["video", "label", "count", "total_duration", "mean_duration", "latency", "warnings"]
 
 
 class Results(Sequence[Result]):
@@ -142,10 +145,18 @@ def check_format(path: Path, timeline: bool, videos: int) -> None:
         refuse_corrected(path)
 
 
+def log_warnings(results: Iterable[Result]) -> None:
+    """Log the warnings of the videos that have an answer."""
+    for result in results:
+        for warning in result.warnings if result.usable else ():
+            log.warning("%s", printable(f"{result.video}: {warning}"))
+
+
 def as_text(rows: Sequence[Row]) -> str:
     """A table for the terminal; the column of reasons is left out if there is none."""
     table = list(map(_cells, rows))
     columns = [name for row in table[:1] for name in row if name != "reason" or any(r[name] for r in table)]
+    columns = [name for name in columns if name != "warnings"]
     lines = [columns, *([printable(row[name]) for name in columns] for row in table)]
     return aligned(lines, left=len(columns))
 
@@ -182,4 +193,5 @@ def _summary_of(result: Result) -> Iterator[Row]:
         total = float(sum(bout.end - bout.start for bout in bouts))
         mean = total / len(bouts) if bouts else None
         latency = bouts[0].start - result.over_time.span[0] if bouts else None
-        yield dict(zip(_SUMMARY, [result.video, label, len(bouts), total, mean, latency], strict=True))
+        cells = [result.video, label, len(bouts), total, mean, latency, "; ".join(result.warnings)]
+        yield dict(zip(_SUMMARY, cells, strict=True))

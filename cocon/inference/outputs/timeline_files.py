@@ -26,7 +26,7 @@ def write_subtitles(path: Path, result: Result) -> None:
     """Write WebVTT with a cue for every segment that has a class; players stack those that overlap."""
     from cocon.annotations import subtitles
 
-    subtitles.write_subtitles(path, result.path, _to_correct([result]))
+    subtitles.write_subtitles(path, result.path, _to_correct([result]), result.warnings)
 
 
 def write_page(path: Path, result: Result) -> None:
@@ -58,6 +58,7 @@ def write_page(path: Path, result: Result) -> None:
             begin=begin,
             length=max(end - begin, 1e-3),
             lanes=lanes,
+            warnings=list(map(printable, result.warnings)),
             offset=browser_offset(video),
             point=subtitles.POINT_SHOWN,
             clock=clock,
@@ -70,7 +71,7 @@ def write_elan(path: Path, result: Result) -> None:
     """Write a tier per class, for correcting the timeline and training on it."""
     from cocon.annotations import elan
 
-    elan.write_elan(path, result.path, _to_correct([result]), _classes(result))
+    elan.write_elan(path, result.path, _to_correct([result]), _classes(result), result.warnings)
 
 
 def write_label_studio(path: Path, results: Sequence[Result]) -> None:
@@ -82,8 +83,9 @@ def write_label_studio(path: Path, results: Sequence[Result]) -> None:
     for result in results:
         by_file.setdefault(result.path, []).append(result)
     timelines = {video: _to_correct(of_file) for video, of_file in by_file.items()}
+    warnings = {video: [w for result in own for w in result.warnings] for video, own in by_file.items()}
     with replacing(configuration := configuration_of(path)):
-        label_studio_writer.write_label_studio(path, timelines, _classes(results[0]))
+        label_studio_writer.write_label_studio(path, timelines, _classes(results[0]), warnings)
     log.info("wrote %s, the labeling configuration", configuration)
     log.info(
         "Label Studio needs LABEL_STUDIO_LOCAL_FILES_DOCUMENT_ROOT=%s, and a source storage 'Local files' "
