@@ -102,5 +102,8 @@ def _in_table(path: Path, root: Path | None) -> list[Video]:
     if ranges:
         videos = with_ranges(videos, [row for _, row in rows], ranges)
         check_ends(videos)
-    ids = [row.get("id") for _, row in rows]
-    return [replace(video, id=name or video.id) for video, name in zip(videos, ids, strict=True)]
+    own = [column for column in table.columns if column in ("group", *table.unread)]
+    return [
+        replace(video, id=row.get("id") or video.id, cells={column: row[column] for column in own})
+        for video, (_, row) in zip(videos, rows, strict=True)
+    ]

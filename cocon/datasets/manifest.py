@@ -7,7 +7,7 @@ import csv
 import gc
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from operator import itemgetter
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -52,7 +52,8 @@ class Video:
         source: the state of the file when the list was made, as far as the list has it.
         there: whether there was a file then; None: nobody looked.
         span: the range of the file that is the video, in seconds; None: the whole file.
-        origin: its table and line, for messages. Comparisons ignore it, ``source`` and ``there``.
+        origin: its table and line, for messages. Equality ignores it, ``source``, ``there`` and ``cells``.
+        cells: in a table to predict, those of the user's own columns, such as animal and treatment.
     """
 
     id: str
@@ -64,6 +65,7 @@ class Video:
     there: bool | None = None
     span: Span | None = None
     origin: str = ""
+    cells: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def path(self) -> Path:
@@ -98,7 +100,7 @@ class Facts:
     status: str = ""
 
 
-_HEAD, _FACTS = ("id", "path", "label"), tuple(field.name for field in fields(Facts))
+_HEAD, _FACTS = ("id", "path", "label"), tuple(each.name for each in fields(Facts))
 _READ = ("id", "path", "label", "group", "size", "modified", "checksum", "status", "start", "end")
 #: as :func:`cocon.text.tables.open_table` wants them; a table made by hand needs the first two
 COLUMNS: dict[str, tuple[str, ...]] = dict.fromkeys((*_HEAD, "group", "start", "end", *_FACTS), ())
