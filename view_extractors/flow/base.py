@@ -1,5 +1,6 @@
 """Base class of the flow backends: from pairs of frames to two stored channels."""
 
+import itertools
 from abc import abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
@@ -120,6 +121,22 @@ class FlowExtractor(Extractor):
         if result.dtype != np.uint8:
             result = flow_to_bytes(rescale_flow(result, self.stored_size), self.settings.bound)
         return self.encode(result)
+
+
+def pair_by_pair(
+    calculate: Callable[..., np.ndarray], pictures_THW: np.ndarray, least_side: int = 1
+) -> np.ndarray:
+    """:meth:`FlowExtractor.flows` by a method of OpenCV, which takes two grey pictures and an initial flow.
+
+    It gets pictures of at least ``least_side`` px: the last row and column of smaller ones are repeated.
+    """
+    height, width = pictures_THW.shape[1:]
+    below, right = max(0, least_side - height), max(0, least_side - width)
+    padded = (
+        cv2.copyMakeBorder(picture, 0, below, 0, right, cv2.BORDER_REPLICATE) for picture in pictures_THW
+    )
+    flows = [calculate(first, second, None) for first, second in itertools.pairwise(padded)]
+    return np.stack(flows)[:, :height, :width]
 
 
 def rescale_flow(flow_HW2: np.ndarray, size: tuple[int, int]) -> np.ndarray:

@@ -1,6 +1,5 @@
 """Dense inverse search through OpenCV: the fastest of the flow backends on a CPU."""
 
-import itertools
 import math
 from typing import Any
 
@@ -8,7 +7,7 @@ import cv2
 import numpy as np
 
 from view_extractors.base import Resources
-from view_extractors.flow.base import FlowExtractor
+from view_extractors.flow.base import FlowExtractor, pair_by_pair
 
 _PRESETS = {
     "ultrafast": cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST,
@@ -35,18 +34,13 @@ class Dis(FlowExtractor):
 
     def flows(self, pictures: np.ndarray) -> np.ndarray:
         """Motion between neighbours, see the base class."""
-        height, width = pictures.shape[1:]
-        below, right = max(0, _LEAST_SIDE - height), max(0, _LEAST_SIDE - width)
-        padded = [
-            cv2.copyMakeBorder(picture, 0, below, 0, right, cv2.BORDER_REPLICATE) for picture in pictures
-        ]
+        padded = tuple(max(side, _LEAST_SIDE) for side in pictures.shape[1:])
         opencv: Any = cv2  # its stub lacks this method
         method = opencv.DISOpticalFlow_create(_PRESETS[self.options.preset])
-        if _coarsest_scale(padded[0].shape, method.getPatchSize()) < method.getFinestScale():
+        if _coarsest_scale(padded, method.getPatchSize()) < method.getFinestScale():
             # OpenCV would choose other scales by the width alone, and read beyond a picture that is too low.
             method.setFinestScale(0)
-        flows = [method.calc(first, second, None) for first, second in itertools.pairwise(padded)]
-        return np.stack(flows)[:, :height, :width]
+        return pair_by_pair(method.calc, pictures, _LEAST_SIDE)
 
 
 def _coarsest_scale(shape: tuple[int, ...], patch: int) -> int:

@@ -1,13 +1,12 @@
 """Polynomial expansion through OpenCV: the flow that CoCon's authors used on Kinetics-400."""
 
-import itertools
 from functools import partial
 from typing import Any
 
 import cv2
 import numpy as np
 
-from view_extractors.flow.base import FlowExtractor
+from view_extractors.flow.base import FlowExtractor, pair_by_pair
 
 
 class Farneback(FlowExtractor):
@@ -29,4 +28,4 @@ class Farneback(FlowExtractor):
             poly_sigma=options.sigma,
             flags=0,
         )
-        return np.stack([calculate(first, second, None) for first, second in itertools.pairwise(pictures)])
+        return pair_by_pair(calculate, pictures)

@@ -1,13 +1,12 @@
 """TV-L1 flow through OpenCV's contrib module."""
 
-import itertools
 from typing import Any
 
 import cv2
 import numpy as np
 
 from cocon.errors import CoConError
-from view_extractors.flow.base import FlowExtractor
+from view_extractors.flow.base import FlowExtractor, pair_by_pair
 
 
 class Tvl1OpenCv(FlowExtractor):
@@ -46,7 +45,4 @@ class Tvl1OpenCv(FlowExtractor):
         """Motion between neighbours, see the base class."""
         self._method.setScalesNumber(self.options.scales)  # OpenCV lowers it for small frames, for good
         # OpenCV's gradients read a second row and column, whether or not the picture has them.
-        height, width = pictures.shape[1:3]
-        padded = np.pad(pictures, ((0, 0), (0, int(height < 2)), (0, int(width < 2))), "edge")
-        flows = [self._method.calc(first, second, None) for first, second in itertools.pairwise(padded)]
-        return np.stack(flows)[:, :height, :width]
+        return pair_by_pair(self._method.calc, pictures, least_side=2)
