@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations
 
-from cocon.registry.views import DIFFERENCES, MOTION, VIEWS, shards_of
+from cocon.registry.views import shards_of, view_named
 
 #: the classifiers of a model: of all views, the one that it uses, and that of ``--fast``
 ALL_VIEWS, DELIVERED, FAST = "all", "delivered", "fast"
@@ -82,7 +82,7 @@ def _networks(views: Iterable[str], follows_persons: bool, follows_mask: bool) -
     networks = set()
     for view in views:
         networks.add(_SUBJECTS if shards_of(view) in _OF_SUBJECTS else shards_of(view))
-        if (follows_persons or follows_mask) and view in (*VIEWS, MOTION, DIFFERENCES):
+        if (follows_persons or follows_mask) and view_named(view).is_cropped:
             networks.add(_SUBJECTS)
         if shards_of(view) == "mask" and not follows_mask:
             networks.add(_SEGMENTATION)

@@ -19,7 +19,7 @@ from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import check_view, read_views
 from cocon.files import output_file
 from cocon.registry.protocols import FEATURES, FRAMES, PROTOCOLS, protocols_on
-from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS
+from cocon.registry.views import ENSEMBLE, ENSEMBLES, view_named
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -57,7 +57,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Write the row of metrics, and the fused scores next to it."""
     inputs, settings = parse_inputs(args.inputs), parse_settings(args.settings, EnsembleSettings)
-    frozen = {view: 1.0 for view in inputs if view not in VIEWS}
+    frozen = {view: 1.0 for view in inputs if view_named(view).is_frozen}
     protocol, weights = args.protocol, view_weights(inputs, frozen | settings.ensemble)
     if not PROTOCOLS[protocol].fuses_features(settings.ensemble_views):
         loaded = {view: ClassScores.load(path) for view, path in inputs.items()}

@@ -25,7 +25,7 @@ from cocon.features.clips.table import Features, write_features
 from cocon.files import fingerprint, output_file, sha256_of
 from cocon.inference.views.features import stored_views
 from cocon.registry.pretrainings import RANDOM
-from cocon.registry.views import SKELETON, VIEWS, shards_of
+from cocon.registry.views import SKELETON, VIEWS, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.versions import STAGES
 
@@ -56,7 +56,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Encode the videos and write the features."""
     settings = parse_settings(args.settings, FeaturesSettings)
-    if args.view in VIEWS and not args.checkpoint:
+    if view_named(args.view).is_picture and not args.checkpoint:
         raise ConfigError(f"the view {args.view} needs its encoder", "give it with --checkpoint")
     encoder = cache(partial(_encoder, args))
     if args.checkpoint and not args.reuse:  # a wrong file shows first; reused features need no torch

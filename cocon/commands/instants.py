@@ -18,7 +18,7 @@ from cocon.features.steps.frames import step_times
 from cocon.features.steps.presence import presence_of
 from cocon.features.steps.thumbnails import thumbnails_of
 from cocon.files import fingerprint, output_file
-from cocon.registry.views import DIFFERENCES, VIEWS, shards_of
+from cocon.registry.views import DIFFERENCES, VIEWS, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.ranges import chunk_of, range_of
 
@@ -46,7 +46,7 @@ def run(args: argparse.Namespace) -> None:
     settings = parse_settings(args.settings, StepSettings)
     step = settings.time_step
     view, clip = source_of(args.view, settings.clip or Clip())
-    if (view in VIEWS) != bool(args.checkpoint):
+    if view_named(view).is_encoded != bool(args.checkpoint):
         raise ConfigError(f"--checkpoint is for the trained views, and each needs it: {', '.join(VIEWS)}")
     shards = ShardSet.of_folder(args.shards / shards_of(view), args.shard_count)
     ids = videos_to_encode(shards, sorted(shards.videos))

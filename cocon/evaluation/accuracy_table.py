@@ -19,6 +19,7 @@ from cocon.registry.views import (
     ENSEMBLES,
     SKELETON,
     VIEWS,
+    view_named,
 )
 from cocon.text.terminal import aligned as in_columns
 
@@ -26,15 +27,22 @@ T = TypeVar("T")
 KeyT = TypeVar("KeyT")
 
 COLUMNS = 100  # of a terminal
-_PUBLISHED = ""  # stands for every pretrained model in the order of views
+#: A view without a place of its own has that of its kind of features.
 _ORDERS = {
     "protocol": list(PROTOCOLS),
     "pretraining": list(PRETRAININGS),
-    "view": [*VIEWS, ENSEMBLE_TRAINED, SKELETON, ENSEMBLE_LOCAL, _PUBLISHED, ENSEMBLE_PUBLISHED, ENSEMBLE],
+    "view": [
+        *VIEWS,
+        "encoded",
+        ENSEMBLE_TRAINED,
+        "described",
+        ENSEMBLE_LOCAL,
+        "pretrained",
+        ENSEMBLE_PUBLISHED,
+        ENSEMBLE,
+    ],
 }
-_OURS = (*VIEWS, ENSEMBLE_TRAINED)
 _ORIGINS = {
-    **dict.fromkeys(_OURS, "CoCon's encoders, pretrained here without labels"),
     SKELETON: "Keypoint statistics, no training",
     ENSEMBLE_LOCAL: "CoCon's encoders and keypoint statistics",
     ENSEMBLE: "All views together",
@@ -85,7 +93,7 @@ class AccuracyTable:
 
     def __init__(self, results: Sequence[Result]) -> None:
         self.protocol = results[0].task.protocol
-        frozen = {row.task.pretraining for row in results if row.task.view not in (*VIEWS, ENSEMBLE)}
+        frozen = {row.task.pretraining for row in results if _has_frozen_views(row.task.view)}
         places = grouped(results, lambda row: (row.task.view, row.task.pretraining))
         for name in {name for _, name in places} - frozen if frozen else ():
             if (ENSEMBLE, name) in places:
@@ -95,9 +103,9 @@ class AccuracyTable:
             view: {name: Accuracy(places[view, name]) for name in self.pretrainings if (view, name) in places}
             for view in ordered("view", (view for view, _ in places))
         }
-        origins = _ORIGINS | (
-            dict.fromkeys(_OURS, "Untrained encoders") if self.pretrainings == [RANDOM] else {}
-        )
+        is_untrained = self.pretrainings == [RANDOM]
+        ours = "Untrained encoders" if is_untrained else "CoCon's encoders, pretrained here without labels"
+        origins = _ORIGINS | dict.fromkeys(filter(is_ours, self.cells), ours)
         if any(row.tradeoffs for row in results):
             origins[ENSEMBLE] = "The views that the model takes"
         self.groups = grouped(self.cells, lambda v: origins.get(v, "Pretrained models") if frozen else "")
@@ -181,7 +189,17 @@ def column_title(pretraining: str) -> str:
 
 def is_published(view: str) -> bool:
     """Whether a view of the results is a pretrained model."""
-    return view not in (*VIEWS, SKELETON, *ENSEMBLES)
+    return view_named(view).is_pretrained
+
+
+def is_ours(view: str) -> bool:
+    """Whether a view of the results consists of encoders that are trained here."""
+    return view_named(view).is_encoded or view == ENSEMBLE_TRAINED
+
+
+def _has_frozen_views(view: str) -> bool:
+    """Whether a pretraining with this row has any: only then are there several ensembles."""
+    return view_named(view).is_frozen or view in (ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED)
 
 
 def grouped(items: Iterable[T], key: Callable[[T], KeyT]) -> dict[KeyT, list[T]]:
@@ -222,7 +240,7 @@ def aligned(table: list[list[str]]) -> str:
 def rank(kind: str, name: str) -> tuple[int, str]:
     """Position of a ``protocol``, ``pretraining`` or ``view`` in tables; unknown ones are alphabetical."""
     order = _ORDERS[kind]
-    known = _PUBLISHED if kind == "view" and is_published(name) else name
+    known = name if name in order or kind != "view" else view_named(name).features
     return (order.index(known) if known in order else len(order), name)
 
 

@@ -4,16 +4,14 @@ from collections.abc import Iterator, Sequence
 from statistics import mean
 
 from cocon.classifiers.costs import ALL_VIEWS, DELIVERED
-from cocon.evaluation.accuracy_table import AccuracyTable, heading, is_published, position
+from cocon.evaluation.accuracy_table import AccuracyTable, heading, is_ours, is_published, position
 from cocon.evaluation.metrics import Result
 from cocon.registry.pretrainings import RANDOM, main_of
 from cocon.registry.views import (
     ENSEMBLE,
     ENSEMBLE_LOCAL,
     ENSEMBLE_PUBLISHED,
-    ENSEMBLE_TRAINED,
     SKELETON,
-    VIEWS,
 )
 
 _NOTICEABLE = 0.01  # the accuracy that clips of one scene must add to be worth a warning
@@ -45,7 +43,7 @@ class Headline:
         fewer = costs and costs[DELIVERED].views != costs[ALL_VIEWS].views
         joined = "the model's views" if fewer else "all views" if view == ENSEMBLE else view
         self.title = f"{heading(protocol)}, {joined}, pretraining {name}"
-        ours = [one for one in cells if one in (*VIEWS, ENSEMBLE_TRAINED) or "" in table.groups]
+        ours = [one for one in cells if is_ours(one) or "" in table.groups]
         origins = {
             f"CoCon's {'untrained ' * (name == RANDOM)}encoders alone": ours,
             "keypoint statistics alone": [SKELETON],

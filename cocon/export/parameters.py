@@ -11,7 +11,7 @@ from cocon.config.schema import Extraction, ViewExtraction
 from cocon.config.schema.published import PublishedSettings
 from cocon.errors import CheckpointError
 from cocon.files.checked import in_short
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 from cocon.versions import extraction_version
 
 log = logging.getLogger(__name__)
@@ -23,11 +23,12 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
     Raises:
         CheckpointError: the parameters have a setting or a later backend version that this program lacks.
     """
-    section = Extraction.model_fields[view].annotation if view in VIEWS else PublishedSettings
+    is_pretrained = view_named(view).is_pretrained
+    section = PublishedSettings if is_pretrained else Extraction.model_fields[view].annotation
     assert isinstance(section, type)
     assert issubclass(section, ViewExtraction)
     names = {entry.alias or name for name, entry in section.model_fields.items()}
-    if view not in VIEWS and "weights" in parameters:  # shards name the processor only if it made them
+    if is_pretrained and "weights" in parameters:  # shards name the processor only if it made them
         parameters = {"own_processor": False, **parameters}
     try:
         settings = section.model_validate({key: parameters[key] for key in names & parameters.keys()})
@@ -36,7 +37,7 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
             f"the extraction of {view} has unknown settings: {in_short(error)}",
             "use the version of cocon that it was extracted with, or extract it again",
         ) from error
-    if view not in VIEWS:  # the hash of its weights is compared after the extraction
+    if is_pretrained:  # the hash of its weights is compared after the extraction
         return json.dumps(settings.in_use())
     if "short_side" not in parameters:  # which every view has; other keys may be newer than the shards
         raise CheckpointError(

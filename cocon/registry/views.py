@@ -1,23 +1,24 @@
-"""The table of views and their properties.
+"""The table of all views: where each comes from, what its values are, and how its features are made.
 
 Networks, crops, augmentation, schema, shards, reports and exports read a view's properties here. A new view
-is an entry of :data:`VIEWS`, an extractor in ``view_extractors`` and a section in the schema; see
+is an entry of :data:`REGISTRY`, an extractor in ``view_extractors`` and a section in the schema; see
 CONTRIBUTING.md.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from typing import Literal
 
 
 @dataclass(frozen=True)
 class View:
-    """One view of a video.
+    """One view of a recording.
 
-    Stored frames are ``uint8``; the network sees ``(stored / 255 - mean) / std`` per channel.
+    Stored pictures are ``uint8``; the network sees ``(stored / 255 - mean) / std`` per channel.
 
     Attributes:
         name: in the configuration, in files and in targets.
-        channels: of a stored frame.
+        channels: that its encoder reads.
         mean: per channel, of values in [0, 1].
         std: the same.
         colours: of its curves on a light and on a dark page, as CSS.
@@ -31,14 +32,19 @@ class View:
         sparse: whether it is mostly background: its crop is the fullest of several (docs/method.md).
         content: what its values are, which decides how it is drawn: ``photograph`` (the augmentation of
             colours applies), ``vectors`` (two lengths in pixels along x and y, which scale with the frame),
-            ``silhouette``, ``heatmaps``, or ``grey`` (drawn as the mean of the channels).
+            ``silhouette``, ``heatmaps``, ``grey`` (drawn as the mean of the channels), or ``numbers``.
+        features: how they are made: ``encoded`` by a network that is trained here, ``described`` by formulas,
+            by a ``pretrained`` model, or ``joined`` from those of other views.
+        source: the stored view that it is computed from; empty: it is stored itself.
+        is_observed: whether it comes from the files of a tracker or a sensor, and not from the video.
+        is_cropped: whether it sees the crop that follows the subject.
     """
 
     name: str
-    channels: int
-    mean: tuple[float, ...]
-    std: tuple[float, ...]
-    colours: tuple[str, str]
+    channels: int = 0
+    mean: tuple[float, ...] = ()
+    std: tuple[float, ...] = ()
+    colours: tuple[str, str] = ("#555555", "#bbbbbb")
     crop: int = 128
     weight: float = 1.0
     flip: float = 0.0
@@ -47,7 +53,31 @@ class View:
     mirrored: tuple[int, ...] = ()
     zero: int = 0
     sparse: bool = False
-    content: Literal["photograph", "vectors", "silhouette", "heatmaps", "grey"] = "grey"
+    content: Literal["photograph", "vectors", "silhouette", "heatmaps", "grey", "numbers"] = "grey"
+    features: Literal["encoded", "described", "pretrained", "joined"] = "encoded"
+    source: str = ""
+    is_observed: bool = False
+    is_cropped: bool = True
+
+    @property
+    def is_picture(self) -> bool:
+        """Whether a backend extracts it from the video, as frames."""
+        return self.is_encoded and not self.source
+
+    @property
+    def is_encoded(self) -> bool:
+        """Whether its features come from an encoder that is trained here."""
+        return self.features == "encoded"
+
+    @property
+    def is_pretrained(self) -> bool:
+        """Whether it is a model that was trained elsewhere."""
+        return self.features == "pretrained"
+
+    @property
+    def is_frozen(self) -> bool:
+        """Whether it is evaluated without being trained."""
+        return self.features in ("described", "pretrained")
 
 
 COCO_KEYPOINTS = (
@@ -80,7 +110,32 @@ def _mirrored_name(name: str) -> str:
     return {"left": f"right_{rest}", "right": f"left_{rest}"}.get(side, name)
 
 
-VIEWS: dict[str, View] = {
+ENSEMBLE = "ensemble"
+"""All views together: the result of a run."""
+
+ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED = (
+    "ensemble_trained",
+    "ensemble_local",
+    "ensemble_published",
+)
+ENSEMBLES = {
+    ENSEMBLE_TRAINED: "encoders trained here",
+    ENSEMBLE_LOCAL: "without pretrained models",
+    ENSEMBLE_PUBLISHED: "pretrained models alone",
+    ENSEMBLE: "all views",
+}
+"""What each ensemble joins, by its name in results, in the order of tables."""
+
+SKELETON, SILHOUETTE, SPARSE_SILHOUETTE = "skeleton", "silhouette", "silhouette_sparse"
+MOTION, DIFFERENCES = "motion", "differences"
+#: In the table, these stand for the names that users give: to a pretrained model, and to an observed view.
+_MODEL, _OBSERVED = "<model>", "<observed>"
+
+_numbers = partial(View, content="numbers", is_cropped=False)
+_described = partial(_numbers, features="described")
+_observed = partial(_numbers, source=_OBSERVED, is_observed=True)
+
+REGISTRY: dict[str, View] = {
     view.name: view
     for view in (
         View(
@@ -129,50 +184,51 @@ VIEWS: dict[str, View] = {
             sparse=True,
             content="heatmaps",
         ),
+        # The same encoders on the whole picture, which needs no person detector.
+        View("rgb_whole", content="photograph", source="rgb", is_cropped=False),
+        View("flow_whole", content="vectors", source="flow", is_cropped=False),
+        # Statistics of the keypoints; of the mask; of the mask at three frames per second; of the flow.
+        _described(SKELETON, source="pose"),
+        _described(SILHOUETTE, source="mask"),
+        _described(SPARSE_SILHOUETTE, source="mask"),
+        _described(MOTION, source="flow", is_cropped=True),
+        # Where the picture changes.
+        _described(DIFFERENCES, source="rgb", is_cropped=True),
+        # Posture or level; movement or vibration; and the measures that these two encoders read.
+        _observed(f"{_OBSERVED}.static", 128, colours=("#6a4fb3", "#a993f0")),
+        _observed(f"{_OBSERVED}.dynamic", 128, colours=("#8a6d00", "#d9b93c")),
+        _observed(f"{_OBSERVED}.measures", features="described"),
+        _numbers(_MODEL, features="pretrained"),
+        *(_numbers(name, features="joined") for name in ENSEMBLES),
     )
 }
-"""By name; the order is that of tables and of all computations with several views."""
+"""By name; :func:`view_named` also finds those whose names users give."""
+
+VIEWS = {name: view for name, view in REGISTRY.items() if view.is_picture}
+"""The views that are stored as pictures, in the order of tables and of all computations with several."""
 
 PHOTOGRAPH = next(view.name for view in VIEWS.values() if view.content == "photograph")
 """The view that others are drawn over."""
 
-SKELETON = "skeleton"
-"""The view of statistics of the keypoints. It reads the shards of ``pose`` and has no encoder."""
+WHOLE = {view.source: name for name, view in REGISTRY.items() if view.is_encoded and view.source in VIEWS}
+"""The view of the whole picture, by the view whose encoder it uses."""
 
-ENSEMBLE = "ensemble"
-"""All views together: the result of a run."""
 
-ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED = (
-    "ensemble_trained",
-    "ensemble_local",
-    "ensemble_published",
-)
-ENSEMBLES = {
-    ENSEMBLE_TRAINED: "encoders trained here",
-    ENSEMBLE_LOCAL: "without pretrained models",
-    ENSEMBLE_PUBLISHED: "pretrained models alone",
-    ENSEMBLE: "all views",
-}
-"""What each ensemble joins, by its name in results, in the order of tables."""
+def view_named(name: str) -> View:
+    """The entry of any view: ``rgb``, ``tracks.static`` of an observed one, or a pretrained model."""
+    if name in REGISTRY:
+        return REGISTRY[name]
+    source, _, part = name.partition(".")
+    if entry := REGISTRY.get(f"{_OBSERVED}.{part}"):
+        return replace(entry, name=name, source=source)
+    return replace(REGISTRY[_MODEL], name=name)
 
-#: the features of time steps that an encoder gives for the whole picture, which needs no person network
-WHOLE = {"rgb": "rgb_whole", "flow": "flow_whole"}
-#: the features of time steps that describe the mask itself
-SILHOUETTE = "silhouette"
-#: the same at three frames per second: with it, a model of a fine time step reads recordings of few frames
-SPARSE_SILHOUETTE = "silhouette_sparse"
-#: those of ``evaluation.motion``: statistics of the flow, and where the picture changes
-MOTION, DIFFERENCES = "motion", "differences"
-#: all features that are computed from a stored view without a network, with that view
-DESCRIBED = {
-    SKELETON: "pose",
-    SILHOUETTE: "mask",
-    SPARSE_SILHOUETTE: "mask",
-    MOTION: "flow",
-    DIFFERENCES: "rgb",
-}
+
+def views_of_observed(source: str) -> list[str]:
+    """The views that are computed from the stored tracks or channels of this name."""
+    return [name.replace(_OBSERVED, source) for name, view in REGISTRY.items() if view.is_observed]
 
 
 def shards_of(view: str) -> str:
     """The stored view that the features of a view are computed from."""
-    return DESCRIBED.get(view, view)
+    return view_named(view).source or view

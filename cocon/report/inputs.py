@@ -21,7 +21,7 @@ from cocon.evaluation.timelines.result import Evaluation, read_evaluation
 from cocon.features.clips.table import Features, read_features
 from cocon.files.checked import in_short
 from cocon.registry.pretrainings import main_of
-from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS
+from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS, view_named
 from cocon.report.settings import ReportSettings
 from cocon.shards import ShardSet
 
@@ -102,7 +102,7 @@ class Inputs:
         self.pretraining = pretraining or main_of(self.pretrainings)
         self._rows = [row for row in self.summary.results if row.task.pretraining == self.pretraining]
         shown = ordered("view", (row.task.view for row in self._rows))
-        self.evaluated = (*self.views, *(view for view in shown if view not in (*VIEWS, *ENSEMBLES)))
+        self.evaluated = (*self.views, *(view for view in shown if view_named(view).is_frozen))
         self.ensembles = (
             tuple(view for view in reversed(shown) if view in ENSEMBLES) if shown else (ENSEMBLE,)
         )

@@ -19,7 +19,7 @@ import numpy as np
 from xxhash import xxh64_intdigest
 
 from cocon.errors import ShardError
-from cocon.registry.views import VIEWS
+from cocon.registry.views import VIEWS, view_named
 from cocon.shards.codecs import decode_into, render_heatmaps, with_nobody_counted
 from cocon.shards.format import (
     FORMAT,
@@ -79,7 +79,7 @@ class Shard:
         )
         if (format_, file.attrs["version"]) != (FORMAT, header.version):
             raise ValueError("its attributes do not match its version")
-        if (view in VIEWS) == (codec == "embedding") or codec not in get_args(Codec):
+        if view_named(view).is_picture == (codec == "embedding") or codec not in get_args(Codec):
             raise ValueError(f"the view '{view}' or the codec '{codec}' is unknown")
         data = open_column(file, "frames/data", "u1", header)
         if data.shape != (header.size,) or (header.size and data.get_offset() != header.position):

@@ -15,7 +15,7 @@ from cocon.config.schema import Config, Finetune, FolderDataset
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.datasets.splits import ANY
 from cocon.registry.protocols import PROTOCOLS
-from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS
+from cocon.registry.views import ENSEMBLE, ENSEMBLES, view_named
 from cocon.versions import STAGES, version_of
 from cocon.workflow.evaluated import Cell, joined_views
 from cocon.workflow.jobs import Inputs, Job, changed_keys, chosen_keys
@@ -26,7 +26,7 @@ _NONE: Document = {}
 
 def features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
     """The features of a view."""
-    if view not in VIEWS:
+    if view_named(view).is_frozen:
         return _frozen_features(project, dataset, run, pretraining, view)
     config, job, recipe = project.config, project.config.jobs.features, project.config.recipe_of(dataset)
     mirror, pooling = mirror_settings(recipe, [view]), {"clip": {"pooling": recipe.clip.pooling}}

@@ -16,7 +16,7 @@ from cocon.files import assets, weights
 from cocon.files.hub import check_available, model_files
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import PUBLISHED, published_model
-from cocon.registry.views import VIEWS
+from cocon.registry.views import VIEWS, view_named
 from cocon.versions import STAGES, extraction_version
 from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_options
 from cocon.workflow.lists import as_text, identity_of_table, said_by_shard
@@ -132,7 +132,7 @@ def announce_models(config: Config, jobs: Iterable[tuple[str, str, str]]) -> Ite
     needed = {
         (source_of(config, dataset, view), rule)
         for rule, dataset, view in jobs
-        if rule in ("download", "extract") and view not in VIEWS
+        if rule in ("download", "extract") and view_named(view).is_pretrained
     }
     check_available(sorted({source for source, _ in needed}))
     for model in map(published_model, sorted(source for source, rule in needed if rule == "download")):
@@ -208,7 +208,7 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
     config, recipe = project.config, project.config.recipe_of(dataset)
     inputs = {"videos": rendered(project, dataset, shard)}
     depends: dict[str, Any]
-    if view and view not in VIEWS:
+    if view and view_named(view).is_pretrained:
         views, inputs["model"] = [view], [project.paths.download(dataset, view)]
         depends = {"version": {view: 1}, **_model(source_of(config, dataset, view))}
     else:
@@ -308,7 +308,7 @@ def _network(recipe: Recipe, view: str) -> tuple[str, Any] | None:
 
 def command(view: str) -> str:
     """The command of ``view-extractors`` that extracts a view, and its section of ``extraction``."""
-    return view if view in VIEWS else PUBLISHED
+    return PUBLISHED if view_named(view).is_pretrained else view
 
 
 def environment(config: Config, dataset: str, view: str = "pose") -> str | None:
@@ -336,5 +336,5 @@ def python(config: Config, dataset: str, view: str = "pose", conda: bool = False
 def settings_of_extraction(config: Config, dataset: str, view: str) -> str:
     """The settings of a view's extraction as JSON."""
     section = getattr(config.recipe_of(dataset).extraction, command(view))
-    model = {} if view in VIEWS else {"model": source_of(config, dataset, view)}
+    model = {"model": source_of(config, dataset, view)} if view_named(view).is_pretrained else {}
     return as_json(changed_keys(section, section.idle) | model)

@@ -14,7 +14,7 @@ from cocon.machine import gpu_check
 from cocon.machine.gpu import Card, Survey
 from cocon.machine.gpu_errors import gibibytes
 from cocon.registry.backends import backend_named
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 from cocon.training.memory import Footprint, Need, need_of
 from cocon.workflow.extraction import backend_of
 from cocon.workflow.project import Project
@@ -42,7 +42,7 @@ class GpuWork:
         if not self.rule.startswith("extract"):
             return "training"
         view = self.wildcards.get("view", "pose")
-        if view not in VIEWS:
+        if view_named(view).is_pretrained:
             return "published"
         return backend_named(view, backend_of(config.recipe_of(self.wildcards["dataset"]), view)).gpu_part
 

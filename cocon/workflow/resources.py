@@ -7,7 +7,7 @@ from cocon.config.schema import Config
 from cocon.config.schema.jobs import GpuJob
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import PINNED
-from cocon.registry.views import VIEWS, WHOLE
+from cocon.registry.views import view_named
 from cocon.workflow.extraction import backend_of
 
 
@@ -35,7 +35,7 @@ class Gpus:
 
     def of_extraction(self, dataset: str, view: str = "pose") -> int:
         """The GPUs of a job that extracts a view; without one, of the pass that gives mask and pose."""
-        if view not in VIEWS:  # a pretrained model; in int8 it runs on the CPU
+        if view_named(view).is_pretrained:  # in int8 it runs on the CPU
             precision = self.config.recipe_of(dataset).extraction.published.precision
             return 0 if precision == "int8" or (precision == "auto" and view in PINNED) else self.of_job()
         backend = backend_named(view, backend_of(self.config.recipe_of(dataset), view))
@@ -43,11 +43,11 @@ class Gpus:
 
     def of_features(self, view: str) -> int:
         """The GPUs of a job that computes features; those of frozen views need no network."""
-        return self.of_job() if view in (*VIEWS, *WHOLE.values()) else 0
+        return self.of_job() if view_named(view).is_encoded else 0
 
     def threads_of_features(self, view: str) -> int:
         """Threads of such a job."""
-        return self.threads(self.config.jobs.features) if view in VIEWS else 1
+        return self.threads(self.config.jobs.features) if view_named(view).is_encoded else 1
 
     def threads(self, job: GpuJob, count: int = 1) -> int:
         """Threads of a job of this stage that has so many GPUs, if it may have any."""

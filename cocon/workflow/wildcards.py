@@ -5,6 +5,7 @@ from collections.abc import Iterable
 
 from cocon.config.schema import Config
 from cocon.registry.protocols import protocols_on
+from cocon.registry.views import REGISTRY, VIEWS
 from cocon.workflow.extraction import passes
 
 RUN = r"(seed\d+/)?(split\w+/)?"
@@ -19,6 +20,11 @@ def any_of(names: Iterable[str]) -> str:
 def published_views(config: Config) -> list[str]:
     """The views of the pretrained models of any data set."""
     return sorted({view for name in config.datasets for view in config.published_views_of(name)})
+
+
+def derived_views() -> list[str]:
+    """The views that are computed from stored pictures."""
+    return [name for name, view in REGISTRY.items() if view.source in VIEWS]
 
 
 def rendered(config: Config) -> list[str]:

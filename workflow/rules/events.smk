@@ -1,7 +1,7 @@
 # Untrimmed recordings: features of every time step, which no label changes, and their classifier.
 
 from cocon.registry.protocols import STEPS
-from cocon.registry.views import DESCRIBED, ENSEMBLES, WHOLE
+from cocon.registry.views import ENSEMBLES
 
 
 rule instants:
@@ -15,7 +15,7 @@ rule instants:
         f"{RESULTS}/{{dataset}}/benchmarks/instants/{{encoders}}{{view}}.tsv"
     wildcard_constraints:
         encoders=r"(\w+/)*",
-        view=values.any_of([*CONFIG.views, *DESCRIBED, *values.published_views(CONFIG), *WHOLE.values()]),
+        view=values.any_of([*CONFIG.views, *values.derived_views(), *values.published_views(CONFIG)]),
     resources:
         **growing(
             mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.features), runtime=JOBS.features.runtime_minutes

@@ -14,7 +14,7 @@ from cocon.classifiers.clips.constants import (
     WEIGHT_POWER,
 )
 from cocon.classifiers.clips.ridge import held_out_scores
-from cocon.registry.views import DESCRIBED, PHOTOGRAPH, SKELETON, VIEWS, WHOLE
+from cocon.registry.views import PHOTOGRAPH, SKELETON, view_named
 
 #: views that were made to describe what is done
 _ACTION_VIEWS = (SKELETON, "xclip")
@@ -29,8 +29,8 @@ def unlabelled_weights(views: Iterable[str]) -> dict[str, float]:
 
 def _prior_weight(view: str) -> float:
     """Less for rgb and for published encoders of single images."""
-    is_ours = view in (*VIEWS, *DESCRIBED, *WHOLE.values())
-    shows_place = view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH]) or not (is_ours or view in _ACTION_VIEWS)
+    entry = view_named(view)
+    shows_place = entry.content == "photograph" or (entry.is_pretrained and view not in _ACTION_VIEWS)
     return OF_PLACES if shows_place else 1.0
 
 
@@ -122,7 +122,7 @@ def joined_by_place(z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N:
     """
     from scipy.cluster.hierarchy import linkage  # not at the top: a model that predicts needs no scipy
 
-    looks = [z_ND for view, z_ND in z.items() if view == PHOTOGRAPH or view not in (*VIEWS, SKELETON)]
+    looks = [z_ND for view, z_ND in z.items() if view == PHOTOGRAPH or view_named(view).is_pretrained]
     if not looks:
         return groups_N
     cosines_NN = sum(z_ND @ z_ND.T for z_ND in looks) / len(looks)

@@ -40,7 +40,7 @@ from cocon.evaluation.timelines.result import (
 from cocon.features.steps.components import StepFeatures
 from cocon.files import atomic_path, write_json
 from cocon.machine.workers import results_of
-from cocon.registry.views import DESCRIBED, VIEWS, WHOLE
+from cocon.registry.views import WHOLE, view_named
 
 Views = tuple[str, ...]
 
@@ -196,7 +196,7 @@ def _side_by_side(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]
 def _view_sets(views: Sequence[str], framing: str) -> dict[Views, float]:
     """The costs of all views, and of the subsets of those that need no pretrained model."""
     whole = {view: name for view, name in WHOLE.items() if name in views}
-    local = [view for view in views if view in (*VIEWS, *DESCRIBED)]
+    local = [view for view in views if not view_named(view).is_pretrained and view not in whole.values()]
     costs = {chosen: cost_of(chosen, **followed(framing)) for chosen in view_sets(local, **followed(framing))}
     for chosen in view_sets(list(whole)) if whole else ():
         costs[tuple(whole[view] for view in chosen)] = cost_of(chosen)

@@ -16,7 +16,7 @@ from cocon.datasets.manifest import read_manifest
 from cocon.errors import DatasetError
 from cocon.files import atomic_path
 from cocon.files.checked import check_finite, reading
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 
 ARRAYS = ("encoder", "encoder_max", "context")
 _BLOCK = 512  # bytes, the smallest user block of HDF5
@@ -51,8 +51,8 @@ class Features:
         cls, ids: Sequence[str], x_ND: np.ndarray, view: str, pretraining: str, pooling: str = "plain"
     ) -> Self:
         """The inverse of :meth:`vectors`, with one window a video; ``pooling`` is that of the clip."""
-        size, temporal = x_ND.shape[1], view in VIEWS and pooling == "temporal"
-        if view in VIEWS:
+        size, temporal = x_ND.shape[1], view_named(view).is_encoded and pooling == "temporal"
+        if view_named(view).is_encoded:
             size //= len(ARRAYS) + 2 * temporal
         mean_ND, max_ND, context_ND, rest_NE = np.hsplit(x_ND, [size, 2 * size, 3 * size])
         arrays = mean_ND, max_ND, context_ND, np.ones(len(ids), int)

@@ -6,7 +6,7 @@ from itertools import pairwise
 import numpy as np
 
 from cocon.features.steps.frames import step_frames
-from cocon.registry.views import VIEWS
+from cocon.registry.views import VIEWS, view_named
 from cocon.shards import ShardSet
 
 #: the picture has not changed and nobody is found in it; somebody is; it has changed
@@ -22,7 +22,7 @@ def presence_of(shards: ShardSet, video_id: str, step: float) -> np.ndarray | No
     stored bytes of the one before. The presence in several views is the maximum of theirs.
     """
     frames_T, settled = step_frames(shards.times(video_id), step), round(_SETTLING / step)
-    if shards.view not in VIEWS or len(frames_T) < 2:
+    if view_named(shards.view).content == "numbers" or len(frames_T) < 2:
         return None
     moving_T = changes(list(shards.stored(video_id, frames_T)))
     moving_T[:settled] = moving_T[min(settled, len(moving_T) - 1) :][: settled + 1].all()

@@ -10,7 +10,7 @@ from cocon.config.schema import Clip, PositiveInt, Section
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.files import fingerprint, write_json
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 
 NAME, CARD, CLASSIFIER, SIMILARITY = "model.json", "README.md", "classifier.npz", "similarity.npz"
 #: of cheaper views; a model has it only if they are nearly as accurate
@@ -56,7 +56,11 @@ class ModelConfig(Section):
     @property
     def published(self) -> dict[str, str]:
         """The sources of the pretrained models, by view."""
-        return {view: str(known.get("model")) for view, known in self.extraction.items() if view not in VIEWS}
+        return {
+            view: str(known.get("model"))
+            for view, known in self.extraction.items()
+            if view_named(view).is_pretrained
+        }
 
 
 def encoder_file(view: str) -> str:
@@ -81,7 +85,7 @@ def read_config(folder: Path) -> ModelConfig:
     if document.get("checksum") != fingerprint({k: v for k, v in document.items() if k != "checksum"}):
         raise CheckpointError(f"{path} is damaged or was edited: its checksum is wrong", COPY_AGAIN)
     config = FOLDER.validated(folder, document, ModelConfig)
-    needed = [SIMILARITY, *(encoder_file(view) for view in config.views if view in VIEWS)]
+    needed = [SIMILARITY, *(encoder_file(view) for view in config.views if view_named(view).is_encoded)]
     needed += [name for name in (CLASSIFIER, FAST_CLASSIFIER, EVENTS, FAST_EVENTS) if name in config.files]
     needed += [CLASSIFIER] * (bool(config.classes) and not {CLASSIFIER, EVENTS} & config.files.keys())
     for name in needed:

@@ -31,7 +31,7 @@ from cocon.inference.scores import Segmenter
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import KeptChunks
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 
 log = logging.getLogger(__name__)
 
@@ -64,7 +64,9 @@ class Model:
         folder = model_folder(Path(folder))
         self.config = config = read_config(folder)
         self.folder = folder.absolute()
-        encoders = {view: self.folder / encoder_file(view) for view in config.views if view in VIEWS}
+        encoders = {
+            view: self.folder / encoder_file(view) for view in config.views if view_named(view).is_encoded
+        }
         onnx = verified_onnx(self.folder, config)
         self.features = FeatureExtractor(
             config.clip, config.extraction, encoders, config.mirror, machine, batch_size, onnx

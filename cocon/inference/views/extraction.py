@@ -25,7 +25,7 @@ from cocon.inference.views.worker import Listener, Worker, new_worker
 from cocon.installation import is_installed
 from cocon.machine.gpu import choose_device
 from cocon.machine.host import available_cores
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.shards.compare import differences
 from cocon.shards.format import FileState
@@ -136,7 +136,8 @@ class Extractor:
         parts, replicas = _in_batches(videos, at_once), 1
         smaller = _in_batches(videos, (at_once + 1) // 2)
         # Pretrained models keep all cores busy, and would be in memory once for each replica.
-        if side_by_side and smaller[1:] and parameters.keys() <= VIEWS.keys() and not self.machine.on_gpu:
+        has_pretrained = any(view_named(view).is_pretrained for view in parameters)
+        if side_by_side and smaller[1:] and not has_pretrained and not self.machine.on_gpu:
             parts, replicas = smaller, min(self._threads, len(smaller), _REPLICAS)
         waiting, groups, threads = enumerate(parts), self._groups(parameters), self._threads // replicas
         started: list[_Batch] = []
@@ -178,7 +179,7 @@ class Extractor:
         groups: dict[_Key, list[str]] = {}
         for view, known in parameters.items():
             python = str(self.machine.interpreters.get(str(known.get("backend")), sys.executable))
-            groups.setdefault((python, view not in VIEWS and self._threads > 1), []).append(view)
+            groups.setdefault((python, view_named(view).is_pretrained and self._threads > 1), []).append(view)
         return groups
 
     def _start(

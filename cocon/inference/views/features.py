@@ -23,7 +23,7 @@ from cocon.inference.views.onnx_encoder import OnnxEncoder
 from cocon.inference.views.times import frame_times, window_times
 from cocon.installation import how_to_install, is_installed
 from cocon.machine.host import available_cores, is_forked
-from cocon.registry.views import DIFFERENCES, MOTION, VIEWS, shards_of
+from cocon.registry.views import shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
 
@@ -74,7 +74,7 @@ class Windows:
 
 def stored_views(views: Collection[str], clip: Clip) -> list[str]:
     """The views whose shards are read for the features of ``views``."""
-    followed = [clip.follows] if clip.follows and {*VIEWS, MOTION, DIFFERENCES} & {*views} else []
+    followed = [clip.follows] if clip.follows and any(view_named(view).is_cropped for view in views) else []
     return list(dict.fromkeys([*map(shards_of, views), *followed]))
 
 
@@ -126,7 +126,11 @@ class FeatureExtractor:
     @property
     def published(self) -> dict[str, str]:
         """The sources of the pretrained models, by view."""
-        return {view: str(known.get("model")) for view, known in self.extraction.items() if view not in VIEWS}
+        return {
+            view: str(known.get("model"))
+            for view, known in self.extraction.items()
+            if view_named(view).is_pretrained
+        }
 
     def of_videos(
         self,
@@ -180,7 +184,7 @@ class FeatureExtractor:
     def load(self, views: Collection[str]) -> None:
         """Load the encoders of those views that have one, unless they are loaded."""
         for view in views:
-            if view in VIEWS and view not in self.networks:
+            if view_named(view).is_encoded and view not in self.networks:
                 from cocon.training.devices import resolve_device
                 from cocon.training.network_file import load_network
 
@@ -211,13 +215,13 @@ class FeatureExtractor:
         self, view: str, shards: Mapping[str, ShardSet], video_id: str, clip: Clip, step: float
     ) -> np.ndarray:
         """The features of every time step of a video, (T, D); in shards of :meth:`extracted`."""
-        network = self._block_encoders[view] if view in VIEWS else None
+        network = self._block_encoders[view] if view_named(view).is_encoded else None
         with without_numba():
             return step_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror, step)
 
     def _load_block_encoders(self, views: Collection[str]) -> None:
         for view in views:
-            if view in VIEWS and view not in self._block_encoders:
+            if view_named(view).is_encoded and view not in self._block_encoders:
                 self._block_encoders[view] = self._block_encoder(view)
 
     def _block_encoder(self, view: str) -> BlockEncoder:
@@ -240,7 +244,7 @@ class FeatureExtractor:
             return StepNetwork(self.networks[view], view, self.clip, self.mirror).encode(x_BKHWC)
 
     def _features(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
-        if view not in VIEWS:
+        if view_named(view).is_frozen:
             from cocon.features.clips.frozen import frozen_windows
 
             yield from (frozen_windows(view, shards, video, clip, self.mirror) for video in ids)

@@ -7,7 +7,7 @@ from markupsafe import Markup
 
 from cocon.errors import CoConError
 from cocon.registry.pretrainings import RANDOM
-from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED, VIEWS
+from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED, view_named
 from cocon.report.charts import element, shades, svg
 from cocon.report.inputs import Inputs, Missing, Values
 
@@ -46,7 +46,7 @@ def _accuracies(counts_CC: np.ndarray) -> dict[int, float]:
 
 def _untrained(inputs: Inputs, view: str, names: list[str]) -> dict[int, float]:
     """The accuracies of the untrained encoder on the same classes, if they are known."""
-    if view == ENSEMBLE and not VIEWS.keys() >= set(inputs.evaluated):
+    if view == ENSEMBLE and any(view_named(each).is_frozen for each in inputs.evaluated):
         return {}  # its gain would include that of views which were not trained here
     with suppress(CoConError, KeyError):
         _, counts_CC, other_names = _counts(inputs, RANDOM, ENSEMBLE if view == ENSEMBLE_TRAINED else view)
