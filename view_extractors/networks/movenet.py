@@ -11,7 +11,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from cocon.config.schema import MovenetParameters
+from cocon.config.schema.persons import MOVENET_PERSONS, MovenetParameters
 from cocon.files import assets
 from cocon.registry.views import COCO_KEYPOINTS
 from cocon.video.tracks import Tracks
@@ -20,8 +20,6 @@ from view_extractors.networks.following import CELL, Region
 from view_extractors.networks.litert import on_cpu
 from view_extractors.networks.persons import Persons
 
-#: persons that the network finds in a picture, at most
-PERSONS = 6
 #: memory that a GPU needs for a picture, per pixel; some three times what torch holds on a CPU
 _BYTES_PER_PIXEL = 1000
 _JOINTS = len(COCO_KEYPOINTS)
@@ -55,7 +53,7 @@ class MoveNet(SharedNetwork):
 
             self._rows = on_gpu(file, resources, lambda maps, x: read_maps(*maps(x)), _BYTES_PER_PIXEL, MAPS)
         else:
-            shape = (1, PERSONS, 3 * _JOINTS + 5)
+            shape = (1, MOVENET_PERSONS, 3 * _JOINTS + 5)
             self._rows = on_cpu(file, resources.threads, lambda network, x: network(x)[shape][0])
 
     def start(self) -> None:

@@ -10,8 +10,8 @@ import numpy as np
 import torch
 import torch.nn.functional as F
 
+from cocon.config.schema.persons import MOVENET_PERSONS
 from cocon.registry.views import COCO_KEYPOINTS
-from view_extractors.networks.movenet import PERSONS
 
 _JOINTS = len(COCO_KEYPOINTS)
 #: what :func:`read_maps` reads, by name in the file
@@ -86,7 +86,7 @@ def _centres(heat_BHW: torch.Tensor) -> tuple[torch.Tensor, torch.Tensor]:
     highest_BHW = F.max_pool2d(heat_BHW[:, None], _NEIGHBOURHOOD, 1, _NEIGHBOURHOOD // 2)[:, 0]
     maxima_BHW = torch.where(highest_BHW - heat_BHW < _EQUAL, heat_BHW, 0)
     score_BN, cell_BN = maxima_BHW.flatten(1).sort(dim=1, descending=True, stable=True)
-    return score_BN[:, :PERSONS], cell_BN[:, :PERSONS]
+    return score_BN[:, :MOVENET_PERSONS], cell_BN[:, :MOVENET_PERSONS]
 
 
 def _at(map_BHWD: torch.Tensor, cell_BP: torch.Tensor) -> torch.Tensor:

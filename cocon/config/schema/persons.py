@@ -15,6 +15,8 @@ else:
     PoseBackend = Literal[tuple(BACKENDS["pose"])]
 
 _BACKEND = "the method; each with options has a section of its name"
+#: that the network finds in a picture, at most
+MOVENET_PERSONS = 6
 
 
 class RcnnParameters(Section):
@@ -59,9 +61,9 @@ class MovenetParameters(Section):
         "needs 0.2; a lower value finds more who are small or blurred",
     )
     persons: int = Field(
-        6,
+        MOVENET_PERSONS,
         ge=1,
-        le=6,
+        le=MOVENET_PERSONS,
         description="largest number of persons per frame; those with the highest scores are kept",
     )
     follow: bool = Field(
