@@ -116,6 +116,7 @@ class Extractor(ABC):
         motion: whether the view shows what changes between frames, see :meth:`process_pairs`.
         settings: the view's section of the configuration.
         fps: frames per second that it gets, set before :meth:`start`; 0: not in the file.
+        zoom: multiplies the sizes in px of its settings; set before :meth:`start` as well.
     """
 
     view: ClassVar[str]
@@ -124,6 +125,7 @@ class Extractor(ABC):
     network: ClassVar[type[SharedNetwork] | None] = None
     codec: Codec = "delta"
     motion: ClassVar[bool] = False
+    zoom = 1.0
 
     def __init__(self, settings: Any) -> None:
         self.settings = settings
@@ -172,7 +174,7 @@ class Extractor(ABC):
             VideoError: this view cannot store frames of such a shape.
         """
         self.frame_size = (height, width)
-        self.stored_size = scaled_size(height, width, self.settings.short_side)
+        self.stored_size = scaled_size(height, width, round(self.zoom * self.settings.short_side))
 
     def survey(self, path: Path, as_displayed: bool) -> None:  # noqa: B027 (most need nothing)
         """After :meth:`start`: look at the video's whole file, of which the frames may be only a range.

@@ -45,7 +45,7 @@ class FlowExtractor(Extractor):
     def start(self, height: int, width: int) -> None:
         """Start a new video."""
         super().start(height, width)
-        side = self.settings.compute_short_side
+        side = round(self.zoom * self.settings.compute_short_side)
         self.compute_size = scaled_size(height, width, side or min(height, width))
         self._previous: np.ndarray | None = None
         self._last: Any = None

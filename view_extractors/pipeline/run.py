@@ -7,7 +7,7 @@ import os
 import re
 import zlib
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -114,6 +114,7 @@ def extract(
     fill_gaps: bool = False,
     spans: Mapping[str, Span] | None = None,
     networks: dict[Any, SharedNetwork] | None = None,
+    zoom: Callable[[Path], float] | None = None,
 ) -> Summary:
     """Write one shard per output; every video is decoded once for all of them.
 
@@ -147,6 +148,7 @@ def extract(
         fill_gaps: where a camera has dropped frames, repeat the one before.
         spans: by id, the range of its file that a video is; without one it is the whole file.
         networks: keeps the networks of this call, for later calls with the same dictionary and resources.
+        zoom: gives the factor of all sizes in px for a file, such as 2 for a camera at twice the distance.
 
     Returns:
         What was done in this call, and how long each stage took.
@@ -163,7 +165,7 @@ def extract(
     wanted = []
     states = {path: FileState.of(path) for path in set(videos.values())}
     sources = {key: _with_range(states[path], key, spans.get(key)) for key, path in videos.items()}
-    how = Decoding(fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps)
+    how = Decoding(fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps, zoom)
     decoding = {key: getattr(how, key) for key in DECODING if getattr(how, key)}
     for output in outputs:
         if _up_to_date(output, sources, checksums, decoding):

@@ -61,6 +61,7 @@ class Decoding(NamedTuple):
     skip_unchanged: bool
     scale_early: bool
     fill_gaps: bool
+    zoom: Callable[[Path], float] | None = None
 
 
 @dataclass
@@ -262,12 +263,15 @@ class Stages:
 
     def _instants(self, item: WorkItem, video: VideoReader, repeats: Repeats | None) -> Iterator[Instant]:
         how = self.decoding
-        side = EARLY_SIDE if how.scale_early else 0
+        zoom = how.zoom(item.path) if how.zoom else 1.0
+        for extractor in item.writers.values():
+            extractor.zoom = zoom
+        side = round(max(zoom, 1) * EARLY_SIDE) if how.scale_early else 0
         instants = instants_for(
             item.writers.values(), video, how.fps, repeats, always_pairs=how.skip_unchanged, short_side=side
         )
         prepared: Callable[[Instant], Instant] = Instant.brightened if how.brighten else lambda each: each
-        return with_repeats(instants, prepared) if how.skip_unchanged else map(prepared, instants)
+        return with_repeats(instants, prepared, zoom) if how.skip_unchanged else map(prepared, instants)
 
     def _batch(self, instants: Iterator[Instant]) -> list[Instant]:
         with self._summary.at_work("decode"):

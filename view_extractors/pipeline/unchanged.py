@@ -59,7 +59,8 @@ class Changes:
     no change, nor are the seconds of a clock once it has ticked three times.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, zoom: float = 1.0) -> None:
+        self._side = zoom * _SIDE
         self._key_CHW: np.ndarray | None = None
         self._quiet_CHW: np.ndarray | None = None  # the frame before, if it was no change
         self._ticks: deque[_Tick] = deque(maxlen=3)
@@ -68,7 +69,7 @@ class Changes:
 
     def changed(self, frame: np.ndarray, time: float) -> bool:
         """Take the next RGB frame, which is shown at this time (s)."""
-        now_CHW = _small(frame)
+        now_CHW = _small(frame, self._side)
         if self._key_CHW is not None:
             where_HW = _different(self._key_CHW, now_CHW)
             where_HW[self._clock] = False
@@ -106,10 +107,10 @@ def _box(where_HW: np.ndarray) -> Sequence[int]:
     return cv2.boundingRect(where_HW.astype(np.uint8))
 
 
-def _small(frame: np.ndarray) -> np.ndarray:
+def _small(frame: np.ndarray, side: float) -> np.ndarray:
     """Y, Cr and Cb, small and smooth; ``float32`` (3, H, W)."""
     height, width = frame.shape[:2]
-    scale = min(1, _SIDE / min(height, width))
+    scale = min(1, side / min(height, width))
     small_HWC = cv2.cvtColor(
         resize(frame, (round(height * scale), round(width * scale))), cv2.COLOR_RGB2YCrCb
     )
@@ -133,7 +134,9 @@ def _different(old_CHW: np.ndarray, new_CHW: np.ndarray) -> np.ndarray:
     return np.asarray((grey_HW > limit) | (np.abs(difference_CHW[1:]).max(0) > _COLOUR_NOISE * limit))
 
 
-def with_repeats(instants: Iterable[Instant], prepared: Callable[[Instant], Instant]) -> Iterator[Instant]:
+def with_repeats(
+    instants: Iterable[Instant], prepared: Callable[[Instant], Instant], zoom: float = 1.0
+) -> Iterator[Instant]:
     """The instants of a video; one that shows nothing new has the frame of the one before.
 
     Its pair is that frame twice, unless the next instant is new: then a movement may begin in its own pair.
@@ -141,8 +144,9 @@ def with_repeats(instants: Iterable[Instant], prepared: Callable[[Instant], Inst
     Args:
         instants: consecutive ones.
         prepared: is applied to those that are used.
+        zoom: multiplies the size at which they are compared.
     """
-    changes, new_until, frame = Changes(), 0.0, np.zeros(0)
+    changes, new_until, frame = Changes(zoom), 0.0, np.zeros(0)
     waiting: Instant | None = None
     for instant in instants:
         if changes.changed(instant.frame, instant.time):
