@@ -10,9 +10,6 @@ from cocon.classifiers.timelines.intervals import interpolated
 from cocon.inference.scores import Scores
 from cocon.inference.scores import Segment as Segment
 
-#: assumed share of a recording that shows none of the classes, when a threshold is chosen
-_UNKNOWN = 0.25
-
 Classify = Callable[[int, int], np.ndarray]
 """From a start and a stop among the windows to the probabilities (C,) of these windows' mean features."""
 
@@ -51,26 +48,6 @@ class WindowScores(Scores):
     def span(self) -> tuple[float, float]:
         """Begin and end of the video, s; a stride may leave frames after the last window."""
         return float(self.frames[0, 0]), float(self.frames[-1, 1])
-
-
-def choose_threshold(p_NC: np.ndarray, labels_N: np.ndarray) -> float:
-    """The score below which a timeline says "none of the classes", from held-out probabilities.
-
-    It is an open-set threshold: the one that most often accepts a correctly classified video and rejects
-    one of an unknown class. Unknown classes are simulated by removing each video's own class.
-    """
-    candidates_T = np.arange(0, 100) / 100
-    if p_NC.shape[1] < 3 or not len(p_NC):  # with one class struck out, the other one would be certain
-        return 0.7
-    right_N = np.where(p_NC.argmax(1) == labels_N, p_NC.max(1), -1.0)
-    others_NC = np.maximum(p_NC, 1e-30, dtype=np.float64)
-    others_NC[np.arange(len(p_NC)), labels_N] = 0
-    unknown_N = others_NC.max(1) / others_NC.sum(1)
-    accepted_T = (right_N >= candidates_T[:, None]).mean(1)
-    rejected_T = (unknown_N < candidates_T[:, None]).mean(1)
-    share_T = (1 - _UNKNOWN) * accepted_T + _UNKNOWN * rejected_T
-    # A recording is less certain than cut clips, so the lowest of the nearly equal thresholds is taken.
-    return float(candidates_T[np.argmax(share_T >= share_T.max() - 0.01)])
 
 
 def segments_of(

@@ -9,11 +9,12 @@ import pytest
 from scipy.special import softmax
 
 from cocon.annotations import read_annotations
+from cocon.classifiers.clips.model import choose_threshold
 from cocon.config.schema import Clip
 from cocon.inference.labeller import Labeller
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.results import Results
-from cocon.inference.timeline import Segment, WindowScores, choose_threshold, segments_of
+from cocon.inference.timeline import Segment, WindowScores, segments_of
 from cocon.inference.views.features import FeatureExtractor, Windows
 from cocon.inference.views.times import frame_times
 from tests.inference.project import CLASSES, write_video

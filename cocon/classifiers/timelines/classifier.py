@@ -190,7 +190,7 @@ class StepClassifier:
         return arrays
 
     @classmethod
-    def from_arrays(cls, arrays: Mapping[str, np.ndarray]) -> Self:
+    def from_arrays(cls, arrays: Mapping[str, np.ndarray], decoding: Decoder | None = None) -> Self:
         """The inverse of :meth:`arrays`; raises KeyError if one is missing."""
         if "step" not in arrays:
             return replace(cls.from_arrays(completed(arrays)), sampling=former_tracks)
@@ -202,7 +202,7 @@ class StepClassifier:
         return cls(
             {view: Projection(*(arrays[f"{view}.{name}"] for name in Projection._fields)) for view in views},
             [Head.from_arrays(own, views) for own in of_heads.values()],
-            read_decoding(str(arrays["decoding"])),
+            decoding or read_decoding(str(arrays["decoding"])),
             json.loads(str(arrays["familiar"])),
             float(arrays["step"]),
         )

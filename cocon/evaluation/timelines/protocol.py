@@ -1,19 +1,17 @@
-"""From a table of events and features of time steps to the classifiers of timelines and their accuracy."""
+"""Measures the classifiers of timelines on held-out time, while those of the model are trained."""
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
-from functools import cache, partial
+from functools import cache, cached_property, partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 
 from cocon.classifiers.costs import cost_of, followed, view_sets
-from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVALUATION, EVENTS, FAST_EVENTS
-from cocon.classifiers.timelines.fit import FULL, PROBE, Effort, fit, with_familiar
-from cocon.classifiers.timelines.self_training import pseudo_labelled
+from cocon.classifiers.timelines.fit import FULL, PROBE, Effort
+from cocon.classifiers.timelines.learner import Learner
 from cocon.classifiers.view_choice import fast_views
 from cocon.datasets.own.untrimmed.events import Event
 from cocon.evaluation.timelines.failures import failures_of
@@ -75,51 +73,14 @@ def train(
     Raises:
         DatasetError: there is no event to learn from.
     """
-    held_out = HeldOut.of(rows, features)
-    training, tested, seconds = held_out.training, held_out.tested, frame or held_out.training.step
-    costs, every = _view_sets(list(features), framing), tuple(features)
-
-    @cache
-    def in_views(views: Views) -> HeldOut:
-        return held_out if views == every else HeldOut.of(rows, {view: features[view] for view in views})
-
-    @cache
-    def probed(views: Views) -> Prediction:
-        """The choice of views, the fast classifier's figures and the curve share these folds."""
-        return cross_validate(in_views(views).training, in_views(views).projections, PROBE)
-
-    def described(views: Views, trained: _Trained) -> Classifier:
-        return Classifier(
-            views=views,
-            cost=costs[views],
-            figures=measure(in_views(views).tested, trained.prediction, seconds),
-            self_labelled=trained.self_labelled,
-            temporal_network=any(head.network for head in trained.classifier.heads),
-        )
-
-    def extras() -> tuple[dict[Views, float], Views | None, _Trained | None, tuple[CurvePoint, ...]]:
-        scores: dict[Views, float] = {}
-
-        def score(views: Views) -> float:
-            figures = measure(in_views(views).training, probed(views), seconds)
-            frames = figures.frame_map if figures.only_points else figures.frame_accuracy
-            return scores.setdefault(views, (frames + figures.f1[-1]) / 2)
-
-        fast = None
-        if cheap := fast_views(costs, every, score):
-            own = _Learner(rows, in_views(cheap), PROBE, self_training)
-            fast = _Trained(*own.learn(rows), own.test() if held_out.has_test else probed(cheap))
-        of_all = held_out.predicted(PROBE) if held_out.has_test else probed(every)
-        return scores, cheap, fast, tuple(learning_curve(held_out, of_all, seconds))
-
-    learner = _Learner(rows, held_out, FULL, self_training)
-    folds = [partial(predict_fold, training, n, held_out.projections, FULL) for n in range(training.folds)]
+    full = _Candidate(rows, features, self_training, frame)
+    held_out, seconds, costs = full.held_out, full.frame, _view_sets(list(features), framing)
+    training, tested = held_out.training, held_out.tested
     # The longest tasks come first, so that the workers end together.
-    tasks: list[Callable[[], Any]] = [partial(learner.learn, rows), extras]
-    tasks += [learner.test] if held_out.has_test else folds
-    (model, self_labelled), (scores, cheap, fast, points), *parts = _side_by_side(tasks, threads)
-    full = _Trained(model, self_labelled, parts[0] if held_out.has_test else joined(training, parts))
-    delivered, groups = described(every, full), {row.recording: row.group for row in rows}
+    tasks = [partial(full.learner(FULL).learn, rows), partial(_by_probes, full, costs), *full.tests(FULL)]
+    (model, self_labelled), (compared, fast, curve), *parts = _side_by_side(tasks, threads)
+    prediction, groups = joined(tested, parts), {row.recording: row.group for row in rows}
+    delivered = full.described(model, self_labelled, prediction, costs)
     evaluation = Evaluation(
         classes=training.classes,
         held_out="test" if held_out.has_test else training.held_out,
@@ -130,58 +91,93 @@ def train(
         events_first=events_first,
         time_step=training.step,
         delivered=delivered,
-        fast=described(cheap, fast) if cheap and fast else None,
+        fast=fast[1] if fast else None,
         background=measure(tested, nothing(tested), seconds),
         baseline=baseline_of(tested, training, seconds),
-        view_sets=tuple(
-            ViewSet(views=v, cost=costs[v], score=scores[v]) for v in sorted(scores, key=costs.__getitem__)
-        ),
-        learning_curve=points,
-        thresholds=full.classifier.decoding.thresholds,
-        timelines=tuple(timelines_of(tested, full.prediction)),
-        mistakes=tuple(worst_mistakes(tested, full.prediction)),
-        failures=tuple(
-            failures_of(training, tested, full.prediction.events, delivered.figures, groups, seconds)
-        ),
+        view_sets=compared,
+        learning_curve=curve,
+        thresholds=model.decoding.thresholds,
+        timelines=tuple(timelines_of(tested, prediction)),
+        mistakes=tuple(worst_mistakes(tested, prediction)),
+        failures=tuple(failures_of(training, tested, prediction.events, delivered.figures, groups, seconds)),
     )
-    files = {EVENTS: full} | ({FAST_EVENTS: fast} if fast else {})
-    return evaluation, {name: with_familiar(each.classifier, features) for name, each in files.items()}
+    return evaluation, {EVENTS: model} | ({FAST_EVENTS: fast[0]} if fast else {})
 
 
-class _Trained(NamedTuple):
-    """The classifier of all rows, the seconds that it has labelled itself, and timelines of held-out time."""
+class _Candidate:
+    """Measures the classifiers of some views; the arguments are those of :func:`train`."""
 
-    classifier: StepClassifier
-    self_labelled: float
-    prediction: Prediction
+    def __init__(
+        self,
+        rows: Sequence[Event],
+        features: Mapping[str, StepFeatures],
+        self_training: bool,
+        frame: float | None,
+    ) -> None:
+        self.rows, self.features, self.self_training = rows, features, self_training
+        self.held_out = HeldOut.of(rows, features)
+        self.frame = frame or self.held_out.training.step
+
+    def in_views(self, views: Views) -> "_Candidate":
+        if views == tuple(self.features):
+            return self
+        return _Candidate(self.rows, {v: self.features[v] for v in views}, self.self_training, self.frame)
+
+    def learner(self, effort: Effort) -> Learner:
+        known = self.rows if self.self_training else ()
+        return Learner(self.features, self.held_out.tracks, self.held_out.training, effort, known)
+
+    def tests(self, effort: Effort) -> list[Callable[[], Prediction]]:
+        """Tasks that predict the test rows, or each fold."""
+        own = self.held_out
+        if own.has_test:
+            return [lambda: predict(own.tested, self.learner(effort).learn(own.training_rows)[0])]
+        return [
+            partial(predict_fold, own.training, n, own.projections, effort) for n in range(own.training.folds)
+        ]
+
+    @cached_property
+    def probed(self) -> Prediction:
+        """The choice of views, the fast classifier's figures and the curve share these folds."""
+        return cross_validate(self.held_out.training, self.held_out.projections, PROBE)
+
+    def described(
+        self,
+        classifier: StepClassifier,
+        self_labelled: float,
+        prediction: Prediction,
+        costs: Mapping[Views, float],
+    ) -> Classifier:
+        return Classifier(
+            views=tuple(self.features),
+            cost=costs[tuple(self.features)],
+            figures=measure(self.held_out.tested, prediction, self.frame),
+            self_labelled=self_labelled,
+            temporal_network=any(head.network for head in classifier.heads),
+        )
 
 
-class _Learner(NamedTuple):
-    """Fits the classifiers of one kind; ``rows`` are all of the table."""
+def _by_probes(
+    full: _Candidate, costs: Mapping[Views, float]
+) -> tuple[tuple[ViewSet, ...], tuple[StepClassifier, Classifier] | None, tuple[CurvePoint, ...]]:
+    """The sets of views that were compared, the fast classifier with its figures, and the learning curve."""
+    in_views, has_test, compared, fast = cache(full.in_views), full.held_out.has_test, [], None
 
-    rows: Sequence[Event]
-    held_out: HeldOut
-    effort: Effort
-    self_training: bool
+    @cache
+    def score(views: Views) -> float:
+        figures = measure(in_views(views).held_out.training, in_views(views).probed, full.frame)
+        frames = figures.frame_map if figures.only_points else figures.frame_accuracy
+        compared.append(ViewSet(views=views, cost=costs[views], score=(frames + figures.f1[-1]) / 2))
+        return compared[-1].score
 
-    def learn(self, rows: Sequence[Event]) -> tuple[StepClassifier, float]:
-        """The classifier of some rows, and the seconds that it has labelled itself."""
-        first, classes = self._fit(rows), self.held_out.training.classes
-        guessed = self.self_training and pseudo_labelled(self.rows, self.held_out.tracks, first, classes)
-        if not guessed:
-            return first, 0.0
-        # Scattered guesses say nothing of order and durations.
-        second = replace(self._fit([*rows, *guessed]), decoding=first.decoding)
-        return second, sum(row.end - row.start for row in guessed)
-
-    def test(self) -> Prediction:
-        """The timelines of the test rows."""
-        return predict(self.held_out.tested, self.learn(self.held_out.training_rows)[0])
-
-    def _fit(self, rows: Sequence[Event]) -> StepClassifier:
-        training = self.held_out.training
-        data = Annotated.of(rows, self.held_out.tracks, training.classes, step=training.step)
-        return fit(replace(data, points=training.points), self.held_out.projections, self.effort, training)
+    if views := fast_views(costs, tuple(full.features), score):
+        cheap = in_views(views)
+        classifier, self_labelled = cheap.learner(PROBE).learn(full.rows)
+        prediction = cheap.tests(PROBE)[0]() if has_test else cheap.probed
+        fast = classifier, cheap.described(classifier, self_labelled, prediction, costs)
+    of_all = full.held_out.predicted(PROBE) if has_test else full.probed
+    curve = tuple(learning_curve(full.held_out, of_all, full.frame))
+    return tuple(sorted(compared, key=lambda each: each.cost)), fast, curve
 
 
 def _side_by_side(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:

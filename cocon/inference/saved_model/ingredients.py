@@ -1,0 +1,109 @@
+"""What a model is made from: encoders, stored views, and the features of videos in them."""
+
+import contextlib
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+
+from cocon.config.schema import Clip
+from cocon.errors import CheckpointError, DatasetError
+from cocon.export.parameters import settings_of
+from cocon.features.clips.table import Features, check_view, read_features, write_features
+from cocon.files import fingerprint, sha256_of
+from cocon.inference.views.extraction import Machine
+from cocon.inference.views.features import FeatureExtractor, stored_views
+from cocon.shards import ShardSet
+from cocon.shards.compare import common_parameters
+from cocon.training.network_file import load_network
+from cocon.versions import STAGES
+
+
+class Ingredients:
+    """The encoders and the shards of a model; the arguments are those of ``write_model``.
+
+    Attributes:
+        infos: of the encoders.
+        checkpoints: their files, by view.
+        pretraining: that they all have.
+        views: with an encoder, then the frozen ones.
+        clip: what a window is.
+        stored: the shards that these views need.
+        extraction: the parameters of these, by view.
+
+    Raises:
+        CoConError: an input is missing or does not belong to the others.
+    """
+
+    def __init__(
+        self,
+        encoders: Sequence[Path],
+        frozen: Sequence[str],
+        shards: Path,
+        shard_count: int | None,
+        clip: Clip | None,
+        mirror: bool,
+        machine: Machine | None,
+    ) -> None:
+        self.infos = [load_network(path)[1] for path in encoders]
+        self.checkpoints = {info.view: path for path, info in zip(encoders, self.infos, strict=True)}
+        if len(self.checkpoints) < len(encoders) or len({info.pretraining for info in self.infos}) > 1:
+            raise CheckpointError("the encoders are not of one pretraining with one file per view")
+        self.pretraining, self.clip = self.infos[0].pretraining, clip or self.infos[0].clip
+        self.views = [*self.checkpoints, *frozen]
+        self.stored = {
+            view: ShardSet.of_folder(shards / view, shard_count)
+            for view in stored_views(self.views, self.clip)
+        }
+        self.extraction = {view: common_parameters(own.shards) for view, own in self.stored.items()}
+        for view, parameters in self.extraction.items():
+            settings_of(view, parameters)  # refuses what this version cannot extract
+        self._extractor = FeatureExtractor(self.clip, self.extraction, self.checkpoints, mirror, machine)
+        self._shards, self._shard_count, self._mirror = shards, shard_count, mirror
+
+    def has(self, video: str) -> bool:
+        """Whether a video has frames in all views."""
+        return all(video in own.videos and own.videos[video].usable for own in self.stored.values())
+
+    def typical_frames(self, ids: Iterable[str]) -> int:
+        """The median length of some videos."""
+        return int(np.median([next(iter(self.stored.values())).videos[video].frames for video in ids]))
+
+    def features(self, view: str, ids: Sequence[str], file: Path | None = None) -> Features:
+        """The features of ``ids``: from the file as far as it has them, else from the shards."""
+        rows: dict[str, np.ndarray] = {}
+        if file:
+            table = read_features(file)
+            check_view(view, table.view)
+            if table.pretraining != self.pretraining:
+                raise DatasetError(
+                    f"{file} has features of '{table.pretraining}', not of '{self.pretraining}'"
+                )
+            rows = dict(zip(table.ids, table.vectors(table.ids), strict=True))
+        lacking = [video for video in ids if video not in rows]
+        for video in self._extractor.of_shards(self._shards, lacking, [view], self._shard_count):
+            if video.usable:
+                rows[video.id] = video.mean()[view][0]
+        x_ND = np.array(list(rows.values()))
+        return Features.of_vectors(list(rows), x_ND, view, self.pretraining, self.clip.pooling)
+
+    def kept_features(self, view: str, ids: Sequence[str], path: Path) -> Features:
+        """The same, which stay in ``path`` until something changes that they depend on."""
+        frames = [[own.videos[video].crc32 for video in ids] for own in self.stored.values()]
+        encoder = sha256_of(self.checkpoints[view]) if view in self.checkpoints else None
+        key = [
+            STAGES["features"],
+            ids,
+            frames,
+            self.extraction,
+            encoder,
+            self.clip.model_dump(),
+            self._mirror,
+        ]
+        settings = {"key": fingerprint(key)}
+        with contextlib.suppress(DatasetError):  # missing or damaged
+            if (table := read_features(path)).settings == settings:
+                return table
+        write_features(path, replace(self.features(view, ids), settings=settings))
+        return read_features(path)
