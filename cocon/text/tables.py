@@ -68,6 +68,24 @@ def read_text(path: Path, error: type[CoConError] = DatasetError) -> str:
         raise error(f"{path}, line {line}: a character is not in UTF-8", "save it as UTF-8") from None
 
 
+def read_lines(path: Path) -> list[str]:
+    """The lines of a file that may also be in Latin-1; of a workbook, its longest sheet, separated by tabs.
+
+    Raises:
+        DatasetError: the file is neither text nor a workbook, or openpyxl is missing.
+    """
+    with path.open("rb") as raw:
+        start = raw.read(_START)
+    if start.startswith(_ZIP):
+        rows = dict(max(_sheets(path).values(), key=len))
+        width = max(map(len, rows.values()), default=0)
+        padded = ([*rows.get(line + 1, ()), *[""] * width][:width] for line in range(max(rows, default=0)))
+        return ["\t".join(" ".join(cell.split()) for cell in row) for row in padded]
+    encoding = _encoding(path, start, DatasetError)
+    with path.open(encoding=encoding, errors="surrogateescape" if "8" in encoding else "replace") as handle:
+        return [from_latin_1(line.rstrip("\n")) for line in handle]
+
+
 def read_list(path: Path) -> Iterator[tuple[int, str, str]]:
     """The entries of an official split list: line, name of a video, and the digits behind it, if any.
 

@@ -1,0 +1,1 @@
+"""Observed views: keypoint tracks and sensors, from their files."""

@@ -1,0 +1,161 @@
+"""Reads SLEAP's analysis files, and the tables that DeepLabCut has pandas write."""
+
+import io
+import json
+import pickle
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, NoReturn
+
+import h5py
+import numpy as np
+from numpy.typing import NDArray
+
+from cocon.errors import DatasetError
+from cocon.signals.formats.columns import Columns
+from cocon.signals.formats.limits import check_shape
+from cocon.signals.formats.points import keypoints
+from cocon.signals.formats.table import table_signal
+from cocon.signals.signal import Signal
+
+_HINT = "export it as CSV: save_as_csv=True in DeepLabCut, File > Export Analysis CSV in SLEAP"
+_Blocks = Iterator[tuple[list[tuple[str, ...]], NDArray[Any]]]
+"""pandas stores the columns of each type together: the levels of their names, and their values."""
+
+
+def read_hdf5(path: Path) -> Signal:
+    """The signal in an HDF5 file.
+
+    Raises:
+        DatasetError: another program has written it, or it is damaged or too large.
+    """
+    try:
+        with h5py.File(path, "r", locking=False) as file:
+            if "tracks" in file and "node_names" in file:
+                return _sleap(file)
+            groups = [file[name] for name in file if isinstance(file.get(name, getlink=True), h5py.HardLink)]
+            tables = [group for group in groups if "pandas_type" in group.attrs]
+            if len(tables) != 1:
+                what = (
+                    "has several tables"
+                    if tables
+                    else "is no file of DeepLabCut, nor an analysis file of SLEAP"
+                )
+                raise DatasetError(f"{path} {what}", _HINT)
+            columns = _pandas(path, tables[0])
+    except (
+        OSError,
+        LookupError,
+        ValueError,
+        TypeError,
+        AttributeError,
+        EOFError,
+        pickle.PickleError,
+    ) as error:
+        raise DatasetError(f"{path} cannot be read as tracks in HDF5: {error}", _HINT) from None
+    return table_signal(columns)
+
+
+def _array(group: h5py.Group, name: str) -> NDArray[Any]:
+    if (
+        isinstance(group.get(name, getlink=True), h5py.ExternalLink)
+        or (data := group[name]).external
+        or data.is_virtual
+    ):
+        raise ValueError(f"'{name}' is in another file")
+    check_shape(Path(group.file.filename), *data.shape, max(1, data.dtype.itemsize // 8))
+    return np.asarray(data[()])
+
+
+def _text(value: object) -> str:
+    if not isinstance(value, str | bytes | int | np.number):
+        raise TypeError("a name is no text")
+    return value.decode(errors="replace") if isinstance(value, bytes) else str(value)
+
+
+def _sleap(file: h5py.File) -> Signal:
+    def ordered(name: str, *axes: str) -> NDArray[np.float32]:
+        # sleap-io can store the axes in any order, and then names them.
+        stored = file[name].attrs.get("dims", [a for a in ("track", "xy", "node", "frame") if a in axes])
+        stored = list(map(_text, json.loads(stored) if isinstance(stored, str | bytes) else stored))
+        return _array(file, name).astype(np.float32).transpose([stored.index(axis) for axis in axes])
+
+    values_NTPD = ordered("tracks", "frame", "track", "node", "xy")
+    N, T, P, D = values_NTPD.shape
+    scores_NTP = ordered("point_scores", "frame", "track", "node") if "point_scores" in file else None
+    nodes = list(map(_text, _array(file, "node_names")))
+    tracks = list(map(_text, _array(file, "track_names"))) if "track_names" in file else []
+    if not values_NTPD.size or D not in (2, 3) or not len(nodes) == len(set(nodes)) == P:
+        raise ValueError(f"{len(nodes)} body parts have tracks of the shape {file['tracks'].shape}")
+    seen_NT = np.isfinite(values_NTPD[..., 0]).any(axis=2)
+    if T > 1 and seen_NT.sum(axis=1).max() == 1:  # one animal, which was lost and named anew
+        own = np.arange(N), seen_NT.argmax(axis=1)
+        values_NTPD, scores_NTP, tracks = (
+            values_NTPD[own],
+            None if scores_NTP is None else scores_NTP[own],
+            [""],
+        )
+    elif not len(tracks) == len(set(tracks)) == T:
+        tracks = [f"track_{track}" for track in range(T)] if T > 1 else [""]
+    keys = [(track, node) for track in tracks for node in nodes]
+    return keypoints(
+        values_NTPD.reshape(N, -1, D), keys, None if scores_NTP is None else scores_NTP.reshape(N, len(keys))
+    )
+
+
+def _pandas(path: Path, group: h5py.Group) -> Columns:
+    if "table" in group:
+        rows = _array(group, "table")
+        index_N, kind, blocks = (
+            rows["index"],
+            group["table"].attrs.get("index_kind", ""),
+            _table_blocks(group, rows),
+        )
+    elif "axis1" in group:
+        index_N, kind, blocks = (
+            _array(group, "axis1"),
+            group["axis1"].attrs.get("kind", ""),
+            _fixed_blocks(group),
+        )
+    else:
+        raise ValueError("its rows are single pictures, not a video's frames")
+    if not len(index_N):
+        raise ValueError("it has no rows")
+    levels, arrays = [], [index_N.astype(np.float64)]
+    for block_levels, values in blocks:
+        if values.dtype.kind in "fiu":
+            levels += block_levels
+            arrays.append(values.reshape(len(index_N), len(block_levels)))
+            check_shape(path, len(index_N), len(levels))
+    names = ["_".join(each[-2:]) for each in levels]
+    if len(levels[0]) == 1:
+        return Columns(path, ["time" if "time" in _text(kind) else "", *names], np.column_stack(arrays))
+    # scorer, individuals if there are several, body parts, coordinates
+    individuals = [each[-3] if len(each) > 3 else "" for each in levels]
+    return Columns(path, ["frame", *names], np.column_stack(arrays), individuals=["", *individuals])
+
+
+def _fixed_blocks(group: h5py.Group) -> _Blocks:
+    for block in range(group.attrs["nblocks"]):
+        items = f"block{block}_items"
+        levels = [
+            _array(group, f"{items}_level{level}")[_array(group, f"{items}_label{level}")]
+            for level in range(group.attrs.get(f"{items}_nlevels", 0))
+        ] or [_array(group, items)]
+        yield (
+            [tuple(map(_text, each)) for each in zip(*levels, strict=True)],
+            _array(group, f"block{block}_values"),
+        )
+
+
+def _table_blocks(group: h5py.Group, rows: NDArray[Any]) -> _Blocks:
+    for block in (rows.dtype.names or ())[1:]:
+        names = _OnlyData(io.BytesIO(group["table"].attrs[f"{block}_kind"]), encoding="utf-8").load()
+        yield [tuple(map(_text, each if isinstance(each, tuple) else [each])) for each in names], rows[block]
+
+
+class _OnlyData(pickle.Unpickler):
+    """Reads lists, tuples and texts. A pickle can only run what it looks up here."""
+
+    def find_class(self, module: str, name: str) -> NoReturn:
+        raise pickle.UnpicklingError(f"the names of its columns ask to run {module}.{name}")

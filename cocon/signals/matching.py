@@ -1,0 +1,150 @@
+"""Finds the files of trackers and sensors in a folder, and the recording to which each belongs."""
+
+import os
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
+from pathlib import Path, PurePath
+
+from cocon.errors import DatasetError
+from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, videos_below
+from cocon.signals.formats.points import SENSORS
+from cocon.signals.read import EXPORTS, SUFFIXES
+from cocon.text.words import listed, look_alike
+
+_VIDEO = "|".join(map(re.escape, (*VIDEO_SUFFIXES, *RARE_SUFFIXES)))
+_SUFFIX = re.compile(rf"({_VIDEO}|{'|'.join(map(re.escape, (*SUFFIXES, *EXPORTS)))})$", re.I)
+#: what trackers add to the name of a video, in the order in which it is taken away
+_ADDED = (
+    re.compile(r"(?<=.)(DLC|DeepCut)_(?i:[a-z]*net|dekr|rtm|ctd|top|animal).*shuffle\d.*"),
+    re.compile(r"(?<=.)((?<![_ -])(DLC|DeepCut)(_.*|$)|_?DLC_.*shuffle\d.*|_DLC_3D.*|_superanimal_.*)"),
+    re.compile(r"^.*\.\d{3}_(?=.+\.analysis$)"),  # SLEAP's project, and the number of the video in it
+    re.compile(
+        rf"(?<=.)({_VIDEO}|\.(predictions|analysis|tracked|slp|\d{{6}}_\d{{6}})|[._]filtered)+$", re.I
+    ),
+)
+_BY_PRODUCT = re.compile(
+    r"(DLC|DeepCut|superanimal)_.*(\.pickle|\.json|_skeleton\.\w+)$|^(CollectedData_|machinelabels|~\$)"
+    r"|_(temporal_norm|pixel_error|pca_\w+_error|bbox)\.csv$"  # Lightning Pose
+    r"|^(?i:readme|licen[cs]e|notes|log|metadata)\.\w+$"
+)
+#: words that say what a file holds, not of which recording
+_CONTENT = (
+    rf"{SENSORS}|tracks?|tracking|trajectories|poses?|keypoints|dlc|sleap|predictions"
+    r"|kin(ematics)?|e[cem]g|data|[23]d"
+)
+
+
+def recording_name(path: PurePath) -> str:
+    """The name of a file without what trackers add: ``a`` of ``aDLC_resnet50_miceMay1shuffle1_500.csv``."""
+    name = _SUFFIX.sub("", path.name)
+    if name == "trajectories":  # idtracker.ai names the folder
+        sessions = [part for part in path.parts if part.startswith("session_")]
+        return sessions[-1].removeprefix("session_") if sessions else name
+    for added in _ADDED:
+        name = added.sub("", name)
+    return name
+
+
+def signal_files(folder: Path) -> list[Path]:
+    """The files of trackers and sensors in a folder and below it, in order; of a file, itself.
+
+    Hidden files and the trackers' by-products are left out. Of several forms of one file, the filtered one is
+    taken before the raw one, and then csv before h5. A format that is not read is listed where it seems to be
+    all that a recording has, so that reading it says what to export.
+
+    Raises:
+        DatasetError: there is no such folder.
+    """
+    if folder.is_file():
+        return [folder]
+    files: list[Path] = []
+    try:
+        list(videos_below(folder, all_formats=False, left_out=files))
+    except OSError as error:
+        raise DatasetError(f"{error.filename} cannot be read: {error.strerror}") from None
+    files = [path for path in files if not _BY_PRODUCT.search(path.name)]
+    forms = defaultdict(list)
+    for path in files:
+        if path.suffix.lower() in SUFFIXES:
+            forms[path.parent, re.sub(r"[._]?filtered$", "", path.stem)].append(path)
+    read = [
+        min(same, key=lambda p: (-len(p.stem), SUFFIXES.index(p.suffix.lower()))) for same in forms.values()
+    ]
+    names = set(map(recording_name, read))
+
+    def is_needed(path: Path) -> bool:
+        if read and (path.suffix.lower() in (".json", ".zip") or path.name.startswith("labels.")):
+            return False  # settings, a copy, SLEAP's project
+        return recording_name(path) not in names and not any(p.name.startswith(f"{path.stem}.") for p in read)
+
+    return sorted(read + [path for path in files if path.suffix.lower() in EXPORTS and is_needed(path)])
+
+
+def match_files(
+    recordings: Sequence[str], folder: Path, *, ignore: Collection[Path] = (), strict: bool = True
+) -> dict[str, Path]:
+    """The file of each recording that has one, by their names; folders decide between equal names.
+
+    Args:
+        recordings: such as ``day1/a.mp4``, ``a``, or the name of another tracker's or sensor's file.
+        folder: of the files. A single file belongs to a single recording whatever its name.
+        ignore: files that are something else, such as the table of events.
+        strict: every file has to belong to a recording.
+
+    Raises:
+        DatasetError: a file belongs to no recording or to several, or two belong to one.
+    """
+    if folder.is_file() and len(recordings) == 1:
+        return {recordings[0]: folder}
+    root = folder.parent if folder.is_file() else folder
+    ignored, view = set(map(os.path.realpath, ignore)), root.resolve().name
+    known = defaultdict(list)
+    for recording in dict.fromkeys(recordings):
+        for key in enumerate(_spellings(PurePath(recording), view)):
+            known[key].append(recording)
+    found: dict[str, Path] = {}
+    for path in signal_files(folder):
+        if os.path.realpath(path) in ignored:
+            continue
+        name = path.relative_to(root)
+        fitting = (_nearest(name, known.get(key, [])) for key in enumerate(_spellings(name, view)))
+        owners = next(filter(None, fitting), [])
+        if len(owners) > 1:
+            raise DatasetError(
+                f"{path} may belong to several recordings: {listed(owners, 3)}",
+                "give it the name and the folder that its recording has",
+            )
+        if owners and found.setdefault(owners[0], path) != path:
+            raise DatasetError(
+                f"{found[owners[0]]} and {path} both belong to the recording '{owners[0]}'",
+                "move one of them out of the folder",
+            )
+        if not owners and strict:
+            raise DatasetError(
+                f"{path} belongs to no recording: these are {listed(recordings, 3)}",
+                "give it the name of its recording, or move it out of the folder",
+            )
+    return {recording: found[recording] for recording in recordings if recording in found}
+
+
+def _spellings(path: PurePath, view: str) -> Iterator[str]:
+    """Ever less exact names of the recording of a file in a folder that is called ``view``."""
+    yield _SUFFIX.sub("", path.name)
+    yield (name := recording_name(path))
+    yield look_alike(name)
+    content = f"(?:{_CONTENT}|{re.escape(view)})"
+    bare = re.sub(rf"^(?:{content}(?:[\s._-]+|$))+|(?:[\s._-]+{content})+$", "", name, flags=re.I)
+    yield look_alike(bare or path.parent.name)  # exp01/acc.csv
+
+
+def _nearest(path: PurePath, recordings: Sequence[str]) -> list[str]:
+    """Those that share the most folders with a file; day2/a.csv does not belong to day1/a.mp4."""
+    own = set(map(look_alike, path.parent.parts))
+    shared = {}
+    for recording in recordings:
+        other = set(map(look_alike, PurePath(recording).parent.parts))
+        here, there = ({re.sub(r"\d+", "", part) for part in parts} for parts in (own - other, other - own))
+        if not here & there:
+            shared[recording] = len(own & other), own == other
+    return [recording for recording in shared if shared[recording] == max(shared.values())]
