@@ -111,12 +111,13 @@ def glance(path: Path) -> Facts:
     from cocon.video import VideoError, VideoMissingError, check_file  # who only reads a table needs no PyAV
 
     try:
-        size = check_file(path)
+        check_file(path)
     except VideoMissingError:
         return Facts(status=MISSING)
     except VideoError as error:
         return Facts(status=f"{SKIPPED}: {error.message}")
-    return Facts(size=size, modified=FileState.of(path).modified)
+    state = FileState.of(path)
+    return Facts(size=state.size, modified=state.modified)
 
 
 def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Facts] | None = None) -> None:

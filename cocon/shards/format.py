@@ -68,7 +68,8 @@ class FileState(NamedTuple):
     @classmethod
     def of(cls, path: Path) -> Self:
         """The state of a file by its directory entry, without reading it; :data:`UNKNOWN` when it is
-        missing. A folder of numbered pictures has the sum of their sizes and the latest of their times."""
+        missing. Numbered pictures, and the files of one recording, have the sum of their sizes and the latest
+        of their times."""
         try:
             state = os.stat(path)
             if stat.S_ISDIR(state.st_mode):
@@ -78,8 +79,20 @@ class FileState(NamedTuple):
                     latest = max(each.st_mtime_ns for each in states)
                     return cls(sum(each.st_size for each in states), min(latest, _LATEST))
         except OSError:
-            return cls()
+            return cls._of_footage(Path(path)) if "#" in os.fspath(path) else cls()
         return cls(state.st_size, min(state.st_mtime_ns, _LATEST))
+
+    @classmethod
+    def _of_footage(cls, path: Path) -> Self:
+        """Its name counts in the size: a moved region, or another order of the files, is a changed video."""
+        from cocon.video import Footage
+
+        footage = Footage.of(path)
+        states = [] if footage.is_file else list(map(cls.of, footage.files))
+        if not states or not all(state.known for state in states):
+            return cls()
+        size = sum(state.size for state in states) + zlib.crc32(os.fsencode(path.name)) % 2**20
+        return cls(size, max(state.modified for state in states))
 
     @property
     def known(self) -> bool:

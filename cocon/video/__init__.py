@@ -5,11 +5,13 @@
 
 from cocon.compat.names import in_module
 from cocon.video.decoder import Instant, VideoReader, decode, open_video
+from cocon.video.footage import Footage, Region
 from cocon.video.opening import VideoError, VideoMissingError, check_file
 from cocon.video.sequence import numbered_pictures
 from cocon.video.source import (
     browser_offset,
     duration,
+    file_starts,
     frame_times,
     is_video,
     picture_delay,
@@ -20,7 +22,9 @@ from cocon.video.whole import MAX_PIXELS
 
 __all__ = [
     "MAX_PIXELS",
+    "Footage",
     "Instant",
+    "Region",
     "Span",
     "VideoError",
     "VideoMissingError",
@@ -29,6 +33,7 @@ __all__ = [
     "check_file",
     "decode",
     "duration",
+    "file_starts",
     "frame_times",
     "is_video",
     "numbered_pictures",

@@ -13,13 +13,13 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from cocon.video.footage import Footage, Region
 from cocon.video.gaps import with_gaps_filled
 from cocon.video.halving import halved, resized
 from cocon.video.motion import Frame, Repeats, motion_pairs, neighbour_pairs
 from cocon.video.opening import VideoError, per_file
 from cocon.video.pictures import Converter, Turn, grey_levels, turn_of
-from cocon.video.sequence import PictureFrames
-from cocon.video.source import FileFrames, duration, frames_from, picture_delay
+from cocon.video.source import Frames, duration, frames_from, picture_delay
 from cocon.video.span import Span
 from cocon.video.whole import USUAL_FPS as USUAL_FPS
 
@@ -110,6 +110,20 @@ class Instant(NamedTuple):
     scale: float = 1.0
     time: float = 0.0
 
+    def cropped(self, region: Region, short_side: int = 0) -> Instant:
+        """A region of the same, scaled down to this shorter side (px; 0: not scaled).
+
+        Raises:
+            VideoError: the picture does not contain the region.
+        """
+        if misfit := region.misfit(*self.frame.shape[:2]):
+            raise VideoError(misfit)
+        x, y, width, height = region
+        size = _scaled(width, height, short_side)
+        distinct = {id(picture): picture for picture in (self.frame, *self.pair)}
+        cut = {key: resized(each[y : y + height, x : x + width], *size) for key, each in distinct.items()}
+        return self._replace(frame=cut[id(self.frame)], pair=tuple(cut[id(each)] for each in self.pair))
+
     def brightened(self) -> Instant:
         """The same, amplified if the frame is dark: as a whole, and in its brightest twentieth.
 
@@ -146,7 +160,7 @@ class VideoReader:
     def __init__(
         self,
         path: Path,
-        source: FileFrames | PictureFrames,
+        source: Frames,
         span: Span | None = None,
         as_displayed: bool = False,
         fill_gaps: bool = False,
@@ -159,10 +173,13 @@ class VideoReader:
         self._resized = self._ends_early = ""
         self._gaps, self._before = 0, source.delay - 1 / (self.rate or USUAL_FPS)
         self._times = Times(self.rate)
-        self._convert = Converter(source.aspect, as_displayed, lambda: _grey_levels(path))
+        self._region = Footage.of(path).region
+        self._convert = Converter(
+            source.aspect, as_displayed or bool(self._region), lambda: _grey_levels(path)
+        )
 
     def __iter__(self) -> Iterator[np.ndarray]:
-        return (self._picture(frame, size) for frame, size, _ in self._counted_frames())
+        return (instant.frame for instant in self.instants())
 
     def instants(
         self,
@@ -182,6 +199,14 @@ class VideoReader:
             repeats: counts the repeated frames among the first ones.
             short_side: larger pictures are scaled to this shorter side, px; 0: none are.
         """
+        if not self._region:
+            return self._uncropped(fps, pairs, reference_fps, repeats, short_side)
+        whole = self._uncropped(fps, pairs, reference_fps, repeats, 0)
+        return (instant.cropped(self._region, short_side) for instant in whole)
+
+    def _uncropped(
+        self, fps: float, pairs: bool, reference_fps: float, repeats: Repeats | None, short_side: int
+    ) -> Iterator[Instant]:
         chosen = self._chosen(fps, short_side, all_are_read=pairs or bool(repeats))
         frames = repeats.counted(chosen) if repeats else chosen
         picture = functools.lru_cache(maxsize=2)(
@@ -210,10 +235,11 @@ class VideoReader:
         turn = turn or turn_of(frame)
         width, height = self._convert.shown(size)
         self.height, self.width = (width, height) if turn.transposed else (height, width)
+        if self._region:
+            self.height, self.width = self._region.height, self._region.width
         if not 0 < short_side < min(width, height):
             return turn.apply(self._convert(frame, (width, height)))
-        # An even length can be halved, which is fast.
-        scaled = [2 * round(side * short_side / min(width, height) / 2) for side in (width, height)]
+        scaled = _scaled(width, height, short_side)
         return turn.apply(resized(self._convert(frame, (frame.width, frame.height)), *scaled))
 
     def skim(self) -> None:
@@ -310,7 +336,7 @@ def open_video(
     It is decoded in one thread, since with several the frames around damage depend on their timing.
 
     Args:
-        path: of the file or the folder.
+        path: of the file, the folder, or :class:`~cocon.video.Footage`. A region is always as displayed.
         span: only the frames of this range, equal to those of a decode from the beginning. Decoding begins
             at a keyframe before it; in a raw stream other than H.264 at the beginning.
         as_displayed: tone-map HDR, stretch pixels that are not square, and scale grey of more than 8 bit to
@@ -328,6 +354,14 @@ def decode(path: Path) -> Iterator[np.ndarray]:
     """The RGB frames of ``path``, see :class:`VideoReader`."""
     with open_video(path) as video:
         yield from video
+
+
+def _scaled(width: int, height: int, short_side: int) -> list[int]:
+    """Width and height of a picture that is scaled down to this shorter side; 0: it is not."""
+    if not 0 < short_side < min(width, height):
+        return [width, height]
+    # An even length can be halved, which is fast.
+    return [2 * round(side * short_side / min(width, height) / 2) for side in (width, height)]
 
 
 def _scale(seconds: float, reference_fps: float) -> float:

@@ -4,8 +4,7 @@ import math
 from collections.abc import Iterator
 from typing import Any
 
-from cocon.video.sequence import PictureFrames
-from cocon.video.source import FileFrames
+from cocon.video.source import Frames
 
 #: frames that are further apart than so many times the closest ones have dropped frames between them
 _DROPPED = 2.5
@@ -13,7 +12,7 @@ _DROPPED = 2.5
 _CLOSEST = 1 / 30
 
 
-def with_gaps_filled(source: FileFrames | PictureFrames, start: float) -> Iterator[tuple[Any, float, float]]:
+def with_gaps_filled(source: Frames, start: float) -> Iterator[tuple[Any, float, float]]:
     """The frames of a video, each repeated up to 30 times a second until the next one. Damage stays a gap.
 
     Args:

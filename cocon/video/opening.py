@@ -15,6 +15,7 @@ import av
 
 from cocon.errors import CoConError
 from cocon.video.declared import HEAD_BYTES, Declared
+from cocon.video.footage import Footage
 from cocon.video.matroska import Without
 from cocon.video.sequence import numbered_pictures
 from cocon.video.whole import MAX_PIXELS, WholeFrames, error_text, prepare
@@ -25,6 +26,9 @@ _NO_VIDEO = ("_pipe", "image2", "tty")
 _MOTION_JPEG = (".mjpeg", ".mjpg")
 #: there is no such file, or a link leads nowhere or to itself
 _NOWHERE = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG)
+
+#: results that are remembered: the wells of a plate take turns
+_REMEMBERED = 128
 
 T = TypeVar("T")
 
@@ -39,22 +43,38 @@ class VideoMissingError(VideoError):
 
 def per_file(function: Callable[[Path], T]) -> Callable[[Path], T]:
     """Remember the results for the last few files until they change: many ranges come from one file."""
-    cached = functools.lru_cache(maxsize=16)(lambda path, *state: function(path))
+    cached = functools.lru_cache(maxsize=_REMEMBERED)(lambda path, *state: function(path))
 
     def remembered(path: Path) -> T:
-        size, state = check_file(path), os.stat(path)
-        return cached(Path(path).absolute(), size, state.st_mtime_ns, state.st_ino)
+        size, states = check_file(path), map(os.stat, Footage.of(path).files)
+        return cached(Path(path).absolute(), size, *((state.st_mtime_ns, state.st_ino) for state in states))
 
     return remembered
 
 
+def of_each_file(function: Callable[[Path], T], path: Path) -> Iterator[T]:
+    """A result for each file of a recording; of several, a VideoError says which one it is about."""
+    files = Footage.of(path).files
+    for file in files:
+        try:
+            yield function(file)
+        except VideoError as error:
+            if len(files) == 1:
+                raise
+            raise VideoError(f"{file.name!a}: {error.message}") from error
+
+
 def check_file(path: Path) -> int:
-    """The size (bytes) of a file that may be a video, or of a folder's numbered pictures; none is opened.
+    """The size (bytes) of the files of a video, or of a folder's numbered pictures; none is opened.
 
     Raises:
         VideoMissingError: there is no such file.
         VideoError: opening or reading it would block or never end, or it is empty.
     """
+    return sum(of_each_file(_size, path))
+
+
+def _size(path: Path) -> int:
     try:
         state = os.stat(path)
         if stat.S_ISDIR(state.st_mode) and (pictures := numbered_pictures(path)):

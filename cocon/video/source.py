@@ -14,9 +14,11 @@ from typing import Any, NamedTuple
 import av
 import numpy as np
 
+from cocon.video.footage import Footage
 from cocon.video.index import SMALL, Clock, Keyframe, index_of, never_restarts
+from cocon.video.joined import JoinedFrames
 from cocon.video.matroska import part_before
-from cocon.video.opening import VideoError, check_file, opened
+from cocon.video.opening import VideoError, check_file, of_each_file, opened
 from cocon.video.opening import per_file as per_file
 from cocon.video.sequence import PictureFrames, numbered_pictures
 from cocon.video.whole import MAX_PIXELS, WholeFrames
@@ -107,9 +109,12 @@ class FileFrames:
                 yield frame, time
 
 
+Frames = FileFrames | PictureFrames | JoinedFrames
+
+
 @contextlib.contextmanager
-def frames_from(path: Path, start: float | None = None) -> Iterator[FileFrames | PictureFrames]:
-    """The frames of a video: all of them, or from ``start`` s or some earlier time on.
+def frames_from(path: Path, start: float | None = None) -> Iterator[Frames]:
+    """The uncropped frames of a video: all of them, or from ``start`` s or some earlier time on.
 
     A seek counts only if a whole frame comes no later than ``start``. Otherwise an earlier place is tried,
     and at last the beginning.
@@ -118,7 +123,14 @@ def frames_from(path: Path, start: float | None = None) -> Iterator[FileFrames |
         VideoError: the file cannot be read, is not a video, or has no picture.
     """
     check_file(path)
-    known = _beginning(path) if start else _Beginning()
+    files = Footage.of(path).files
+    known = _beginning(files[0]) if start else _Beginning()
+    if files[1:]:
+        with contextlib.closing(JoinedFrames(files, file_starts(path), start, frames_from)) as joined:
+            joined.size = known.size
+            yield joined
+        return
+    path = files[0]
     if os.path.isdir(path):
         pictures = PictureFrames(path, start or 0.0)
         pictures.size = known.size
@@ -160,7 +172,7 @@ def _beginning(path: Path) -> _Beginning:
     with frames_from(path, 0.0) as frames:
         first = next((frame for frame, _ in frames), None)
         known = _Beginning(first and (first.width, first.height), frames.delay, frames.seconds)
-        if first is None or isinstance(frames, PictureFrames):
+        if first is None or not isinstance(frames, FileFrames):
             return known
         whole = frames.whole
         if not whole.declared.has_times:
@@ -192,6 +204,10 @@ def frame_times(path: Path) -> np.ndarray:
     Raises:
         VideoError: the file cannot be read, is not a video, or has no picture.
     """
+    if not (footage := Footage.of(path)).is_file:
+        *starts, _ = file_starts(path)
+        times = [start + frame_times(file) for file, start in zip(footage.files, starts, strict=True)]
+        return np.concatenate([*(each[:-1] for each in times), times[-1][-1:]])
     if pictures := numbered_pictures(path):
         return np.arange(len(pictures) + 1) / PictureFrames.rate
     return index_of(path).times.copy()
@@ -203,11 +219,23 @@ def duration(path: Path) -> float:
     Raises:
         VideoError: the file cannot be read, is not a video, or has no picture.
     """
+    if not Footage.of(path).is_file:
+        return file_starts(path)[-1]
     with frames_from(path, 0.0) as frames:
-        is_sure = isinstance(frames, PictureFrames) or frames.whole.declared.has_times
+        is_sure = not isinstance(frames, FileFrames) or frames.whole.declared.has_times
         if isinstance(frames, FileFrames) and frames.clock.restarts:
             is_sure = is_sure and check_file(path) > SMALL and never_restarts(path)
         return frames.seconds if is_sure and frames.seconds else float(frame_times(path)[-1])
+
+
+@per_file
+def file_starts(path: Path) -> tuple[float, ...]:
+    """When each file of a recording begins on its clock, and when the last one ends, s.
+
+    Raises:
+        VideoError: one of them cannot be read, so that the times of those after it are unknown.
+    """
+    return (0.0, *itertools.accumulate(of_each_file(duration, path)))
 
 
 def picture_start(path: Path) -> float:
