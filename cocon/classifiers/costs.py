@@ -13,9 +13,19 @@ COST_IN_WORDS = (
 )
 #: the pass that finds them, and the network that draws the masks of persons
 _SUBJECTS, _SEGMENTATION = "subjects", "segmentation"
+#: all observed views
+_FILES = "files"
 #: Seconds of a core per second of video at 320 x 240 px, with the recipe ``small``, on clips of a second.
 #: Only their ratios decide anything.
-_SECONDS = {"rgb": 0.04, "flow": 0.15, _SUBJECTS: 0.2, _SEGMENTATION: 0.06, "dinov2": 0.17, "xclip": 0.32}
+_SECONDS = {
+    "rgb": 0.04,
+    "flow": 0.15,
+    _SUBJECTS: 0.2,
+    _SEGMENTATION: 0.06,
+    "dinov2": 0.17,
+    "xclip": 0.32,
+    _FILES: 0.001,
+}
 #: the mask of what moves needs no network, and flow is stored larger for small subjects
 _WITHOUT_PERSONS = {_SUBJECTS: 0.04, "flow": 0.39}
 #: of a network that was not measured: as much as a transformer of the size "base"
@@ -42,7 +52,7 @@ def view_sets(
 ) -> list[tuple[str, ...]]:
     """The sets of ``views`` to which no view can be added for free, the cheapest first; the last has all."""
     needs = {view: _networks([view], follows_persons, follows_mask) for view in views}
-    networks = sorted(set.union(*needs.values()))
+    networks = sorted(set[str]().union(*needs.values()))
     paid = (set(some) for size in range(len(networks)) for some in combinations(networks, size + 1))
     sets = dict.fromkeys(tuple(view for view in views if needs[view] <= some) for some in paid)
     return sorted(
@@ -81,6 +91,9 @@ def followed(framing: str) -> dict[str, bool]:
 def _networks(views: Iterable[str], follows_persons: bool, follows_mask: bool) -> set[str]:
     networks = set()
     for view in views:
+        if view_named(view).is_observed:  # reading a file costs next to nothing
+            networks.add(_FILES)
+            continue
         networks.add(_SUBJECTS if shards_of(view) in _OF_SUBJECTS else shards_of(view))
         if (follows_persons or follows_mask) and view_named(view).is_cropped:
             networks.add(_SUBJECTS)

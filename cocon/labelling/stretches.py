@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from cocon.classifiers.compat.read import read_classifier
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVENTS
 from cocon.classifiers.timelines.intervals import covered, merged
@@ -75,13 +76,14 @@ def read_stretches(results: Path) -> Stretches:
     for name, tracks in recordings_in(instants).items():
         for track in tracks if name in paths and name not in tested else ():
             p_TC = classifier.scores(track).p_TC if classifier else None
+            filled = track.filled()
             for span, label, role, part in _stretches(track, events[name]):
                 group = f"{name}@{span.start // CHUNK}"
                 videos.append(Video(range_id(name, span), paths[name], label, group, {"1": role}, span=span))
                 if p_TC is not None:
                     p_C = p_TC[part].mean(0)
                     probabilities[videos[-1].id] = np.append(p_C, max(0, 1 - p_C.sum()))
-                for view, z_TK in track.components.items():
+                for view, z_TK in filled.components.items():
                     rows[view].append(_described(z_TK[part, :_COMPONENTS].astype(np.float32)))
     ids = [video.id for video in videos]
     # Under no view's name: these are plain vectors.
@@ -95,7 +97,7 @@ def _classifier(path: Path, instants: Mapping[str, StepFeatures]) -> StepClassif
         return None
     hint = "delete its folder, and run `cocon run` in the project"
     with reading(path, "classifier of timelines", DatasetError, missing=hint, damaged=hint):
-        classifier = StepClassifier.from_arrays(read_npz(path))
+        classifier = read_classifier(read_npz(path))
     fits = all(view in instants and instants[view].step == classifier.step for view in classifier.projections)
     return classifier if fits else None
 

@@ -5,10 +5,10 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from cocon.classifiers.compat.classifier import former_tracks
 from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.fit import Effort, fit
-from cocon.compat.timelines.classifier import former_tracks
 from cocon.features.steps.components import Projection
 from cocon.features.steps.presence import ABSENT, MOVING
 from cocon.features.steps.tracks import Chunk, tracks_of

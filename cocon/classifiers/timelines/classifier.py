@@ -4,20 +4,21 @@ import json
 import math
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple, Self
 
 import numpy as np
 
+from cocon.classifiers.compat.classifier import completed, former_tracks
 from cocon.classifiers.timelines.curve import TrackScores
 from cocon.classifiers.timelines.decoding import Decoder, read_decoding
 from cocon.classifiers.timelines.intervals import interpolated
 from cocon.classifiers.timelines.network import TemporalNetwork
 from cocon.classifiers.timelines.ridge import Kernel, Regression
 from cocon.compat.names import in_module
-from cocon.compat.timelines.classifier import completed, former_tracks
 from cocon.features.steps.components import Projection
-from cocon.features.steps.tracks import Chunk, Track, Windows, context, tracks_of
+from cocon.features.steps.sources import has_views
+from cocon.features.steps.tracks import WINDOWS, Chunk, Track, Windows, context, tracks_of
 from cocon.registry.views import SPARSE_SILHOUETTE
 
 __getattr__ = in_module(__name__)
@@ -44,7 +45,7 @@ class Inputs(NamedTuple):
     def of(self, track: Track, views: Iterable[str]) -> Track:
         """The track in some views; it is not yet centred, which would double its size."""
         components = {view: track.components[view][:, : self.components] for view in views}
-        return track._replace(components=components).pooled(self.pooled)
+        return track._replace(components=components).filled().pooled(self.pooled)
 
 
 @dataclass(frozen=True)
@@ -56,7 +57,7 @@ class Head:
         kernel: on the contexts of the views.
         regression: on that; its outputs are the classes, then their onsets, then their offsets.
         network: where there is one, a class's score is the mean of its own and that of the regression.
-        shares_C: its part in the score of each class.
+        shares_C: its weight in the score of each class.
     """
 
     inputs: Inputs
@@ -73,14 +74,13 @@ class Head:
         )
 
     def __call__(self, track: Track) -> np.ndarray:
-        """Its part of the scores of a track, a column for each output of the regression."""
+        """The scores of a track, a column for each output of the regression."""
         own, centred = self.inputs.of(track, self.kernel.scales), self.inputs.centred
-        shares_O = np.resize(self.shares_C, len(self.regression.bias_C))
-        p_TO = np.empty((len(own.times_T), len(shares_O)), np.float32)
+        p_TO = np.empty((len(own.times_T), len(self.regression.bias_C)), np.float32)
         for first in range(0, len(p_TO), _BATCH):
             begin, stop = max(0, first - self.reach), min(first + _BATCH, len(p_TO))
             part = own.part(slice(begin, stop + self.reach)).with_centred(centred)
-            p_TO[first:stop] = shares_O * self._scores(part, np.arange(first, stop) - begin)
+            p_TO[first:stop] = self._scores(part, np.arange(first, stop) - begin)
         return interpolated(track.times_T, own.times_T, p_TO) if self.inputs.pooled > 1 else p_TO
 
     def _scores(self, track: Track, rows: np.ndarray) -> np.ndarray:
@@ -126,12 +126,13 @@ class StepClassifier:
 
     Attributes:
         projections: of the views that it needs.
-        heads: whose scores are added: of all views or of the invariant ones, at this step or the usual one.
+        heads: a time step has the weighted mean of the scores of those whose views are there.
             Those of the sparse silhouette take their place in a recording of five frames per second or fewer.
         decoding: of its scores.
         familiar: by view, the least :func:`explained` of a recording that is like those of the training.
         step: s from one time step to the next.
         sampling: from chunks to tracks of that step.
+        losses: by source, a clause on how much worse the held-out timelines were without it.
     """
 
     projections: Mapping[str, Projection]
@@ -140,11 +141,12 @@ class StepClassifier:
     familiar: Mapping[str, float]
     step: float
     sampling: Callable[[Sequence[Chunk], float], list[Track]] = tracks_of
+    losses: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def margin(self) -> int:
         """Time steps to either side that a score depends on, at most."""
-        return max((head.reach + 2) * head.inputs.pooled for head in self.heads)
+        return WINDOWS.reach + max((head.reach + 2) * head.inputs.pooled for head in self.heads)
 
     @property
     def period(self) -> int:
@@ -167,11 +169,14 @@ class StepClassifier:
         """The scores of the time steps of a track."""
         is_sparse = track.frame > _SPARSE
         own = [head for head in self.heads if (SPARSE_SILHOUETTE in head.kernel.scales) == is_sparse]
-        first, *others = own or self.heads
-        p_TO = first(track)
-        for head in others:
-            p_TO += head(track)
-        p_TC, others_TB = np.hsplit(p_TO, [len(first.shares_C)])
+        classes, outputs = len(self.heads[0].shares_C), len(self.heads[0].regression.bias_C)
+        p_TO, total_TO = np.zeros((2, len(track.times_T), outputs), np.float32)
+        for head in own or self.heads:
+            if (there_T := has_views(track.components, head.kernel.scales)).any():
+                shares_TO = np.outer(there_T, np.resize(head.shares_C, outputs))
+                p_TO += shares_TO * head(track)
+                total_TO += shares_TO
+        p_TC, others_TB = np.hsplit(np.divide(p_TO, total_TO, p_TO, where=total_TO > 0), [classes])
         boundaries_T2C = others_TB.astype(np.float16).reshape(len(p_TC), 2, -1) if others_TB.size else None
         start = float(track.times_T[0])
         return TrackScores(start, track.end, track.times_T, p_TC.copy(), track.presence, boundaries_T2C)
@@ -181,6 +186,7 @@ class StepClassifier:
         arrays = {
             "decoding": np.array(self.decoding.model_dump_json()),
             "familiar": np.array(json.dumps(self.familiar)),
+            "losses": np.array(json.dumps(self.losses)),
             "step": np.array(self.step),
         }
         for view, projection in self.projections.items():
@@ -205,6 +211,7 @@ class StepClassifier:
             decoding or read_decoding(str(arrays["decoding"])),
             json.loads(str(arrays["familiar"])),
             float(arrays["step"]),
+            losses=json.loads(str(arrays.get("losses", "{}"))),
         )
 
 
@@ -214,4 +221,5 @@ def explained(components: Iterable[np.ndarray]) -> float:
     They must be those of frames: between two, they are shorter.
     """
     squares = [np.square(z_TK, dtype=np.float32).sum(1) for z_TK in components]
-    return float(np.median(np.concatenate(squares)))
+    squares_N = np.concatenate(squares)
+    return math.nan if np.isnan(squares_N).all() else float(np.nanmedian(squares_N))

@@ -75,6 +75,6 @@ def read_decoding(text: str) -> Decoder:
     """A decoding from its JSON; raises ValueError if that is damaged."""
     if "exclusive" in json.loads(text):
         return Decoding.model_validate_json(text)
-    from cocon.compat.timelines.decoding import FormerDecoding
+    from cocon.classifiers.compat.decoding import FormerDecoding
 
     return FormerDecoding.model_validate_json(text)

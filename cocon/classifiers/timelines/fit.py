@@ -17,6 +17,7 @@ from cocon.classifiers.timelines.targets import boundary_targets, sample_of, tar
 from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.datasets.own.untrimmed.time_step import SLOW
 from cocon.features.steps.components import COMPONENTS, Projection, StepFeatures
+from cocon.features.steps.sources import by_source, has_views
 from cocon.registry.protocols import STEP
 from cocon.registry.views import PHOTOGRAPH, SPARSE_SILHOUETTE, WHOLE
 
@@ -107,6 +108,9 @@ class _Training:
         self.tracks = [inputs.of(track, views).with_centred(inputs.centred) for track in data.watched]
         times_N = np.concatenate([track.times_T for track in self.tracks])
         self.targets_NC, self.weights_N = targets_of(data, times_N, self.step)
+        self.weights_N *= np.concatenate(
+            [has_views(t.components, views)[:: inputs.pooled] for t in data.watched]
+        )
 
     def sample(self, size: int) -> Sample:
         return sample_of(self.tracks, self.targets_NC, self.weights_N, size)
@@ -123,12 +127,26 @@ def _heads(
 ) -> list[Head]:
     """Those of one length of time steps."""
     views = [view for view in data.watched[0].components if view != SPARSE_SILHOUETTE]
+    sources = list(by_source(views).values())
+    sets = [views, *sources] if len(sources) > 1 else sources
+    return [
+        head
+        for own in sets
+        for head in _of_views(data, table, effort, pooled, shares_C * (1 if own == views else 0.2), own)
+    ]
+
+
+def _of_views(
+    data: Annotated, table: Annotated, effort: Effort, pooled: int, shares_C: np.ndarray, views: list[str]
+) -> list[Head]:
     long = has_long_context(table, pooled * data.step)
     stride, invariant_stride = constants.SLOW_STRIDES
     if not (long and is_slow(table) and _has_steps(data, stride) and _has_steps(data, invariant_stride)):
         stride = invariant_stride = 1
     inputs = Inputs(effort.components, pooled * stride, (constants.CENTRED // stride | 1) * long)
     every = _Training(data, views, inputs)
+    if not every.weights_N.any():
+        return []
     sample = every.sample(effort.steps)
     share = invariant_share(data, sample)
     head = every.head(sample, effort.landmarks, (1 - share) * shares_C)

@@ -36,7 +36,8 @@ class PointFigures(Record):
 class ClassFigures(Record):
     """Of one class. A figure without a case is None; the error of boundaries is a median, s.
 
-    Precision, recall and F1 are at an overlap of 0.5; of points, within half a second.
+    Precision, recall and F1 are at an overlap of 0.5; of points, within half a second. Points have no
+    ``frame_f1``.
     """
 
     label: str
@@ -50,13 +51,14 @@ class ClassFigures(Record):
     false_alarms_per_hour: float
     false_seconds_per_hour: float | None = None
     points: PointFigures | None = None
+    frame_f1: float | None = None
 
 
 class Figures(Record):
     """Of all classes; ``f1`` is the segmental F1 of all events at each of :data:`OVERLAPS`.
 
     ``edit`` is the mean :func:`edit_score` of the recordings. ``false_seconds_per_hour`` is the time in which
-    a class is found that is not happening.
+    a class is found that is not happening. ``frame_f1`` is the mean of the classes that have true events.
     """
 
     seconds: float
@@ -67,6 +69,7 @@ class Figures(Record):
     classes: tuple[ClassFigures, ...]
     edit: float | None = None
     false_seconds_per_hour: float | None = None
+    frame_f1: float | None = None
 
     @property
     def only_points(self) -> bool:
@@ -137,6 +140,9 @@ def figures_of(truth: Annotated, found: Sequence[np.ndarray], scores_NC: np.ndar
                 precision=_share(len(pairs[-1]), len(found_F2)),
                 recall=_share(len(pairs[-1]), len(true_E2)),
                 f1=_share(2 * len(pairs[-1]), len(true_E2) + len(found_F2)),
+                frame_f1=None
+                if point
+                else _share(2 * (said_N & shown_N).sum(), said_N.sum() + shown_N.sum()),
                 frame_ap=_average_precision(shown_N, scores_N),
                 boundary_error=float(np.median(errors)) if len(errors) else None,
                 false_alarms_per_hour=float(untouched(found_F2, true_E2, point).sum() / hours),
@@ -145,10 +151,12 @@ def figures_of(truth: Annotated, found: Sequence[np.ndarray], scores_NC: np.ndar
             )
         )
     precisions = [row.frame_ap for row in rows if row.frame_ap is not None]
+    of_frames = [row.frame_f1 for row in rows if row.frame_f1 is not None and row.events]
     orders = zip(*(_sequences(events, starts_R) for events in (truth.events, found)), strict=True)
     return Figures(
         seconds=3600 * hours,
         frame_accuracy=float(right_N.mean()),
+        frame_f1=float(np.mean(of_frames)) if of_frames else None,
         frame_map=float(np.mean(precisions or 0)),
         f1=tuple(2 * hits_O / max(1, sum(row.events + row.found for row in rows))),
         false_alarms_per_hour=sum(row.false_alarms_per_hour for row in rows),

@@ -19,9 +19,9 @@ class Prediction(NamedTuple):
     events: list[np.ndarray]
 
 
-def predict(data: Annotated, classifier: StepClassifier) -> Prediction:
-    """The timelines of the recordings that have annotated time."""
-    if not data.watched:
+def predict(data: Annotated, classifier: StepClassifier | None) -> Prediction:
+    """The timelines of the recordings that have annotated time; without a classifier they are empty."""
+    if not (classifier and data.watched):
         return nothing(data)
     curve = Curve.of([classifier.scores(track) for track in data.watched], classifier.decoding.smoothing)
     return Prediction(curve, classifier.decoding.events(curve))
@@ -34,10 +34,11 @@ def nothing(data: Annotated) -> Prediction:
     return Prediction(Curve.of(scores, 0), [np.zeros((0, 2))] * len(data.classes))
 
 
-def predict_fold(data: Annotated, fold: int, projections: Projections, effort: Effort) -> Prediction:
-    """By a classifier and a decoding that are fitted without the fold."""
-    others, own = data.in_turn[fold]
-    return predict(own, fit(others, projections, effort, data)) if others.watched else nothing(own)
+def fit_fold(
+    data: Annotated, others: Annotated, projections: Projections, effort: Effort
+) -> StepClassifier | None:
+    """The classifier of the other folds of ``data``; None if they have no time step."""
+    return fit(others, projections, effort, data) if others.watched else None
 
 
 def joined(data: Annotated, folds: Sequence[Prediction]) -> Prediction:
@@ -53,7 +54,9 @@ def joined(data: Annotated, folds: Sequence[Prediction]) -> Prediction:
 
 def cross_validate(data: Annotated, projections: Projections, effort: Effort) -> Prediction:
     """Predict each fold from the others."""
-    return joined(data, [predict_fold(data, fold, projections, effort) for fold in range(data.folds)])
+    return joined(
+        data, [predict(own, fit_fold(data, others, projections, effort)) for others, own in data.in_turn]
+    )
 
 
 def _cut(prediction: Prediction, span_12: np.ndarray) -> Prediction:

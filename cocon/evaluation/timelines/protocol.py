@@ -1,6 +1,7 @@
 """Measures the classifiers of timelines on held-out time, while those of the model are trained."""
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import Any
@@ -20,10 +21,9 @@ from cocon.evaluation.timelines.learning_curve import learning_curve
 from cocon.evaluation.timelines.prediction import (
     Prediction,
     cross_validate,
+    fit_fold,
     joined,
     nothing,
-    predict,
-    predict_fold,
 )
 from cocon.evaluation.timelines.result import (
     Classifier,
@@ -35,7 +35,10 @@ from cocon.evaluation.timelines.result import (
     timelines_of,
     worst_mistakes,
 )
+from cocon.evaluation.timelines.sources import predict_without, sources_of
+from cocon.evaluation.timelines.summary import loss_in_words
 from cocon.features.steps.components import StepFeatures
+from cocon.features.steps.sources import VIDEO, by_source
 from cocon.files import atomic_path, write_json
 from cocon.machine.workers import results_of
 from cocon.registry.views import WHOLE, view_named
@@ -77,9 +80,14 @@ def train(
     held_out, seconds, costs = full.held_out, full.frame, _view_sets(list(features), framing)
     training, tested = held_out.training, held_out.tested
     # The longest tasks come first, so that the workers end together.
-    tasks = [partial(full.learner(FULL).learn, rows), partial(_by_probes, full, costs), *full.tests(FULL)]
+    tasks: list[Callable[[], Any]] = [
+        partial(full.learner(FULL).learn, rows),
+        partial(_by_probes, full, costs),
+    ]
+    tasks += [partial(full.test, FULL, fold) for fold in range(tested.folds)]
     (model, self_labelled), (compared, fast, curve), *parts = _side_by_side(tasks, threads)
-    prediction, groups = joined(tested, parts), {row.recording: row.group for row in rows}
+    prediction, *without = (joined(tested, folds) for folds in zip(*parts, strict=True))
+    groups = {row.recording: row.group for row in rows}
     delivered = full.described(model, self_labelled, prediction, costs)
     evaluation = Evaluation(
         classes=training.classes,
@@ -100,7 +108,9 @@ def train(
         timelines=tuple(timelines_of(tested, prediction)),
         mistakes=tuple(worst_mistakes(tested, prediction)),
         failures=tuple(failures_of(training, tested, prediction.events, delivered.figures, groups, seconds)),
+        sources=tuple(sources_of(features, tested, prediction, without, seconds)),
     )
+    model = replace(model, losses={own.name: loss_in_words(own) for own in evaluation.sources if own.without})
     return evaluation, {EVENTS: model} | ({FAST_EVENTS: fast[0]} if fast else {})
 
 
@@ -127,14 +137,17 @@ class _Candidate:
         known = self.rows if self.self_training else ()
         return Learner(self.features, self.held_out.tracks, self.held_out.training, effort, known)
 
-    def tests(self, effort: Effort) -> list[Callable[[], Prediction]]:
-        """Tasks that predict the test rows, or each fold."""
-        own = self.held_out
-        if own.has_test:
-            return [lambda: predict(own.tested, self.learner(effort).learn(own.training_rows)[0])]
-        return [
-            partial(predict_fold, own.training, n, own.projections, effort) for n in range(own.training.folds)
-        ]
+    def test(self, effort: Effort, fold: int = 0) -> list[Prediction]:
+        """Timelines of the test rows or of a fold: with all views, and without each of several sources."""
+        held_out, sources = self.held_out, by_source(self.features).values()
+        others, own = held_out.pairs()[fold]
+        classifier = (
+            self.learner(effort).learn(held_out.training_rows)[0]
+            if held_out.has_test
+            else fit_fold(held_out.training, others, held_out.projections, effort)
+        )
+        absent = [[], *sources] if len(sources) > 1 else [[]]
+        return [predict_without(own, classifier, views) for views in absent]
 
     @cached_property
     def probed(self) -> Prediction:
@@ -173,7 +186,7 @@ def _by_probes(
     if views := fast_views(costs, tuple(full.features), score):
         cheap = in_views(views)
         classifier, self_labelled = cheap.learner(PROBE).learn(full.rows)
-        prediction = cheap.tests(PROBE)[0]() if has_test else cheap.probed
+        prediction = cheap.test(PROBE)[0] if has_test else cheap.probed
         fast = classifier, cheap.described(classifier, self_labelled, prediction, costs)
     of_all = full.held_out.predicted(PROBE) if has_test else full.probed
     curve = tuple(learning_curve(full.held_out, of_all, full.frame))
@@ -190,9 +203,10 @@ def _side_by_side(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]
 
 
 def _view_sets(views: Sequence[str], framing: str) -> dict[Views, float]:
-    """The costs of all views, and of the subsets of those that need no pretrained model."""
+    """The costs of all views, and of the subsets of the video's that need no pretrained model."""
     whole = {view: name for view, name in WHOLE.items() if name in views}
-    local = [view for view in views if not view_named(view).is_pretrained and view not in whole.values()]
+    of_video = by_source(views).get(VIDEO, [])
+    local = [view for view in of_video if not view_named(view).is_pretrained and view not in whole.values()]
     costs = {chosen: cost_of(chosen, **followed(framing)) for chosen in view_sets(local, **followed(framing))}
     for chosen in view_sets(list(whole)) if whole else ():
         costs[tuple(whole[view] for view in chosen)] = cost_of(chosen)

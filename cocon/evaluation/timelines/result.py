@@ -63,6 +63,20 @@ class Classifier(Record):
     temporal_network: bool = False
 
 
+class Source(Record):
+    """The video, or an observed view.
+
+    So many recordings are ``lacking`` it, in whole or in part. The figures with it ``given`` and ``without``
+    it are of the held-out recordings that have it beside another; None if there are none.
+    """
+
+    name: str
+    lacking: int
+    lacking_seconds: float
+    given: Figures | None = None
+    without: Figures | None = None
+
+
 class Baseline(Record):
     """A timeline of the most frequent class throughout, where that is not the background."""
 
@@ -106,6 +120,7 @@ class Evaluation(Record):
     time_step: float = STEP
     unknown_gaps: bool = False
     failures: tuple[Failure, ...] = ()
+    sources: tuple[Source, ...] = ()
 
 
 def read_evaluation(path: Path) -> Evaluation:

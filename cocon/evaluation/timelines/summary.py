@@ -7,7 +7,7 @@ from itertools import starmap
 
 from cocon.evaluation.timelines.matching import NEAR_FRAMES, NEAR_SECONDS, OVERLAPS
 from cocon.evaluation.timelines.metrics import Figures
-from cocon.evaluation.timelines.result import Evaluation
+from cocon.evaluation.timelines.result import Evaluation, Source
 from cocon.text.terminal import aligned, duration, printable
 from cocon.text.words import counted
 
@@ -75,6 +75,31 @@ def overview(evaluation: Evaluation) -> list[list[str]]:
     return figures_table({"this model": evaluation.delivered.figures, **fast, name: figures})
 
 
+def sources_in_words(evaluation: Evaluation) -> list[str]:
+    """A sentence on each source of views that adds to others, or that recordings lack."""
+    sentences = []
+    for source in evaluation.sources:
+        clauses = [loss] if (loss := loss_in_words(source)) else []
+        if source.lacking:
+            recordings = counted(source.lacking, "recording")
+            clauses.append(f"it is missing for {duration(source.lacking_seconds)} of {recordings}")
+        sentences += [f"{printable(source.name)}: {'; '.join(clauses)}."] * bool(clauses)
+    return sentences
+
+
+def loss_in_words(source: Source) -> str:
+    """How the figures change without a source, as a clause; empty if that was not measured."""
+    if not (source.given and source.without):
+        return ""
+    both = source.given, source.without
+    if source.given.only_points:
+        f1 = " to ".join(_cell(strict_f1(figures)) for figures in both)
+        return f"without it, F1 within {NEAR_FRAMES} frames goes from {f1}"
+    accuracy = " to ".join(f"{100 * figures.frame_accuracy:.1f}" for figures in both)
+    f1 = " to ".join(_cell(figures.frame_f1) for figures in both)
+    return f"without it, frame accuracy goes from {accuracy} % and frame F1 from {f1}"
+
+
 def baseline(evaluation: Evaluation) -> tuple[str, Figures]:
     """Name and metrics of always saying what is most frequent in training."""
     if evaluation.baseline is None:
@@ -107,6 +132,7 @@ def figures_table(named: Mapping[str, Figures]) -> list[list[str]]:
         return [
             name,
             f"{100 * figures.frame_accuracy:.1f} %",
+            _cell(figures.frame_f1),
             "-" if figures.edit is None else f"{100 * figures.edit:.0f}",
             *(f"{value:.2f}" for value in (*figures.f1, figures.frame_map)),
             f"{figures.false_alarms_per_hour:.1f}",
@@ -114,7 +140,16 @@ def figures_table(named: Mapping[str, Figures]) -> list[list[str]]:
         ]
 
     overlaps = (f"F1@{overlap}" for overlap in OVERLAPS)
-    headings = ["", "frame accuracy", "edit", *overlaps, "frame mAP", "false alarms/h", "false s/h"]
+    headings = [
+        "",
+        "frame accuracy",
+        "frame F1",
+        "edit",
+        *overlaps,
+        "frame mAP",
+        "false alarms/h",
+        "false s/h",
+    ]
     return [headings, *starmap(row, named.items())]
 
 
@@ -133,7 +168,17 @@ def class_tables(figures: Figures) -> list[list[list[str]]]:
     """Tables with their headings: of the classes that last, and of those of points, if there are any."""
     measures, alarms = ["precision", "recall"], "false alarms/h"
     lasting = [
-        ["class", "events", "found", *measures, f"F1@{OVERLAPS[-1]}", "frame AP", "boundary error", alarms]
+        [
+            "class",
+            "events",
+            "found",
+            *measures,
+            f"F1@{OVERLAPS[-1]}",
+            "frame F1",
+            "frame AP",
+            "boundary error",
+            alarms,
+        ]
     ]
     points = [["points", "events", "found", "count error", "within", *measures, "F1", "time error", alarms]]
     for row in sorted(figures.classes, key=lambda row: natural(row.label)):
@@ -146,7 +191,7 @@ def class_tables(figures: Figures) -> list[list[list[str]]]:
             points.append([*counts, off, f"{NEAR_FRAMES} frames", *near, "", ""])
             points.append(["", "", "", "", f"{NEAR_SECONDS} s", *usual, *errors])
         else:
-            lasting.append([*counts, *usual, _cell(row.frame_ap), *errors])
+            lasting.append([*counts, *usual, _cell(row.frame_f1), _cell(row.frame_ap), *errors])
     return [table for table in (lasting, points) if len(table) > 1]
 
 
@@ -158,6 +203,8 @@ def format_evaluation(evaluation: Evaluation) -> str:
     """The tables, the views, and why classes fail."""
     views = f"Views: {', '.join(evaluation.delivered.views)}"
     views += f"; with --fast: {', '.join(evaluation.fast.views)}" if evaluation.fast else ""
+    for sentence in sources_in_words(evaluation):
+        views += "\n" + textwrap.fill(f"  {sentence}", 100, subsequent_indent="    ")
     tables = "\n\n".join(map(aligned, [*class_tables(evaluation.delivered.figures), overview(evaluation)]))
     notes = textwrap.fill(f"{self_training_in_words(evaluation)} {caveat(evaluation)}".strip(), 100)
     failures = [

@@ -66,7 +66,7 @@ class StepFeatures:
 
     Attributes:
         times: by id, when its T time steps are and when the video ends, (T + 1,), s.
-        components: by id, float16 (T, K).
+        components: by id, float16 (T, K); NaN where the view is absent, as it is for other ids.
         projection: that made them.
         presence: by id, (T,), where the view can tell; see :mod:`cocon.features.steps.presence`.
         step: s between the time steps that they were computed for.
@@ -87,6 +87,7 @@ class StepFeatures:
         features: Callable[[str], np.ndarray],
         fit_on: Sequence[str],
         standardise: bool = True,
+        may_lack: bool = False,
     ) -> Self:
         """Compute the features of every video once; memory holds a sample of them, and the components.
 
@@ -95,14 +96,16 @@ class StepFeatures:
             features: float32 (T, D) of an id.
             fit_on: the ids from which the projection is learned, the first ones if there are many.
             standardise: false for features of one unit, of which those that hardly vary are noise.
+            may_lack: whether a row that is all NaN means that the view is absent; it stays NaN.
 
         Raises:
-            DatasetError: features are not finite numbers.
+            DatasetError: features are not finite numbers, or absent throughout ``fit_on``.
         """
 
         def checked(video: str) -> np.ndarray:
             x_TD = features(video)
-            check_finite("the features of time steps", [video] * len(x_TD), x_TD, "look at this video")
+            x_ND = x_TD[~np.isnan(x_TD).all(1)] if may_lack else x_TD
+            check_finite("the features of time steps", [video] * len(x_ND), x_ND, "look at this video")
             return x_TD
 
         # An empty room has the same features for hours. They count once, or the axes would describe the room.
@@ -110,14 +113,26 @@ class StepFeatures:
         for video in fit_on:
             if sum(len(new_ND) for new_ND, _ in sample.values()) < _SAMPLE:
                 x_TD = checked(video)
-                new_T = np.r_[True, (x_TD[1:] != x_TD[:-1]).any(1)]
+                there_T = ~np.isnan(x_TD[:, 0])
+                new_T = np.r_[True, (x_TD[1:] != x_TD[:-1]).any(1) & (there_T[1:] | there_T[:-1])]
                 sample[video] = x_TD[new_T], np.cumsum(new_T) - 1
-        projection = Projection.fit(np.concatenate([new_ND for new_ND, _ in sample.values()]), standardise)
+        seen = [new_ND[~np.isnan(new_ND[:, 0])] for new_ND, _ in sample.values()]
+        if not sum(map(len, seen)):
+            raise DatasetError("no training recording has this view", "add its files, or leave the view out")
+        projection = Projection.fit(np.concatenate(seen), standardise)
         components = {
             video: projection(np.take(*sample.pop(video), axis=0) if video in sample else checked(video))
             for video in times
         }
         return cls(times, components, projection)
+
+    def at(self, video: str, times_N: np.ndarray) -> np.ndarray:
+        """The components of an id at the time steps of another view, (N, K); NaN where it has none."""
+        z_TK = self.components.get(video, np.zeros((0, self.projection.axes_DK.shape[1]), np.float16))
+        if len(z_TK) == len(times_N):
+            return z_TK
+        rows_N = np.searchsorted(self.times.get(video, np.zeros(1)), times_N + self.step / 2)
+        return np.asarray(np.pad(z_TK, ((1, 1), (0, 0)), constant_values=np.nan)[rows_N])
 
     def write(self, path: Path) -> None:
         """Write an ``.npz`` file, atomically."""
@@ -161,15 +176,13 @@ class StepFeatures:
 
 
 def recordings_in(features: Mapping[str, StepFeatures]) -> dict[str, list[Track]]:
-    """The tracks of each recording, from the chunks that every view has."""
-    first, chunks = next(iter(features.values())), defaultdict(list)
-    for video in sorted(first.times, key=chunk_of):
-        steps = len(first.components[video])
-        if all(len(view.components.get(video, ())) == steps for view in features.values()):
-            components = {name: view.components[video] for name, view in features.items()}
-            presences = [view.presence.get(video) for view in features.values()]
-            thumbnails = (view.thumbnails.get(video) for view in features.values())
-            chunks[chunk_of(video)[0]].append(
-                Chunk.of_views(first.times[video], components, presences, thumbnails)
-            )
-    return {recording: tracks_of(own, first.step) for recording, own in chunks.items()}
+    """The tracks of each recording. A chunk has the time steps of the first view that has it."""
+    chunks, step = defaultdict(list), next(iter(features.values())).step
+    for video in sorted({video for view in features.values() for video in view.times}, key=chunk_of):
+        times = next(view.times[video] for view in features.values() if video in view.times)
+        components = {name: view.at(video, times[:-1]) for name, view in features.items()}
+        alike = [view for view in features.values() if len(view.times.get(video, ())) == len(times)]
+        presences = [view.presence.get(video) for view in alike]
+        thumbnails = (view.thumbnails.get(video) for view in alike)
+        chunks[chunk_of(video)[0]].append(Chunk.of_views(times, components, presences, thumbnails))
+    return {recording: tracks_of(own, step) for recording, own in chunks.items()}

@@ -7,6 +7,7 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from cocon.features.steps.presence import MOVING, in_any_view
+from cocon.features.steps.sources import by_source, filled, has_views
 from cocon.features.steps.thumbnails import thumbnail_rows, with_still_subjects
 from cocon.registry.views import shards_of
 
@@ -38,7 +39,7 @@ class Chunk(NamedTuple):
 
     Attributes:
         times: when they are shown, and last when the chunk ends, (T + 1,), s.
-        components: (T, K) by view.
+        components: (T, K) by view; NaN where it is absent.
         presence_T: see :mod:`cocon.features.steps.presence`.
         thumbnails_SHW: see :mod:`cocon.features.steps.thumbnails`; None: the presence says all.
     """
@@ -56,10 +57,19 @@ class Chunk(NamedTuple):
         presences: Sequence[np.ndarray | None],
         thumbnails: Iterable[np.ndarray | None],
     ) -> Self:
-        """From what a classifier's views show, in their order. A person detector needs no thumbnails."""
+        """From what a classifier's views show, in their order. A person detector needs no thumbnails.
+
+        Frames in which no source is whole are left out, like those that a camera has dropped; maybe all.
+        """
         has_detector = "pose" in map(shards_of, components)
         first = None if has_detector else next((own for own in thumbnails if own is not None), None)
-        return cls(times, components, in_any_view(presences, len(times) - 1), first)
+        presence_T = in_any_view(presences, len(times) - 1)
+        seen_T = np.any([has_views(components, views) for views in by_source(components).values()], axis=0)
+        if seen_T.all():
+            return cls(times, components, presence_T, first)
+        rows = np.flatnonzero(seen_T)
+        seen = {view: z_TK[rows] for view, z_TK in components.items()}
+        return cls(times[np.r_[rows, rows.max(initial=-1) + 1]], seen, presence_T[rows])
 
 
 class Track(NamedTuple):
@@ -68,7 +78,7 @@ class Track(NamedTuple):
     Attributes:
         times_T: when they are, s; the track begins with the first.
         end: of the track, s.
-        components: (T, K) by view.
+        components: (T, K) by view; NaN where it is absent.
         presence_T: see :mod:`cocon.features.steps.presence`; None: something always moves.
         frame: the usual seconds between the frames that it was resampled from.
     """
@@ -103,6 +113,17 @@ class Track(NamedTuple):
         components = {view: between_rows(z_TK, places_N) for view, z_TK in self.components.items()}
         frame = float(np.median(np.diff(self.times_T, append=self.end)))
         return Track(times_N, self.end, components, self.presence[np.rint(places_N).astype(int)], frame)
+
+    def without(self, views: Iterable[str]) -> "Track":
+        """As if these views were absent throughout."""
+        absent = {view: np.broadcast_to(np.float16("nan"), self.components[view].shape) for view in views}
+        return self._replace(components={**self.components, **absent})
+
+    def filled(self) -> "Track":
+        """With numbers where a view is absent, so that the steps beside these have a context."""
+        return self._replace(
+            components={v: filled(z_TK, WINDOWS.reach) for v, z_TK in self.components.items()}
+        )
 
     def pooled(self, steps: int) -> "Track":
         """With the mean of every so many steps as one, and without the presence; 1: as it is."""
@@ -153,7 +174,7 @@ def tracks_of(chunks: Sequence[Chunk], step: float) -> list[Track]:
 
 def joined_frames(chunks: Sequence[Chunk], gap: float) -> list[Track]:
     """The frames of chunks as they are, divided where more than ``gap`` seconds are missing."""
-    if not chunks:
+    if not (chunks := [chunk for chunk in chunks if len(chunk.presence_T)]):
         return []
     times, of_views, presences, thumbnails = zip(*chunks, strict=True)
     times_T, ends_T = np.concatenate([own[:-1] for own in times]), np.concatenate([own[1:] for own in times])

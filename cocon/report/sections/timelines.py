@@ -32,6 +32,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "held_out": summary.held_out_in_words(evaluation),
         "caveat": f"{summary.self_training_in_words(evaluation)} {summary.caveat(evaluation)}",
         "overview": summary.overview(evaluation),
+        "sources": summary.sources_in_words(evaluation),
         "baseline": summary.baseline(evaluation),
         "legend": sorted(enumerate(evaluation.classes), key=lambda pair: summary.natural(pair[1])),
         "by_class": summary.class_tables(evaluation.delivered.figures),

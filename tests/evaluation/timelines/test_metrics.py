@@ -25,6 +25,7 @@ def test_the_measures_against_values_by_hand() -> None:
     figures = figures_of(truth(true, [(0, 36)]), found, scores_NC, 0.04)
     a, point = figures.classes
     assert (a.precision, a.recall, a.f1) == pytest.approx((1 / 3, 1 / 2, 2 / 5))
+    assert (a.frame_f1, point.frame_f1, figures.frame_f1) == (2 * 35 / (60 + 45), None, a.frame_f1)
     assert a.false_alarms_per_hour == pytest.approx(100)
     assert a.frame_ap == pytest.approx(2 / 3 + 1 / 3 * 6 / 36)
     assert (point.recall, point.boundary_error) == pytest.approx((0.5, 0.4))

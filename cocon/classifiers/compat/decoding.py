@@ -6,10 +6,10 @@ from typing import Self
 import numpy as np
 from pydantic import Field
 
+from cocon.classifiers.compat.transitions import RULED_OUT, Transitions
 from cocon.classifiers.timelines.curve import NEVER, Curve
 from cocon.classifiers.timelines.files import Record
 from cocon.classifiers.timelines.intervals import holding, merged, positive, runs_of
-from cocon.compat.timelines.transitions import RULED_OUT, Transitions
 from cocon.features.steps.presence import ABSENT
 
 #: s; rival events with less between them follow each other at once

@@ -3,9 +3,9 @@ from itertools import product
 import numpy as np
 import pytest
 
+from cocon.classifiers.compat.decoding import FormerDecoding
+from cocon.classifiers.compat.transitions import Transitions
 from cocon.classifiers.timelines.curve import Curve, TrackScores
-from cocon.compat.timelines.decoding import FormerDecoding
-from cocon.compat.timelines.transitions import Transitions
 
 
 def test_the_path_is_the_best_of_all() -> None:

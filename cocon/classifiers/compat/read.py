@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import numpy as np
 
+from cocon.classifiers.compat.classifier import completed, former_tracks
+from cocon.classifiers.compat.decoding import FormerDecoding
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.decoding import Decoder, Decoding
-from cocon.compat.timelines.classifier import completed, former_tracks
-from cocon.compat.timelines.decoding import FormerDecoding
 
 
 def read_classifier(arrays: Mapping[str, np.ndarray]) -> StepClassifier:
