@@ -71,8 +71,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--table", type=Path, metavar="FILE", help="for --evaluate: the folder's events, as for `cocon run`")
     about = "what the unmarked time of --table is; default: as in the model's training"
     add("--unmarked", choices=("auto", "background", "unknown"), help=about)
-    about = ".csv with count, total and mean duration, and latency per video and class"
+    about = ".csv with count, durations, latency and share per video and class, and a table's own columns"
     add("--summary", type=output_file, metavar="FILE", help=about)
+    add("--bin-duration", type=float, metavar="S", help="divide the summary into time bins of S seconds")
     add_columns(parser)
     add_interpreters(parser)
     add_inference(parser)
@@ -100,6 +101,7 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _check(args: argparse.Namespace) -> None:
+    from cocon.inference.outputs.summary import check_bins
     from cocon.inference.scores import check_decoding
 
     if not args.videos:
@@ -108,11 +110,13 @@ def _check(args: argparse.Namespace) -> None:
         )
     if args.top_k is not None and (args.top_k < 1 or args.timeline):
         raise ConfigError("--top-k must be at least 1, and is no option of a timeline")
-    if not args.timeline and (args.threshold is not None or args.min_duration is not None or args.summary):
+    if not args.timeline and {args.threshold, args.min_duration, args.summary, args.bin_duration} != {None}:
         raise ConfigError(
-            "--threshold, --min-duration and --summary are options of a timeline", "add --timeline"
+            "--threshold, --min-duration, --summary and --bin-duration are options of a timeline",
+            "add --timeline",
         )
     check_decoding(args.threshold, args.min_duration)
+    check_bins(args.bin_duration)
     scored = args.evaluate and args.timeline
     if bool(args.table) != scored or (scored and len(args.videos) > 1):
         raise ConfigError(
@@ -220,17 +224,20 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
 
 def _deliver(args: argparse.Namespace, results: Results) -> None:
     from cocon.inference.outputs.results import KEPT, as_text, log_warnings
+    from cocon.inference.outputs.summary import fixed_columns
 
     for path in args.output:
         if path.suffix.lower() in (".csv", KEPT) or any(result.usable for result in results):
             results.save(path, top_k=args.top_k or 1)
             log.info("wrote %s", path)
     if args.summary:
-        results.save_summary(args.summary)
+        results.save_summary(args.summary, args.bin_duration)
         log.info("wrote %s", args.summary)
     if not args.output:
         say(as_text(results.rows(args.top_k or 1)))
-    if args.timeline and (summary := results.summary()):
+    bins = None if args.summary else args.bin_duration  # with a file for the bins, the totals are enough here
+    if args.timeline and (rows := results.summary(bins)):
+        summary = [{column: row[column] for column in fixed_columns(bins)} for row in rows]
         if args.output:
             say(as_text(summary))
         elif sys.stdout.isatty():
@@ -250,7 +257,8 @@ def _from_shards(args: argparse.Namespace) -> None:
             "to label video files: cocon predict VIDEO ... --model results/<name>/model",
         )
     unread = "--threshold --min-duration --summary --fast --evaluate --table --column --interpreter"
-    warn_if_given(args, f"{unread} --unmarked", "it is no option of --classifiers")
+    warn_if_given(args, f"{unread} --unmarked --bin-duration", "it is no option of --classifiers")
+    from cocon.annotations.written import replacing
     from cocon.commands.ensemble import parse_inputs
     from cocon.config.load import parse_settings
     from cocon.evaluation.classifier import predict
@@ -268,5 +276,6 @@ def _from_shards(args: argparse.Namespace) -> None:
             shard_count=args.shard_count,
         )
     for path in args.output:
-        write_csv(path, rows, list(rows[0]))
-        prepare_for_spreadsheets(path)
+        with replacing(path):
+            write_csv(path, rows, list(rows[0]))
+            prepare_for_spreadsheets(path)

@@ -260,7 +260,8 @@ def write_csv(path: Path, rows: Iterable[Mapping[str, Any]], columns: list[str])
 
 def spreadsheet_cell(text: str) -> str:
     """A cell that spreadsheets show as text: what begins like a formula gets an apostrophe in front."""
-    return f"'{text}" if _FORMULA.match(text) else text
+    is_genotype = text in ("+/+", "+/-", "-/+", "-/-")  # these compute nothing, and R would show the mark
+    return f"'{text}" if _FORMULA.match(text) and not is_genotype else text
 
 
 def from_spreadsheet_cell(cell: str) -> str:

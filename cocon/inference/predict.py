@@ -1,16 +1,23 @@
 """From videos to their results, for the command and for Python."""
 
+import math
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
 from cocon.datasets.manifest import Video
+from cocon.datasets.own.untrimmed.chunks import extent_of, within
 from cocon.inference.events import EventSegmenter
 from cocon.inference.labeller import Labeller
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.load import Model
-from cocon.inference.scores import Segmenter
+from cocon.inference.scores import Scores, Segmenter
 from cocon.inference.views.kept_chunks import KeptChunks
+from cocon.shards.format import FileState
+
+_GROWING = "the file was still being written during the prediction, so its end may be missing"
+#: s by which a whole timeline may be shorter than its file declares
+_ROUNDING = 1.0
 
 Predictor = Callable[[Sequence[Video]], Iterator[Result]]
 """Yields the scores of each video, in order; :meth:`Result.decoded` adds the segments of a timeline."""
@@ -28,11 +35,30 @@ def predictor(
 
 
 def _whole(labeller: Labeller | EventSegmenter, videos: Sequence[Video]) -> Iterator[Result]:
-    for video, (read, p_C) in zip(videos, labeller.predict(videos), strict=True):
+    states = [FileState.of(video.path) for video in videos]
+    for video, state, (read, p_C) in zip(videos, states, labeller.predict(videos), strict=True):
         scores = dict(zip(labeller.classes, p_C.tolist(), strict=read.usable))
-        yield Result(video.id, video.path.absolute(), read.reason, scores)
+        yield replace(_result(video, state, read.reason), scores=scores)
 
 
 def _over_time(segmenter: Segmenter, videos: Sequence[Video]) -> Iterator[Result]:
-    for video, (scores, reason) in zip(videos, segmenter.scores(videos), strict=True):
-        yield Result(video.id, video.path.absolute(), reason, over_time=scores)
+    states = [FileState.of(video.path) for video in videos]
+    for video, state, (scores, reason) in zip(videos, states, segmenter.scores(videos), strict=True):
+        if scores and reason:
+            scores = replace(scores, warnings=(*_lost_ends(video, scores), *scores.warnings))
+        yield replace(_result(video, state, reason), over_time=scores)
+
+
+def _result(video: Video, before: FileState, reason: str) -> Result:
+    """Without an answer yet. A file that is being recorded declares no length, so only its growth tells."""
+    if FileState.of(video.path).contradicts(before):
+        reason = "; ".join(filter(None, [reason, _GROWING]))
+    return Result(video.id, video.path.absolute(), reason, cells=video.cells)
+
+
+def _lost_ends(video: Video, scores: Scores) -> Iterator[str]:
+    """What damage means for the totals; the decoder's reasons speak of packets and chunks."""
+    if extent := extent_of(video.path):
+        (start, end), (first, last) = within(video, extent), scores.span
+        if _ROUNDING < (end - start) - (last - first) < math.inf:
+            yield f"its timeline and totals cover only {last - first:.1f} of {end - start:.1f} s"

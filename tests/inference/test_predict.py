@@ -60,7 +60,6 @@ def test_files_folders_and_tables_get_a_row_each(capfd: pytest.CaptureFixture[st
         ("gone.mp4", "", "file is missing"),
     ]
     assert "2 of 6 videos cannot be read" in capfd.readouterr().err
-    assert not list(Path().glob(".*.partial"))
 
 
 def test_top_k_on_the_terminal_and_nothing_else(capfd: pytest.CaptureFixture[str]) -> None:
@@ -99,6 +98,74 @@ def test_a_stopped_command_resumes(project: Project, monkeypatch: pytest.MonkeyP
     assert cocon(*command, "x.csv") == 0
     assert asked[-1] == ["a.mp4", "c.mp4"], "the changed one and the missing one"
     assert Path("x.csv").read_bytes() == Path("whole.csv").read_bytes()
+
+
+@pytest.mark.parametrize("kept", [0.01, 0.6], ids=["unreadable", "half"])
+def test_only_a_bad_video_is_computed_again(kept: float, capfd: pytest.CaptureFixture[str]) -> None:
+    whole = write_video(Path("late.webm"), [0] * 60).read_bytes()
+    Path("late.webm").write_bytes(whole[: int(kept * len(whole))])
+    Path("t.csv").write_text("video,Animal\nnew/a.mp4,m1\nlate.webm,m2\n")
+    command = "predict", "t.csv", "--model", "model", "--timeline", "--summary", "s.csv"
+    assert cocon(*command) == (3 if kept < 0.1 else 0)
+    Path("late.webm").write_bytes(whole)
+    Path("t.csv").write_text("video,Animal\nnew/a.mp4,007\nlate.webm,m2\n")
+    assert cocon(*command, "--bin-duration", 4) == 0
+    assert "1 of 2 videos are done" in capfd.readouterr().err
+    assert {(r["Animal"], r["observed_duration"], r["warnings"]) for r in read_csv(Path("s.csv"))} == {
+        ("007", "1.200", ""),
+        ("m2", "4.000", ""),
+        ("m2", "2.000", ""),
+    }
+    assert not list(Path().glob(".*.partial"))
+
+
+def test_half_a_file_is_named_in_every_output(capfd: pytest.CaptureFixture[str]) -> None:
+    whole = write_video(Path("cut.webm"), [0] * 60).read_bytes()
+    Path("cut.webm").write_bytes(whole[: len(whole) // 2])
+    assert cocon("predict", "cut.webm", "--model", "model", "--timeline", "--output", "x.npz") == 0
+    texts, names = [capfd.readouterr().err], ["x.html", "x.vtt", "x.eaf", "x.json"]
+    assert (
+        cocon("predict", "x.npz", "--timeline", "--summary", "s.csv", *(f"--output={n}" for n in names)) == 0
+    )
+    texts += [capfd.readouterr().err, *(Path(name).read_text() for name in [*names, "s.csv"])]
+    for text in texts:
+        assert re.search(r"(?s)ends after.*cover only \d\.\d of 6.0 s", text)
+    assert "warning: cut.webm: " in texts[0]
+
+
+@pytest.mark.parametrize("options", [[], ["--timeline"]])
+def test_a_file_that_grows_is_named(
+    options: list[str], monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
+    of_videos = FeatureExtractor.of_videos
+
+    def while_recording(*arguments: Any) -> Iterator[Windows]:
+        read = list(of_videos(*arguments))
+        write_video(Path("new/a.mp4"), [0] * 24)
+        yield from read
+
+    monkeypatch.setattr(FeatureExtractor, "of_videos", while_recording)
+    assert cocon("predict", "-q", "new", "--model", "model", "--output", "x.csv", *options) == 0
+    (warning,) = capfd.readouterr().err.splitlines()
+    assert warning.startswith("warning: new/a.mp4: the file was still being written")
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "predict --timeline --summary x.csv",
+        "predict --timeline --output x.html",
+        "predict --output x.csv",
+        "embed --output x.csv",
+    ],
+)
+def test_an_edited_output_is_kept(command: str) -> None:
+    words, output = [*command.split(), "new/a.mp4", "--model", "model"], Path(command.split()[-1])
+    assert cocon(*words) == cocon(*words) == 0
+    assert not output.with_stem("x.old").exists()
+    output.write_bytes(edited := output.read_bytes() + b"my note")
+    assert cocon(*words) == 0
+    assert output.with_stem("x.old").read_bytes() == edited != output.read_bytes()
 
 
 def test_a_timeline_in_all_formats_and_again_from_its_scores(capfd: pytest.CaptureFixture[str]) -> None:
@@ -205,6 +272,8 @@ def test_names_of_published_models_may_be_separated_by_spaces() -> None:
         ("new --model model --timeline --output x.html", "x.html holds one video, not 3"),
         ("new --model model --threshold 0.5", "add --timeline"),
         ("new --model model --timeline --threshold 5 --output x.csv", "not between 0 and 1"),
+        ("new --model model --bin-duration 60", "add --timeline"),
+        ("new --model model --timeline --bin-duration 0", "a time bin cannot last 0 s"),
         ("new --model model --top-k 0", "--top-k must be at least 1"),
         ("x.csv --model model --output x.csv", "is one of the inputs"),
         ("new --labels one", "two or more different names"),

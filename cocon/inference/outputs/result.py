@@ -19,6 +19,7 @@ class Result:
         scores: the probability of each class for the whole video; empty in a timeline.
         over_time: of a timeline: ``times`` (T, 2) in seconds, ``probabilities`` (T, C) and ``classes``.
         segments: of a timeline, ordered by start.
+        cells: of its row in a table of videos, by column: animal, treatment and the like.
     """
 
     video: str
@@ -27,6 +28,7 @@ class Result:
     scores: Mapping[Any, float] = field(default_factory=dict)
     over_time: Scores | None = field(default=None, repr=False)
     segments: Sequence[Segment] = ()
+    cells: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def label(self) -> Any:

@@ -1,9 +1,8 @@
 """The answer of a model, the same in Python and in the shell: a result per video, and its files."""
 
-import contextlib
 import logging
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any, Self, overload
 
@@ -12,20 +11,19 @@ from cocon.errors import ConfigError, DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.scores_file import read_scores, write_scores
+from cocon.inference.outputs.summary import Row, summary_of
 from cocon.inference.outputs.timeline_files import write_elan, write_label_studio, write_page, write_subtitles
 from cocon.inference.scores import NONE, check_decoding
 from cocon.text.terminal import aligned, printable
 
 log = logging.getLogger(__name__)
 
-Row = dict[str, Any]
 KEPT = ".npz"
 #: what holds the timeline of a single video, by suffix
 _OF_ONE_TIMELINE = {".vtt": write_subtitles, ".html": write_page, ".eaf": write_elan}
 _LABEL_STUDIO = ".json"
 #: what people correct, and train on
 _CORRECTED = (".csv", ".vtt", ".eaf", _LABEL_STUDIO)
-_SUMMARY = ["video", "label", "count", "total_duration", "mean_duration", "latency", "warnings"]
 
 
 class Results(Sequence[Result]):
@@ -87,12 +85,23 @@ class Results(Sequence[Result]):
             for row in _rows_of(result, top_k) or [{}]
         ]
 
-    def summary(self) -> list[Row]:
-        """A row per timeline and class: ``count``, ``total_duration`` and ``mean_duration`` of its segments,
-        and ``latency``, from the beginning of the video to the first. Seconds; None if there is no segment.
+    def summary(self, bin_duration: float | None = None) -> list[Row]:
+        """A row per timeline and class, for ``pandas.DataFrame``. Times are seconds.
+
+        It has the ``count``, ``total_duration`` and ``mean_duration`` of the segments; the ``latency`` from
+        the beginning of the video to the first; the ``observed_duration`` without pauses and unreadable
+        time, and the class's ``share`` of it; the further columns of a table of videos; and ``warnings``.
+        What does not exist is None.
+
+        Args:
+            bin_duration: gives a row per time bin, from ``bin_start`` to ``bin_end``. The time of a segment
+                is divided among the bins; for the other measures it belongs to the bin in which it begins.
+
+        Raises:
+            ConfigError: these are no timelines, or the bins are too short.
         """
         self._need_timeline("a summary")
-        return [row for result in self for row in _summary_of(result)]
+        return summary_of(self, bin_duration)[1]
 
     def save(self, path: str | os.PathLike[str], *, top_k: int = 1) -> None:
         """Write what ``cocon predict --output`` writes.
@@ -108,7 +117,7 @@ class Results(Sequence[Result]):
         """
         path = Path(path)
         check_format(path, self.timeline, len(self))
-        with replacing(path) if path.suffix.lower() in _CORRECTED else contextlib.nullcontext():
+        with replacing(path):
             self._write(path, top_k)
 
     def _write(self, path: Path, top_k: int) -> None:
@@ -123,9 +132,12 @@ class Results(Sequence[Result]):
         else:
             _OF_ONE_TIMELINE[suffix](path, self[0])
 
-    def save_summary(self, path: str | os.PathLike[str]) -> None:
-        """Write :meth:`summary` as CSV."""
-        write_table(Path(path), self.summary(), _SUMMARY)
+    def save_summary(self, path: str | os.PathLike[str], bin_duration: float | None = None) -> None:
+        """Write :meth:`summary` as CSV; a file that somebody has edited is kept as ``NAME.old.csv``."""
+        self._need_timeline("a summary")
+        columns, rows = summary_of(self, bin_duration)
+        with replacing(Path(path)):
+            write_table(Path(path), rows, columns)
 
     def _need_timeline(self, what: str) -> None:
         if not self.timeline:
@@ -156,7 +168,6 @@ def as_text(rows: Sequence[Row]) -> str:
     """A table for the terminal; the column of reasons is left out if there is none."""
     table = list(map(_cells, rows))
     columns = [name for row in table[:1] for name in row if name != "reason" or any(r[name] for r in table)]
-    columns = [name for name in columns if name != "warnings"]
     lines = [columns, *([printable(row[name]) for name in columns] for row in table)]
     return aligned(lines, left=len(columns))
 
@@ -173,7 +184,7 @@ def _cells(row: Row) -> dict[str, str]:
             return NONE if column == "label" and row.get("score") is not None else ""
         if column == "label" or not isinstance(value, float):
             return str(value)
-        return format(value, ".4f" if column == "score" else ".3f")
+        return format(value, ".4f" if column in ("score", "share") else ".3f")
 
     return {column: cell(column, value) for column, value in row.items()}
 
@@ -183,15 +194,3 @@ def _rows_of(result: Result, top_k: int) -> list[Row]:
     return [segment._asdict() for segment in result.segments] + [
         {"label": label, "score": score} for label, score in best
     ]
-
-
-def _summary_of(result: Result) -> Iterator[Row]:
-    if result.over_time is None:
-        return
-    for label in result.over_time.classes:
-        bouts = [segment for segment in result.segments if segment.label == label]
-        total = float(sum(bout.end - bout.start for bout in bouts))
-        mean = total / len(bouts) if bouts else None
-        latency = bouts[0].start - result.over_time.span[0] if bouts else None
-        cells = [result.video, label, len(bouts), total, mean, latency, "; ".join(result.warnings)]
-        yield dict(zip(_SUMMARY, cells, strict=True))

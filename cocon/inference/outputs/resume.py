@@ -5,6 +5,7 @@ import contextlib
 import io
 import logging
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 from zipfile import BadZipFile
@@ -12,7 +13,7 @@ from zipfile import BadZipFile
 import numpy as np
 
 from cocon.datasets.manifest import Video
-from cocon.files import fingerprint
+from cocon.files import fingerprint, write_text
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.scores_file import from_arrays, to_arrays
 from cocon.shards.format import FileState
@@ -24,7 +25,10 @@ log = logging.getLogger(__name__)
 def resumed(
     videos: Sequence[Video], compute: Callable[[Sequence[Video]], Iterable[Result]], output: Path, job: Any
 ) -> Iterator[list[Result]]:
-    """The result of every video; the journal ``.<output>.partial`` is removed when the block succeeds.
+    """The result of every video.
+
+    The journal ``.<output>.partial`` is removed when the block succeeds. If some videos were unreadable or
+    damaged, it keeps the others, so that the same command computes only those again.
 
     Args:
         videos: all of them.
@@ -44,20 +48,25 @@ def resumed(
             for video, result in zip(pending, compute(pending), strict=True):
                 done[keys[video.id]] = result
                 if result.usable:  # a video that could not be read is tried again
-                    # The line break comes first: the line before may have been cut short.
-                    file.write(f"\n{keys[video.id]} {_encoded(result)}")
+                    file.write(_line(keys[video.id], result))
                     file.flush()
     finally:
         if journal.exists() and not journal.stat().st_size:
             journal.unlink()
-    yield [done[keys[video.id]] for video in videos]
-    journal.unlink(missing_ok=True)
+    # The table's own columns may have been edited since.
+    yield [replace(done[keys[video.id]], cells=video.cells) for video in videos]
+    whole = [key for key in keys.values() if not done[key].reason]
+    if 0 < len(whole) < len(videos):
+        write_text(journal, "".join(_line(key, done[key]) for key in whole))
+    else:
+        journal.unlink(missing_ok=True)
 
 
-def _encoded(result: Result) -> str:
+def _line(key: str, result: Result) -> str:
+    """The line break comes first: the line before may have been cut short."""
     memory = io.BytesIO()
     np.savez_compressed(memory, allow_pickle=False, **to_arrays([result], result.over_time is not None))
-    return base64.b64encode(memory.getvalue()).decode()
+    return f"\n{key} {base64.b64encode(memory.getvalue()).decode()}"
 
 
 def _entries(journal: Path) -> Iterator[tuple[str, Result]]:

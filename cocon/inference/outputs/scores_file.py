@@ -43,6 +43,7 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
     for number, result in enumerate(results):
         video: dict[str, Any] = {"video": result.video, "path": str(result.path), "reason": result.reason}
         video["scores"] = list(result.scores.items())  # as keys, labels would lose their type
+        video["cells"] = dict(result.cells)
         if (scores := result.over_time) is not None:
             values = {field.name: getattr(scores, field.name) for field in fields(scores)}
             large = {name: value for name, value in values.items() if isinstance(value, np.ndarray)}
@@ -70,5 +71,6 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
             names = [field.name for field in fields(kind) if f"{number}.{field.name}" in arrays]
             over_time = kind(**values | {name: arrays[f"{number}.{name}"] for name in names})
         scores = {label: float(score) for label, score in video["scores"]}
-        results.append(Result(video["video"], Path(video["path"]), video["reason"], scores, over_time))
+        path, cells = Path(video["path"]), dict(video.get("cells", {}))
+        results.append(Result(video["video"], path, video["reason"], scores, over_time, cells=cells))
     return results, bool(document["timeline"])

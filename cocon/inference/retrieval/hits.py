@@ -10,6 +10,7 @@ from urllib.parse import quote
 
 import cv2
 
+from cocon.annotations.written import replacing
 from cocon.errors import ConfigError
 from cocon.files import write_text
 from cocon.inference.outputs.results import write_table
@@ -34,10 +35,11 @@ class Hits(list[Hit]):
     def save(self, path: str | os.PathLike[str]) -> None:
         """Write what ``cocon search --output`` writes: ``.csv``, or ``.html`` for a page of thumbnails."""
         check_format(path := Path(path))
-        if path.suffix.lower() == ".html":
-            write_page(path, self.query, self)
-        else:
-            write_table(path, [hit._asdict() for hit in self], Hit._fields)
+        with replacing(path):
+            if path.suffix.lower() == ".html":
+                write_page(path, self.query, self)
+            else:
+                write_table(path, [hit._asdict() for hit in self], Hit._fields)
 
 
 def check_format(path: Path) -> None:

@@ -1,0 +1,93 @@
+"""The summary of timelines: one tidy table with a row per video, class and time bin."""
+
+import math
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import numpy as np
+
+from cocon.classifiers.timelines.intervals import covered, merged
+from cocon.errors import ConfigError
+from cocon.inference.outputs.result import Result
+
+Row = dict[str, Any]
+_MEASURES = ("count", "total_duration", "mean_duration", "latency", "observed_duration", "share")
+_BIN = ("bin_start", "bin_end")
+#: s
+_SHORTEST_BIN = 0.1
+#: A recording of ten minutes often has a few frames more. A rest below both, in bins and in seconds, joins
+#: the last bin.
+_REST_BINS, _REST_SECONDS = 0.05, 0.5
+
+
+def check_bins(bin_duration: float | None) -> None:
+    """Raise ConfigError unless time bins can last so many seconds."""
+    if bin_duration is not None and not _SHORTEST_BIN <= bin_duration < math.inf:
+        raise ConfigError(f"a time bin cannot last {bin_duration:g} s", f"give {_SHORTEST_BIN} s or more")
+
+
+def fixed_columns(bin_duration: float | None) -> list[str]:
+    """The columns before those of the user's table and the warnings."""
+    return ["video", "label", *_MEASURES, *(_BIN if bin_duration else ())]
+
+
+def summary_of(results: Sequence[Result], bin_duration: float | None) -> tuple[list[str], list[Row]]:
+    """The columns and the rows; see :meth:`~cocon.inference.outputs.results.Results.summary`."""
+    check_bins(bin_duration)
+    fixed, own = fixed_columns(bin_duration), _own_columns(results)
+    rows = [
+        {column: row[column] for column in fixed}
+        | {name: result.cells.get(column, "") for column, name in own.items()}
+        | {"warnings": "; ".join(result.warnings)}
+        for result in results
+        for row in _measured(result, bin_duration)
+    ]
+    return [*fixed, *own.values(), "warnings"], rows
+
+
+def _own_columns(results: Sequence[Result]) -> dict[str, str]:
+    """The columns of the user's tables, each with a name that the summary does not have yet."""
+    names = {column: column for result in results for column in result.cells}
+    ours = {"video", "label", *_MEASURES, *_BIN, "warnings"}
+    for column in names.keys() & ours:
+        while names[column] in names:
+            names[column] = f"table_{names[column]}"
+    return names
+
+
+def _measured(result: Result, bin_duration: float | None) -> Iterator[Row]:
+    if result.over_time is None:
+        return
+    begin, end = result.over_time.span
+    bins_B2 = _bins(end - begin, bin_duration)
+    # All time with frames has a segment, if only one of none of the classes.
+    observed_B = covered(merged(np.array([s[:2] for s in result.segments])) - begin, bins_B2)
+    for label in result.over_time.classes:
+        bouts_E2 = np.reshape([s[:2] for s in result.segments if s.label == label], (-1, 2)) - begin
+        total_B = covered(merged(bouts_E2), bins_B2)
+        by_bin = np.split(bouts_E2, np.searchsorted(bouts_E2[:, 0], bins_B2[1:, 0] - 1e-6))
+        for (start, stop), observed, total, begun_N2 in zip(
+            bins_B2.tolist(), observed_B.tolist(), total_B.tolist(), by_bin, strict=True
+        ):
+            yield {
+                "video": result.video,
+                "label": label,
+                "count": len(begun_N2),
+                "total_duration": total,
+                "mean_duration": float(np.diff(begun_N2).mean()) if len(begun_N2) else None,
+                "latency": float(begun_N2[0, 0]) if len(begun_N2) else None,
+                "observed_duration": observed,
+                "share": total / observed if observed > 1e-6 else None,
+                "bin_start": start,
+                "bin_end": stop,
+            }
+
+
+def _bins(seconds: float, bin_duration: float | None) -> np.ndarray:
+    """Start and end of the bins of so many seconds, (B, 2); without a duration there is one."""
+    cuts_C = np.zeros(0)
+    if bin_duration:
+        cuts_C = np.arange(
+            bin_duration, seconds - min(_REST_BINS * bin_duration, _REST_SECONDS), bin_duration
+        )
+    return np.column_stack([np.append(0.0, cuts_C), np.append(cuts_C, seconds)])
