@@ -8,6 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 ALLOWED_BY_EXTRACTORS = {
     "cocon.compat.names",
     "cocon.config.load",
@@ -57,51 +59,6 @@ LAYERS = (
 )
 LAYER = {package: number for number, layer in enumerate(LAYERS) for package in layer.split()}
 
-#: the parts of cocon.compat: the package whose layer each is in, and the only files that may import it
-COMPAT = {
-    "dct": ("shards", ["cocon/shards/codecs.py"]),
-    "defaults": (
-        "config",
-        [
-            "cocon/config/load.py",
-            "cocon/workflow/jobs.py",
-            "cocon/workflow/new_project.py",
-            "workflow/rules/common.smk",
-        ],
-    ),
-    "marks": ("config", []),
-    "names": (
-        "compat",
-        [
-            "cocon/__init__.py",
-            "cocon/cli.py",
-            "cocon/classifiers/timelines/classifier.py",
-            "cocon/features/steps/components.py",
-            "cocon/losses/clip_vectors.py",
-            "cocon/models/encoder.py",
-            "cocon/registry/pretrainings.py",
-            "cocon/video/__init__.py",
-            "view_extractors/base.py",
-        ],
-    ),
-    "records": ("workflow", ["workflow/rules/common.smk"]),
-    "releases": (
-        "config",
-        [
-            "cocon/commands/run.py",
-            "cocon/config/load.py",
-            "cocon/workflow/jobs.py",
-            "cocon/workflow/new_project.py",
-            "workflow/rules/common.smk",
-        ],
-    ),
-    "rules": ("workflow", ["workflow/rules/common.smk"]),
-    "timelines": (
-        "classifiers",
-        ["cocon/classifiers/timelines/classifier.py", "cocon/classifiers/timelines/decoding.py"],
-    ),
-}
-
 
 @functools.cache
 def imports(folder: Path) -> list[tuple[str, str]]:
@@ -121,8 +78,6 @@ def imports(folder: Path) -> list[tuple[str, str]]:
 def package_of(name: str, folder: Path) -> str:
     """The part of cocon that a dotted name or a path belongs to; ``cocon`` for what its own file defines."""
     head, *rest = name.split(".")
-    if name.startswith("cocon.compat."):
-        return COMPAT[rest[1]][0]
     if rest and ((folder / rest[0]).is_dir() or (folder / f"{rest[0]}.py").exists()):
         return rest[0]
     return head
@@ -167,29 +122,20 @@ def test_an_import_that_leads_upwards_is_found(tmp_path: Path) -> None:
     ]
 
 
-def test_no_modules_import_each_other_in_a_circle(repository: Path) -> None:
-    """Within a package as well; imports in functions count."""
-    files = sorted((repository / "cocon").rglob("*.py"))
+@pytest.mark.parametrize("package", ["cocon", "view_extractors"])
+def test_no_modules_import_each_other_in_a_circle(repository: Path, package: str) -> None:
+    """Imports in functions count."""
+    files = sorted((repository / package).rglob("*.py"))
     names = {path: ".".join(path.relative_to(repository).with_suffix("").parts) for path in files}
     modules = {name.removesuffix(".__init__") for name in names.values()}
     graph: dict[str, set[str]] = {name: set() for name in modules}
-    for where, name in imports(repository / "cocon"):
+    for where, name in imports(repository / package):
         importer = names[repository / where.partition(":")[0]].removesuffix(".__init__")
         while name and name not in modules:
             name = name.rpartition(".")[0]
         if name and name != importer:
             graph[importer].add(name)
     list(graphlib.TopologicalSorter(graph).static_order())  # a CycleError names the circle
-
-
-def test_few_files_import_what_serves_earlier_releases(repository: Path) -> None:
-    found = [*imports(repository / "cocon"), *imports(repository / "view_extractors")]
-    for path in repository.glob("workflow/rules/*.smk"):
-        names = re.findall(r"^from (\S+) import (\w*)", path.read_text(), re.M)
-        found += [(str(path.relative_to(repository)), ".".join(name)) for name in names]
-    for where, name in found:
-        if name.startswith("cocon.compat.") and not where.startswith("cocon/compat/"):
-            assert where.partition(":")[0] in COMPAT[name.split(".")[2]][1], f"{where} imports {name}"
 
 
 def test_cocon_does_not_import_the_extractors(repository: Path) -> None:

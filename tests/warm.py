@@ -53,7 +53,7 @@ _WORKFLOW = (
     "snakemake.executors.dryrun",
     "smart_open",
     "cocon.commands.summary",
-    "cocon.compat.records",
+    "cocon.workflow.compat.records",
     "cocon.workflow.tables",
 )
 

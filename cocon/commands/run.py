@@ -21,8 +21,8 @@ from cocon.commands.arguments import CONFIG, add_columns, columns_of, model_name
 from cocon.commands.run_folder import Choices, chosen_keys, describe_folder
 from cocon.commands.run_progress import Progress, errors_held_back, register
 from cocon.commands.summary import say_results
-from cocon.compat.releases import FILE, keep_release
 from cocon.config import PROGRAM
+from cocon.config.compat.releases import FILE, keep_release
 from cocon.config.load import first_file, load_settings
 from cocon.config.schema import Config
 from cocon.datasets.manifest import TRAIN, read_manifest

@@ -22,9 +22,9 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from cocon.compat.defaults import with_kept_defaults
-from cocon.compat.releases import release_of
 from cocon.config import PROGRAM, flat, merged
+from cocon.config.compat.defaults import with_kept_defaults
+from cocon.config.compat.releases import release_of
 from cocon.config.problems import SectionT, validated
 from cocon.config.reading import parse, read_file
 from cocon.config.schema import AnyDataset, Config, ViewExtraction

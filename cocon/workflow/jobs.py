@@ -19,9 +19,9 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from cocon.compat.defaults import unrecorded
-from cocon.compat.releases import release_of
 from cocon.config import merged
+from cocon.config.compat.defaults import unrecorded
+from cocon.config.compat.releases import release_of
 from cocon.config.keys_read import Document, differences
 
 FOLDER = "made"

@@ -5,9 +5,9 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.compat.defaults import recipe_as_of
-from cocon.compat.releases import is_chosen, release_of
 from cocon.config import merged
+from cocon.config.compat.defaults import recipe_as_of
+from cocon.config.compat.releases import is_chosen, release_of
 from cocon.config.load import first_file
 from cocon.config.schema import Columns, Config, FolderDataset, Recipe
 from cocon.datasets.manifest import TRAIN, Video

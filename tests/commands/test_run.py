@@ -15,9 +15,9 @@ import yaml
 from cocon.commands.run import new_defaults, run
 from cocon.commands.run_folder import Choices, describe_folder
 from cocon.commands.run_progress import Progress, RunningJob, sentence, stage_of
-from cocon.compat.defaults import kept_keys
-from cocon.compat.releases import keep_release, release_of
 from cocon.config import PROGRAM
+from cocon.config.compat.defaults import kept_keys
+from cocon.config.compat.releases import keep_release, release_of
 from cocon.config.load import load_config
 from cocon.datasets.own.unlabelled import uses_unlabelled
 from cocon.errors import ConfigError

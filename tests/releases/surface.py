@@ -1,7 +1,7 @@
 """What the project offers to scripts and to files of settings, as a list that only grows.
 
 ``surface.json`` has every command with its options, key with its default, rule, and name of docs/api.md with
-its parameters that any release has offered. ``cocon/compat/recipes/`` has the recipes of config.yaml.
+its parameters that any release has offered. ``cocon/config/compat/recipes/`` has the recipes of config.yaml.
 After an addition, or a change of a recipe, record again:
 
     python -m tests.releases.surface
@@ -21,7 +21,7 @@ import yaml
 
 import cocon.cli
 import view_extractors.cli
-from cocon.compat.defaults import RECIPES
+from cocon.config.compat.defaults import RECIPES
 from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.versions import __version__

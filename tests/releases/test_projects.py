@@ -12,9 +12,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.compat.records import take_over
-from cocon.compat.releases import release_of
+from cocon.config.compat.releases import release_of
 from cocon.shards import Shard
+from cocon.workflow.compat.records import take_over
 from cocon.workflow.jobs import Records
 from tests import warm
 from tests.releases.archives import RELEASES, unpacked
@@ -238,7 +238,7 @@ def test_a_killed_take_over_keeps_the_release(
         (results / "mine" / "made").mkdir()
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("cocon.compat.records._noted", killed)
+    monkeypatch.setattr("cocon.workflow.compat.records._noted", killed)
     with pytest.raises(KeyboardInterrupt):
         take_over(Records(results), "mine", results.parent / ".snakemake" / "metadata")
     assert release_of(results / "mine") == "0.1.0"

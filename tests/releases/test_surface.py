@@ -5,15 +5,15 @@ from typing import Any
 
 import pytest
 
-from cocon.compat.defaults import FORMER, frozen_recipes
 from cocon.compat.names import MODULES, typed_today
-from cocon.compat.rules import rule_of
 from cocon.config import PROGRAM, flat
+from cocon.config.compat.defaults import FORMER, frozen_recipes
 from cocon.config.load import load_config
 from cocon.versions import __version__
+from cocon.workflow.compat.rules import rule_of
 from tests.releases.surface import RECORDED, shipped_recipes, surface
 
-ADVICE = "give it a line in cocon/compat/names.py or rules.py, or offer it again"
+ADVICE = "give it a line in cocon/compat/names.py or cocon/workflow/compat/rules.py, or offer it again"
 #: values of jobs are chosen anew in each release: no result depends on them
 _OF_JOBS = "jobs."
 
@@ -51,7 +51,7 @@ def test_defaults(offered: dict[str, Any], today: dict[str, Any]) -> None:
     changed = {key for key, value in offered["keys"].items() if today["keys"].get(key, value) != value}
     kept = {f"recipes.*.{key}" for keys in FORMER.values() for key in keys}
     assert {key for key in changed - kept if not key.startswith(_OF_JOBS)} == set(), (
-        "finished projects would compute again: add a line to FORMER of cocon/compat/defaults.py"
+        "finished projects would compute again: add a line to FORMER of cocon/config/compat/defaults.py"
     )
 
 

@@ -7,8 +7,8 @@ import pytest
 import yaml
 
 from benchmarks.video_files import write
-from cocon.compat.releases import keep_release
 from cocon.config import PROGRAM, flat, merged
+from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config, load_settings
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.workflow.new_project import start_project

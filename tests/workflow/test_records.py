@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from cocon.compat.records import take_over
-from cocon.compat.releases import release_of
+from cocon.config.compat.releases import release_of
+from cocon.workflow.compat.records import take_over
 from cocon.workflow.jobs import Records, write_record
 from tests.workflow.conftest import LONG_AGO
 

@@ -6,8 +6,8 @@ import yaml
 
 from benchmarks.video_files import write
 from cocon.commands.run_folder import Choices, describe_folder
-from cocon.compat.releases import keep_release
 from cocon.config import PROGRAM
+from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config
 from cocon.datasets.own.untrimmed.time_step import time_step_of
 from cocon.workflow.new_project import start_project

@@ -15,10 +15,8 @@ from snakemake.logging import logger
 from snakemake.settings.types import DeploymentMethod, RerunTrigger
 
 from cocon.commands.summary import say_results
-from cocon.compat.defaults import kept_keys
-from cocon.compat.records import take_over
-from cocon.compat.releases import keep_release, release_for
-from cocon.compat.rules import group_as_named, overwrite_as_named
+from cocon.config.compat.defaults import kept_keys
+from cocon.config.compat.releases import keep_release, release_for
 from cocon.config.ignored import notices
 from cocon.config.load import load_config
 from cocon.config.under_snakemake import config_files
@@ -35,6 +33,8 @@ from cocon.text.terminal import printable
 from cocon.workflow import ablations, cluster, encoders, evaluation, extraction, model, one_pass, tables
 from cocon.workflow import wildcards as values
 from cocon.workflow import events as event_jobs
+from cocon.workflow.compat.records import take_over
+from cocon.workflow.compat.rules import group_as_named, overwrite_as_named
 from cocon.workflow.jobs import cli_options
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project

@@ -176,7 +176,7 @@ class Config(Section):
         return recipe
 
     def keep_recipe(self, dataset: str, recipe: Recipe) -> None:
-        """Process a data set with the defaults that it was made with, see :mod:`cocon.compat.defaults`."""
+        """Give a data set the defaults that it was made with, see :mod:`cocon.config.compat.defaults`."""
         self._kept[dataset] = recipe
 
     def owner_of_shards(self, dataset: str) -> str:

@@ -2,8 +2,8 @@ from pathlib import Path
 
 import pytest
 
-from cocon.compat.defaults import with_kept_defaults
-from cocon.compat.releases import keep_release
+from cocon.config.compat.defaults import with_kept_defaults
+from cocon.config.compat.releases import keep_release
 from cocon.config.schema import Config, Kinetics400Dataset, Ucf101Dataset
 from cocon.datasets.findings import check_videos, find
 from cocon.datasets.manifest import Facts, Video, videos_of

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from cocon.compat.releases import FILE, keep_release, release_of
 from cocon.config import merged
+from cocon.config.compat.releases import FILE, keep_release, release_of
 from cocon.config.schema import Evaluation
 from cocon.errors import OutputError
 from cocon.registry.views import VIEWS

@@ -12,9 +12,9 @@ from typing import Any
 
 import yaml
 
-from cocon.compat.marks import before_marks, marks_in
-from cocon.compat.releases import number, release_for
 from cocon.config import flat
+from cocon.config.compat.marks import before_marks, marks_in
+from cocon.config.compat.releases import number, release_for
 from cocon.config.keys_read import defaults_of
 from cocon.config.problems import validated
 from cocon.config.reading import read_file

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.compat.releases import number
+from cocon.config.compat.releases import number
 from cocon.config.reading import read_file
 from cocon.errors import ConfigError
 from cocon.text.tables import read_text

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 import yaml
 
-from cocon.compat.defaults import frozen_recipes, kept_keys, recipe_of_release
-from cocon.compat.releases import keep_release
 from cocon.config import PROGRAM, flat
+from cocon.config.compat.defaults import frozen_recipes, kept_keys, recipe_of_release
+from cocon.config.compat.releases import keep_release
 from cocon.config.keys_read import defaults_of
 from cocon.errors import ConfigError
 from cocon.versions import __version__
@@ -94,7 +94,8 @@ def test_the_frozen_recipes_are_what_the_marks_say(release: str) -> None:
 def test_a_recipe_may_gain_lose_and_change_keys(recipe: str, monkeypatch: pytest.MonkeyPatch) -> None:
     frozen = {"0.7.0": {"blocks": 6, "stride": 2}, __version__: {"blocks": 7, "frames_per_block": 1}}
     monkeypatch.setattr(
-        "cocon.compat.defaults.frozen_recipes", lambda release: {"small": flat({"clip": frozen[release]})}
+        "cocon.config.compat.defaults.frozen_recipes",
+        lambda release: {"small": flat({"clip": frozen[release]})},
     )
     keep_release(Path("results/mine"), "0.7.0")
     config = load(

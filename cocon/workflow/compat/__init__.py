@@ -1,0 +1,1 @@
+"""The workflows of earlier releases: former names of ``rules``, and results without ``records``."""
