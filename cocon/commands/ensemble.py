@@ -81,11 +81,11 @@ def run(args: argparse.Namespace) -> None:
     scores: Scores
     tradeoffs: Mapping[str, Tradeoff] = {}
     if method == "weighted" and protocol == "linear" and settings.cheapest_views:
-        training = TrainingSet.of(split, groups, tables, unlabelled, settings.keep_views)
+        training = TrainingSet.of(split, groups, tables, unlabelled, settings)
         framing = next(iter(tables.values())).settings.get("clip", {}).get("framing", "")
         scores, weights, tradeoffs = fuse_cheapest(task, split, training, framing)
     elif method == "weighted" and protocol in ("linear", "retrieval"):
-        scores, weights = fuse_weighted(task, split, groups, tables, section, unlabelled, settings.keep_views)
+        scores, weights = fuse_weighted(task, split, groups, tables, section, unlabelled, settings)
     else:
         if method == "weighted":
             weights = training_weights(tables, split.train, groups)

@@ -8,9 +8,11 @@ from collections.abc import Mapping, Sequence
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.classifiers.clips.per_view import fit_per_view
 from cocon.classifiers.clips.training_set import TrainingSet, training_weights
-from cocon.classifiers.clips.view_choice import Shares, choose_views
+from cocon.classifiers.clips.view_choice import choose_views
+from cocon.classifiers.clips.weighting import Shares
 from cocon.classifiers.costs import DELIVERED, cost_of, followed
 from cocon.config.schema import Linear, Retrieval, Section
+from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.labelled_split import Split
 from cocon.evaluation.ensemble import best_views
 from cocon.evaluation.metrics import Task, Tradeoff
@@ -83,17 +85,17 @@ def fuse_weighted(
     features: Mapping[str, Features],
     settings: Section,
     unlabelled: Sequence[str] = (),
-    keep_views: bool = False,
+    switches: ClassifierSwitches | None = None,
 ) -> tuple[Scores, dict[str, float]]:
     """The scores of a split's test videos with weights that are learned on its training videos, and these.
 
-    The classifier learns from the ``unlabelled`` videos too, and can ``keep_views``; retrieval does neither.
+    Only the classifier reads the ``unlabelled`` videos and the ``switches``; retrieval does not.
 
     Raises:
         DatasetError: Too few videos or classes are in all views, or features are not finite.
     """
     if not isinstance(settings, Retrieval):
-        training = TrainingSet.of(split, groups, features, unlabelled, keep_views)
+        training = TrainingSet.of(split, groups, features, unlabelled, switches)
         return scores_of(task, split, training), training.shares
     train, test = split.available(set(in_all(features, [*split.train, *split.test])))
     x_train, x_test = (

@@ -8,13 +8,7 @@ from pydantic import Field, create_model
 
 from cocon.config.schema import Clip, Evaluation, PositiveInt, Relations, Section
 from cocon.config.schema.base import completed_by
-from cocon.config.schema.evaluation import (
-    CHEAPEST_VIEWS,
-    CHOICE_OF_VIEWS,
-    KEEP_VIEWS,
-    SELF_TRAINING,
-    EnsembleViews,
-)
+from cocon.config.schema.evaluation import CHOICE_OF_VIEWS, ClassifierSwitches, EnsembleViews
 from cocon.config.schema.protocols import sections_of
 from cocon.registry.protocols import FEATURES, FRAMES, protocols_on
 
@@ -65,16 +59,13 @@ class FinetuneSettings(_OnFrames):
     bootstrap: PositiveInt = _BOOTSTRAP
 
 
-class EnsembleSettings(_OnFeatures):
+class EnsembleSettings(ClassifierSwitches, _OnFeatures):
     """Settings of ``cocon ensemble``; the sections are for protocols that join features."""
 
     ensemble: Annotated[dict[str, float], completed_by(_DEFAULT.ensemble)] = Field(
         _DEFAULT.ensemble, description="weights of the late fusion"
     )
     ensemble_views: EnsembleViews = Field(_DEFAULT.ensemble_views, description=CHOICE_OF_VIEWS)
-    self_training: bool = Field(False, description=SELF_TRAINING)
-    cheapest_views: bool = Field(False, description=CHEAPEST_VIEWS)
-    keep_views: bool = Field(False, description=KEEP_VIEWS)
     bootstrap: PositiveInt = _BOOTSTRAP
 
 

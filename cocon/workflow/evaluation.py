@@ -12,6 +12,7 @@ from cocon.config.keys_read import (
     running_settings,
 )
 from cocon.config.schema import Config, Finetune, FolderDataset
+from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.datasets.splits import ANY
 from cocon.registry.protocols import PROTOCOLS
@@ -91,7 +92,7 @@ def features_of_all(config: Config, dataset: str) -> bool:
 def classifier_keys(config: Config, dataset: str, *, of_model: bool = False) -> dict[str, bool]:
     """The switches that the weighted classifier reads; only that of the model chooses views by their cost."""
     evaluation = config.recipe_of(dataset).evaluation
-    keys = {"self_training": evaluation.self_training, "keep_views": evaluation.keep_views}
+    keys = chosen_keys(evaluation, ClassifierSwitches.model_fields.keys() - {"cheapest_views"})
     # Without frozen views, an ablation compares this very ensemble between pretrainings.
     compared = any(ablation.dataset == dataset for ablation in config.ablations.values())
     if of_model:

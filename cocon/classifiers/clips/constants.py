@@ -21,13 +21,6 @@ EVENING_OUT = 0.25
 #: it has 72 %, and the skeleton alone 100.
 SAME_PLACE = 0.5
 
-# ---- What a model may give up for speed. Definitions, not tuned; not read with ``keep_views``.
-
-#: views below this fraction of the largest weight are left out if they add nothing
-WEAK_VIEW = 0.2
-#: accuracy that cheaper views may lose, with one standard error of that loss added
-CHEAPER_MARGIN = 0.02
-
 # ---- While most videos have no label
 
 #: Times as much evening-out: with a few dozen labels, views win and lose by chance. It gains 0.5 and 0.4.

@@ -12,6 +12,7 @@ from cocon.classifiers.clips.self_training import sample_of, unlabelled_ids
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.classifiers.clips.view_choice import choose_views
 from cocon.classifiers.costs import DELIVERED, FAST
+from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.manifest import TRAIN, Video, splits_of
 from cocon.features.clips.table import Features
 from cocon.files import fingerprint
@@ -74,22 +75,22 @@ class Examples:
 
 
 def fit_weighted(
-    examples: Examples, features: Mapping[str, Features], framing: str | None, keep_views: bool
+    examples: Examples, features: Mapping[str, Features], framing: str, switches: ClassifierSwitches
 ) -> list[LinearEnsemble]:
     """The classifier on weighted views, and then the fast one if there is one.
 
     Args:
         examples: of two classes or more.
         features: by view.
-        framing: of the clip, by which the cheapest views are chosen; None: all views are taken.
-        keep_views: whether weak views stay.
+        framing: of the clip, by which the cheapest views are chosen.
+        switches: of the evaluation.
     """
 
     def training_set(labels: Mapping[str, int]) -> TrainingSet:
-        return TrainingSet(features, labels, examples.groups, examples.unlabelled, keep_views)
+        return TrainingSet(features, labels, examples.groups, examples.unlabelled, switches)
 
     training, known, classes = training_set(examples.labels), examples.gallery_labels, len(examples.classes)
-    if framing is None or len(set(known.values())) < 2:
+    if not switches.cheapest_views or len(set(known.values())) < 2:
         return [training.classifier(classes)]
     chosen = choose_views(training if known == examples.labels else training_set(known), framing)
     return [training.classifier(classes, chosen[name]) for name in (DELIVERED, FAST) if name in chosen]

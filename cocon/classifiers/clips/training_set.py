@@ -8,10 +8,12 @@ import numpy as np
 
 from cocon.classifiers.clips.fitted import LinearEnsemble, Probe
 from cocon.classifiers.clips.logistic import IMPOSSIBLE, softmax
+from cocon.classifiers.clips.pruning import without_weak
 from cocon.classifiers.clips.ridge import fit_ridge
 from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted
 from cocon.classifiers.clips.self_training import pseudo_labels, sample_of
-from cocon.classifiers.clips.weighting import HeldOut, usable_groups
+from cocon.classifiers.clips.weighting import HeldOut, Shares, usable_groups
+from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.labelled_split import Split
 from cocon.features.clips.table import Features, in_all
 
@@ -27,12 +29,13 @@ class TrainingSet:
         labels: class number by id; of two classes or more.
         groups: by id; without one, a video is a group of its own.
         unlabelled: ids of videos to learn from by self-training; never test videos.
-        keep_views: whether weak views stay.
+        switches: of the evaluation; without them, weak views are left out.
 
     Attributes:
         ids: the labelled videos.
         unlabelled: the others, or a sample of them.
         held_out: cross-validates on the labelled videos.
+        prunes: whether views may be left out, see :mod:`cocon.classifiers.clips.pruning`.
         shares: of the views in the ensemble of all.
 
     Raises:
@@ -45,7 +48,7 @@ class TrainingSet:
         labels: Mapping[str, int],
         groups: Mapping[str, str],
         unlabelled: Sequence[str] = (),
-        keep_views: bool = False,
+        switches: ClassifierSwitches | None = None,
     ) -> None:
         self.features, self.ids = features, in_all(features, list(labels))
         self.unlabelled = sample_of(in_all(features, unlabelled), len(self.ids))
@@ -57,8 +60,10 @@ class TrainingSet:
         self._groups_L = usable_groups(self._labels_L, groups_L)
         z = {view: z_ND[: len(self.ids)] for view, z_ND in self._z.items()}
         few = len(self.unlabelled) > len(self.ids)
-        self.held_out = HeldOut(z, self._labels_L, self._groups_L, few, keep_views)
-        self.shares = self.held_out.shares(z)
+        self.held_out = HeldOut(z, self._labels_L, self._groups_L, few)
+        # Few labels cannot show that a view is useless; nor can suggested ones, which are no random sample.
+        self.prunes = not (few or (switches and switches.keep_views))
+        self.shares = self.shares_of(list(z))
 
     @classmethod
     def of(
@@ -67,11 +72,15 @@ class TrainingSet:
         groups: Mapping[str, str],
         features: Mapping[str, Features],
         unlabelled: Sequence[str],
-        keep_views: bool = False,
+        switches: ClassifierSwitches | None = None,
     ) -> Self:
         """That of a split; raises DatasetError if too few of its videos or classes are in all views."""
         split.available(set(in_all(features, [*split.train, *split.test])))
-        return cls(features, split.train, groups, unlabelled, keep_views)
+        return cls(features, split.train, groups, unlabelled, switches)
+
+    def shares_of(self, views: Sequence[str]) -> Shares:
+        """The shares in the ensemble of some of the views."""
+        return without_weak(self.held_out, views) if self.prunes else self.held_out.shares(views)
 
     @cached_property
     def _pseudo_labels(self) -> np.ndarray:

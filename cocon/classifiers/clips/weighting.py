@@ -10,11 +10,12 @@ from cocon.classifiers.clips.constants import (
     OF_ACTIONS,
     OF_PLACES,
     SAME_PLACE,
-    WEAK_VIEW,
     WEIGHT_POWER,
 )
 from cocon.classifiers.clips.ridge import held_out_scores
 from cocon.registry.views import PHOTOGRAPH, SKELETON, view_named
+
+Shares = dict[str, float]
 
 #: views that were made to describe what is done
 _ACTION_VIEWS = (SKELETON, "xclip")
@@ -22,7 +23,7 @@ _ACTION_VIEWS = (SKELETON, "xclip")
 _VIDEOS = 2000
 
 
-def unlabelled_weights(views: Iterable[str]) -> dict[str, float]:
+def unlabelled_weights(views: Iterable[str]) -> Shares:
     """The shares of views before there are labels: larger for those of actions, smaller for places."""
     return _shares({view: OF_ACTIONS if view in _ACTION_VIEWS else _prior_weight(view) for view in views})
 
@@ -41,26 +42,24 @@ class HeldOut:
         z: by view the standardised features of N videos, rows of length 1.
         labels_N: class numbers, of two classes or more.
         groups_N: group numbers, see :func:`usable_groups`.
-        few: whether most videos have no label. The shares are then more even, smaller for views of the
-            place, and no view is left out.
-        keep_views: whether no view is left out in any case.
+        few: whether most videos have no label. The shares are then more even, and smaller for views of the
+            place.
+
+    Attributes:
+        noise: the difference in accuracy that this number of videos cannot show.
     """
 
     def __init__(
-        self,
-        z: Mapping[str, np.ndarray],
-        labels_N: np.ndarray,
-        groups_N: np.ndarray,
-        few: bool = False,
-        keep_views: bool = False,
+        self, z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N: np.ndarray, few: bool = False
     ) -> None:
-        self.few, self.keep_views = few, keep_views or few
+        self.few = few
         rows = np.sort(np.random.RandomState(0).permutation(len(labels_N))[:_VIDEOS])
         z = {view: z_ND[rows] for view, z_ND in z.items()}
         self._labels_N = np.unique(labels_N[rows], return_inverse=True)[1]
         self._places_N = joined_by_place(z, self._labels_N, groups_N[rows])
         self._sizes_C = np.bincount(self._labels_N)
         self._kernels = {view: z_ND.astype(float) @ z_ND.T for view, z_ND in z.items()}
+        self.noise = EVENING_OUT / np.sqrt(len(rows)) * (EVENING_OUT_OF_FEW if few else 1)
         self._hits: dict[tuple[tuple[str, float], ...], np.ndarray] = {}
 
     def hits(self, shares: Mapping[str, float]) -> np.ndarray:
@@ -85,25 +84,18 @@ class HeldOut:
         differs_N = self.hits(shares) != self.hits(others)
         return float(np.sqrt((parts_N[differs_N] ** 2).sum() + (parts_N**2).mean()))
 
-    def shares(self, views: Iterable[str]) -> dict[str, float]:
-        """The share of each of these views that is worth having; the shares add up to 1."""
+    def shares(self, views: Iterable[str]) -> Shares:
+        """The share of each of these views; the shares add up to 1."""
         chance = 1 / len(self._sizes_C)
-        noise = EVENING_OUT / np.sqrt(len(self._labels_N))  # evens out what few videos cannot tell apart
-        noise *= EVENING_OUT_OF_FEW if self.few else 1
         weights = {
-            view: (max(self.accuracy({view: 1.0}) - chance, 0) + noise) ** WEIGHT_POWER for view in views
+            view: (max(self.accuracy({view: 1.0}) - chance, 0) + self.noise) ** WEIGHT_POWER for view in views
         }
         if self.few:
             return _shares({view: weight * _prior_weight(view) for view, weight in weights.items()})
-        every = _shares(weights)
-        strong = _shares({view: w for view, w in weights.items() if w >= WEAK_VIEW * max(weights.values())})
-        if self.keep_views or len(strong) == len(every):
-            return every
-        # A weak view may be the only one that tells two classes apart.
-        return every if self.accuracy(every) > self.accuracy(strong) + noise else strong
+        return _shares(weights)
 
 
-def _shares(weights: Mapping[str, float]) -> dict[str, float]:
+def _shares(weights: Mapping[str, float]) -> Shares:
     return {view: float(weight / sum(weights.values())) for view, weight in weights.items()}
 
 

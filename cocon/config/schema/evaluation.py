@@ -44,6 +44,14 @@ KEEP_VIEWS = (
 _WEIGHTS = {view.name: view.weight for view in VIEWS.values()}
 
 
+class ClassifierSwitches(Section):
+    """The keys of ``evaluation`` that the weighted classifier reads, as settings of single commands."""
+
+    self_training: bool = Field(False, description=SELF_TRAINING)
+    cheapest_views: bool = Field(False, description=CHEAPEST_VIEWS)
+    keep_views: bool = Field(False, description=KEEP_VIEWS)
+
+
 class Relations(Section):
     """Do the views agree on which classes are alike? See cocon/evaluation/relations.py."""
 

@@ -12,8 +12,8 @@ from pydantic import Field
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.classifiers.clips.model import Examples, fit_weighted
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
-from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval, Section
-from cocon.config.schema.evaluation import EnsembleViews
+from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval
+from cocon.config.schema.evaluation import ClassifierSwitches, EnsembleViews
 from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import CheckpointError, DatasetError
@@ -43,16 +43,13 @@ from cocon.training.provenance import provenance
 log = logging.getLogger(__name__)
 
 
-class ModelSettings(Section):
+class ModelSettings(ClassifierSwitches):
     """Settings of ``cocon model``: those of the evaluation that the model reproduces."""
 
     clip: Clip | None = Field(None, description="what a window is; as in pretraining when left out")
     mirror: bool = Field(True, description="whether the skeleton and temporal pooling ignore mirroring")
     ensemble: dict[str, float] = Field({}, description="weights of the views; those not named have 1")
     ensemble_views: EnsembleViews = Field("weighted", description="as in the section evaluation")
-    self_training: bool = Field(False, description="as in the section evaluation")
-    cheapest_views: bool = Field(False, description="as in the section evaluation")
-    keep_views: bool = Field(False, description="as in the section evaluation")
     linear: Linear = Linear()
     retrieval: Retrieval = Retrieval()
     table: dict[str, Any] = Field(
@@ -191,8 +188,7 @@ def _fitted(
     if not classes:
         return similarity, {}
     if settings.ensemble_views == "weighted":
-        framing = clip.framing if settings.cheapest_views else None
-        fitted = fit_weighted(examples, features, framing, settings.keep_views)
+        fitted = fit_weighted(examples, features, clip.framing, settings)
     else:
         fitted = [fit_classifier(features, examples.labels, classes, *fusion, settings.linear)]
     return similarity, dict(zip((CLASSIFIER, FAST_CLASSIFIER), fitted, strict=False))

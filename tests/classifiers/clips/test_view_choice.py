@@ -5,6 +5,7 @@ import numpy as np
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.classifiers.clips.view_choice import choose_views
 from cocon.classifiers.costs import cost_of
+from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.evaluation.fusion import fuse_cheapest, scores_of
 from tests.evaluation.conftest import TASK
 from tests.evaluation.test_fusion import IDS, LABELS, SPLIT, view_of
@@ -58,7 +59,9 @@ def test_with_keep_views_cost_chooses_only_the_fast_classifier() -> None:
     features = {view: view_of(view, LABELS, noise) for view, noise in noises.items()}
     labels = dict(zip(IDS, LABELS.tolist(), strict=True))
     assert "rgb" not in TrainingSet(features, labels, {}).shares
-    found = choose_views(TrainingSet(features, labels, {}, keep_views=True), "whole")
+    found = choose_views(
+        TrainingSet(features, labels, {}, switches=ClassifierSwitches(keep_views=True)), "whole"
+    )
     assert set(found["delivered"]) == set(noises)
     assert found["delivered"]["rgb"] < 0.01
     assert "xclip" not in found["fast"]
