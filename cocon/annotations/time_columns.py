@@ -95,7 +95,7 @@ def range_columns(table: Table, columns: Columns | None = None) -> RangeColumns 
     Raises:
         DatasetError: several columns may be meant.
     """
-    found = _by_side(table.columns, columns or Columns())
+    found = by_side(table.columns, columns or Columns())
     starts, ends = found[_START], found[_END] or found[_DURATION]
     pairs = [(a, b) for a in starts for b in ends if (starts[a] == FRAMES) == (ends[b] == FRAMES)]
     pairs = [(a, b) for a, b in pairs if starts[a] != FRAMES] or pairs
@@ -114,13 +114,13 @@ def range_columns(table: Table, columns: Columns | None = None) -> RangeColumns 
 
 def has_pair(available: Sequence[str], columns: Columns) -> bool:
     """Whether some of these names are those of a start, and of an end or a duration."""
-    found = _by_side(available, columns)
+    found = by_side(available, columns)
     return bool(found[_START] and (found[_END] or found[_DURATION]))
 
 
 def lone_column(table: Table, columns: Columns) -> RangeColumns | None:
     """Of a table without a pair: the column that says when, with the end or duration beside it, if any."""
-    found = _by_side(table.columns, columns)
+    found = by_side(table.columns, columns)
     clocks = {column: unit for column in table.columns if (unit := clock_unit(column))}
     starts = found[_START] or {column: UNITS.get(columns.unit, unit) for column, unit in clocks.items()}
     for start in sorted(starts, key=lambda column: starts[column] == FRAMES):
@@ -131,7 +131,7 @@ def lone_column(table: Table, columns: Columns) -> RangeColumns | None:
     return None
 
 
-def _by_side(available: Sequence[str], columns: Columns) -> dict[str, dict[str, str]]:
+def by_side(available: Sequence[str], columns: Columns) -> dict[str, dict[str, str]]:
     """The columns that may be start, end and duration, each with its unit."""
     found: dict[str, dict[str, str]] = {_START: {}, _END: {}, _DURATION: {}}
     chosen = {side: c for side in found for c in named(available, [getattr(columns, side)]).values()}

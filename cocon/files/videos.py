@@ -1,9 +1,12 @@
 """Finds the videos among the files of a folder."""
 
 import os
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path, PurePath
+
+from cocon.errors import DatasetError
 
 #: the usual suffixes of videos, in lower case
 VIDEO_SUFFIXES = (
@@ -17,6 +20,8 @@ _NO_VIDEO = (
     *(".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp", ".wav", ".mp3"),
     *(".npy", ".npz", ".h5", ".zip", ".tar", ".part", ".crdownload", ".bak"),
 )
+#: a path has one slash where it was given two
+_URL = re.compile(r"[a-z][a-z0-9+]+://|(https?|ftp|rtsp|s3|gs):/", re.IGNORECASE)
 
 
 def videos_below(
@@ -86,8 +91,19 @@ def _can_be_decoded(path: Path) -> bool:
 
 def video_id(name: PurePath, path: Path) -> str:
     """The id of the video at ``path``: its name without the suffix, which a folder of pictures keeps."""
+    if "#" in name.name:
+        from cocon.video import Footage  # PyAV takes time to load
+
+        if not Footage.of(path).is_file:  # its fragment tells it from the file's other recordings
+            return name.as_posix()
     is_folder = name.suffix.lower() not in VIDEO_SUFFIXES and os.path.isdir(path)
     return (name if is_folder else name.with_suffix("")).as_posix()
+
+
+def refuse_url(name: str, where: str = "") -> None:
+    """Raise DatasetError if the name of a video is a URL: nothing is fetched."""
+    if _URL.match(name) and not os.path.exists(name):
+        raise DatasetError(f"{where}{name} is a URL, not a file", "download the video, and name its file")
 
 
 def left_out_in_words(paths: Sequence[Path]) -> str:

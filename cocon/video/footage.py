@@ -8,9 +8,12 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Hashable
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote
+
+from cocon.video.span import Span
 
 _NAME = re.compile(r"(.+)#(?=.)(?:then=([^#&]+))?(?:&?xywh=(\d+,\d+,[1-9]\d*,[1-9]\d*))?", re.DOTALL)
 _RESERVED = re.compile(r"[%#&,/\\]")
@@ -71,6 +74,12 @@ class Footage(NamedTuple):
     def uncropped(self) -> Path:
         """The path of the whole picture of the same files."""
         return Footage(self.files).path
+
+
+def decoding_key(video_id: str, path: Path, span: Span | None = None) -> Hashable:
+    """Videos with one key are decoded together: the regions of the same range of the same files."""
+    files, region = Footage.of(path)
+    return (files, span) if region else video_id
 
 
 def _from(folder: Path, file: Path) -> str:

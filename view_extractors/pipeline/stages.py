@@ -20,8 +20,9 @@ from typing import Any, NamedTuple
 from cocon.shards import ShardWriter
 from cocon.shards.assemble import VideoSpool
 from cocon.shards.writer import MISSING
-from cocon.video import Instant, Span, VideoError, VideoMissingError, VideoReader, open_video
+from cocon.video import Footage, Instant, Region, Span, VideoError, VideoMissingError, VideoReader, open_video
 from cocon.video.decoder import share_kept
+from cocon.video.footage import decoding_key
 from cocon.video.motion import Repeats
 from view_extractors.base import (
     EARLY_SIDE,
@@ -37,6 +38,7 @@ from view_extractors.base import (
 from view_extractors.pipeline.advice import Advice
 from view_extractors.pipeline.overlap import prefetched, written_behind
 from view_extractors.pipeline.progress import Progress, Summary
+from view_extractors.pipeline.sharing import copies, in_turns
 from view_extractors.pipeline.unchanged import with_repeats
 from view_extractors.registry import on_gpu
 
@@ -75,10 +77,11 @@ class WorkItem:
             are written, the next video has begun.
         span: the range of the file that is the video; None: all.
         spools: per writer, where the stored frames go.
+        files: closes them.
         expected_frames: how many the file declares; 0: none.
         size: height and width of the video's frames, px.
         fps: stored frames per second of the video.
-        started: inference has begun.
+        networks: those that have begun with it; regions take turns, so each has shallow copies.
         times: of the frames to be stored, s; final, like the next three, when decoding has ended.
         end: of the last frame, s.
         reason: what was wrong with the file.
@@ -92,16 +95,22 @@ class WorkItem:
     writers: dict[ShardWriter, Extractor]
     span: Span | None = None
     spools: list[VideoSpool] = field(default_factory=list)
+    files: contextlib.ExitStack = field(default_factory=contextlib.ExitStack)
     expected_frames: int = 0
     size: tuple[int, int] = (0, 0)
     fps: float = 0.0
-    started: bool = False
+    networks: dict[Any, SharedNetwork] = field(default_factory=dict)
     times: array[float] = field(default_factory=lambda: array("d"))
     end: float = 0.0
     reason: str = ""
     skipped: bool = False
     refused: dict[ShardWriter, str] = field(default_factory=dict)
     once: dict[Any, Once] = field(default_factory=lambda: defaultdict(Once))
+
+    @property
+    def region(self) -> Region | None:
+        """The part of the picture that is the video; None: all."""
+        return Footage.of(self.path).region
 
     @contextlib.contextmanager
     def named_in_errors(self, stage: str) -> Iterator[None]:
@@ -218,67 +227,96 @@ class Stages:
     def _decode(
         self, videos: Mapping[str, Path], spans: Mapping[str, Span], pending: Mapping[ShardWriter, set[str]]
     ) -> Generator[tuple[WorkItem, list[Instant]], None, None]:
-        """Batches of RGB frames; an empty one ends its video."""
+        """Batches of RGB frames; an empty one ends its video. The regions of a file take turns."""
+        together: dict[Any, list[str]] = defaultdict(list)
         for video_id, path in videos.items():
-            lacking = [writer for writer, ids in pending.items() if video_id in ids]
-            if not lacking:
-                continue
-            extractors = {writer: copy.copy(self.writers[writer]) for writer in lacking}
-            item = WorkItem(video_id, path, extractors, spans.get(video_id))
-            with item.named_in_errors("decoding"):
-                try:
-                    yield from self._batches(item)
-                except VideoMissingError:
-                    vanished = f"{MISSING}, but was there when the videos were listed"
-                    item.skipped, item.reason = True, vanished if self.was_there.get(video_id) else MISSING
-                except VideoError as error:
-                    item.skipped, item.reason = True, error.message
-                yield item, []
+            if lacking := tuple(writer for writer, ids in pending.items() if video_id in ids):
+                together[lacking, decoding_key(video_id, path, spans.get(video_id))].append(video_id)
+        for (lacking, _), ids in together.items():
+            items = [
+                WorkItem(key, videos[key], {w: copy.copy(self.writers[w]) for w in lacking}, spans.get(key))
+                for key in ids
+            ]
+            with self._failures_kept(items):
+                yield from self._one_decoding(items)
+            yield from ((item, []) for item in items)
 
-    def _batches(self, item: WorkItem) -> Iterator[tuple[WorkItem, list[Instant]]]:
-        how = self.decoding
-        with contextlib.ExitStack() as stack:
+    @contextlib.contextmanager
+    def _failures_kept(self, items: Sequence[WorkItem]) -> Iterator[None]:
+        try:
+            yield
+        except VideoError as error:
+            for item in items:
+                vanished = f"{MISSING}, but was there when the videos were listed"
+                missing = vanished if self.was_there.get(item.id) else MISSING
+                item.skipped = True
+                item.reason = missing if isinstance(error, VideoMissingError) else error.message
+
+    def _one_decoding(self, items: Sequence[WorkItem]) -> Iterator[tuple[WorkItem, list[Instant]]]:
+        """The batches of one video, or of some regions of one."""
+        how, first = self.decoding, items[0]
+        path, displayed = Footage.of(first.path).uncropped, how.as_displayed or bool(first.region)
+        with first.named_in_errors("decoding"), contextlib.ExitStack() as stack:
             with self._summary.at_work("decode"):
                 video = stack.enter_context(
-                    open_video(item.path, item.span, as_displayed=how.as_displayed, fill_gaps=how.fill_gaps)
+                    open_video(path, first.span, as_displayed=displayed, fill_gaps=how.fill_gaps)
                 )
-            of_neighbours = any(each.motion and not each.reference_fps for each in item.writers.values())
-            repeats = Repeats() if of_neighbours else None
-            instants = self._instants(item, video, repeats)
-            share = share_kept(video.rate, how.fps)
-            while batch := self._batch(instants):
+            extractors = list(first.writers.values())
+            repeats = (
+                Repeats() if any(each.motion and not each.reference_fps for each in extractors) else None
+            )
+            side = 0 if first.region else self._zoomed(first)[1]
+            decoded = instants_for(
+                extractors, video, how.fps, repeats, always_pairs=how.skip_unchanged, short_side=side
+            )
+            yield from in_turns(
+                self._batches(item, video, own)
+                for item, own in zip(items, copies(decoded, len(items)), strict=True)
+            )
+            if not first.skipped:
+                self._advice.add(first.id, video, displayed, repeats)
+
+    def _batches(
+        self, item: WorkItem, video: VideoReader, decoded: Iterator[Instant]
+    ) -> Iterator[tuple[WorkItem, list[Instant]]]:
+        with self._failures_kept([item]):
+            instants, region = self._instants(item, decoded), item.region
+            share = share_kept(video.rate, self.decoding.fps)
+            while batch := self._batch(instants, video if region else None):
                 if not any(item.size):
-                    item.size = (video.height, video.width)
+                    item.size = (region.height, region.width) if region else (video.height, video.width)
                     height, width = batch[0].frame.shape[:2]
                     item.start(height, width, video.rate * share)
                     with self._summary.at_work("decode"):
                         for extractor in item.writers.values():
-                            extractor.survey(item.path, how.as_displayed)
+                            extractor.survey(item.path, self.decoding.as_displayed)
                 item.expected_frames = round(video.expected_frames * share)
                 item.times.extend(instant.time for instant in batch)
                 yield item, batch
             item.fps, item.reason = video.fps * (len(item.times) / video.frames), video.reason
             item.end = video.end
-            self._advice.add(item.id, video, how.as_displayed, repeats)
 
-    def _instants(self, item: WorkItem, video: VideoReader, repeats: Repeats | None) -> Iterator[Instant]:
-        how = self.decoding
-        zoom = how.zoom(item.path) if how.zoom else 1.0
+    def _zoomed(self, item: WorkItem) -> tuple[float, int]:
+        """The factor of a video's sizes, and the shorter side that its frames are scaled to, px; 0: none."""
+        zoom = self.decoding.zoom(item.path) if self.decoding.zoom else 1.0
+        return zoom, round(max(zoom, 1) * EARLY_SIDE) if self.decoding.scale_early else 0
+
+    def _instants(self, item: WorkItem, instants: Iterator[Instant]) -> Iterator[Instant]:
+        how, (zoom, side) = self.decoding, self._zoomed(item)
         for extractor in item.writers.values():
             extractor.zoom = zoom
-        side = round(max(zoom, 1) * EARLY_SIDE) if how.scale_early else 0
-        instants = instants_for(
-            item.writers.values(), video, how.fps, repeats, always_pairs=how.skip_unchanged, short_side=side
-        )
+        if region := item.region:
+            instants = (instant.cropped(region, side) for instant in instants)
         prepared: Callable[[Instant], Instant] = Instant.brightened if how.brighten else lambda each: each
         return with_repeats(instants, prepared, zoom) if how.skip_unchanged else map(prepared, instants)
 
-    def _batch(self, instants: Iterator[Instant]) -> list[Instant]:
+    def _batch(self, instants: Iterator[Instant], shared: VideoReader | None) -> list[Instant]:
+        """Of a ``shared`` video the whole pairs count: they wait for the other regions."""
         with self._summary.at_work("decode"):
             batch = list(itertools.islice(instants, 1))
             if batch:
-                room = max(1, _BATCH_BYTES // _bytes(batch))
-                batch += itertools.islice(instants, min(self._batch_size, room) - 1)
+                size = 2 * 3 * shared.height * shared.width if shared else _bytes(batch)
+                batch += itertools.islice(instants, min(self._batch_size, max(1, _BATCH_BYTES // size)) - 1)
             return batch
 
     def _infer(self, item: WorkItem, batch: Sequence[Instant]) -> list[list[Any]]:
@@ -290,14 +328,12 @@ class Stages:
         if not frames:
             return [extractor.finish() for extractor in extractors]
         keys = [network_key(extractor) for extractor in extractors]
-        used = {key: self.networks[key] for key in keys if key}
-        if not item.started:
-            item.started = True
-            for network in used.values():
-                network.start()
+        for key in set(filter(None, keys)) - item.networks.keys():
+            item.networks[key] = copy.copy(self.networks[key]) if item.region else self.networks[key]
+            item.networks[key].start()
         found = {
             key: item.once[key](partial(self._in_parts, network.infer), frames)
-            for key, network in used.items()
+            for key, network in item.networks.items()
         }
         return [
             self._in_parts(*work_of(extractor, batch, found[key] if key else frames))
@@ -333,7 +369,8 @@ class Stages:
             of_writers = [finished(new) for new in results]
         with self._summary.at_work("write"), item.named_in_errors("writing"):
             if not item.spools:
-                item.spools = [self._open.enter_context(writer.video(item.id)) for writer in item.writers]
+                self._open.push(item.files)
+                item.spools = [item.files.enter_context(writer.video(item.id)) for writer in item.writers]
             for (writer, extractor), spool, new in zip(
                 item.writers.items(), item.spools, of_writers, strict=True
             ):
@@ -341,7 +378,7 @@ class Stages:
                     spool.append(frame)
             if not frames:
                 item.commit()
-                self._open.close()
+                item.files.close()
         if frames:
             self.progress.frames(frames, item.expected_frames)
             self._summary.frames += frames

@@ -49,7 +49,7 @@ def with_ranges(
         if not (first or second):
             found.append(video)
             continue
-        without_start += [video.origin] * (not first)
+        without_start += [video.origin] * bool(columns.start and not first)
         start = value_of(first or "0", columns.start, columns.units[0], video.origin, unclear)
         end = value_of(second, columns.end, columns.units[1], video.origin, unclear) if second else math.inf
         start, end = round(start, 3), round(end + start * columns.is_duration, 3)

@@ -4,11 +4,11 @@ import math
 import os
 from pathlib import Path
 
-from cocon.datasets.inputs import refuse_url
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.export.embeddings import Embeddings
 from cocon.files import VIDEO_SUFFIXES
+from cocon.files.videos import refuse_url
 from cocon.inference.embedding import EmbeddingSpace
 from cocon.text.times import parse_time
 from cocon.video import Span

@@ -12,7 +12,7 @@ from collections.abc import Callable, Generator, Mapping, Sequence
 from concurrent.futures import FIRST_EXCEPTION, Future, wait
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import islice
+from itertools import groupby, islice
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -30,6 +30,7 @@ from cocon.shards import ShardSet
 from cocon.shards.compare import differences
 from cocon.shards.format import FileState
 from cocon.shards.writer import VERSIONS
+from cocon.video.footage import decoding_key
 
 Parameters = Mapping[str, Mapping[str, Any]]
 """The attribute ``parameters`` of the training shards, by view."""
@@ -117,7 +118,7 @@ class Extractor:
         Args:
             videos: with different ids.
             parameters: the views to extract.
-            at_once: videos in a batch, at most.
+            at_once: videos in a batch, at most; but the regions of one stay together.
             meanwhile: called once, while the first batch is extracted.
             side_by_side: on a CPU, let replicas of the workers share the batches and the threads. One
                 process decodes one video at a time, which leaves cores idle if the views are cheap.
@@ -225,11 +226,11 @@ def _in_batches(videos: Sequence[Video], at_once: int) -> list[list[Video]]:
     """A long recording ends its batch: it is encoded, and its result kept, while the next is extracted."""
     batches: list[list[Video]] = []
     size = 0
-    for video in videos:
-        if not batches or len(batches[-1]) == at_once or size >= _BATCH_BYTES:
+    for _, (video, *regions) in groupby(videos, lambda video: decoding_key(video.id, video.path, video.span)):
+        if not batches or len(batches[-1]) >= at_once or size >= _BATCH_BYTES:
             batches.append([])
             size = 0
-        batches[-1].append(video)
+        batches[-1] += [video, *regions]
         size += 0 if video.span else FileState.of(video.path).size
     return batches
 

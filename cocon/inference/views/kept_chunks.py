@@ -2,7 +2,8 @@
 
 import contextlib
 import shutil
-from collections.abc import Callable, Iterator, Sequence
+import tempfile
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -14,6 +15,7 @@ from cocon.files import atomic_path, fingerprint
 from cocon.files.checked import read_npz, reading
 from cocon.inference.views.features import AT_ONCE
 from cocon.shards.format import FileState
+from cocon.video.footage import decoding_key
 
 #: chunks of long recordings that are extracted together, while those before them are encoded
 _CHUNKS_AT_ONCE = 2
@@ -70,15 +72,26 @@ def resumed_chunks(
     every = [chunk for own in chunks for chunk in own]
     of_long = {chunk.id for own in chunks if len(own) > 1 for chunk in own}
     done = {chunk.id for chunk in every if chunk.id in of_long and kept and chunk in kept}
-    computed = compute([p for p in every if p.id not in done], _CHUNKS_AT_ONCE if of_long else AT_ONCE)
-    for chunk in every:
-        if kept and chunk.id in done:
-            yield kept[chunk]
-            continue
-        found = next(computed)
-        if kept and chunk.id in of_long and found.arrays:
-            kept[chunk] = found
-        yield found
+    together: dict[Hashable, list[Video]] = {}
+    for chunk in (chunk for chunk in every if chunk.id not in done):
+        together.setdefault(decoding_key(chunk.id, chunk.path, chunk.span), []).append(chunk)
+    order = [chunk for regions in together.values() for chunk in regions]
+    computed = zip(order, compute(order, _CHUNKS_AT_ONCE if of_long else AT_ONCE), strict=True)
+    with tempfile.TemporaryDirectory(prefix="cocon-regions-") as folder:
+        # The other regions of a long file are computed with the first, and would fill the memory.
+        early, places = KeptChunks(Path(folder), None), dict.fromkeys(done, kept)
+        for chunk in every:
+            if place := places.get(chunk.id):
+                yield place[chunk]
+                continue
+            for other, found in computed:
+                if kept and other.id in of_long and found.arrays:
+                    kept[other], places[other.id] = found, kept
+                elif other is not chunk:
+                    early[other], places[other.id] = found, early
+                if other is chunk:
+                    yield found
+                    break
 
 
 def reasons_of(chunks: Sequence[Video], reasons: Sequence[str]) -> str:

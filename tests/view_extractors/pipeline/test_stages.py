@@ -106,8 +106,8 @@ def test_decoding_does_not_run_far_ahead_of_writing(tmp_path, moving, write_vide
     decoded, waits = [0], []
     batch_of = stages.Stages._batch
 
-    def counted(self, frames):
-        batch = batch_of(self, frames)
+    def counted(self, *frames):
+        batch = batch_of(self, *frames)
         decoded[0] += len(batch)
         return batch
 

@@ -28,19 +28,20 @@ class Rows(NamedTuple):
     has_groups: bool
 
 
-def read_table(settings: FolderDataset, *, needs_event: bool = False) -> Rows:
+def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: Reading | None = None) -> Rows:
     """The rows of a data set's table. One of a whole file has no span, and a moment ends when it starts.
 
     Args:
         settings: of the data set.
         needs_event: annotations must have one, unless rows of a table say that nothing happens.
+        reading: in place of what the table says.
 
     Raises:
         DatasetError: the table is missing or has a fault, with its line.
     """
     if not settings.table:
         return Rows([], False, False)
-    if reading := annotations_of(settings):
+    if reading := reading or annotations_of(settings):
         if needs_event:
             _check_event(settings, reading)
         columns, cells, spans = _of_annotations(settings, reading)

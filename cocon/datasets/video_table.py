@@ -1,0 +1,169 @@
+"""Reads a table of videos. A row may be a range or a region of its file; rows with one id are joined."""
+
+import contextlib
+import math
+import os
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import cache
+from pathlib import Path
+
+from cocon.annotations.columns import Row, check_found, known_names, named, read_rows, to_type, usual_column
+from cocon.annotations.time_columns import RangeColumns
+from cocon.config.schema import Columns
+from cocon.datasets.cut_columns import RegionColumns, open_range_columns, refuse_packed_region, region_columns
+from cocon.datasets.manifest import Video
+from cocon.datasets.own.folder import place_of
+from cocon.datasets.own.ranges import check_ends, with_ranges
+from cocon.datasets.own.untrimmed.chunks import extent_of
+from cocon.errors import DatasetError
+from cocon.files.videos import refuse_url
+from cocon.text.tables import Table, open_table
+from cocon.text.words import listed
+from cocon.video import Footage, VideoError, open_video
+
+#: the column that numbers the files of a recording
+_PART = ("part", "part number", "order", "chapter", "segment", "file number")
+#: s; a duration that is so near the length of the file only describes it
+_ROUNDED = 1.0
+
+
+def read_videos(path: Path, root: Path | None = None, columns: Columns | None = None) -> list[Video]:
+    """The videos of a table, in the order of their first rows; see :func:`cocon.datasets.inputs.videos_from`.
+
+    Raises:
+        DatasetError: the table is missing or has a fault, with its line.
+    """
+    if not path.is_file():
+        raise DatasetError(f"there is no table {path}", "correct its name")
+    columns = columns or Columns()
+    with open_table(path, {**known_names(columns), "id": ()}) as table:
+        ranges, regions = _name_columns(table, columns)
+        rows = read_rows(table)
+    own = [column for column in table.columns if column in ("label", "group", *table.unread)]
+    for where, row in rows:
+        if not row["video"]:
+            raise DatasetError(f"{where}: the column 'video' is empty", "give a path, or delete the line")
+        refuse_url(row["video"], f"{where}: ")
+        refuse_packed_region({} if regions else row, where)
+    names = {row["video"] for _, row in rows}
+    folder = root or max(
+        (Path(), path.parent, path.with_suffix("")),
+        key=lambda folder: sum(os.path.exists(place_of(folder, name)[1]) for name in names),
+    )
+    parts = _by_id(rows, next(iter(named(own, _PART).values()), ""))
+    merged = [_merged(each, ranges) for each in parts]
+    videos = [_video(folder, *both, regions, own) for both in zip(parts, merged, strict=True)]
+    _check_regions(videos)
+    if ranges:
+        videos = _cut(videos, merged, ranges)
+    return [replace(video, id=row.get("id") or video.id) for video, row in zip(videos, merged, strict=True)]
+
+
+def _name_columns(table: Table, columns: Columns) -> tuple[RangeColumns | None, RegionColumns | None]:
+    asked = named(table.columns, columns.names)
+    check_found(table.path, columns, asked)
+    if video := asked.get(columns.video) or usual_column(table, "video"):
+        table.rename(video, "video")
+    table.need("video", hint=f"it needs video; or add {to_type('video', next(iter(table.columns), 'NAME'))}")
+    if len(columns.label) > 1:
+        raise DatasetError(f"a video of {table.path} has one label", "name one column of labels")
+    for label in columns.label:
+        table.rename(asked[label], "label")
+    table.find("label")
+    read = ["id", "video", "label", "group"]
+    if ranges := open_range_columns(table, columns):
+        side = "begin" if ranges.start else "end"
+        lone = f"'{ranges.start or ranges.end}' says when the videos {side}, in {ranges.units[0]}"
+        table.notes.append(str(ranges) if ranges.start and ranges.end else lone)
+        read += [ranges.start, ranges.end]
+    if regions := region_columns(table):
+        table.notes.append(f"{listed(regions.names)} give regions")
+        read += regions.names
+    table.read_only(read)
+    if table.unread:
+        table.notes.append(f"your own columns: {', '.join(table.unread)}")
+    return ranges, regions
+
+
+def _by_id(rows: Sequence[Row], part: str) -> list[list[Row]]:
+    """The rows of each video, in the order of the table or of the numbers in the column ``part``."""
+    found: dict[str | int, list[Row]] = {}
+    for number, (where, row) in enumerate(rows):
+        found.setdefault(row.get("id") or number, []).append((where, row))
+    for own in found.values():
+        if part and own[1:] and all(re.fullmatch(r"\d+(\.0)?", row[part]) for _, row in own):
+            own.sort(key=lambda row: float(row[1][part]))
+            own[:] = [(where, row | {part: ""}) for where, row in own]
+    return list(found.values())
+
+
+def _merged(rows: Sequence[Row], ranges: RangeColumns | None) -> dict[str, str]:
+    """The cells of a video. If those of its files differ, the id may be an animal's, and no recording's."""
+    cells, files = dict(rows[0][1]), {rows[0][1]["video"]}
+    for where, row in rows[1:]:
+        if row["video"] in files:
+            raise DatasetError(f"{where}: the video '{row['id']}' is given twice", "give each row its own id")
+        files.add(row["video"])
+        one = f"{where}: the rows with the id '{row['id']}' are the files of one recording"
+        for column, cell in row.items():
+            if not cell or column in ("", "video"):
+                continue
+            if ranges and column in (ranges.start, ranges.end):
+                raise DatasetError(
+                    f"{one}, so only the first may have '{column}'",
+                    "write it there, counted from the start of the first file; or give each row its own id",
+                )
+            if cells[column] not in ("", cell):
+                raise DatasetError(
+                    f"{one}, but have '{cells[column]}' and '{cell}' in the column '{column}'",
+                    "empty one of the cells, or give each row its own id",
+                )
+            cells[column] = cell
+    return cells
+
+
+def _video(
+    folder: Path,
+    rows: Sequence[Row],
+    cells: Mapping[str, str],
+    regions: RegionColumns | None,
+    own: Sequence[str],
+) -> Video:
+    where = rows[0][0]
+    names, files = zip(*(place_of(folder, row["video"]) for _, row in rows), strict=True)
+    path = Footage(files, regions.region(cells, where) if regions else None).path
+    name = names[0] + path.name.removeprefix(files[0].name)
+    kept = {column: cells[column] for column in own}
+    return Video(name, path, cells.get("label", ""), cells.get("group", ""), {}, origin=where, cells=kept)
+
+
+def _cut(videos: Sequence[Video], rows: Sequence[dict[str, str]], ranges: RangeColumns) -> list[Video]:
+    cut = with_ranges(videos, [row | {"": ""} for row in rows], ranges)
+    if ranges.is_duration and not ranges.start:
+        cut = [whole if _is_whole(part) else part for whole, part in zip(videos, cut, strict=True)]
+    check_ends(cut)
+    return cut
+
+
+def _is_whole(video: Video) -> bool:
+    extent = extent_of(video.path)
+    return not (video.span and extent) or math.isclose(video.span.end, extent.end, abs_tol=_ROUNDED)
+
+
+def _check_regions(videos: Sequence[Video]) -> None:
+    size_of = cache(_size)
+    for video in videos:
+        files, region = Footage.of(video.path)
+        if region and (size := size_of(files[0])) and (misfit := region.misfit(*size)):
+            raise DatasetError(
+                f"{video.origin}: {misfit}", "correct the line; x and y are its top left corner"
+            )
+
+
+def _size(file: Path) -> tuple[int, ...]:
+    """Height and width, px; nothing of a file that is reported with the other missing and damaged ones."""
+    with contextlib.suppress(VideoError), open_video(file, as_displayed=True) as video:
+        return next(iter(video)).shape[:2]
+    return ()
