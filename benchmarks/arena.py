@@ -1,6 +1,6 @@
 """Renders recordings of a small animal in an arena, with the true times of what it does.
 
-    python -m benchmarks.arena FOLDER    # three of five minutes, and their table
+    python -m benchmarks.arena FOLDER    # three of five minutes, their tracks, and two tables
 
 The camera is fixed and looks down. The animal wanders and rests, which has no rows. Its behaviours differ in
 shape and motion, never in colour:
@@ -15,6 +15,10 @@ peck   points in bursts   the head darts forward three to seven times, 0.2 to 0.
 freeze 3 to 10 s          nothing moves; an animal that only rests sniffs about and sways its tail
 curl   4 to 9 s           the tail is bent to one side, whatever else the animal does
 ====== ================== ========================================================================
+
+These are in ``events.csv``. ``tracks/`` has eight points of the animal and two fixed objects, as DeepLabCut
+would write them. ``visits.csv`` says when the nose is at an object, for 0.4 s on average. The pictures do
+not show the objects, so only the tracks can tell.
 """
 
 import csv
@@ -22,6 +26,8 @@ import math
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
+from itertools import pairwise, product
 from pathlib import Path
 from typing import NamedTuple
 
@@ -37,6 +43,12 @@ SECONDS = {"groom": (3.0, 8.0), "rear": (2.0, 5.0), "jump": (0.5, 0.8), "freeze"
 #: how long the movement of a point event lasts
 _SHAKE_SECONDS, _PECK_SECONDS = 0.3, 0.18
 _FINER = 4  # the animal is drawn so many times larger, and reduced
+PARTS = ("nose", "left_ear", "right_ear", "left_paw", "right_paw", "centre", "tail_base", "tail_tip")
+OBJECTS = ("left_object", "right_object")
+#: a nose that is nearer to an object visits it; in body lengths
+REACH = 0.7
+_SCORER = "DLC_resnet50_arenaJan1shuffle1_1000"
+_COLUMNS = ("video", "start", "end", "label")
 
 
 class Event(NamedTuple):
@@ -61,6 +73,40 @@ class _Animal:
     lift: float = 0.0
     dart: float = 0.0
     curl: float = 0.0
+
+    @property
+    def size(self) -> float:
+        """It looks larger when it is nearer to the camera."""
+        return 1 + 0.15 * self.upright + 0.3 * self.lift
+
+    # Places on the body: forward is real, and to its right is imaginary.
+    @property
+    def body(self) -> float:
+        return 0.75 * (1 - 0.4 * self.upright + 0.2 * self.lift)
+
+    @property
+    def neck(self) -> float:
+        return self.body / 2 - 0.16 + 0.22 * self.dart
+
+    def on_head(self, at: complex) -> complex:
+        return self.neck + at * np.exp(1j * self.head)
+
+    def ear(self, flank: int) -> complex:
+        return self.on_head(complex(0.06, 0.13 * flank))
+
+    def paw(self, flank: int) -> complex:
+        reach = 0.0 if self.paws is None else 0.14 * (1 + flank * math.cos(self.paws))
+        return complex(self.neck + reach, 0.18 * flank)
+
+    def tail(self, along: float) -> complex:
+        sway = along * (0.25 * math.sin(self.stride - 5 * along) + 1.5 * self.twist)
+        return complex(-along, sway) * np.exp(2.6j * self.curl * along**0.5) - 0.1 - self.body / 2
+
+    def points(self) -> np.ndarray:
+        """Where its :data:`PARTS` are in the arena."""
+        front = self.on_head(0.3), self.ear(-1), self.ear(1), self.paw(-1), self.paw(1)
+        own = np.array([*front, -0.1, self.tail(0), self.tail(0.5)])
+        return self.place + own * self.size * np.exp(1j * (self.heading + self.twist))
 
 
 class Arena:
@@ -107,6 +153,47 @@ class Arena:
             for picture, _ in self.frames():
                 output.mux(stream.encode(av.VideoFrame.from_ndarray(picture, format="rgb24")))
             output.mux(stream.encode(None))
+        return path
+
+    @cached_property
+    def points(self) -> np.ndarray:
+        """The true pixels x + iy of :data:`PARTS` and :data:`OBJECTS`, (frames, 10); nothing is rendered."""
+        moves = self._moves(np.random.default_rng([self.seed, 2]))
+        parts = np.array([animal.points() for animal in moves]) * LENGTH * self.width
+        objects = []
+        for columns in (np.linspace(0.25, 0.43, 10), np.linspace(0.57, 0.75, 10)):
+            places = np.add.outer(columns * self.width, np.linspace(0.3j, 0.7j, 15) * self.height).ravel()
+            reaches = abs(parts[:, :1] - places) / (REACH * LENGTH * self.width)
+            # where the nose comes by often, and does not stay
+            passes = np.diff(reaches[:: self.fps // 2 or 1] < 1, axis=0).sum(axis=0)
+            objects.append(places[np.argmax(passes - 0.6 * (reaches < 1.1).sum(axis=0) / self.fps)])
+        return np.hstack([parts, np.tile(objects, (len(parts), 1))])
+
+    def visits(self) -> list[Event]:
+        """When the nose is within :data:`REACH` of an object, by start; the label is the object."""
+        distances = abs(self.points[:, len(PARTS) :] - self.points[:, :1]) / (LENGTH * self.width)
+        visited = np.where(distances.min(axis=1) < REACH, distances.argmin(axis=1), -1)
+        changes = np.flatnonzero(np.diff(visited, prepend=-1, append=-1)).tolist()
+        return [
+            Event(round(start / self.fps, 3), round(end / self.fps, 3), OBJECTS[visited[start]])
+            for start, end in pairwise(changes)
+            if visited[start] >= 0
+        ]
+
+    def write_tracks(self, path: Path) -> Path:
+        """Write the points as DeepLabCut's csv: they jitter, and a lost one is far off and unlikely."""
+        random, shape = np.random.default_rng([self.seed, 3]), self.points.shape
+        lost = np.zeros(shape, bool)
+        for frame, point in np.argwhere(random.random(shape) < 0.1 / self.fps):
+            lost[frame : frame + math.ceil(random.exponential(0.2) * self.fps), point] = True
+        error = np.where(lost, 2.0, 0.02) * LENGTH * self.width
+        x = random.normal(self.points.real, error).clip(0, self.width - 1)
+        y = random.normal(self.points.imag, error).clip(0, self.height - 1)
+        likelihood = np.where(lost, random.beta(1, 12, shape), random.beta(20, 0.4, shape))
+        columns = list(product([_SCORER], PARTS + OBJECTS, ["x", "y", "likelihood"]))
+        header = zip(("scorer", "bodyparts", "coords"), *columns, strict=True)
+        rows = np.dstack([x, y, likelihood]).reshape(len(x), -1).round(3).tolist()
+        _write_table(path, [*header, *([frame, *row] for frame, row in enumerate(rows))])
         return path
 
     def _moves(self, random: np.random.Generator) -> Iterator[_Animal]:
@@ -169,9 +256,34 @@ def write_recordings(
         arena = Arena(seconds, number, width, height, fps)
         video = arena.write(folder / "rec" / f"arena_{number}.mp4")
         rows += [(video.name, *event) for event in arena.events]
-    with (folder / "events.csv").open("w", newline="") as file:
-        csv.writer(file, lineterminator="\n").writerows([("video", "start", "end", "label"), *rows])
+    _write_table(folder / "events.csv", [_COLUMNS, *rows])
     return rows
+
+
+def write_tracks(
+    folder: Path,
+    recordings: int,
+    seconds: float,
+    seed: int = 0,
+    width: int = 240,
+    height: int = 180,
+    fps: int = 10,
+) -> None:
+    """Write ``tracks/``, ``events.csv`` and ``visits.csv`` of the same recordings, without rendering them."""
+    events, visits = [], []
+    for number in range(seed, seed + recordings):
+        arena = Arena(seconds, number, width, height, fps)
+        arena.write_tracks(folder / "tracks" / f"arena_{number}{_SCORER}.csv")
+        events += [(f"arena_{number}.mp4", *event) for event in arena.events]
+        visits += [(f"arena_{number}.mp4", *event) for event in arena.visits()]
+    _write_table(folder / "events.csv", [_COLUMNS, *events])
+    _write_table(folder / "visits.csv", [_COLUMNS, *visits])
+
+
+def _write_table(path: Path, rows: Sequence[Sequence[object]]) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with path.open("w", newline="") as file:
+        csv.writer(file, lineterminator="\n").writerows(rows)
 
 
 def _schedule(seconds: float, random: np.random.Generator) -> list[Event]:
@@ -229,7 +341,7 @@ def _paint(picture: np.ndarray, animal: _Animal, fur: np.ndarray, length: float)
     centre = animal.place * length
     left, top = round(centre.real) - side // 2, round(centre.imag) - side // 2
     origin = (centre - complex(left, top)) * _FINER
-    scale = length * _FINER * (1 + 0.15 * animal.upright + 0.3 * animal.lift)
+    scale = length * _FINER * animal.size
     forward = np.exp(1j * (animal.heading + animal.twist))
     # brightness of the fur, cover, shadow
     layers = np.zeros((3, side * _FINER, side * _FINER), np.float32)
@@ -242,21 +354,16 @@ def _paint(picture: np.ndarray, animal: _Animal, fur: np.ndarray, length: float)
         point += (0.05 + 0.14 * animal.upright + 0.25 * animal.lift) * scale * (1 + 1j)
         cv2.ellipse(layers[2], ((point.real, point.imag), *shape), [1], -1)
 
-    body = 0.75 * (1 - 0.4 * animal.upright + 0.2 * animal.lift)
     for along in np.linspace(0, 0.5, 8):
-        sway = along * (0.25 * math.sin(animal.stride - 5 * along) + 1.5 * animal.twist)
-        bent = complex(-along, sway) * np.exp(2.6j * animal.curl * along**0.5)
-        blob(bent - 0.1 - body / 2, 0.14, 0.12, 1.2)
+        blob(animal.tail(along), 0.14, 0.12, 1.2)
     for flank in (-1, 1):
         blob(complex(-0.2 + 0.1 * flank * math.sin(animal.stride), 0.23 * flank), 0.16, 0.1, 1.7)
-    blob(-0.1 + 0j, body, 0.46, 1.0)
-    neck, look = body / 2 - 0.16 + 0.22 * animal.dart, np.exp(1j * animal.head)
+    blob(-0.1 + 0j, animal.body, 0.46, 1.0)
     for flank in (-1, 1):
-        reach = 0.0 if animal.paws is None else 0.14 * (1 + flank * math.cos(animal.paws))
-        blob(complex(neck + reach, 0.18 * flank), 0.14, 0.1, 1.7)
-    blob(neck + 0.14 * look, 0.38, 0.25, 0.85, animal.head)
+        blob(animal.paw(flank), 0.14, 0.1, 1.7)
+    blob(animal.on_head(0.14), 0.38, 0.25, 0.85, animal.head)
     for flank in (-1, 1):
-        blob(neck + complex(0.06, 0.13 * flank) * look, 0.12, 0.12, 1.5)
+        blob(animal.ear(flank), 0.12, 0.12, 1.5)
 
     height, width = picture.shape[:2]
     rows, columns = slice(max(top, 0), min(top + side, height)), slice(max(left, 0), min(left + side, width))
@@ -273,4 +380,5 @@ def _paint(picture: np.ndarray, animal: _Animal, fur: np.ndarray, length: float)
 
 
 if __name__ == "__main__":
-    write_recordings(Path(sys.argv[1]), recordings=3, seconds=300, fps=20)
+    for write in (write_recordings, write_tracks):
+        write(Path(sys.argv[1]), recordings=3, seconds=300, fps=20)

@@ -4,7 +4,9 @@ from pathlib import Path
 
 import numpy as np
 
-from benchmarks.arena import Arena, Event, write_recordings
+from benchmarks.arena import LENGTH, OBJECTS, PARTS, REACH, Arena, Event, write_recordings, write_tracks
+from cocon.signals.matching import match_files
+from cocon.signals.read import read_signal
 from cocon.video.source import duration
 from tests.tables import read_csv
 
@@ -32,3 +34,24 @@ def test_recordings_are_written_with_their_table(tmp_path: Path) -> None:
         tuple(map(str, row)) for row in rows
     ]
     assert duration(tmp_path / "rec" / rows[0][0]) == 20
+
+
+def test_the_points_lie_on_the_rendered_animal() -> None:
+    arena = Arena(3, width=640, height=480, fps=5)
+    for (_, mask), points in zip(arena.frames(), arena.points[:, : len(PARTS)], strict=True):
+        assert mask[points.imag.astype(int), points.real.astype(int)].all()
+
+
+def test_the_tracks_have_the_nose_at_an_object_during_its_visits(tmp_path: Path) -> None:
+    write_tracks(tmp_path, 1, 120)
+    signal = read_signal(match_files(["arena_0.mp4"], tmp_path / "tracks")["arena_0.mp4"])
+    assert signal.names == PARTS + OBJECTS
+    assert 0.01 < np.mean(signal.confidence_NP < 0.5) < 0.05
+    visited = np.zeros((1200, 2), bool)
+    for row in read_csv(tmp_path / "visits.csv"):
+        visited[
+            round(10 * float(row["start"])) : round(10 * float(row["end"])), OBJECTS.index(row["label"])
+        ] = True
+    near = np.linalg.norm(signal.values_NPD[:, -2:] - signal.values_NPD[:, :1], axis=2) < REACH * LENGTH * 240
+    assert near[visited].mean() > 0.75
+    assert near[~visited].mean() < 0.02
