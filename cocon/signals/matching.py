@@ -33,6 +33,7 @@ _CONTENT = (
     rf"{SENSORS}|tracks?|tracking|trajectories|poses?|keypoints|dlc|sleap|predictions"
     r"|kin(ematics)?|e[cem]g|data|[23]d"
 )
+_BESIDE_VIEW = -1
 
 
 def recording_name(path: PurePath) -> str:
@@ -103,13 +104,16 @@ def match_files(
     for recording in dict.fromkeys(recordings):
         for key in enumerate(_spellings(PurePath(recording), view)):
             known[key].append(recording)
+    for recording, name in _without_common_word(recordings).items():
+        known[_BESIDE_VIEW, look_alike(name)].append(recording)
     found: dict[str, Path] = {}
     for path in signal_files(folder):
         if os.path.realpath(path) in ignored:
             continue
-        name = path.relative_to(root)
-        fitting = (_nearest(name, known.get(key, [])) for key in enumerate(_spellings(name, view)))
-        owners = next(filter(None, fitting), [])
+        keys = list(enumerate(_spellings(path.relative_to(root), view)))
+        if view in path.name:  # wrist/wrist_a.csv belongs to ankle_a.csv
+            keys.append((_BESIDE_VIEW, keys[-1][1]))
+        owners = next(filter(None, (_nearest(path, root, known.get(key, [])) for key in keys)), [])
         if len(owners) > 1:
             raise DatasetError(
                 f"{path} may belong to several recordings: {listed(owners, 3)}",
@@ -138,13 +142,23 @@ def _spellings(path: PurePath, view: str) -> Iterator[str]:
     yield look_alike(bare or path.parent.name)  # exp01/acc.csv
 
 
-def _nearest(path: PurePath, recordings: Sequence[str]) -> list[str]:
+def _without_common_word(recordings: Sequence[str]) -> dict[str, str]:
+    """The name of each recording without the word with which all begin or end; empty if there is none."""
+    for pattern in (r"(?P<word>\D+?)[\s._-](?P<rest>.+)", r"(?P<rest>.+)[\s._-](?P<word>\D+)"):
+        found = {each: re.fullmatch(pattern, recording_name(PurePath(each))) for each in recordings}
+        if len(common := {match and match["word"] for match in found.values()}) == 1 and all(common):
+            return {recording: match["rest"] for recording, match in found.items() if match}
+    return {}
+
+
+def _nearest(path: Path, root: Path, recordings: Sequence[str]) -> list[str]:
     """Those that share the most folders with a file; day2/a.csv does not belong to day1/a.mp4."""
-    own = set(map(look_alike, path.parent.parts))
+    own = set(map(look_alike, path.relative_to(root).parent.parts))
     shared = {}
     for recording in recordings:
         other = set(map(look_alike, PurePath(recording).parent.parts))
         here, there = ({re.sub(r"\d+", "", part) for part in parts} for parts in (own - other, other - own))
-        if not here & there:
+        is_elsewhere = here and there and (root / recording).parent.is_dir() and not os.path.isabs(recording)
+        if not (here & there or is_elsewhere):
             shared[recording] = len(own & other), own == other
     return [recording for recording in shared if shared[recording] == max(shared.values())]

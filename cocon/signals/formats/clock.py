@@ -39,9 +39,15 @@ def counts_rows(numbers_N: NDArray[np.float64]) -> bool:
 def time_column(columns: Columns) -> int | None:
     """The column of times: by its name, or the first one if it has no name and runs like a clock."""
     clocks = [c for c, cells in columns.texts.items() if _TIME_OF_DAY.search(next(filter(None, cells), ""))]
-    named = [c for c in columns.of_role("time") if c in clocks or _advances(columns.numbers_NC[:, c])]
+    clocks += [
+        c
+        for c in columns.of_role("time")
+        if c in columns.texts and re.fullmatch(r"[\d.]+ ?m?s", columns.texts[c][0])
+    ]
+    named = [c for c in columns.of_role("time") if c in clocks or _changes(columns.numbers_NC[:, c])]
     if named:
-        return min(named, key=lambda column: _stated_unit(columns.names[column]) is None)
+        rising = [c for c in named if not (np.diff(columns.numbers_NC[:, c]) < 0).any()]
+        return min(rising or named, key=lambda column: _stated_unit(columns.names[column]) is None)
     if clocks:
         return min(clocks)
     for column, name in enumerate(columns.names[:-1]):
@@ -62,8 +68,9 @@ def seconds(columns: Columns, column: int) -> NDArray[np.float64]:
         times_N = columns.numbers_NC[:, column]
         unit = _stated_unit(columns.names[column]) or _likely_unit(times_N[np.isfinite(times_N)])
     first = times_N[np.isfinite(times_N)].min()
-    # No recording waits an hour for its first sample: this is the date, or the device's uptime.
-    return np.asarray((times_N - first if first * unit >= _HOUR else times_N) * unit)
+    # No recording waits an hour for its first sample: this is the date. Microseconds count a device's uptime.
+    is_clock = first * unit >= (_HOUR if unit >= 1e-3 else 10)
+    return np.asarray((times_N - first if is_clock else times_N) * unit)
 
 
 def spread(times_N: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -77,14 +84,10 @@ def spread(times_N: NDArray[np.float64]) -> NDArray[np.float64]:
     return np.asarray(times_N + (np.arange(len(times_N)) - rows.repeat(counts)) * steps.repeat(counts))
 
 
-def _advances(numbers_N: NDArray[np.float64]) -> bool:
-    """A duration, or the day of the recording, has a name like a time but does not advance."""
-    steps = np.diff(known := numbers_N[np.isfinite(numbers_N)])
-    return len(known) == 1 or bool(steps.any() and (np.mean(steps > 0) > 0.8 or _mostly_one_way(steps)))
-
-
-def _mostly_one_way(steps: NDArray[np.float64]) -> bool:
-    return bool(abs(np.sign(steps).sum()) >= 0.3 * np.count_nonzero(steps))
+def _changes(numbers_N: NDArray[np.float64]) -> bool:
+    """The day of the recording has a name like a time, too."""
+    known = numbers_N[np.isfinite(numbers_N)]
+    return len(known) == 1 or bool(np.diff(known).any())
 
 
 def _runs_like_a_clock(numbers_N: NDArray[np.float64]) -> bool:
@@ -123,9 +126,13 @@ def _written_times(columns: Columns, column: int) -> NDArray[np.float64]:
                 f"{columns.place(row)}: '{cell[:40]}' is no time", "write seconds, or 2024-05-31 14:03:20.25"
             ) from None
     known = np.flatnonzero(np.isfinite(times_N))
-    if times_N[known[0]] < _DAY:
-        times_N[known[1:]] += _DAY * np.cumsum(np.diff(times_N[known]) < _HOUR - _DAY)  # midnight
-    if re.search(r"\d[-/.]\d+[-/.]\d", columns.texts[column][known[0]]):
+    first = columns.texts[column][known[0]]
+    has_date = re.search(r"\d[-/.]\w+[-/.]\d", first)
+    # A time of day begins anew at midnight; Excel saves only its minutes and seconds.
+    period = _DAY if has_date or first.count(":") > 1 else _HOUR
+    turns = np.cumsum((np.diff(times_N[known]) < -0.95 * period) & (times_N[known[:-1]] < period))
+    times_N[known[1:]] += period * turns
+    if has_date or turns.any():
         times_N -= times_N[known[0]]
     return times_N
 

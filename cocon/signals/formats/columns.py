@@ -15,13 +15,14 @@ _WORD = re.compile(r"[^\W\d_]+|\d+")
 _ROLES = {
     "time": r"(?!.*\b(zone|delta|diff|offset|since last|exposure|reaction)\b)"
     r"((.* )?(time ?stamps?|(date|sample)?times?|elapsed)( .*)?"
-    r"|(t|ts|unix|utc|zeit|temps|tiempo|tempo)( [mµun]?s(ec)?)?"
-    r"|(milli|micro|nano)?sec(ond)?s?|ms(ec)?|millis|micros|nanos|minutes|date)",
+    r"|(t|ts|unix|utc|zeit|tijd|temps|tiempo|tempo|时间|時間)( [mµun]?s(ec)?)?"
+    r"|(milli|micro|nano)?sec(ond)?s?|ms(ec)?|millis|micros|nanos|minutes|date|epoch [mµun]?s)",
     "frame": r"(video )?frames? ?(id|idx|index|no|nr|num|number|count|counter)?|fnum",
     "individual": r"(track|individual|animal|identity|person|particle)s?( id| name)?|id",
-    "part": r"(body ?part|key ?point|node|landmark|joint)s?( id| name)?",
+    "part": r"(body ?part|key ?point|node|landmark|joint)s?( id| name)?|sensor (id|name|type)",
     "other": r"(sample|packet|row|seq|sequence|record|line)s? ?(id|idx|index|no|nr|num|number|count|counter)?"
-    r"|idx|no|nr|counter|sub frame|epoch|level 0|instance score|(.* )?(label|annotation)s?( .*)?"
+    r"|idx|no|nr|number|counter|sub frame|epoch|year|month|day|hour|minute"
+    r"|level 0|instance score|(.* )?(label|annotation)s?( .*)?"
     r"|(class|activity|act|action|behaviou?r|gesture|event|state|category|target|(re)?stimulus|ground truth"
     r"|subject|user|participant|group|session|trial|recording|video|split|fold)(e?s)? ?(id|code|name|type)?",
 }
@@ -58,7 +59,11 @@ class Columns:
 
 def role(name: str) -> str:
     """What a column is, by its name: time, frame, individual, part or other; "" for a measurement."""
-    plain = words(name)
+    plain, unit = words(name), split_unit(name)[1]
+    if name.startswith("T") and plain == "t" and not unit.endswith("s"):  # a temperature
+        return ""
+    if plain in ("epoch", "epoc") and unit:
+        return "time"
     return next((each for each, pattern in _ROLES.items() if re.fullmatch(pattern, plain)), "")
 
 

@@ -26,6 +26,8 @@ def column_names(
     if "bodyparts" in levels and "coords" in levels:
         individuals = _spread(levels.get("individuals", [""] * width))
         return ["frame", *_joined(levels["bodyparts"], levels["coords"])[1:]], individuals
+    if len(padded) == 4 and padded[3][:3] == ["x", "y", "likelihood"]:  # saved without its index
+        return _joined(padded[2], padded[3]), padded[1]
     # R gives no name, and no cell, to the column that numbers the rows.
     if rows and len(rows[-1]) == width - 1 > 1 and width - 1 in filled:
         padded[-1] = ["", *rows[-1]]
@@ -41,7 +43,10 @@ def column_names(
     if last and all([name.lower() for name in names].count(axis) > 1 for axis in _AXES):
         names = _joined(padded[last - 1], names)
     if last + 1 < len(padded) and _are_units(units := padded[last + 1]):
-        names = [f"{n} ({unit.strip('()[]')})" if unit else n for n, unit in zip(names, units, strict=True)]
+        names = [
+            f"{n} ({unit.strip('()[]')})" if unit.strip("-") else n
+            for n, unit in zip(names, units, strict=True)
+        ]
     return ["" if name.startswith("Unnamed: ") else name for name in names], []
 
 

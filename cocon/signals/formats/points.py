@@ -78,10 +78,12 @@ def _with_individuals(points: Points, columns: Columns) -> Points:
         return {(part, CENTRE): axes for (_, part), axes in points.items()}
     is_simba = bool(parts) and f"{parts[0]}_p" in columns.names
     for pattern in (_WHOSE, _WHOSE_IN_SIMBA)[: 1 + is_simba]:
-        keys = [(match["who"], match["part"]) for match in map(pattern.fullmatch, parts) if match]
-        animals, body = {who for who, _ in keys}, {part for _, part in keys}
-        if len(animals) > 1 and len(animals) * len(body) == len(set(keys)) == len(parts):
-            return dict(zip(keys, points.values(), strict=True))
+        keys = {match[0]: (match["who"], match["part"]) for match in map(pattern.fullmatch, parts) if match}
+        animals, body = {who for who, _ in keys.values()}, {part for _, part in keys.values()}
+        are_alike = len(animals) * len(body) == len(set(keys.values())) == len(keys)
+        # Beside other points, Tail_1 and Tail_2 are of one animal.
+        if len(animals) > 1 and are_alike and (pattern is _WHOSE or len(keys) == len(parts)):
+            return {keys.get(part, ("single", part)): axes for (_, part), axes in points.items()}
     return points
 
 

@@ -23,14 +23,12 @@ def table_signal(columns: Columns) -> Signal:
         DatasetError: nothing is measured, or times or frames jump back.
     """
     time = None if columns.individuals else clock.time_column(columns)
-    frames_N = _frames(columns) if time is None else None
-    when_N = clock.seconds(columns, time) if time is not None else frames_N
-    assert when_N is not None
+    when_N = _frames(columns) if time is None else clock.seconds(columns, time)
     rows = np.flatnonzero(np.isfinite(when_N))
     measured = _measured(columns, time)
     tracks = _tracks(columns, rows, when_N)
-    points = find_points(columns, measured, tracked=len(tracks) > 1)
-    if not points:
+    points = find_points(columns, measured, tracked=len(tracks) > 1 and not _sensors(columns))
+    if not points and (len(tracks) == 1 or not _sensors(columns)):
         tracks = {("", ""): rows}
     for own in tracks.values():
         _check_order(columns, own, when_N, are_frames=time is None)
@@ -48,9 +46,12 @@ def table_signal(columns: Columns) -> Signal:
             values_NTC[when_N[own].astype(np.intp), track] = columns.numbers_NC[own]
     if points:
         return _keypoints(values_NTC, tracks, points, times_N)
-    values_NPD = values_NTC[:, 0].take(measured, axis=1)[..., None]
+    values_NPD = values_NTC.take(measured, axis=2).reshape(length, -1, 1)
     values_NPD[np.isinf(values_NPD)] = np.nan
-    return Signal(values_NPD, _channel_names(columns, measured), ("",) * len(measured), times_N)
+    names = tuple(
+        " ".join([*key, name]).strip() for key in tracks for name in _channel_names(columns, measured)
+    )
+    return Signal(values_NPD, names, ("",) * len(names), times_N)
 
 
 def _frames(columns: Columns) -> NDArray[np.float64]:
@@ -82,7 +83,7 @@ def _measured(columns: Columns, time: int | None) -> list[int]:
     """The columns that are no times, indices or labels."""
     names, numbers_NC = columns.names, columns.numbers_NC
     if columns.individuals:
-        return list(range(1, len(names)))
+        return list(range(len(names)))
     if {"start", "end"} <= set(map(words, names)):
         raise DatasetError(
             f"{columns.path} is a table of events, not of samples", "move it out of this folder"
@@ -115,11 +116,19 @@ def _without_labels(numbers_NC: NDArray[np.float64], measured: list[int]) -> lis
     return [column for column in measured if channels[0] <= column <= channels[-1]]
 
 
+def _sensors(columns: Columns) -> list[str] | None:
+    """Of each row, where a logger writes several sensors in turn."""
+    return next(
+        (cells for c, cells in columns.texts.items() if words(columns.names[c]).startswith("sensor")), None
+    )
+
+
 def _tracks(columns: Columns, rows: NDArray[np.intp], when_N: NDArray[np.float64]) -> _Tracks:
     whose, parts = (
         next((columns.texts[c] for c in columns.of_role(each) if c in columns.texts), None)
         for each in ("individual", "part")
     )
+    parts = parts or _sensors(columns)
     if not (whose or parts):
         return {("", ""): rows}
     tracks: dict[tuple[str, str], list[int]] = {}
@@ -157,8 +166,8 @@ def _keypoints(
         return values_NTP.reshape(len(values_NTC), -1)
 
     coordinates = [gather("x"), gather("y")]
-    if all("z" in axes for axes in points.values()):
-        coordinates.append(gather("z"))
+    if all("z" in axes for axes in points.values()) and not np.isnan(z_NP := gather("z")).all():
+        coordinates.append(z_NP)
     keys = [
         (f"{track} {individual}".strip(), f"{node} {part}".strip() or CENTRE)
         for track, node in tracks

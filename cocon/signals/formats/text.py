@@ -22,7 +22,8 @@ from cocon.text.tables import read_lines
 #: None stands for blanks; the first wins where several fit
 _SEPARATORS = ("\t", ";", "|", ",", None)
 _MISSING = re.compile(r"|n/?a|<na>|null|none|-+|\?|\.|#\S+", re.I)
-_CLOCK = re.compile(r"[\d\s./T-]*(days? )?\d+:\d\d.*")
+_CLOCK = re.compile(r"[\d\s./T-]*(days? )?\d+:\d\d.*|[\d.]+ ?m?s")
+_PLAIN = str.maketrans(",\u2212", ".-", "\xa0\u202f")
 #: lines, spread over the file, that show its form
 _SAMPLE = 40
 _LONGEST_HEADER = 1000
@@ -44,13 +45,17 @@ class _Form:
         cells = _cells(line, self.separator)
         if any(cells[self.width :]) or len(cells) <= self.values[-1]:
             return False
-        kinds = Counter(_kind(cells[column]) for column in self.values)
+        kinds = self.kinds(line)
         return kinds["number"] + kinds["clock"] > kinds["text"]
 
-    def is_gap(self, line: str) -> bool:
-        """Whether a line has no words where the values are."""
+    def is_header(self, line: str) -> bool:
+        """Whether a line has different words wherever the values are."""
+        return 1 < len(self.values) == self.kinds(line)["text"] <= len(set(_cells(line, self.separator)))
+
+    def kinds(self, line: str) -> Counter[str]:
+        """What a line has where the values are."""
         cells = _cells(line, self.separator)
-        return all(_kind(cells[column]) != "text" for column in self.values if column < len(cells))
+        return Counter(_kind(cells[column]) for column in self.values if column < len(cells))
 
 
 def read_columns(path: Path) -> Columns:
@@ -106,7 +111,9 @@ def _number(cell: str) -> float:
             return math.nan
         if "." in cell and re.fullmatch(r"-?\d{1,3}((,\d{3})+\.|(\.\d{3})+,)\d+", cell):
             cell = cell.replace(min(",.", key=cell.index), "")  # separates thousands
-        return float(cell.strip("';").replace(",", ".").replace("\u2212", "-"))
+        if cell.endswith((")", "-")):  # negative, in a spreadsheet's format for accounts
+            cell = f"-{cell[:-1].removeprefix('(')}"
+        return float(cell.strip("';").translate(_PLAIN))
 
 
 def _kind(cell: str) -> str:
@@ -150,16 +157,23 @@ def _extent(lines: Sequence[str], form: _Form) -> tuple[int, int]:
         return 0, 0
     end = len(lines)
     # A sum, a remark, or the row at which the battery ran out.
-    while end and (
-        not form.is_gap(lines[end - 1]) or len(_cells(lines[end - 1], form.separator)) <= form.values[-1]
+    while end > max(0, len(lines) - _SAMPLE) and (
+        (kinds := form.kinds(lines[end - 1]))["text"] or kinds.total() < len(form.values)
     ):
         end -= 1
     first = next((n for n in range(end) if form.is_row(lines[n])), end)
+    # Facts about the recording may look like rows; the names of the columns stand below them.
+    for n in range(first, min(first + 10, end - 1)):
+        if form.is_header(lines[n]) and lines[n] not in lines[:n]:
+            first = n + 1
+    # A row with a wrong cell is no header, if there is one above it.
+    if 1 < first < end and form.is_header(lines[first - 2]) and form.kinds(lines[first - 1])["number"]:
+        first -= 1
     # Rows in which nothing was seen count as frames.
     while 0 < first < end and all(
         _kind(cell) == "missing" for cell in _cells(lines[first - 1], form.separator)
     ):
-        if "--" in lines[first - 1] or lines[first - 1].startswith("#"):
+        if lines[first - 1].startswith(("-", "#")):  # a rule, no units, a comment
             break
         first -= 1
     return first, end
