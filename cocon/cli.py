@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from cocon.commands.arguments import with_joined_model_names
 from cocon.compat.names import typed_today
+from cocon.errors import CoConError
 from cocon.machine.exit_status import EXIT_STATUS, run
 from cocon.text.messages import Parser, of_command
 from cocon.versions import __version__
@@ -122,6 +123,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
         with of_command(args, f"cocon {__version__}", arguments):
             for note in notes:
                 log.warning(note)
-            args.run(args)
+            try:
+                args.run(args)
+            except CoConError as error:
+                # Many commands read the table of a data set, and these take its columns from the settings.
+                if "--column" in error.hint and not hasattr(args, "column"):
+                    error.hint += " (an option of `cocon run`; in the settings, it is the key `columns`)"
+                raise
 
     return run(command, f"cocon {chosen}" if chosen else "cocon")

@@ -181,6 +181,10 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
       # unit of times that are plain numbers; auto takes it from the column's name, and otherwise seconds [auto, s, ms,
       # min or frames]
       unit: auto
+      observer: ''  # the column that says who has scored a row [text]
+      # the observer who is learned from where several have scored a recording; empty: the one with the most recordings
+      # [text]
+      reference: ''
 
 recipes:  # by name; how the videos of a data set become views, encoders and accuracies
   r18_128:  # The settings of extraction, pretraining and evaluation; the defaults are the paper's.

@@ -55,7 +55,9 @@ class _Reporter(Progress):
 
     def finish(self, summary: Summary) -> None:
         for sentence in summary.advice:
-            self._send(level=logging.WARNING, text=sentence)
+            # The remedy is a setting of the extraction, and a finished model has its own.
+            finding = sentence.rpartition("; ")[0]
+            self._send(level=logging.WARNING, text=f"{finding}; videos are read as in the model's training")
 
 
 def main() -> None:

@@ -38,9 +38,10 @@ class Annotation(NamedTuple):
         end: the same; ``start`` for a point event, ``math.inf`` for the end of the recording.
         label: the behaviour; :data:`NONE`: there is none; empty: this time was not watched.
         origin: the file and the place in it, for messages.
-        coder: tells apart the opinions that one file holds.
+        observer: who has marked it, if the file says so.
         subject: who shows the behaviour, if the file says so.
         cells: the split and the group of a table's row, by column; none for other formats.
+        observation: tells apart the observations or tasks that one file holds.
     """
 
     video: str
@@ -48,9 +49,10 @@ class Annotation(NamedTuple):
     end: float
     label: str
     origin: str
-    coder: str = ""
+    observer: str = ""
     subject: str = ""
     cells: Mapping[str, str] = MappingProxyType({})
+    observation: str = ""
 
 
 @dataclass(frozen=True)
@@ -95,6 +97,7 @@ class Export:
         classes: labels that are one class each, whatever signs they have.
         named: those of the user's names of columns and tiers that it has.
         notes: what was taken from where, assumed or left out, for the lines that are logged.
+        doubts: what may be wrong, for warnings.
     """
 
     form: str
@@ -106,6 +109,7 @@ class Export:
     classes: set[str] = field(default_factory=set)
     named: set[str] = field(default_factory=set)
     notes: list[str] = field(default_factory=list)
+    doubts: list[str] = field(default_factory=list)
 
     def add(self, event: Annotation, *, typed: bool = False) -> None:
         """Add an event of a tool; what lies before the recording begins is cut off.

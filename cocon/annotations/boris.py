@@ -14,6 +14,7 @@ from pathlib import Path
 
 from cocon.annotations.annotation import Annotation, Context, Export
 from cocon.annotations.columns import named
+from cocon.annotations.observers import observer_column
 from cocon.annotations.video_names import VideoNames
 from cocon.config.schema import Columns
 from cocon.errors import DatasetError
@@ -70,6 +71,7 @@ def read_boris(place: str, rows: Rows, context: Context) -> Export:
     columns = _keys(titles)
     export = Export(f"BORIS, {'aggregated' if 'starts' in columns else 'tabular'} events", place)
     labels = _label_columns(titles, context.columns, export)
+    observer = _observer_column(titles, context.columns, export)
     observations: dict[str, _Observation] = {}
     for line, cells in rows:
         where = f"{place}, line {line}"
@@ -85,7 +87,7 @@ def read_boris(place: str, rows: Rows, context: Context) -> Export:
         new = _Observation([], above.players, above.offset, above.where or where)
         observations.setdefault(name, new).rows.append((where, row))
     for observation in observations.values() or [above] * bool(above.players):
-        _read_observation(observation, labels, context.names, export)
+        _read_observation(observation, labels, observer, context.names, export)
     return export
 
 
@@ -100,6 +102,14 @@ def _label_columns(titles: Sequence[str], columns: Columns, export: Export) -> l
     export.named |= asked.keys()
     export.notes.append(f"{listed(asked.values() or ['Behavior'])} gives the label")
     return list(map(_key, asked.values())) or ["behavior"]
+
+
+def _observer_column(titles: Sequence[str], columns: Columns, export: Export) -> str:
+    asked = named(titles, [columns.observer])
+    export.named |= asked.keys()
+    title = asked.get(columns.observer) or observer_column(titles)
+    export.notes += [f"'{title}' gives the observer"] * bool(title)
+    return _key(title)
 
 
 def _preamble(place: str, rows: Rows) -> tuple[_Observation, list[str]]:
@@ -118,7 +128,7 @@ def _preamble(place: str, rows: Rows) -> tuple[_Observation, list[str]]:
 
 
 def _read_observation(
-    observation: _Observation, labels: Sequence[str], names: VideoNames, export: Export
+    observation: _Observation, labels: Sequence[str], observer: str, names: VideoNames, export: Export
 ) -> None:
     where, first = observation.rows[0] if observation.rows else (observation.where, {})
     offset = _seconds(first["timeoffsets"], where) if first.get("timeoffsets") else observation.offset or 0.0
@@ -135,14 +145,15 @@ def _read_observation(
     for start, end, row, where in _events(observation.rows):
         if not row["behavior"]:
             raise DatasetError(f"{where}: the behavior is empty", "correct the line, or delete it")
-        who = row.get("observationid", ""), row.get("subject", "").replace(_NOBODY, "")
+        name = row.get("observationid", "")
+        who = observer and row.get(observer, ""), row.get("subject", "").replace(_NOBODY, "")
         start, end = round(start - offset, 6), round(end - offset, 6)
         for video, (begin, until) in zip(videos, pairwise([-math.inf, *begins[1:], math.inf]), strict=True):
             if begin <= start < until or start < begin < end:
                 zero = max(begin, 0.0)
                 times = max(start, begin) - zero, min(end, until) - zero
                 for label in filter(None, (row.get(column) for column in labels)):
-                    export.add(Annotation(video, *times, label, where, *who))
+                    export.add(Annotation(video, *times, label, where, *who, observation=name))
 
 
 def _files(

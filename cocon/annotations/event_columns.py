@@ -18,6 +18,7 @@ from cocon.annotations.columns import (
     to_type,
     usual_column,
 )
+from cocon.annotations.observers import observer_column
 from cocon.annotations.runs import SLACK, are_frames, frame_times_of
 from cocon.annotations.time_columns import (
     FRAMES,
@@ -40,7 +41,6 @@ from cocon.text.words import listed
 _OURS = {"video", "start", "end", "label", "score", "reason"}
 #: stands for the column of frames in a table that has none
 _LINE = "the line"
-_CODER = ("coder", "observer", "rater", "annotator", "scorer")
 _SUBJECT = ("subject", "animal", "individual", "participant", "subject id", "animal id")
 _UNIT = re.compile(
     r"\W*(in )?(m?s|m?secs?|(milli)?seconds?|min(ute)?s?|frames?|(hh?:)?mm?:ss[.\w]*)\W*", re.I
@@ -59,7 +59,7 @@ class Layout:
         video: empty if the table is about one recording.
         labels: each gives an event.
         times: when it is.
-        coder: who has marked it.
+        observer: who has marked it.
         subject: who shows it.
         roles: those of splits and groups.
         ours: the table is a timeline that we wrote.
@@ -69,7 +69,7 @@ class Layout:
     video: str
     labels: Sequence[str]
     times: RangeColumns
-    coder: str
+    observer: str
     subject: str
     roles: Sequence[str]
     ours: bool
@@ -85,7 +85,9 @@ class Layout:
             yield f"'{self.video}' is read as video" if self.video else "its name gives the video"
         yield f"{listed(self.labels)} is read as label"
         yield str(self.times)
-        if unread := [c for c in table.unread if c not in (self.video, self.coder, self.subject)]:
+        if self.observer:
+            yield f"'{self.observer}' gives the observer"
+        if unread := [c for c in table.unread if c not in (self.video, self.observer, self.subject)]:
             yield f"not read: {listed(unread)}"
 
 
@@ -189,9 +191,10 @@ def _layout(table: Table, video: str, times: RangeColumns, columns: Columns, our
         table.find("split")
     roles = [column for column in table.columns if column in ("split", "group") or split_number(column)]
     free = [column for column in table.columns if column not in (video, *labels)]
-    coder, subject = (next(iter(named(free, names).values()), "") for names in (_CODER, _SUBJECT))
+    observer = named(free, [columns.observer]).get(columns.observer) or observer_column(free)
+    subject = next((column for column in named(free, _SUBJECT).values() if column != observer), "")
     table.read_only([video, *(labels or table.columns), times.start, times.end, *roles])
-    return Layout(video, labels, times, coder, subject, roles, ours)
+    return Layout(video, labels, times, observer, subject, roles, ours)
 
 
 def _without_units_and_sums(
@@ -230,7 +233,7 @@ def _columns_of_names(table: Table, layout: Layout, rows: Sequence[Row]) -> list
         NoAnnotationsError: it is another table.
     """
     times = layout.times
-    taken = ("", layout.video, times.start, times.end, layout.coder, layout.subject, *layout.roles)
+    taken = ("", layout.video, times.start, times.end, layout.observer, layout.subject, *layout.roles)
     others = [c for c in table.columns if c not in taken and not clock_unit(c) and not REMARKS.fullmatch(c)]
     words = [column for column in others if not any(is_time(row[column].lstrip("-")) for _, row in rows)]
     starts = [row[times.start] for _, row in rows]

@@ -1,13 +1,14 @@
 """Tables with a row per event: a label, and when. They are made by hand, or by ``cocon predict``."""
 
-import contextlib
 import math
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
+from itertools import pairwise
+from operator import attrgetter
 
-from cocon.annotations.annotation import Annotation, Context, Export, NoAnnotationsError, as_meant
+from cocon.annotations.annotation import NONE, Annotation, Context, Export, NoAnnotationsError, as_meant
 from cocon.annotations.columns import Row, known_names, named, to_type
 from cocon.annotations.event_columns import Layout, layout_of
 from cocon.annotations.runs import Change, Steps, are_frames, frame_times_of, regular_step
@@ -23,6 +24,8 @@ _RANGE = re.compile(r"@f?[\d.]+-(f?[\d.]+|end)$")
 _SWITCH = re.compile(r"(state )?(stop|end|off|offset)", re.IGNORECASE)
 #: in a row per frame, no behaviour
 _NOTHING = ("", "-", "none", "background")
+#: s by which two observers differ on one moment
+_REACTION = 0.25
 
 
 def read_event_table(sheet: Sheet, context: Context) -> Export | None:
@@ -39,14 +42,48 @@ def read_event_table(sheet: Sheet, context: Context) -> Export | None:
     export = Export(TABLE, sheet.place, layout.ours, notes=[*layout.described(table), *table.notes])
     export.named |= named(table.columns, context.columns.names).keys()
     for recording, rows in recordings.items():
-        events = _frames(recording, rows, layout, context, export)
-        if events is None:
-            events = _events(recording, rows, layout, context)
+        events = []
+        for observer, own in _by_observer(rows, layout).items():
+            runs = _frames(recording, own, layout, context, export)
+            read = _events(recording, own, layout, context) if runs is None else runs
+            events += [each._replace(observer=observer) for each in read]
         export.annotations += [*events, *(_not_predicted(rows, events) if layout.ours else ())]
         if not rows or any(event.label for event in events):
             export.watched[recording] = rows[0][0] if rows else sheet.place
     export.classes |= {each.label for each in export.annotations if layout.ours}
+    if not layout.ours:
+        cells = {where: row for rows in recordings.values() for where, row in rows}
+        export.doubts += _doubled(export.annotations, cells, table.unread)
     return export
+
+
+def _by_observer(rows: Sequence[Row], layout: Layout) -> dict[str, list[Row]]:
+    found: dict[str, list[Row]] = {}
+    for where, row in rows:
+        found.setdefault(layout.observer and row[layout.observer], []).append((where, row))
+    return found or {"": []}
+
+
+def _doubled(
+    annotations: Sequence[Annotation], cells: Mapping[str, Mapping[str, str]], unread: Sequence[str]
+) -> Iterator[str]:
+    """A sentence on events that stand twice, if a column of an unknown name always tells the two apart."""
+    kind = attrgetter("video", "observer", "subject", "label")
+    events = [each for each in annotations if each.label not in ("", NONE) and each.origin in cells]
+    twice = [
+        (one.origin, other.origin)
+        for one, other in pairwise(sorted(events, key=lambda each: (kind(each), each.start)))
+        if kind(one) == kind(other) and other.start <= (one.start + one.end) / 2 + _REACTION
+    ]
+    values = {column: len({row[column] for row in cells.values()}) for column in unread}
+    for column in sorted(unread, key=values.__getitem__) if twice else ():
+        is_name = values[column] <= max(2, len(cells) ** 0.5)  # and no running number or remark
+        if is_name and all(cells[one][column] != cells[other][column] for one, other in twice):
+            yield (
+                f"{twice[0][1]}: this event is marked twice ({len(twice):,} in all), in rows that differ in "
+                f"'{column}'; if that is the observer, add {to_type('observer', column)}"
+            )
+            return
 
 
 def _by_recording(
@@ -56,12 +93,13 @@ def _by_recording(
     names = context.names
     if not layout.video:
         video = names.of_sheet(sheet) or names.named_like(sheet.path, alone=False)
-        naming = (column for column in table.unread if rows and _are_videos(rows, column, context))
+        naming = (column for column in table.unread if rows and all(_are_videos(rows, column, context)))
         if video or not (column := next(naming, "")):
             if not (video := video or names.named_like(sheet.path, alone=context.alone)):
+                likely = (column for column in table.unread if any(_are_videos(rows, column, context)))
                 raise NoAnnotationsError(
                     f"{sheet.place} has no column 'video', and is not named after a video of {names.folder}",
-                    f"add {to_type('video', next(iter(table.unread), 'NAME'))}, or give it the video's name",
+                    f"add {to_type('video', next(likely, 'NAME'))}, or give it the video's name",
                 )
             return layout, {video: list(rows)}
         layout = replace(layout, video=column)
@@ -73,12 +111,12 @@ def _by_recording(
     return layout, recordings
 
 
-def _are_videos(rows: Sequence[Row], column: str, context: Context) -> bool:
-    with contextlib.suppress(DatasetError):
-        return all(
-            not is_time(row[column]) and context.names.match(row[column], where) for where, row in rows
-        )
-    return False
+def _are_videos(rows: Sequence[Row], column: str, context: Context) -> Iterator[bool]:
+    for where, row in rows:
+        try:
+            yield not is_time(row[column]) and bool(context.names.match(row[column], where))
+        except DatasetError:
+            yield False
 
 
 def _events(recording: str, rows: Sequence[Row], layout: Layout, context: Context) -> list[Annotation]:
@@ -92,8 +130,8 @@ def _events(recording: str, rows: Sequence[Row], layout: Layout, context: Contex
         start, end = _span(row, where, layout, is_event=any(labels) or not times.end)
         if FRAMES in times.units and (start, end) != (0, math.inf):
             start, end = in_seconds(start, end, frames(path), path, where)
-        coder, subject = (row[column] if column else "" for column in (layout.coder, layout.subject))
-        event = Annotation(recording, start, end, "", where, coder, subject, _roles(row, layout))
+        subject = layout.subject and row[layout.subject]
+        event = Annotation(recording, start, end, "", where, subject=subject, cells=_roles(row, layout))
         found += [event._replace(label=label) for label in labels]
     return found
 

@@ -76,8 +76,9 @@ def read_label_studio(path: Path, content: Any, context: Context) -> Export | No
                 *_in_seconds(task),
                 *_in_frames(task, rate, moments, context.names.folder / video, export),
             ]
+            number = task.where.rpartition(", ")[2]
             for start, end, label in events:
-                export.add(Annotation(video, start, end, label, task.where, task.where.rpartition(", ")[2]))
+                export.add(Annotation(video, start, end, label, task.where, observation=number))
     return export
 
 

@@ -6,10 +6,12 @@ from collections.abc import Iterator, Sequence
 from itertools import combinations
 
 from cocon.annotations.annotation import NONE, Annotation, Export
+from cocon.annotations.columns import to_type
 from cocon.annotations.event_table import TABLE
 from cocon.annotations.label_studio import LABEL_STUDIO
+from cocon.annotations.observers import interleave
 from cocon.errors import DatasetError
-from cocon.text.words import listed
+from cocon.text.words import listed, look_alike
 
 
 def drop_predictions(exports: Sequence[Export]) -> Iterator[str]:
@@ -59,7 +61,9 @@ def _check_one_opinion(exports: Sequence[Export]) -> None:
     for number, export in enumerate(exports):
         for each in export.annotations:
             if each.label not in ("", NONE):
-                opinions[each.video, each.label].setdefault((number, each.coder), []).append(each)
+                opinions[each.video, each.label].setdefault(
+                    (number, each.observation or each.observer), []
+                ).append(each)
     for (video, label), by_source in opinions.items():
         for ((file, coder), one), ((other_file, other_coder), other) in combinations(by_source.items(), 2):
             if not _collide(one, other):
@@ -67,15 +71,25 @@ def _check_one_opinion(exports: Sequence[Export]) -> None:
             who = f", by '{other_coder}' and by '{coder}'" * (file == other_file)
             raise DatasetError(
                 f"{other[0].origin}: '{label}' in {video} is also marked in {one[0].origin}{who}",
-                "keep the annotations of one of the two" if who else "keep one of the two in the folder",
+                _way_out(one[0], other[0], exports[file].form, same_file=file == other_file),
             )
+
+
+def _way_out(one: Annotation, other: Annotation, form: str, *, same_file: bool) -> str:
+    if one.observer and look_alike(one.observer) == look_alike(other.observer):
+        return f"keep one of the two: both are by '{one.observer}'"
+    if one.observer and other.observer:
+        return f"remove the overlap, or use only one of them there: {to_type('reference', one.observer)}"
+    keep = "keep one of the two; if they are of two observers, "
+    if not same_file:
+        return keep + "put them into the folders observer_1 and observer_2"
+    if form.startswith("BORIS"):
+        return keep + f"add {to_type('observer', 'Observation id')}"
+    return keep + "name both" if form == TABLE else "keep the annotations of one of the two"
 
 
 def _collide(one: Sequence[Annotation], other: Sequence[Annotation]) -> bool:
     subjects = [{each.subject for each in events} for events in (one, other)]
     if subjects[0].isdisjoint(subjects[1]) and "" not in subjects[0] | subjects[1]:
         return False
-    (start, end), (other_start, other_end) = (
-        (min(each.start for each in events), max(each.end for each in events)) for events in (one, other)
-    )
-    return (start < other_end and other_start < end) or start == other_start
+    return interleave(one, other)

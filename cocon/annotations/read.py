@@ -19,6 +19,7 @@ from cocon.annotations.elan_text import read_elan_text
 from cocon.annotations.event_columns import NoTimesError
 from cocon.annotations.event_table import TABLE, read_event_table
 from cocon.annotations.label_studio import CONFIGURATION, read_label_studio
+from cocon.annotations.observers import SecondOpinion, observer_in, take_second_opinions
 from cocon.annotations.opinions import drop_predictions, joined
 from cocon.annotations.subtitles import read_subtitles
 from cocon.annotations.tiers import Tiers, label_tiers
@@ -67,6 +68,7 @@ class Reading:
         timelines: the recordings whose annotations began as a timeline of ours, with unmarked background.
         is_table: all of it is tables of events.
         is_complete: no file and no sheet was left out.
+        second_opinions: on recordings that several observers have scored; not among the ``annotations``.
     """
 
     annotations: list[Annotation]
@@ -74,6 +76,7 @@ class Reading:
     timelines: set[str]
     is_table: bool
     is_complete: bool
+    second_opinions: Sequence[SecondOpinion] = ()
 
 
 @dataclass
@@ -122,6 +125,8 @@ def read_annotations(
     check_found(source, context.columns, {name for export in exports for name in export.named})
     dropped = label_tiers([export for export in exports if isinstance(export, Tiers)], context.columns)
     dropped += drop_predictions(exports)
+    _name_observers(source, exports)
+    second_opinions = take_second_opinions(exports, context.columns.reference)
     annotations = joined(exports)
     is_table = all(export.form == TABLE for export in exports)
     if not is_table and not any(each.label for each in annotations):
@@ -130,6 +135,8 @@ def read_annotations(
         _check_classes(source, annotations)
     for level, text in _said(source, found, annotations, dropped):
         _say_once(source.absolute(), level, printable(text, keep="\n"))
+    for doubt in [*second_opinions, *(each for export in exports for each in export.doubts)][:_MOST_LINES]:
+        _say_once(source.absolute(), logging.WARNING, printable(str(doubt)))
     return Reading(
         annotations,
         classes={label for export in exports for label in export.classes},
@@ -138,7 +145,17 @@ def read_annotations(
         },
         is_table=is_table,
         is_complete=not (found.refused or found.unknown),
+        second_opinions=second_opinions,
     )
+
+
+def _name_observers(source: Path, exports: Sequence[Export]) -> None:
+    """Most formats have no place for the observer; then folder, file or sheet may name one."""
+    for export in exports:
+        if name := observer_in(export.place.removeprefix(str(source))):
+            export.annotations = [
+                each._replace(observer=each.observer or name) for each in export.annotations
+            ]
 
 
 def annotation_files(source: Path) -> list[Path]:

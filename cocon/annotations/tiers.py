@@ -56,7 +56,7 @@ class Tiers(Export):
             if not asked:
                 raise NoAnnotationsError(
                     f"{self.place} has no tier {listed(columns.label)}; it has {listed(tiers)}",
-                    f"add {to_type('label', next(iter(read), 'NAME'))}, or the name of another tier",
+                    f"name the tiers that are there, as in {to_type('label', next(iter(read), 'NAME'))}",
                 )
             read = [tier for tier in tiers if tier in asked.values()]
         self.values = {tier: [] for tier in read}
@@ -96,8 +96,8 @@ def label_tiers(exports: Sequence[Tiers], columns: Columns) -> list[str]:
             for each in annotations:
                 is_mark = each.label.lower() in _MARKS and each.label not in export.own
                 label = tier if is_mark or (tier in by_name and tier not in export.own) else each.label
-                coder = "" if is_said else each.coder or tier * bool(_CODER.search(tier))
-                export.add(each._replace(label=label, coder=coder), typed=label != tier)
+                observer = "" if is_said else each.observer or tier * bool(_CODER.search(tier))
+                export.add(each._replace(label=label, observer=observer), typed=label != tier)
         if by_name & export.values.keys() - export.own:
             export.notes.append("the names of tiers are the labels")
     return left_out
@@ -143,7 +143,7 @@ def _marked(tiers: dict[str, list[Annotation]], is_said: bool) -> set[str]:
             sharing[values.pop()].append(tier)
     marked = set()
     for value, names in sharing.items():
-        subjects = {tiers[name][0].subject or tiers[name][0].coder for name in names}
+        subjects = {tiers[name][0].subject or tiers[name][0].observer for name in names}
         are_subjects = len(subjects) == len(names) or len({_NUMBERING.sub("", name) for name in names}) == 1
         is_class = look_alike(value) in map(look_alike, names) or any(map(_CODER.search, names))
         if len(names) < 2 or is_class or (are_subjects and not _LIKELY_MARK.fullmatch(value)):

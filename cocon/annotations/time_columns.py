@@ -101,11 +101,13 @@ def range_columns(table: Table, columns: Columns | None = None) -> RangeColumns 
     pairs = [(a, b) for a, b in pairs if starts[a] != FRAMES] or pairs
     pairs = [(a, b) for a, b in pairs if (a.lower(), b.lower()) == (_START, _END)] or pairs
     if len(pairs) > 1 or (starts and ends and not pairs):
-        start, end = pairs[0] if pairs else (next(iter(starts)), next(iter(ends)))
+        side = _END if found[_END] else _DURATION
+        options = [f"{to_type(_START, start)} {to_type(side, end)}" for start, end in pairs]
+        options.append(f"{to_type('unit', 'frames')}, if both count frames")
         raise DatasetError(
             f"{table.place} has the columns {', '.join(map(repr, [*starts, *ends]))}, which are not one pair",
             "keep 'start' and 'end', or 'start_frame' and 'end_frame', and rename or delete the others; or "
-            f"add {to_type(_START, start)} {to_type(_END if found[_END] else _DURATION, end)}",
+            f"add {options[0]}",
         )
     for start, end in pairs:
         return RangeColumns(start, end, not found[_END], (starts[start], ends[end]))

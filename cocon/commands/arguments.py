@@ -17,6 +17,7 @@ from cocon.registry.published_models import PINNED
 if TYPE_CHECKING:
     from cocon.config.schema import Config
     from cocon.config.schema.training import Workers
+    from cocon.datasets.manifest import Video
     from cocon.inference.views.extraction import Machine
 
 log = logging.getLogger(__name__)
@@ -31,8 +32,9 @@ def add_columns(parser: argparse.ArgumentParser) -> None:
         "--column",
         action="append",
         metavar="KEY=NAME",
-        help="where the names of --table are unusual: the column or tier with the video, label, start, end "
-        "or duration, as label=Verhalten; or unit=s, ms, min or frames. May be repeated",
+        help="where the names of a table are unusual: the column or tier with the video, label, start, end, "
+        "duration or observer, as label=Verhalten; unit=s, ms, min or frames; or reference=NAME, the "
+        "observer to learn from. May be repeated",
     )
 
 
@@ -52,6 +54,17 @@ def columns_of(args: argparse.Namespace) -> dict[str, Any]:
             keys[key] = name or Columns.model_fields[key].default
     Columns().changed_by(keys)
     return keys
+
+
+def videos_of(args: argparse.Namespace) -> list[Video]:
+    """The videos of the files, folders and tables that are named; tables are read as ``--column`` says."""
+    from cocon.config.schema import Columns
+    from cocon.datasets.inputs import videos_from
+
+    videos = videos_from(args.videos, columns=Columns().changed_by(columns_of(args)))
+    if not any(video.origin for video in videos):
+        warn_if_given(args, "--column", "no table is given")
+    return videos
 
 
 def add_shards(parser: argparse.ArgumentParser, *, required: bool = True, help: str = _SHARDS) -> None:

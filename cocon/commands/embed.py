@@ -15,10 +15,12 @@ from typing import TYPE_CHECKING
 
 from cocon.commands.arguments import (
     add_batch_size,
+    add_columns,
     add_device,
     add_interpreters,
     machine_of,
     model_names,
+    videos_of,
     warn_if_given,
 )
 from cocon.errors import CoConError, ConfigError, DatasetError
@@ -58,6 +60,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="write a row per window, with its time, instead of a row per video",
     )
+    add_columns(parser)
     add_batch_size(parser)
     add("--at-once", type=int, default=32, help="videos in $TMPDIR at a time")
     add_device(parser, threads="threads of this process and of the extraction")
@@ -67,14 +70,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Embed the videos and write the rows."""
     from cocon.annotations.written import replacing
-    from cocon.datasets.inputs import videos_from
     from cocon.datasets.manifest import read_manifest
     from cocon.export.embeddings import check_output, write_embeddings
 
     if bool(args.videos) == bool(args.manifest):
         raise ConfigError("give either videos or --manifest")
     check_output(args.output)
-    videos = read_manifest(args.manifest) if args.manifest else videos_from(args.videos)
+    if args.manifest:
+        warn_if_given(args, "--column", "the columns of a manifest have fixed names")
+    videos = read_manifest(args.manifest) if args.manifest else videos_of(args)
     if len({video.id for video in videos}) < len(videos):
         raise DatasetError(f"{args.manifest} has an id twice")
     space = _space(args)

@@ -4,7 +4,10 @@ import argparse
 from pathlib import Path
 
 from cocon.commands.ensemble import parse_inputs
+from cocon.config.load import parse_settings
+from cocon.config.schema import FolderDataset
 from cocon.datasets.own.untrimmed.events import read_events
+from cocon.evaluation.timelines.agreement import agreement_of
 from cocon.evaluation.timelines.protocol import train, write_trained
 from cocon.evaluation.timelines.summary import format_evaluation
 from cocon.features.steps.components import StepFeatures
@@ -25,6 +28,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=float,
         help="of the videos, for the figures of points; default: that of the steps",
     )
+    add("--dataset", metavar="JSON", help="its section of config.yaml, to compare the observers of its table")
     add("--threads", type=int, default=1, help="classifiers that are fitted at once")
     add("--output", type=output_folder, required=True, help="folder for the classifiers and events.json")
 
@@ -39,5 +43,8 @@ def run(args: argparse.Namespace) -> None:
     evaluation, classifiers = train(
         rows, features, args.framing, args.self_training, args.events_first, frame, max(1, args.threads)
     )
+    if args.dataset:
+        agreement = agreement_of(parse_settings(args.dataset, FolderDataset), frame or evaluation.time_step)
+        evaluation = evaluation.model_copy(update={"agreement": agreement})
     write_trained(args.output, evaluation, classifiers)
     say(format_evaluation(evaluation))

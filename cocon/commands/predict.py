@@ -22,6 +22,7 @@ from cocon.commands.arguments import (
     add_shards,
     columns_of,
     machine_of,
+    videos_of,
     warn_if_given,
 )
 from cocon.commands.embed import IncompleteError
@@ -125,8 +126,8 @@ def _check(args: argparse.Namespace) -> None:
         )
     if args.output and all(path.suffix.lower() != ".csv" for path in args.output):
         warn_if_given(args, "--top-k", "a file of scores has all classes")
-    if (columns_of(args) or args.unmarked) and not args.table:
-        warn_if_given(args, "--column --unmarked", "it is about --table")
+    if not args.table:
+        warn_if_given(args, "--unmarked", "it is about --table")
     warn_if_given(args, "--workers --settings --shard-count", "it is an option of --classifiers")
     if args.summary and args.summary.suffix.lower() != ".csv":
         raise ConfigError(f"--summary {args.summary}: unknown format", "use .csv")
@@ -152,7 +153,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         raise ConfigError(
             "there is nothing to predict with", "give --model results/<name>/model, or classes with --labels"
         )
-    videos = videos_from(args.videos)
+    videos = videos_from(args.videos) if args.table else videos_of(args)
     for path in args.output:
         check_format(path, args.timeline, len(videos))
     if args.fast and args.labels:
@@ -211,7 +212,9 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
             "a file of scores is read alone", "leave out --model, --labels, --evaluate and the other inputs"
         )
     warn_if_given(
-        args, "--fast --batch-size --device --threads --interpreter", "the scores are read from a file"
+        args,
+        "--fast --batch-size --device --threads --interpreter --column",
+        "the scores are read from a file",
     )
     results = Results.load(args.videos[0])
     if results.timeline != args.timeline:

@@ -36,6 +36,8 @@ def review_table(config: Config, name: str, section: FolderDataset, listing: Lis
         say(f"{section.table}: {listing.untrimmed.summary}")
         if listing.has_events:
             say(textwrap.indent(_by_class(listing.untrimmed.events), "  "))
+            if listing.untrimmed.second_opinions:
+                say(_agreement(section, listing.untrimmed))
             say(_time_step(config, name, listing.untrimmed))
         if not (results / "shards").exists():
             say(_forecast(config, name, *listing.untrimmed.seconds))
@@ -55,6 +57,14 @@ def _by_class(events: Sequence[Event]) -> str:
         time = duration(seconds) if seconds else "points"
         rows.append([printable(label), f"{len(own):,}", time, f"{len(recordings):,}"])
     return aligned(rows)
+
+
+def _agreement(section: FolderDataset, listed: Untrimmed) -> str:
+    from cocon.evaluation.timelines.agreement import agreement_of
+    from cocon.evaluation.timelines.summary import format_agreement
+
+    agreement = agreement_of(section, frame_of(listed))
+    return format_agreement(agreement) if agreement else "The observers have watched no time in common"
 
 
 def _time_step(config: Config, name: str, listed: Untrimmed) -> str:

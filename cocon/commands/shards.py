@@ -62,13 +62,17 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     for action in (verify, info, show):
         action.add_argument(
-            "shards", type=Path, nargs="+", metavar="SHARD", help="shard, or a folder of *.h5 files"
+            "shards",
+            type=Path,
+            nargs="*",
+            metavar="SHARD",
+            help="shard, or a folder of *.h5 files; default: the only results/*/shards",
         )
 
 
 def run(args: argparse.Namespace) -> None:
     """Run one action on all given shards."""
-    paths = shard_files(args.shards)
+    paths = shard_files(args.shards or _of_the_project())
     if args.action == "verify":
         verify_all(paths)
     elif args.action == "info" and args.json:
@@ -91,6 +95,12 @@ def run(args: argparse.Namespace) -> None:
             raise ShardError("no video has a frame", "`cocon shards show --status` says why")
         write_sheet(paths, video, args.output, columns=args.frames, height=args.height)
         say(args.output)
+
+
+def _of_the_project() -> list[Path]:
+    if len(folders := sorted(Path().glob("results/*/shards"))) != 1:
+        raise ShardError("no shard is named", f"add {' or '.join(map(str, folders)) or 'files or folders'}")
+    return folders
 
 
 def shard_files(paths: Iterable[Path]) -> list[Path]:

@@ -39,14 +39,18 @@ def true_events(
     meaning = unmarked or training.get("unmarked", "auto")
     if columns or "columns" not in training:
         return annotated_time(folder, table, Columns().changed_by(columns), meaning)
-    try:
-        events = annotated_time(folder, table, Columns().changed_by(training["columns"]), meaning)
-    except DatasetError as error:
-        try:  # it may come from another tool than the training's table
-            events = annotated_time(folder, table, unmarked=meaning)
-        except DatasetError:
-            raise error from None
-        log.warning("the usual columns are read, since those of the training do not fit: %s", error.message)
-    else:
-        log.info("the columns of %s are read as in training; --column changes this", table)
-    return events
+    trained, errors = Columns().changed_by(training["columns"]), list[DatasetError]()
+    # It may have other observers than the training's table, or come from another tool.
+    for tried in dict.fromkeys([trained, trained.changed_by({"observer": "", "reference": ""}), Columns()]):
+        try:
+            events = annotated_time(folder, table, tried, meaning)
+        except DatasetError as error:
+            errors.append(error)
+            continue
+        if errors:
+            text = "the usual columns are read, since those of the training do not fit: %s"
+            log.warning(text, errors[0].message)
+        else:
+            log.info("the columns of %s are read as in training; --column changes this", table)
+        return events
+    raise errors[0]

@@ -7,6 +7,7 @@ from cocon.config.keys_read import clip_settings, mirror_settings
 from cocon.config.schema import Config
 from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.errors import ConfigError
+from cocon.files import fingerprint
 from cocon.registry.protocols import SEGMENTATION, STEP
 from cocon.registry.views import (
     DIFFERENCES,
@@ -135,11 +136,14 @@ def events(project: Project, dataset: str) -> Job:
     listed = project.lists.listing(dataset).untrimmed
     self_training = config.recipe_of(dataset).evaluation.self_training
     files = {view: paths.instants(dataset, view) for view in views_of_steps(config, dataset)}
+    opinions = [each.content for each in listed.second_opinions] if listed else []
     return project.job(
         paths.events(dataset),
         f"timelines of {dataset}",
         {"table": paths.event_table(dataset), "instants": list(files.values())},
-        {"version": STAGES["events"], "views": sorted(files), "evaluation": {"self_training": self_training}},
+        {"version": STAGES["events"], "views": sorted(files), "evaluation": {"self_training": self_training}}
+        | ({"second opinions": fingerprint(opinions)} if opinions else {}),
+        dataset=changed_keys(config.datasets[dataset]) if opinions else None,
         instants=[f"{view}={file}" for view, file in files.items()],
         self_training=self_training,
         events_first=bool(listed and listed.seconds[1] < _WHOLE * listed.seconds[0]),

@@ -87,7 +87,7 @@ def test_an_error_gives_the_option_that_ends_it(read, text, fault, hint, columns
         ("video,start,end,label\na,0,1,rear\na,NaN,2,rear", "line 3: 'start' is empty"),
         ("video,von,bis,label\na,1,2,rear\na,3,4,eat", "(?s)several rows of a.*start=von --column end=bis"),
         ("video,time,label,edge\na,1,rear,start\na,2,rear,stop", "line 3: 'stop' in the column 'edge'"),
-        ("video,start,end,label,Coder\na,1,2,rear,Al\na,1.2,2,rear,Bo", "by 'Bo' and by 'Al'"),
+        ("video,start,end,label,Coder\na,1,2,rear,Al\na,1.2,2,rear,", "(?s)by '' and by 'Al'.*name both"),
         (
             "video,start,end,label\n" + "".join(f"a,1,2,remark {n}\n" for n in range(200)),
             "200 classes, and 200 of them have one event",

@@ -247,8 +247,7 @@ def test_tiers_with_one_value(read):
 
 
 def test_the_tiers_of_two_coders_are_not_added_up(read):
-    with pytest.raises(DatasetError, match="by 'coder2' and by 'coder1'"):
-        read("a.eaf", tiers_of(coder1=["nod", "bow"], coder2=["nod"]))
+    assert sorted(labels(read("a.eaf", tiers_of(coder1=["nod", "bow"], coder2=["nod"])))) == ["bow", "nod"]
     assert labels(read("a.eaf", label="coder2")) == ["nod"]
 
 

@@ -247,6 +247,28 @@ def test_no_option_is_ignored_silently(capfd: pytest.CaptureFixture[str]) -> Non
     ]
 
 
+@pytest.mark.parametrize("command", ["predict", "embed"])
+@pytest.mark.parametrize(
+    "table",
+    ["video,start,end\nnew/a.mp4,2,10", "video,onset,begin,stop\nnew/a.mp4,0.2,0,1"],
+    ids=["unit", "pair"],
+)
+def test_the_advised_columns_are_read(command: str, table: str, capfd: pytest.CaptureFixture[str]) -> None:
+    Path("t.csv").write_text(table)
+    words = command, "t.csv", "--model", "model", "--output", "x.csv"
+    assert cocon(*words) == 2
+    assert cocon(*words, *re.findall(r"(?:--column \w+=\w+ ?)+", capfd.readouterr().err)[0].split()) == 0
+    assert "ignored" not in capfd.readouterr().err
+    assert re.search(r"a.mp4@(f2-f10|0.200-1.000)", Path("x.csv").read_text())
+
+
+@pytest.mark.parametrize("options", ["--threshold 0.5", "--bin-duration 1", "--summary s.csv"])
+def test_the_advised_timeline_is_written(options: str, capfd: pytest.CaptureFixture[str]) -> None:
+    words = "predict", "new/a.mp4", "--model", "model", *options.split()
+    assert cocon(*words) == 2
+    assert cocon(*words, *capfd.readouterr().err.partition("hint: add ")[2].split()) == 0
+
+
 def test_names_of_published_models_may_be_separated_by_spaces() -> None:
     line = "embed --published-models xclip dinov2 google/siglip2 new/more --output x.h5"
     assert with_joined_model_names(line.split())[2:4] == ["xclip,dinov2,google/siglip2", "new/more"]

@@ -213,12 +213,20 @@ class Columns(Section):
         description="unit of times that are plain numbers; auto takes it from the column's name, and "
         "otherwise seconds",
     )
+    observer: str = Field("", description="the column that says who has scored a row")
+    reference: str = Field(
+        "",
+        description="the observer who is learned from where several have scored a recording; empty: the one "
+        "with the most recordings",
+    )
 
     @property
     def names(self) -> dict[str, str]:
         """The names that are given, each with its key."""
         single = {
-            getattr(self, key): key for key in ("video", "start", "end", "duration") if getattr(self, key)
+            getattr(self, key): key
+            for key in ("video", "start", "end", "duration", "observer")
+            if getattr(self, key)
         }
         return single | dict.fromkeys(self.label, "label")
 

@@ -84,6 +84,21 @@ class Baseline(Record):
     figures: Figures
 
 
+class Agreement(Record):
+    """The figures of the ``observers``, with the rows of the ``references`` as the truth.
+
+    They are of the time that both have watched, in so many ``recordings``. Observers give no scores, so the
+    average precisions mean nothing. ``kappa`` is Cohen's, of the frames of each class of the figures; None
+    for points, and for a class that both always or never mark.
+    """
+
+    references: tuple[str, ...]
+    observers: tuple[str, ...]
+    recordings: int
+    figures: Figures
+    kappa: tuple[float | None, ...]
+
+
 class CurvePoint(Record):
     """The frame accuracy and the F1@0.5 of a probe that has learned from so many recordings."""
 
@@ -120,6 +135,7 @@ class Evaluation(Record):
     time_step: float = STEP
     unknown_gaps: bool = False
     failures: tuple[Failure, ...] = ()
+    agreement: Agreement | None = None
     sources: tuple[Source, ...] = ()
 
 

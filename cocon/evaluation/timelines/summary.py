@@ -7,9 +7,11 @@ from itertools import starmap
 
 from cocon.evaluation.timelines.matching import NEAR_FRAMES, NEAR_SECONDS, OVERLAPS
 from cocon.evaluation.timelines.metrics import Figures
-from cocon.evaluation.timelines.result import Evaluation, Source
+from cocon.evaluation.timelines.result import Agreement, Evaluation, Source
 from cocon.text.terminal import aligned, duration, printable
-from cocon.text.words import counted
+from cocon.text.words import counted, listed
+
+_SECOND = "second observer"
 
 
 def held_out_in_words(evaluation: Evaluation) -> str:
@@ -72,7 +74,40 @@ def overview(evaluation: Evaluation) -> list[list[str]]:
     """A table with its headings: the classifiers beside always saying the most frequent class."""
     fast = {"with --fast": evaluation.fast.figures} if evaluation.fast else {}
     name, figures = baseline(evaluation)
-    return figures_table({"this model": evaluation.delivered.figures, **fast, name: figures})
+    second = {_SECOND: evaluation.agreement.figures} if evaluation.agreement else {}
+    return figures_table({"this model": evaluation.delivered.figures, **fast, **second, name: figures})
+
+
+def agreement_in_words(agreement: Agreement) -> str:
+    """Who is compared with whom, and on what."""
+    first, second = listed(agreement.references, 3), listed(agreement.observers, 3)
+    return printable(
+        f"The second observer ({second}) is scored as a model is, against the rows that are learned from "
+        f"({first}), on the {duration(agreement.figures.seconds)} of "
+        f"{counted(agreement.recordings, 'recording')} that both have watched."
+    )
+
+
+def agreement_table(agreement: Agreement, model: Figures | None = None) -> list[list[str]]:
+    """A table with its headings: how well the observers agree on each class, beside a model's F1."""
+    of_model = {row.label: row.f1 for row in model.classes} if model else {}
+    headings = ["class", "events", "of the second", "Cohen's kappa", "boundary error", f"F1@{OVERLAPS[-1]}"]
+    rows = [
+        [
+            *(printable(row.label), f"{row.events:,}", f"{row.found:,}"),
+            *(_cell(kappa), _cell(row.boundary_error, " s"), _cell(row.f1)),
+            *[_cell(of_model.get(row.label))] * bool(model),
+        ]
+        for row, kappa in zip(agreement.figures.classes, agreement.kappa, strict=True)
+    ]
+    return [headings + ["of this model"] * bool(model), *sorted(rows, key=lambda row: natural(row[0]))]
+
+
+def format_agreement(agreement: Agreement, model: Figures | None = None) -> str:
+    """The sentence and the table."""
+    return (
+        f"{textwrap.fill(agreement_in_words(agreement), 100)}\n{aligned(agreement_table(agreement, model))}"
+    )
 
 
 def sources_in_words(evaluation: Evaluation) -> list[str]:
@@ -134,7 +169,7 @@ def figures_table(named: Mapping[str, Figures]) -> list[list[str]]:
             f"{100 * figures.frame_accuracy:.1f} %",
             _cell(figures.frame_f1),
             "-" if figures.edit is None else f"{100 * figures.edit:.0f}",
-            *(f"{value:.2f}" for value in (*figures.f1, figures.frame_map)),
+            *map(_cell, (*figures.f1, None if name == _SECOND else figures.frame_map)),
             f"{figures.false_alarms_per_hour:.1f}",
             "-" if figures.false_seconds_per_hour is None else f"{figures.false_seconds_per_hour:.0f}",
         ]
@@ -212,4 +247,6 @@ def format_evaluation(evaluation: Evaluation) -> str:
         for each in evaluation.failures
     ]
     text = f"Timelines: {held_out_in_words(evaluation)}\n{tables}\n{views}\n{notes}".rstrip()
+    if evaluation.agreement:
+        text += f"\n\n{format_agreement(evaluation.agreement, evaluation.delivered.figures)}"
     return "\n".join([text, "", "Why some classes are not found well:", *failures]) if failures else text

@@ -36,6 +36,9 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "baseline": summary.baseline(evaluation),
         "legend": sorted(enumerate(evaluation.classes), key=lambda pair: summary.natural(pair[1])),
         "by_class": summary.class_tables(evaluation.delivered.figures),
+        "observers": evaluation.agreement and summary.agreement_in_words(evaluation.agreement),
+        "agreement": evaluation.agreement
+        and summary.agreement_table(evaluation.agreement, evaluation.delivered.figures),
         "strict_f1": summary.strict_f1(evaluation.delivered.figures),
         "drawings": [_drawing(timeline) for timeline in evaluation.timelines[:_DRAWN]],
         "open": _OPEN,

@@ -9,6 +9,7 @@ from pathlib import Path
 import numpy as np
 
 from cocon.annotations import NONE
+from cocon.annotations.observers import SecondOpinion
 from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.own.folder import with_dealt_roles
@@ -42,6 +43,7 @@ class Untrimmed:
         events: all annotated time of the chunks.
         seconds: of all recordings, and of the chunks.
         summary: one line on what the unmarked time was taken for.
+        second_opinions: what further observers say; it is not learned from.
     """
 
     ranges: list[Video]
@@ -50,6 +52,7 @@ class Untrimmed:
     events: list[Event]
     seconds: tuple[float, float]
     summary: str
+    second_opinions: Sequence[SecondOpinion] = ()
 
     @property
     def has_events(self) -> bool:
@@ -100,9 +103,8 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         sum(length(e.span_of(p)) for e, p in kept),
     )
     listed = [replace(chunk, splits=dict.fromkeys(splits, UNUSED)) for _, chunk in kept]
-    return Untrimmed(
-        ranges, listed, stretches, events, seconds, describe(settings, recordings, parts, events, seconds[1])
-    )
+    summary = describe(settings, recordings, parts, events, seconds[1])
+    return Untrimmed(ranges, listed, stretches, events, seconds, summary, table.second_opinions)
 
 
 def annotated_time(

@@ -1,12 +1,14 @@
 """Reads a table of events, or what an annotation tool has exported, as rows of recordings."""
 
 import math
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
 from cocon.annotations import NONE, VideoNames
 from cocon.annotations.annotation import as_meant
 from cocon.annotations.columns import Row
+from cocon.annotations.observers import SecondOpinion
 from cocon.annotations.read import Reading
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video
@@ -26,6 +28,7 @@ class Rows(NamedTuple):
     rows: list[Video]
     has_split: bool
     has_groups: bool
+    second_opinions: Sequence[SecondOpinion] = ()
 
 
 def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: Reading | None = None) -> Rows:
@@ -68,7 +71,8 @@ def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: R
     several = {} if settings.literal_labels else combined_labels(row.label for row in rows)
     several = {label: parts for label, parts in several.items() if not (reading and label in reading.classes)}
     rows = [replace(row, label=label) for row in rows for label in several.get(row.label, [row.label])]
-    return Rows(rows, column_of["1"] in columns and not settings.folds, "group" in columns)
+    opinions = reading.second_opinions if reading else ()
+    return Rows(rows, column_of["1"] in columns and not settings.folds, "group" in columns, opinions)
 
 
 def has_times(settings: FolderDataset) -> bool:

@@ -1,0 +1,98 @@
+"""How well observers agree: a second opinion is scored against the first as a model's timeline is."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from cocon.annotations.read import Reading
+from cocon.classifiers.timelines.annotated import Annotated, Stretch
+from cocon.classifiers.timelines.intervals import are_points, holding, merged, within
+from cocon.config.schema import FolderDataset
+from cocon.datasets.own.readings import annotations_of
+from cocon.datasets.own.untrimmed.background import events_of, watched_parts
+from cocon.datasets.own.untrimmed.events import NONE, Event
+from cocon.datasets.own.untrimmed.recording import recordings_of
+from cocon.datasets.own.untrimmed.rows import read_table
+from cocon.evaluation.timelines.metrics import FRAME, figures_of, frames_in
+from cocon.evaluation.timelines.result import Agreement
+from cocon.text.words import look_alike
+
+_Pair = tuple[list[Event], list[Event]]
+"""The rows of one recording: those that are learned from, and a second opinion."""
+
+
+def agreement_of(settings: FolderDataset, frame: float) -> Agreement | None:
+    """Of all second opinions in a data set's table; None if no time was watched twice.
+
+    ``frame`` is the seconds from one frame of the videos to the next.
+
+    Raises:
+        DatasetError: the table has a fault, with its line.
+    """
+    reading = annotations_of(settings)
+    if not reading or not (pairs := list(_pairs(settings, reading))):
+        return None
+    truth, found = _on_one_clock(pairs)
+    if not (truth.stretches and truth.classes):
+        return None
+    frames_N = frames_in(truth.known_K2)
+    return Agreement(
+        references=tuple(dict.fromkeys(each.reference for each in reading.second_opinions)),
+        observers=tuple(dict.fromkeys(each.observer for each in reading.second_opinions)),
+        recordings=len({learned[0].recording for learned, _ in pairs}),
+        figures=figures_of(truth, found, np.zeros((len(frames_N), len(found))), frame),
+        kappa=tuple(
+            None if point else _kappa(holding(true_E2, frames_N) >= 0, holding(found_F2, frames_N) >= 0)
+            for point, true_E2, found_F2 in zip(truth.points, truth.events, found, strict=True)
+        ),
+    )
+
+
+def _pairs(settings: FolderDataset, reading: Reading) -> Iterator[_Pair]:
+    # A second observer often scores only a part. Within it, what is not marked was missed.
+    of_second = settings.model_copy(update={"unmarked": "auto"})
+    unwatched = [each for each in reading.annotations if not (each.label or each.observer)]
+    for opinion in reading.second_opinions:
+        learned = _watched(settings, replace(reading, annotations=[*opinion.learned, *unwatched]))
+        compared = _watched(of_second, replace(reading, annotations=opinion.compared))
+        yield from ((rows, compared[name]) for name, rows in learned.items() if rows and compared.get(name))
+
+
+def _watched(settings: FolderDataset, reading: Reading) -> dict[str, list[Event]]:
+    """The events and the background, by recording."""
+    recordings = recordings_of(settings, read_table(settings, reading=reading).rows)
+    parts = watched_parts(settings, recordings)
+    return {name: events_of(recordings[name], part, [], settings.first_split) for name, part in parts.items()}
+
+
+def _on_one_clock(pairs: Sequence[_Pair]) -> tuple[Annotated, list[np.ndarray]]:
+    """The first opinions in the time that both have watched, and the second's events (E, 2) by class."""
+    spelt: dict[str, str] = {}
+    learned, compared = (
+        [
+            row._replace(recording=str(number), label=spelt.setdefault(look_alike(row.label), row.label))
+            for number, rows in enumerate(side)
+            for row in rows
+        ]
+        for side in zip(*pairs, strict=True)
+    )
+    classes = sorted(set(spelt.values()) - {NONE})
+    clock = Annotated.of([*learned, *compared], {}, classes, folds=False)
+
+    def times(rows: Sequence[Event], gap: float = 1e-6) -> np.ndarray:
+        return merged(np.array([np.add(row[1:3], clock.offsets[row.recording]) for row in rows]), gap)
+
+    true, found = (
+        [times([r for r in rows if r.label == c]) for c in classes] for rows in (learned, compared)
+    )
+    both_K2 = within(times(learned, FRAME), times(compared, FRAME))
+    points = tuple(are_points(t_E2 if len(t_E2) else f_F2) for t_E2, f_F2 in zip(true, found, strict=True))
+    stretches = [Stretch(start, end, 0) for start, end in both_K2 if end > start]
+    return replace(clock, events=true, points=points).part(stretches), found
+
+
+def _kappa(one_N: np.ndarray, other_N: np.ndarray) -> float | None:
+    """The agreement of two rows of flags beyond chance (Cohen 1960)."""
+    by_chance = one_N.mean() * (1 - other_N.mean()) + other_N.mean() * (1 - one_N.mean())
+    return float(1 - (one_N != other_N).mean() / by_chance) if by_chance else None
