@@ -9,7 +9,7 @@ from cocon.data.framing import shards_of_box
 from cocon.features.skeleton import describe
 from cocon.features.steps.blocks import BlockEncoder, cropped_blocks
 from cocon.features.steps.differences import describe_pairs
-from cocon.features.steps.frames import step_frames
+from cocon.features.steps.frames import frames_per_step, step_frames
 from cocon.features.steps.motion import describe_flow
 from cocon.features.steps.presence import changes
 from cocon.features.steps.silhouette import describe_masks, describe_sparsely
@@ -80,7 +80,7 @@ def step_features(
     if view == MOTION:
         blocks_TK, network = around(1), describe_flow
     if view == DIFFERENCES:
-        apart = max(1, round(step / frame_seconds))
+        apart = frames_per_step(times, step)
         later_T = (frames_T + apart).clip(None, info.frames - 1)
         blocks_TK, network = np.c_[(later_T - apart).clip(0), later_T], describe_pairs
     if network is None:

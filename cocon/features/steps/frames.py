@@ -16,3 +16,11 @@ def step_frames(times: np.ndarray, step: float = STEP) -> np.ndarray:
 def step_times(times: np.ndarray, step: float = STEP) -> np.ndarray:
     """When these frames are shown, and last when the video ends, (T + 1,), s."""
     return np.append(times[step_frames(times, step)], times[-1])
+
+
+def frames_per_step(times: np.ndarray, step: float = STEP) -> int:
+    """Stored frames from one time step to the next, at least 1; the same in all chunks of a recording."""
+    # Ten of 15 frames/s lie 1/15 and 2/15 s apart in turns, so their median is either.
+    seconds_F = np.diff(times)
+    usual = seconds_F[seconds_F <= 2.5 * np.median(seconds_F)].mean()
+    return max(1, round(round(float(step / usual), 1)))  # at 2.5, the last digits must not decide
