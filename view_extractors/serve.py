@@ -12,15 +12,20 @@ import signal
 import sys
 import threading
 from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any
+
+from pydantic import TypeAdapter
 
 from cocon.machine.exit_status import explain
 from cocon.shards.codecs import pack_lightly
 from cocon.text.messages import set_up
 from cocon.video import Span
+from cocon.video.subject import Subject
 from view_extractors.base import Output, Resources
+from view_extractors.mask.motion import MotionMask
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.run import extract
 from view_extractors.registry import extractor_of
@@ -95,14 +100,21 @@ def _read(requests: SimpleQueue[str]) -> None:
 
 
 def _extract(request: Mapping[str, Any], networks: dict[Any, Any], progress: Progress) -> None:
+    outputs = [Output(extractor_of(view, own), Path(path)) for view, own, path in request["outputs"]]
+    zoom = None
+    for mask in (output.extractor for output in outputs):
+        if isinstance(mask, MotionMask) and request.get("subject"):
+            mask.subject = TypeAdapter(Subject).validate_python(request["subject"])
+            zoom = partial(mask.zoom_of, as_displayed=request["decoding"].get("as_displayed", False))
     extract(
         {video: Path(path) for video, path in request["videos"].items()},
-        [Output(extractor_of(view, settings), Path(path)) for view, settings, path in request["outputs"]],
+        outputs,
         spans={video: Span(*span) for video, span in request["spans"].items()},
         max_failed_fraction=1.0,
         resources=Resources(request["threads"], request["device"]),
         progress=progress,
         networks=networks,
+        zoom=zoom,
         **request["decoding"],
     )
 

@@ -75,7 +75,9 @@ def bounds(masks_THW: np.ndarray) -> np.ndarray:
     return np.array([cv2.boundingRect((mask_HW > 127).view(np.uint8)) for mask_HW in masks_THW])
 
 
-def box_around_masks(bounds_T4: np.ndarray, width: int, height: int, slack: float = 1.0) -> Box:
+def box_around_masks(
+    bounds_T4: np.ndarray, width: int, height: int, slack: float = 1.0, zoom: float = 1.0
+) -> Box:
     """A square around what the masks of a clip show, cut to the frame; the whole frame if they are empty.
 
     Args:
@@ -83,6 +85,7 @@ def box_around_masks(bounds_T4: np.ndarray, width: int, height: int, slack: floa
         width: of the masks, px.
         height: of the masks, px.
         slack: factor by which the square is larger.
+        zoom: see :func:`zoom_of`.
     """
     found_N4 = bounds_T4[bounds_T4[:, 2] > 0]
     if not len(found_N4):
@@ -90,7 +93,7 @@ def box_around_masks(bounds_T4: np.ndarray, width: int, height: int, slack: floa
     stray = len(found_N4) // 12  # a flash in one frame of a dozen does not widen the box
     low_2 = np.sort(found_N4[:, :2], axis=0)[stray]
     high_2 = np.sort(found_N4[:, :2] + found_N4[:, 2:], axis=0)[-1 - stray]
-    smallest = min(_SMALLEST * min(width, height), _SMALLEST_PX)
+    smallest = min(_SMALLEST * min(width, height) / zoom, _SMALLEST_PX)
     return _square(low_2, high_2, np.array([width, height]), smallest, slack)
 
 
@@ -131,7 +134,14 @@ def box_of_clip(
     bounds_F4 = known[video_id]
     if len(new := indices[bounds_F4[indices, 0] < 0]):
         bounds_F4[new] = bounds(followed.read(video_id, new)[..., 0])
-    return box_around_masks(bounds_F4[indices].astype(int), info.width, info.height, slack)
+    zoom = zoom_of(followed, video_id)
+    return box_around_masks(bounds_F4[indices].astype(int), info.width, info.height, slack, zoom)
+
+
+def zoom_of(shards: ShardSet, video_id: str) -> float:
+    """How many times larger than usual a video is stored, to give its subject the size that a model knows."""
+    info, usual = shards.videos[video_id], shards.shards[0].parameters.get("short_side")
+    return min(info.height, info.width) / usual if usual else 1.0
 
 
 def shards_of_box(shards: ShardSet, view: str) -> ShardSet:
@@ -156,11 +166,17 @@ def shards_of_box(shards: ShardSet, view: str) -> ShardSet:
 
 
 def cut_frames(
-    frames_THWC: np.ndarray, view: str, box: Box, side: int, chosen: np.ndarray | slice = slice(None)
+    frames_THWC: np.ndarray,
+    view: str,
+    box: Box,
+    side: int,
+    chosen: np.ndarray | slice = slice(None),
+    zoom: float = 1.0,
 ) -> np.ndarray:
     """The box of stored frames, or of the ``chosen`` ones, as ``uint8`` (T, side, side, C).
 
-    Flow grows with the zoom: a movement looks the same whether the subject is near or far.
+    Flow grows with the box's enlargement: a movement looks the same whether the subject is near or far. In
+    frames that were stored with a ``zoom`` (:func:`zoom_of`) it has grown by that already.
     """
     height, width, channels = frames_THWC.shape[1:]
     rows, columns = max(1, round(box.height * height)), max(1, round(box.width * width))
@@ -171,7 +187,8 @@ def cut_frames(
     squares_THWC = np.stack(squares).reshape(-1, side, side, channels)
     if VIEWS[view].content != "vectors":
         return squares_THWC
-    zoom_2, zero = np.float32(min(height, width)) / np.array([columns, rows], np.float32), VIEWS[view].zero
+    zoom_2 = np.float32(min(height, width) / zoom) / np.array([columns, rows], np.float32)
+    zero = VIEWS[view].zero
     vectors_THWC = (squares_THWC.astype(np.float32) - zero) * zoom_2 + zero
     return np.asarray(vectors_THWC.round().clip(1, 255), np.uint8)
 

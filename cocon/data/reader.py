@@ -6,7 +6,7 @@ import numpy as np
 
 from cocon.config.schema import Clip
 from cocon.data.cropping import crop_size
-from cocon.data.framing import box_of_clip, cut_frames, draw_keypoints
+from cocon.data.framing import box_of_clip, cut_frames, draw_keypoints, zoom_of
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 
@@ -101,5 +101,6 @@ class ClipReader:
                 found[view] = draw_keypoints(shards, video_id, needed, box, side), rows
             else:
                 frames_FHWC, places = self._cache.read(view, video_id, needed)
-                found[view] = cut_frames(frames_FHWC, view, box, side, places), rows
+                zoom = zoom_of(shards, video_id) if self.clip.follows == "mask" else 1.0
+                found[view] = cut_frames(frames_FHWC, view, box, side, places, zoom), rows
         return found

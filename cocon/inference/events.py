@@ -2,16 +2,17 @@
 
 import logging
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import islice, pairwise
 from typing import ClassVar
 
 import numpy as np
 
+from cocon.classifiers.compat.read import read_decoding
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.curve import Curve, TrackScores
-from cocon.classifiers.timelines.decoding import read_decoding
 from cocon.classifiers.timelines.intervals import interpolated
+from cocon.data.framing import zoom_of
 from cocon.datasets.manifest import OK, REPAIRED, SKIPPED, Video
 from cocon.datasets.own.untrimmed.chunks import chunks_of, extent_of
 from cocon.datasets.own.untrimmed.unmarked import gaps
@@ -21,21 +22,23 @@ from cocon.features.steps.frames import step_times
 from cocon.features.steps.presence import ABSENT, MOVING, SEEN, in_any_view, presence_of
 from cocon.features.steps.thumbnails import thumbnails_of
 from cocon.features.steps.tracks import Chunk
+from cocon.inference.doubts import about_frames, about_subject
 from cocon.inference.scores import Scores, Segment
 from cocon.inference.spooled import SpooledRecording
+from cocon.inference.subject import outlines_of, showing_subject
 from cocon.inference.views.features import FeatureExtractor, Windows
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 from cocon.registry.views import shards_of
 from cocon.shards import ShardSet
+from cocon.shards.codecs import without_numba
 from cocon.text.terminal import printable
 from cocon.video import Span
+from cocon.video.subject import Subject
 
 log = logging.getLogger(__name__)
 
 #: among the arrays of a chunk; no view has such a name
-_PRESENCE, _THUMBNAILS = ".presence", ".thumbnails"
-#: frames that are so many time steps apart get a warning
-_SPARSE = 1.9
+_PRESENCE, _THUMBNAILS, _OUTLINES, _ZOOM = ".presence", ".thumbnails", ".outlines", ".zoom"
 
 
 @dataclass(frozen=True, eq=False)
@@ -101,12 +104,14 @@ class EventSegmenter:
         classes: their names.
         classifier: from components of features to scores.
         kept: holds the finished chunks of long recordings, so that a stopped command resumes.
+        subject: that of the training, with which each recording's is compared.
     """
 
     features: FeatureExtractor
     classes: tuple[str, ...]
     classifier: StepClassifier
     kept: KeptChunks | None = None
+    subject: Subject | None = None
 
     @property
     def views(self) -> list[str]:
@@ -117,14 +122,17 @@ class EventSegmenter:
         """See :class:`~cocon.inference.scores.Segmenter`. Time that cannot be read has no rows."""
         chunks = [chunks_of(video, extent_of(video.path)) for video in videos]
         encoded = resumed_chunks(chunks, self._encoded, self.kept)
-        for video, own in zip(videos, chunks, strict=True):
+        for own in chunks:
             with SpooledRecording(self.classifier) as recording:
-                reasons = []
+                reasons, measured = [], []
                 for arrays, reason in islice(encoded, len(own)):
                     reasons.append(reason)
                     if arrays:
-                        recording.append(self._chunk(arrays))
-                scores = self._scores(video, recording)
+                        recording.append(self._chunk(arrays, is_whole=len(own) == 1))
+                    if _OUTLINES in arrays:
+                        measured.append((arrays[_OUTLINES], arrays[_ZOOM]))
+                if scores := self._scores(recording):
+                    scores = replace(scores, warnings=tuple(self._warnings(scores, recording, measured)))
             yield scores, reasons_of(own, reasons)
 
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
@@ -133,26 +141,39 @@ class EventSegmenter:
             if scores is None:
                 yield Windows(video.id, SKIPPED, reason), np.zeros(0)
             else:
+                for warning in scores.warnings:
+                    log.warning("%s: %s", printable(video.id), warning)
                 highest_C = np.max([curve.p_NC.max(0) for curve in scores.curves()], axis=0)
                 yield Windows(video.id, REPAIRED if reason else OK, reason), highest_C
 
-    def _chunk(self, arrays: Mapping[str, np.ndarray]) -> Chunk:
+    def _chunk(self, arrays: Mapping[str, np.ndarray], is_whole: bool = False) -> Chunk:
         components = {view: arrays[view] for view in self.classifier.projections}
-        return Chunk.of_views(arrays["times"], components, [arrays.get(_PRESENCE)], [arrays.get(_THUMBNAILS)])
+        presence_T = arrays.get(_PRESENCE)
+        # A short video has too few thumbnails to tell a still subject from an empty scene. Its masks can.
+        if is_whole and _OUTLINES in arrays and self.subject and self.subject.contrast:
+            sizes_N = arrays[_OUTLINES][:, 0] * arrays[_ZOOM]
+            if sizes_N.min() > self.subject.sizes[1] / 2:
+                presence_T = arrays[_PRESENCE].clip(SEEN)
+        return Chunk.of_views(arrays["times"], components, [presence_T], [arrays.get(_THUMBNAILS)])
 
-    def _scores(self, video: Video, recording: SpooledRecording) -> StepScores | None:
+    def _warnings(
+        self, scores: StepScores, recording: SpooledRecording, measured: Sequence[tuple[np.ndarray, ...]]
+    ) -> Iterator[str]:
+        """``measured`` has the outlines and the zoom of each chunk, if a view shows the subject."""
+        if measured:
+            outlines, zooms = zip(*measured, strict=True)
+            yield from about_subject(self.subject, np.concatenate(outlines), float(np.median(zooms)))
+        elif scores.absent is not None and scores.absent.all():
+            yield "no subject is seen in it: nothing moves"
+        if unfamiliar := self.classifier.unfamiliar_views(recording):
+            yield f"it is unlike the training recordings (in {', '.join(unfamiliar)}): check its timeline"
+        start, end = scores.span
+        yield from about_frames(self.classifier, self.classes, recording.frame_interval(), end - start)
+
+    def _scores(self, recording: SpooledRecording) -> StepScores | None:
         scored = list(recording.scores())
         if not scored:
             return None
-        if unfamiliar := self.classifier.unfamiliar_views(recording):
-            text = "%s is unlike the training recordings (in %s): check its timeline"
-            log.warning(text, printable(video.id), ", ".join(unfamiliar))
-        apart = recording.frame_interval()
-        if apart > _SPARSE * self.classifier.step:
-            text = (
-                "%s has %.3g frames/s, and the model %.3g time steps/s: events of under %.2g s will be missed"
-            )
-            log.warning(text, printable(video.id), 1 / apart, 1 / self.classifier.step, 2 * apart)
         times = [np.c_[each.times_T, np.append(each.times_T[1:], each.end)] for each in scored]
         boundaries = [each.boundaries_T2C for each in scored if each.boundaries_T2C is not None]
         presence_T = np.concatenate([np.asarray(each.presence_T) for each in scored])
@@ -187,10 +208,13 @@ class EventSegmenter:
                         components | self._scene(shards, chunk.id, step_times(times, step)), status.reason
                     )
 
+    @without_numba()
     def _scene(self, shards: Mapping[str, ShardSet], chunk: str, times: np.ndarray) -> dict[str, np.ndarray]:
         """The arrays of a chunk that belong to no single view."""
         told = [presence_of(own, chunk, self.classifier.step) for own in shards.values()]
         arrays = {"times": times, _PRESENCE: in_any_view(told, len(times) - 1)}
+        if shown := showing_subject(shards):
+            arrays |= {_OUTLINES: outlines_of(shown, chunk), _ZOOM: np.array(zoom_of(shown, chunk))}
         for view in self.views:
             if (
                 thumbnails_SHW := thumbnails_of(shards[shards_of(view)], chunk, self.classifier.step)

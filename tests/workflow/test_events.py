@@ -136,7 +136,7 @@ def test_a_wall_is_background_and_gets_a_warning(
         model.timeline("rec/day3.mp4")
         assert "unlike" not in caplog.text
         assert [segment.label for segment in model.timeline("wall.mp4", threshold=0.001)] == [None]
-    assert "wall.mp4 is unlike the training recordings (in rgb)" in caplog.text
+    assert "wall.mp4: it is unlike the training recordings (in rgb)" in caplog.text
 
 
 def test_an_ablation_compares_frames_by_recordings(

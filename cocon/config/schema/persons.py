@@ -94,19 +94,32 @@ class SelfieParameters(Section):
     )
 
 
+class MotionParameters(Section):
+    """What differs from the still scene."""
+
+    scale_early: bool = Field(
+        False,
+        description="extraction.scale_early also applies to masks of up to 120 px, which saves decoding "
+        "each video a second time",
+    )
+
+
 class MaskExtraction(ViewExtraction):
     """Confidence that a pixel shows a person or, with the backend motion, any subject; 1 channel."""
 
     backend: MaskBackend = Field("selfie", description=_BACKEND)
     short_side: PositiveInt = Field(75, description="stored size of the shorter side, px")
     selfie: SelfieParameters = SelfieParameters()
+    motion: MotionParameters = MotionParameters()
     torchvision: RcnnParameters = RcnnParameters()
     detectron2: PanopticParameters = PanopticParameters()
 
     def in_use(self) -> dict[str, Any]:
-        """As for every view; ``follow`` is left out while it is off."""
+        """As for every view; ``follow`` and ``motion`` are left out while they are off."""
         document = super().in_use()
         _without_unused_follow(document.get("selfie", {}).get("movenet", {}))
+        if not self.motion.scale_early:
+            document.pop("motion", None)
         return document
 
 

@@ -11,13 +11,14 @@ from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.files import fingerprint, write_json
 from cocon.registry.views import view_named
+from cocon.video.subject import Subject
 
 NAME, CARD, CLASSIFIER, SIMILARITY = "model.json", "README.md", "classifier.npz", "similarity.npz"
 #: of cheaper views; a model has it only if they are nearly as accurate
 FAST_CLASSIFIER = "classifier_fast.npz"
 FORMAT: Final = "cocon-model"
-#: 3 is that of models of recordings, whose decoding earlier releases would misread; others still have 1
-VERSION = 3
+#: that of models of recordings, which earlier releases would misread; others still have 1
+VERSION = 4
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
     NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN
@@ -43,6 +44,7 @@ class ModelConfig(Section):
     pseudo_labelled_videos: int = Field(0, ge=0, description="videos that self-training has labelled")
     accuracy: list[dict[str, Any]] = Field(description="rows of summary.json")
     timelines: dict[str, Any] = Field({}, description="of a model of recordings: its held-out figures")
+    subject: Subject | None = Field(None, description="of a model of recordings: how its subject looked")
     table: dict[str, Any] = Field(
         {}, description="`columns` and `unmarked` of the training, if they were set"
     )
@@ -70,7 +72,7 @@ def encoder_file(view: str) -> str:
 
 def write_config(folder: Path, config: ModelConfig) -> None:
     """Write ``model.json`` with its checksum."""
-    left_out = {"checksum"} if config.table else {"checksum", "table"}
+    left_out = {"checksum", *(key for key in ("table", "subject") if not getattr(config, key))}
     document = config.model_dump(mode="json", by_alias=True, exclude=left_out)
     write_json(folder / NAME, document | {"checksum": fingerprint(document)})
 

@@ -11,7 +11,7 @@ from typing import Self, TypeVar
 import numpy as np
 
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
-from cocon.classifiers.timelines.classifier import StepClassifier
+from cocon.classifiers.compat.read import read_classifier
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.errors import CheckpointError, ConfigError
 from cocon.files.checked import read_npz, reading
@@ -69,7 +69,7 @@ class Model:
         }
         onnx = verified_onnx(self.folder, config)
         self.features = FeatureExtractor(
-            config.clip, config.extraction, encoders, config.mirror, machine, batch_size, onnx
+            config.clip, config.extraction, encoders, config.mirror, machine, batch_size, onnx, config.subject
         )
 
     def __enter__(self) -> Self:
@@ -123,7 +123,10 @@ class Model:
         """The classifiers of instants by their files; none in a model of clips."""
         return {
             name: EventSegmenter(
-                self.features, self.config.classes, self._read(name, StepClassifier.from_arrays)
+                self.features,
+                self.config.classes,
+                self._read(name, read_classifier),
+                subject=self.config.subject,
             )
             for name in (EVENTS, FAST_EVENTS)
             if name in self.config.files

@@ -37,6 +37,7 @@ from cocon.inference.saved_model.config import (
 )
 from cocon.inference.saved_model.ingredients import Ingredients
 from cocon.inference.saved_model.onnx_export import write_onnx
+from cocon.inference.subject import subject_of
 from cocon.inference.views.extraction import Machine
 from cocon.training.provenance import provenance
 
@@ -135,6 +136,7 @@ def write_model(
             pseudo_labelled_videos=len(in_all(tables, examples.unlabelled)),
             accuracy=[result.row() for result in results if result.task.pretraining == made_of.pretraining],
             timelines=timelines.delivered.figures.model_dump(mode="json") if timelines else {},
+            subject=subject_of(made_of.stored, made_of.clip) if timelines else None,
             table=settings.table,
             files={path.name: sha256_of(path) for path in sorted(folder.iterdir())},
             made_with={name: version for name, version in provenance().items() if version},

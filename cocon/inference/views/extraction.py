@@ -10,7 +10,7 @@ import tempfile
 import weakref
 from collections.abc import Callable, Generator, Mapping, Sequence
 from concurrent.futures import FIRST_EXCEPTION, Future, wait
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from functools import partial
 from itertools import groupby, islice
 from pathlib import Path
@@ -31,6 +31,7 @@ from cocon.shards.compare import differences
 from cocon.shards.format import FileState
 from cocon.shards.writer import VERSIONS
 from cocon.video.footage import decoding_key
+from cocon.video.subject import Subject
 
 Parameters = Mapping[str, Mapping[str, Any]]
 """The attribute ``parameters`` of the training shards, by view."""
@@ -90,10 +91,13 @@ class Extractor:
     The views of one interpreter share a process, which decodes every video once. With several threads the
     pretrained models have a process of their own. Each process may use all threads: which of them has more to
     do depends on the model and the video, and it takes over the cores when the others are done.
+
+    A ``subject`` with a contrast is found even where it keeps its place, and is stored at its usual size.
     """
 
-    def __init__(self, machine: Machine) -> None:
+    def __init__(self, machine: Machine, subject: Subject | None = None) -> None:
         self.machine = machine
+        self._subject = asdict(subject) if subject and subject.contrast else None
         self._workers: dict[tuple[_Key, int], Worker] = {}
         self._warned: set[str] = set()
         self._folder: Path | None = None
@@ -209,6 +213,7 @@ class Extractor:
                 "decoding": {name: value for name, value in parameters[views[0]].items() if name in DECODING},
                 "threads": threads,
                 "device": self.machine.device,
+                "subject": self._subject,
             }
             futures.append(self._worker(key, replica, self._folder).submit(request, listeners[key]))
         return _Batch(folder, replica, futures)

@@ -26,6 +26,7 @@ from cocon.machine.host import available_cores, is_forked
 from cocon.registry.views import shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
+from cocon.video.subject import Subject
 
 if TYPE_CHECKING:
     from cocon.models.network import ViewNetwork
@@ -89,6 +90,7 @@ class FeatureExtractor:
         machine: device, threads and interpreters.
         batch_size: windows per forward pass.
         onnx: the ONNX files of the trained views. They encode the time steps unless a GPU does.
+        subject: that of the training, if the model remembers it.
     """
 
     def __init__(
@@ -100,6 +102,7 @@ class FeatureExtractor:
         machine: Machine | None = None,
         batch_size: int = 16,
         onnx: Mapping[str, Path] | None = None,
+        subject: Subject | None = None,
     ) -> None:
         if batch_size < 1:
             raise ConfigError("the number of windows at a time must be at least 1")
@@ -111,7 +114,7 @@ class FeatureExtractor:
         self._encoders, self._onnx = encoders or {}, onnx or {}
         self._block_encoders: dict[str, BlockEncoder] = {}
         self.networks: dict[str, ViewNetwork] = {}
-        self._extractor = Extractor(self.machine)
+        self._extractor = Extractor(self.machine, subject)
 
     def __enter__(self) -> Self:
         return self

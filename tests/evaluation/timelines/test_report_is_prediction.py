@@ -11,7 +11,6 @@ from cocon.classifiers.timelines.annotated import classes_in
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.classifiers.timelines.fit import Effort
-from cocon.datasets.manifest import Video
 from cocon.evaluation.timelines import protocol
 from cocon.evaluation.timelines.summary import caveat, class_tables, figures_table
 from cocon.features.steps.components import StepFeatures
@@ -74,7 +73,7 @@ def test_the_report_is_the_prediction(kind: str, monkeypatch: pytest.MonkeyPatch
         segmenter = EventSegmenter(None, classes, StepClassifier.from_arrays(models[file].arrays()))
         with SpooledRecording(segmenter.classifier) as recording:
             recording.append(segmenter._chunk(chunk))
-            scores = segmenter._scores(Video("z", path, "", "z", {}), recording)
+            scores = segmenter._scores(recording)
         result = Result("z", path, over_time=scores).decoded()
         figures = timeline_metrics.timeline_metrics({path: tested}, [result], classes).model
         assert class_tables(figures) == class_tables(reported.figures)

@@ -72,6 +72,7 @@ recordings:
       short_side: 72
       selfie:
         movenet: {follow: true}
+      motion: {scale_early: true}
     pose:
       short_side: 36
       sigma: 1.0
