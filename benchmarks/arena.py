@@ -113,7 +113,7 @@ class Arena:
     """One recording. The seed decides the floor, the light, the fur and what happens when.
 
     ``events`` are the true behaviours, by start. ``only`` replaces the random ones; the animal wanders and
-    rests between them.
+    rests between them. At a ``distance`` of 2, the animal is half as long in the picture.
     """
 
     def __init__(
@@ -124,7 +124,9 @@ class Arena:
         height: int = 180,
         fps: int = 10,
         only: Sequence[Event] | None = None,
+        distance: float = 1.0,
     ) -> None:
+        self.distance, self.length = distance, LENGTH * width / distance
         self.seconds, self.seed, self.width, self.height, self.fps = seconds, seed, width, height, fps
         self.events = _schedule(seconds, np.random.default_rng([seed, 0])) if only is None else list(only)
 
@@ -137,7 +139,7 @@ class Arena:
         noise = random.normal(0, 3, (self.height + 64, self.width + 64, 3)).astype(np.float32)
         for animal in self._moves(np.random.default_rng([self.seed, 2])):
             picture = floor.copy()
-            mask = _paint(picture, animal, fur, LENGTH * self.width)
+            mask = _paint(picture, animal, fur, self.length)
             top, left = random.integers(64, size=2)
             grain = noise[top : top + self.height, left : left + self.width]
             yield cv2.addWeighted(picture, random.normal(1, 0.006), grain, 1, 0, dtype=cv2.CV_8U), mask
@@ -159,11 +161,11 @@ class Arena:
     def points(self) -> np.ndarray:
         """The true pixels x + iy of :data:`PARTS` and :data:`OBJECTS`, (frames, 10); nothing is rendered."""
         moves = self._moves(np.random.default_rng([self.seed, 2]))
-        parts = np.array([animal.points() for animal in moves]) * LENGTH * self.width
+        parts = np.array([animal.points() for animal in moves]) * self.length
         objects = []
         for columns in (np.linspace(0.25, 0.43, 10), np.linspace(0.57, 0.75, 10)):
             places = np.add.outer(columns * self.width, np.linspace(0.3j, 0.7j, 15) * self.height).ravel()
-            reaches = abs(parts[:, :1] - places) / (REACH * LENGTH * self.width)
+            reaches = abs(parts[:, :1] - places) / (REACH * self.length)
             # where the nose comes by often, and does not stay
             passes = np.diff(reaches[:: self.fps // 2 or 1] < 1, axis=0).sum(axis=0)
             objects.append(places[np.argmax(passes - 0.6 * (reaches < 1.1).sum(axis=0) / self.fps)])
@@ -171,7 +173,7 @@ class Arena:
 
     def visits(self) -> list[Event]:
         """When the nose is within :data:`REACH` of an object, by start; the label is the object."""
-        distances = abs(self.points[:, len(PARTS) :] - self.points[:, :1]) / (LENGTH * self.width)
+        distances = abs(self.points[:, len(PARTS) :] - self.points[:, :1]) / self.length
         visited = np.where(distances.min(axis=1) < REACH, distances.argmin(axis=1), -1)
         changes = np.flatnonzero(np.diff(visited, prepend=-1, append=-1)).tolist()
         return [
@@ -186,7 +188,7 @@ class Arena:
         lost = np.zeros(shape, bool)
         for frame, point in np.argwhere(random.random(shape) < 0.1 / self.fps):
             lost[frame : frame + math.ceil(random.exponential(0.2) * self.fps), point] = True
-        error = np.where(lost, 2.0, 0.02) * LENGTH * self.width
+        error = np.where(lost, 2.0, 0.02) * self.length
         x = random.normal(self.points.real, error).clip(0, self.width - 1)
         y = random.normal(self.points.imag, error).clip(0, self.height - 1)
         likelihood = np.where(lost, random.beta(1, 12, shape), random.beta(20, 0.4, shape))
@@ -197,7 +199,7 @@ class Arena:
         return path
 
     def _moves(self, random: np.random.Generator) -> Iterator[_Animal]:
-        corner = complex(1, self.height / self.width) / LENGTH
+        corner = complex(1, self.height / self.width) / LENGTH * self.distance
 
         def somewhere() -> complex:
             return complex(random.uniform(0.17, 0.83) * corner.real, random.uniform(0.2, 0.8) * corner.imag)

@@ -20,7 +20,9 @@ from view_extractors.networks.devices import import_for, placed
 if TYPE_CHECKING:
     import torch
 
-_INSTALL = "run with --sdm conda; or, in a clone, `make .venv-backends/ready` and name it in `interpreters`"
+_INSTALL = (
+    "use `cocon run --sdm conda`; or, in a clone, `make .venv-backends/ready` and name it in `interpreters`"
+)
 _NOT_NEEDED = ("mmcv._ext", "xtcocotools", "xtcocotools.coco", "xtcocotools.cocoeval", "xtcocotools.mask")
 
 

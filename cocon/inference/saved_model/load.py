@@ -137,7 +137,8 @@ class Model:
         if not config.classes:
             raise ConfigError(
                 f"the model of {config.dataset} cannot predict: its videos had no classes",
-                "it embeds and searches; to predict, train on a folder per class, or use --labels",
+                "it embeds and searches; to predict, train on a folder per class, "
+                "or use --labels in place of --model",
             )
         classifier = self._read(name, LinearEnsemble.from_arrays)
         views, probabilities = list(classifier.weights), classifier.probabilities
