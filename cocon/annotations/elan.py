@@ -160,6 +160,7 @@ def write_elan(
     segments: Iterable[Segment],
     classes: Sequence[str] = (),
     warnings: Sequence[str] = (),
+    subject: str = "",
 ) -> None:
     """Write the timeline of one recording for ELAN: a tier per class, and below it one with the scores.
 
@@ -169,6 +170,7 @@ def write_elan(
         segments: those of different labels may overlap. Background is left out.
         classes: they get a tier even without an event.
         warnings: about the recording; they become a property of the document.
+        subject: the participant of the tiers; it tells the regions of one video apart.
     """
     now = datetime.datetime.now().astimezone().isoformat(timespec="seconds")
     root = ElementTree.Element(
@@ -194,6 +196,8 @@ def write_elan(
             name += f" ({SCORE})"
         taken.add(name)
         tier = SubElement(root, "TIER", LINGUISTIC_TYPE_REF=_EVENT, TIER_ID=label)
+        if subject:
+            tier.set("PARTICIPANT", printable(subject))
         scores = ElementTree.Element("TIER", LINGUISTIC_TYPE_REF=SCORE, PARENT_REF=label, TIER_ID=name)
         if label != UNWATCHED:
             root.append(scores)

@@ -50,7 +50,7 @@ def run(args: argparse.Namespace) -> None:
     if args.nodes > 1:
         raise ConfigError(
             f"{args.nodes} nodes are requested, but this is not a SLURM job",
-            "add --workflow-profile profiles/slurm, or set nodes: 1 under jobs in your settings",
+            "use `cocon run --workflow-profile profiles/slurm`, or set nodes: 1 under jobs in your settings",
         )
     take(args.gpus)
     if args.processes == 1:

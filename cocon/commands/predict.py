@@ -155,7 +155,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         )
     videos = videos_from(args.videos) if args.table else videos_of(args)
     for path in args.output:
-        check_format(path, args.timeline, len(videos))
+        check_format(path, args.timeline, [video.path for video in videos])
     if args.fast and args.labels:
         raise ConfigError("--fast chooses among the classifiers of a model", "leave out --fast or --labels")
     if args.labels:
@@ -221,7 +221,7 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
         what, hint = ("timelines", "add") if results.timeline else ("whole videos", "leave out")
         raise ConfigError(f"{args.videos[0]} has the scores of {what}", f"{hint} --timeline")
     for path in args.output:
-        check_format(path, args.timeline, len(results))
+        check_format(path, args.timeline, [result.path for result in results])
     yield _decoded(args, results)
 
 

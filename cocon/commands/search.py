@@ -19,7 +19,7 @@ _EXAMPLES = """examples:
   cocon search match.mp4@1:02-1:05 --in results/videos --output found.html
   cocon search "somebody draws a bow" --in results/videos --output found.csv
   cocon search clip.mp4 --in embeddings.h5 --encoder exported/
-  cocon search "a dog" --in index.h5   # a file of `cocon embed --published-models xclip`"""
+  cocon search "a dog" --in index.h5   # a file that `cocon embed` has made with xclip"""
 _COLUMNS = ["video", "start", "end", "score"]
 
 

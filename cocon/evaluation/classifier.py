@@ -206,5 +206,5 @@ def _check_extraction(path: Path, info: ClassifierInfo, shards: ShardSet) -> Non
         )
         raise CheckpointError(
             f"{path} was trained on shards of other settings: {'; '.join(changes)}",
-            "extract the videos with the settings of the training, or use `cocon predict VIDEO --model`",
+            "extract the videos as in the training, or use `cocon predict VIDEO --model FOLDER`",
         )

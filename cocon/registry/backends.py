@@ -55,7 +55,7 @@ class Backend:
 
 _CONDA = (
     "use `cocon run --sdm conda`, which creates an environment for it; a prediction needs its Python, as in "
-    "`cocon predict --interpreter BACKEND PYTHON`"
+    "`cocon predict VIDEO --interpreter BACKEND PYTHON`"
 )
 # Fields common to the backends of one network or package, in all views.
 _movenet = partial(Backend, gpu="cuda", network="movenet", package="ai_edge_litert", assets=("movenet",))

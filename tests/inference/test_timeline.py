@@ -11,6 +11,7 @@ from scipy.special import softmax
 from cocon.annotations import read_annotations
 from cocon.classifiers.clips.model import choose_threshold
 from cocon.config.schema import Clip
+from cocon.errors import ConfigError
 from cocon.inference.labeller import Labeller
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.results import Results
@@ -179,6 +180,12 @@ def test_a_timeline_of_a_range_is_read_back_as_annotations(suffix: str, tmp_path
     ]
 
 
+@pytest.mark.parametrize(("video", "suffix"), [("a.mp4#then=b.mp4", ".eaf"), ("a.mp4#xywh=0,0,8,8", ".json")])
+def test_a_tool_gets_no_recording_that_it_cannot_show(video: str, suffix: str, tmp_path: Path) -> None:
+    with pytest.raises(ConfigError, match="cannot hold a re"):
+        results_of(Path(video), SEGMENTS).save(tmp_path / f"a{suffix}")
+
+
 def test_a_player_reads_the_subtitles_as_text(tmp_path: Path) -> None:
     results_of(Path("a"), [*SEGMENTS, Segment(3599.9996, 3725.25, "late", 1.0)]).save(tmp_path / "a.vtt")
     with av.open(str(tmp_path / "a.vtt")) as container:
@@ -227,6 +234,17 @@ def test_a_click_on_a_bar_seeks(tmp_path: Path) -> None:
         expect(page.locator("#now")).to_contain_text("</script>")
         page.evaluate("Object.defineProperty(video, 'videoWidth', {value: 0}); video.load()")  # only sound
         expect(page.locator("#fault")).to_be_visible()
+        first, _ = (write_video(tmp_path / name, [0] * 25) for name in ("1.webm", "2.webm"))
+        results_of(Path(f"{first}#then=2.webm&xywh=4,0,8,8"), SEGMENTS).save(tmp_path / "divided.html")
+        page.goto((tmp_path / "divided.html").as_uri())
+        page.locator("[data-start='3.000']").click()
+        page.wait_for_function("video.readyState && video.src.endsWith('2.webm') && video.currentTime == 0.5")
+        page.wait_for_function("document.querySelector('#region').viewBox.baseVal.width == video.videoWidth")
+        page.locator("[data-start='2.000']").click()
+        expect(page.locator("#now")).to_contain_text("none of the classes")
+        page.evaluate("video.play()")
+        expect(page.locator("#now")).to_contain_text("</script>", timeout=30_000)
+        page.go_back()
         video.unlink()
         page.reload()
         expect(page.locator("#fault")).to_be_visible()

@@ -15,6 +15,7 @@ from cocon.inference.outputs.summary import Row, summary_of
 from cocon.inference.outputs.timeline_files import write_elan, write_label_studio, write_page, write_subtitles
 from cocon.inference.scores import NONE, check_decoding
 from cocon.text.terminal import aligned, printable
+from cocon.video import Footage
 
 log = logging.getLogger(__name__)
 
@@ -116,7 +117,7 @@ class Results(Sequence[Result]):
                 is a timeline that somebody has corrected.
         """
         path = Path(path)
-        check_format(path, self.timeline, len(self))
+        check_format(path, self.timeline, [result.path for result in self])
         with replacing(path):
             self._write(path, top_k)
 
@@ -144,15 +145,20 @@ class Results(Sequence[Result]):
             raise ConfigError(f"{what} needs timelines, and these are labels of whole videos")
 
 
-def check_format(path: Path, timeline: bool, videos: int) -> None:
-    """Raise CoConError unless a file of this name can hold the results of so many videos, and may."""
+def check_format(path: Path, timeline: bool, videos: Sequence[Path]) -> None:
+    """Raise CoConError unless a file of this name can hold the results of these videos, and may."""
     suffix = path.suffix.lower()
     of_timelines = [*_OF_ONE_TIMELINE, _LABEL_STUDIO]
     if suffix not in (".csv", KEPT, *of_timelines * timeline):
         hint = f"use .csv or {KEPT}; for a timeline also {', '.join(of_timelines)}"
         raise ConfigError(f"{path}: unknown format", hint)
-    if suffix in _OF_ONE_TIMELINE and videos != 1:
-        raise ConfigError(f"{path} holds one video, not {videos}", "write a .csv, or name one video")
+    if suffix in _OF_ONE_TIMELINE and len(videos) != 1:
+        raise ConfigError(f"{path} holds one video, not {len(videos)}", "write a .csv, or name one video")
+    for footage in map(Footage.of, videos) if suffix in (".vtt", ".eaf", _LABEL_STUDIO) else ():
+        if len(footage.files) > 1:
+            raise ConfigError(f"{path} cannot hold a recording of several files", "write .csv or .html")
+        if footage.region and suffix == _LABEL_STUDIO:
+            raise ConfigError(f"{path} cannot hold a region of a video", "write .csv, .eaf or .html")
     if timeline and suffix in _CORRECTED:
         refuse_corrected(path)
 

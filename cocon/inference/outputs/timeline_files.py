@@ -14,7 +14,7 @@ from cocon.inference.outputs.result import Result
 from cocon.inference.scores import NONE, Segment
 from cocon.text.terminal import printable
 from cocon.text.times import timestamp
-from cocon.video import VideoError, browser_offset, duration, picture_start
+from cocon.video import Footage, VideoError, browser_offset, duration, file_starts, picture_start
 
 log = logging.getLogger(__name__)
 
@@ -36,7 +36,7 @@ def write_page(path: Path, result: Result) -> None:
     from cocon.annotations import subtitles
 
     assert result.over_time is not None
-    video, segments, (begin, end) = result.path, result.segments, result.over_time.span
+    footage, segments, (begin, end) = Footage.of(result.path), result.segments, result.over_time.span
     labels = sorted({segment.label for segment in segments}, key=lambda label: (label is None, label))
     lanes = [
         {
@@ -47,19 +47,18 @@ def write_page(path: Path, result: Result) -> None:
         }
         for number, label in enumerate(labels)
     ]
-    relative = os.path.relpath(video.parent.resolve() / video.name, path.parent.resolve())
     template = files(__package__).joinpath("assets", "timeline.html.jinja").read_text(encoding="utf-8")
     page = (
         Environment(autoescape=True, trim_blocks=True)
         .from_string(template)
         .render(
-            name=printable(video.name),
-            source=quote(os.fsencode(relative)),
+            name=printable(result.path.name if footage.is_file else result.video),
+            parts=_parts(footage, path.parent),
+            region=footage.region,
             begin=begin,
             length=max(end - begin, 1e-3),
             lanes=lanes,
             warnings=list(map(printable, result.warnings)),
-            offset=browser_offset(video),
             point=subtitles.POINT_SHOWN,
             clock=clock,
         )
@@ -67,11 +66,29 @@ def write_page(path: Path, result: Result) -> None:
     write_text(path, page)
 
 
+def _parts(footage: Footage, folder: Path) -> list[dict[str, object]]:
+    """For each file its address from a folder, its start, and what a browser adds to the timeline's times."""
+    starts: Sequence[float] = [0.0]
+    with contextlib.suppress(VideoError):  # kept scores outlive their video
+        starts = file_starts(footage.path)
+    return [
+        {
+            "source": f"./{quote(os.fsencode(relative))}",
+            "start": start,
+            "offset": browser_offset(file) - start,
+        }
+        for file, start in zip(footage.files, starts, strict=False)
+        for relative in [os.path.relpath(file.parent.resolve() / file.name, folder.resolve())]
+    ]
+
+
 def write_elan(path: Path, result: Result) -> None:
     """Write a tier per class, for correcting the timeline and training on it."""
     from cocon.annotations import elan
 
-    elan.write_elan(path, result.path, _to_correct([result]), _classes(result), result.warnings)
+    (file,), region = Footage.of(result.path)
+    subject = result.video if region else ""
+    elan.write_elan(path, file, _to_correct([result]), _classes(result), result.warnings, subject)
 
 
 def write_label_studio(path: Path, results: Sequence[Result]) -> None:

@@ -73,7 +73,10 @@ def rank_file(
     if (model and not file.model) or (encoder and (file.model or file.published)):
         raise ConfigError(f"{path} was not made with {'a model' if model else 'an encoder'}", "leave it out")
     if isinstance(query, str) and query not in file.index.ids:
-        hint = f"to search by text, use `cocon embed --published-models {DEFAULT_TEXT_MODEL}`, or a project"
+        hint = (
+            "to search by text, use a project, or "
+            f"`cocon embed VIDEOS --published-models {DEFAULT_TEXT_MODEL} --output index.h5`"
+        )
         view = text_view(file.published, str(path), hint)
         _check_weights(file, space_of_published(list(file.published.values()), machine))
         parts, shares = {view: embed_texts([query], file.published[view])}, {view: 1.0}
