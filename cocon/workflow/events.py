@@ -119,12 +119,15 @@ def segmentation(
 
 
 def index_events(project: Project, dataset: str) -> Job:
-    """The annotated time, with the background."""
+    """The annotated time, with the background; a second opinion is a change of the table like any other."""
+    listed = project.lists.listing(dataset).untrimmed
+    opinions = [each.content for each in listed.second_opinions] if listed else []
+    table = project.lists.events(dataset) + (fingerprint(opinions) if opinions else "")
     return project.job(
         project.paths.event_table(dataset),
         f"events of {dataset}",
         {},
-        {"version": STAGES["index"], "events": project.lists.events(dataset)},
+        {"version": STAGES["index"], "events": table},
         settings=changed_keys(project.config.datasets[dataset]),
         expect=as_text(project.lists.table(dataset, labels=True)),
     )
@@ -136,14 +139,12 @@ def events(project: Project, dataset: str) -> Job:
     listed = project.lists.listing(dataset).untrimmed
     self_training = config.recipe_of(dataset).evaluation.self_training
     files = {view: paths.instants(dataset, view) for view in views_of_steps(config, dataset)}
-    opinions = [each.content for each in listed.second_opinions] if listed else []
     return project.job(
         paths.events(dataset),
         f"timelines of {dataset}",
         {"table": paths.event_table(dataset), "instants": list(files.values())},
-        {"version": STAGES["events"], "views": sorted(files), "evaluation": {"self_training": self_training}}
-        | ({"second opinions": fingerprint(opinions)} if opinions else {}),
-        dataset=changed_keys(config.datasets[dataset]) if opinions else None,
+        {"version": STAGES["events"], "views": sorted(files), "evaluation": {"self_training": self_training}},
+        dataset=changed_keys(config.datasets[dataset]) if listed and listed.second_opinions else None,
         instants=[f"{view}={file}" for view, file in files.items()],
         self_training=self_training,
         events_first=bool(listed and listed.seconds[1] < _WHOLE * listed.seconds[0]),
