@@ -80,7 +80,8 @@ class VideoSpool:
 
         Args:
             frame: a coded picture; for the codec ``keypoints`` an array (persons, 17, 3) with x and y as
-                fractions of the source's width and height, and the score; for ``embedding`` a vector (D,).
+                fractions of the source's width and height, and the score; for ``embedding`` a vector (D,);
+                for ``samples`` the bytes of :mod:`cocon.shards.signals`.
 
         Raises:
             ValueError: the frame does not fit the codec.
@@ -94,6 +95,8 @@ class VideoSpool:
             if not vector_D.size or vector_D.shape != (self._dimension,) or not np.isfinite(vector_D).all():
                 raise ValueError("embeddings must be vectors of one length that are finite in float16")
             frame = vector_D.tobytes()
+        elif "samples" in self._codecs:
+            frame = bytes(frame)
         elif isinstance(frame, bytes) and (codec := codec_of(frame)) in self._codecs:
             self._codecs = {codec}
         else:

@@ -23,7 +23,7 @@ VERSION = 3
 READABLE = (2, 3)
 """Version 2 has neither checksums of frames nor the columns about the source files."""
 
-Codec = Literal["jpeg", "dct", "delta", "keypoints", "embedding"]
+Codec = Literal["jpeg", "dct", "delta", "keypoints", "embedding", "samples"]
 Status = Literal["ok", "repaired", "skipped"]
 
 KEYPOINT_SHAPE = (17, 3)

@@ -45,6 +45,8 @@ Indices = Sequence[int] | np.ndarray
 _LARGEST_SIGMA = 1 << 16
 #: a few open files per process, however many shards there are
 _opened = lru_cache(maxsize=128)(ShardFile)
+#: the codecs of no pictures, and what they hold
+_NUMBERS = {"embedding": "embeddings", "samples": "samples"}
 _UNREADABLE = (AttributeError, KeyError, MemoryError, OSError, RuntimeError, TypeError, ValueError)
 
 
@@ -79,7 +81,7 @@ class Shard:
         )
         if (format_, file.attrs["version"]) != (FORMAT, header.version):
             raise ValueError("its attributes do not match its version")
-        if view_named(view).is_picture == (codec == "embedding") or codec not in get_args(Codec):
+        if view_named(view).is_picture == (codec in _NUMBERS) or codec not in get_args(Codec):
             raise ValueError(f"the view '{view}' or the codec '{codec}' is unknown")
         data = open_column(file, "frames/data", "u1", header)
         if data.shape != (header.size,) or (header.size and data.get_offset() != header.position):
@@ -161,9 +163,9 @@ class Shard:
             IndexError: for a frame that the video does not have.
         """
         info = self._info(video_id)
-        if self.codec == "embedding":
+        if self.codec in _NUMBERS:
             raise ShardError(
-                f"{self.path} holds the view '{self.view}', which has embeddings and no pictures"
+                f"{self.path} holds the view '{self.view}', which has {_NUMBERS[self.codec]} and no pictures"
             )
         if self.codec == "keypoints":
             points_NJ3, counts_T = self._points(video_id, indices)
