@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from cocon.errors import ConfigError
 from cocon.files import VIDEO_SUFFIXES, output_file
 from cocon.registry.published_models import PINNED
+from cocon.registry.views import view_named
 
 if TYPE_CHECKING:
     from cocon.config.schema import Config
@@ -224,3 +225,10 @@ def _workers(text: str) -> Workers:
 
 _positive.__name__ = "positive number"
 _workers.__name__ = "number, or auto"
+
+
+class EncodedViews(tuple[str, ...]):
+    """The choices of ``--views``: these, and the encoded views of any tracker or sensor (tracks.static)."""
+
+    def __contains__(self, name: object) -> bool:
+        return view_named(str(name)).channels > 0

@@ -2,6 +2,7 @@
 
 import argparse
 
+from cocon.commands.arguments import EncodedViews
 from cocon.config.load import parse_settings
 from cocon.files import output_folder
 from cocon.registry.views import VIEWS
@@ -9,7 +10,7 @@ from cocon.registry.views import VIEWS
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Arguments of ``cocon init``."""
-    parser.add_argument("--views", nargs="+", choices=tuple(VIEWS), required=True)
+    parser.add_argument("--views", nargs="+", choices=EncodedViews(VIEWS), required=True)
     parser.add_argument(
         "--output-dir", type=output_folder, required=True, help="folder for <view>.safetensors"
     )

@@ -8,7 +8,7 @@ status is 75. Under ``torchrun`` every process takes its part of the batch.
 import argparse
 from pathlib import Path
 
-from cocon.commands.arguments import add_device, add_shards
+from cocon.commands.arguments import EncodedViews, add_device, add_shards
 from cocon.config.load import parse_settings
 from cocon.files import output_file, output_folder
 from cocon.registry.pretrainings import PRESETS
@@ -21,7 +21,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--manifest", type=Path, required=True, help="table of videos")
     add_shards(parser)
     add("--split", default="1", help="the split whose training videos are used")
-    add("--views", nargs="+", choices=tuple(VIEWS), required=True)
+    add("--views", nargs="+", choices=EncodedViews(VIEWS), required=True)
     add("--stage", choices=("stage1", "stage2"), required=True)
     add("--preset", choices=PRESETS, help="terms of the loss; stage 1: cpc, stage 2: cocon")
     add("--init", type=Path, help="folder with the encoders that stage 2 starts from")

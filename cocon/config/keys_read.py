@@ -25,7 +25,7 @@ from cocon.config.schema import (
 )
 from cocon.registry.encoders import SHAPE
 from cocon.registry.pretrainings import PREDICTIONS, PRESETS, TERMS, WITHOUT_STAGE1, keys_read
-from cocon.registry.views import SKELETON, VIEWS
+from cocon.registry.views import SKELETON, VIEWS, view_named
 
 Document = dict[str, Any]
 
@@ -97,12 +97,14 @@ def augmentation_settings(augmentation: Augmentation, views: Sequence[str]) -> D
     """The keys of the augmentation that act on these views."""
     idle = {f"{view}_flip" for view in VIEWS if view not in views}
     resized = [view for view in augmentation.resized_crop if view in views]
-    if not any(VIEWS[view].content == "photograph" for view in views):
+    if not any(view_named(view).content == "photograph" for view in views):
         idle |= {"grey", "brightness", "contrast", "saturation", "hue"}
     if not resized:
         idle |= {"crop_area", "crop_aspect"}
-    if not any(VIEWS[view].sparse for view in views):
+    if not any(view_named(view).sparse for view in views):
         idle |= {"crop_candidates"}
+    if not any(view_named(view).is_observed for view in views):
+        idle |= {"time_shift"}
     return values_of(augmentation, {*idle, *augmentation.idle}) | {"resized_crop": resized}
 
 
@@ -141,7 +143,7 @@ def pooling(learning: Learning, preset: str, views: Sequence[str]) -> Document:
 
     Originally, maps of all sizes but these were averaged as a whole.
     """
-    sizes = {learning.network.of(view).entry.locations(learning.clip.crop[view]) for view in views}
+    sizes = {learning.network.of(view).entry.locations(learning.clip.crop.get(view, 1)) for view in views}
     compares = len(views) > 1 and any(TERMS[name].of != PREDICTIONS for name in PRESETS[preset].terms)
     return {"pooling": 2} if compares and not sizes <= {1, 2, 3, 4, 7} else {}
 
@@ -175,7 +177,7 @@ def shown_in_report(recipe: Recipe, views: Sequence[str]) -> Document:
     if len(views) > 1:
         shown["ensemble"] = {view: w for view, w in evaluation.ensemble.items() if view in views}
         shown["relations"] = values_of(evaluation.relations)
-    extraction = recipe.extraction.in_use(views)
+    extraction = recipe.extraction.in_use([view for view in views if view_named(view).is_picture])
     network = recipe.network.model_dump(mode="json", by_alias=True, exclude_defaults=True)
     return merged(*stages, {"clip": {"pooling": recipe.clip.pooling}}) | {
         "network": network,

@@ -21,7 +21,13 @@ _JSON_WIDTH, _WIDTH = 110, 118
 #: the schema, its definitions, a definition, its properties
 _LEVELS = 4
 #: tables of sections, and what their entries are called in the manual: empty: by their kind
-_ENTRIES = {"datasets": "", "recipes": "r18_128", "ablations": "example", "views": "rgb"}
+_ENTRIES = {
+    "datasets": "",
+    "recipes": "r18_128",
+    "ablations": "example",
+    "views": "rgb",
+    "observed": "tracks",
+}
 #: so many keys that a section has in common with another are worth a line of their own
 _MANY = 3
 _COMPARED = ("small", "recordings", "recordings_cropped", "large")

@@ -14,7 +14,7 @@ from torch import Tensor
 from cocon.config.schema import Augmentation, Clip
 from cocon.machine.host_to_device import constant, sent_together
 from cocon.machine.threads import parallel_map
-from cocon.registry.views import VIEWS
+from cocon.registry.views import VIEWS, view_named
 
 log = logging.getLogger(__name__)
 #: from clips (``uint8`` (B, T, C, H, W)), their view, random numbers and blocks to network input
@@ -23,6 +23,8 @@ Augment = Callable[[Tensor, str, Mapping[str, Tensor], Clip], Tensor]
 _APART = 1e-3
 #: parts of red, green and blue (ITU-R BT.601)
 LUMA = (0.299, 0.587, 0.114)
+#: share of the measures of an observed view that a block lacks
+_DROPPED_MEASURES = 0.2
 
 
 def to_network_input(x_u8_BTCHW: Tensor, view: str, clip: Clip) -> Tensor:
@@ -36,6 +38,8 @@ def to_network_input(x_u8_BTCHW: Tensor, view: str, clip: Clip) -> Tensor:
     Returns:
         ``float32`` (B, N, C, K, H, W).
     """
+    if view_named(view).is_observed:  # see cocon.data.observed
+        return x_u8_BTCHW.float().transpose(2, 3)[..., None, None]
     return normalise(unit_range(x_u8_BTCHW), view, clip)
 
 
@@ -146,6 +150,8 @@ class Augmenter:
         def augmented(view: str, x: Tensor) -> Tensor:
             draws = {name: values for (of, name), values in there.items() if of == view}
             x = x.to(device, non_blocking=True)
+            if view_named(view).is_observed:
+                return to_network_input(x * draws["kept"].view(*x.shape[:2], 1, -1), view, self.clip)
             return way_on(x.device)(x, view, draws, self.clip)
 
         return dict(zip(views, parallel_map(augmented, views, views.values()), strict=True))
@@ -154,6 +160,9 @@ class Augmenter:
         """The random numbers for one view of a batch: a float32 per clip or frame and kind, on the CPU."""
         settings, count = self.settings, clips * frames
         draws: dict[str, Tensor] = {}
+        if (entry := view_named(view)).is_observed:
+            kept = torch.rand(count * entry.channels, generator=generator) >= _DROPPED_MEASURES
+            return {"kept": kept / (1 - _DROPPED_MEASURES)}
         if flip := settings.flips[view]:
             draws["flipped"] = torch.rand(clips, generator=generator) < flip
         if VIEWS[view].content == "photograph":

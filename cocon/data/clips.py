@@ -15,6 +15,7 @@ from cocon.data.cropping import centre_crop as centre_crop
 from cocon.data.cropping import check_crop as check_crop
 from cocon.data.cropping import crop_size as crop_size
 from cocon.data.cropping import resized_crop_at as resized_crop_at
+from cocon.data.observed import ObservedClips
 from cocon.data.reader import ClipReader as ClipReader
 from cocon.data.reader import FrameCache as FrameCache
 from cocon.data.windows import clip_frames as clip_frames
@@ -23,6 +24,7 @@ from cocon.data.windows import stride_of as stride_of
 from cocon.errors import ShardError
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
+from cocon.shards.ranges import range_of
 
 #: of a clip in a data set: epoch and number
 Key = tuple[int, int]
@@ -64,7 +66,8 @@ class Clips(NamedTuple):
 
     Attributes:
         video_id: the id; in a batch a list of ids.
-        views: ``uint8`` (T, C, crop, crop) per view; in a batch (B, T, C, crop, crop).
+        views: ``uint8`` (T, C, crop, crop) per view; in a batch (B, T, C, crop, crop). Of an observed
+            view, the blocks of :mod:`cocon.data.observed`.
     """
 
     video_id: str
@@ -87,6 +90,7 @@ class ClipDataset(Dataset[Clips]):
         seed: seed of sampling.
         cache_bytes: memory for decoded frames, see :class:`FrameCache`.
         per_video: clips of a video and epoch.
+        observed: tracks and sensors of the same videos; with them, ``shards`` may be empty.
 
     Raises:
         ShardError: when two views have different numbers of frames of a video.
@@ -103,17 +107,18 @@ class ClipDataset(Dataset[Clips]):
         seed: int = 0,
         cache_bytes: int = 0,
         per_video: int = 1,
+        observed: Sequence[ObservedClips] = (),
     ) -> None:
         self.video_ids = list(video_ids)
         self.clip = clip
         self.augmentation = augmentation
         self.seed = seed
         self.per_video = per_video
-        self.shards = shards
+        self.shards, self.observed = shards, observed
         self._reader = ClipReader(shards, clip, cache_bytes)
         for video_id in self.video_ids:
             lengths = {view: self._reader.frames_of(view, video_id) for view in self.shards}
-            if len(set(lengths.values())) != 1:
+            if len(set(lengths.values())) > 1:
                 raise ShardError(
                     f"the views of video '{video_id}' differ in their number of frames: {lengths}",
                     "extract all views again from the same file",
@@ -127,10 +132,33 @@ class ClipDataset(Dataset[Clips]):
         epoch, number = key
         video, part = divmod(number, self.per_video)
         video_id = self.video_ids[video]
-        length = self._reader.frames_of(next(iter(self.shards)), video_id)
+        times_F = self._times(video_id) if self.observed else np.zeros(0)
+        length = len(times_F) or self._reader.frames_of(next(iter(self.shards)), video_id)
         drawn = self.augmentation is not None
         generator = np.random.default_rng([self.seed, epoch, number]) if drawn else None
         indices = clip_frames(length, self.clip, generator, (2 * part + 1, 2 * self.per_video))
+        views = self._pictures(video_id, indices, generator) if self.shards else {}
+        for source in self.observed:
+            middles_N = times_F[indices[self.clip.frames_per_block // 2 :: self.clip.frames_per_block]]
+            blocks = source.blocks(video_id, middles_N, generator)
+            views |= {view: torch.from_numpy(x_NKC) for view, x_NKC in blocks.items()}
+        return Clips(video_id, views)
+
+    def present(self, video_ids: Sequence[str]) -> dict[str, list[bool]]:
+        """Which of some videos have each observed view."""
+        return {view: [*map(source.has, video_ids)] for source in self.observed for view in source.views}
+
+    def _times(self, video_id: str) -> np.ndarray:
+        """Of its stored frames or, without any, of its time steps; s."""
+        if self.shards:
+            return next(iter(self.shards.values())).times(video_id)[:-1]
+        _, start, end = range_of(video_id)
+        return np.arange(start, end, self.observed[0].step)
+
+    def _pictures(
+        self, video_id: str, indices: np.ndarray, generator: np.random.Generator | None
+    ) -> dict[str, Tensor]:
+        drawn = generator is not None
         shared = generator.random(4) if generator is not None else np.zeros(4)
         views = {}
         for view, (frames_FHWC, rows) in self._reader.read(video_id, indices, slack=drawn).items():
@@ -141,7 +169,7 @@ class ClipDataset(Dataset[Clips]):
                 part_THWC = rescale_vectors(part_THWC, view, crop, size)
             # The channels stay last in memory, as stored; collation keeps that.
             views[view] = torch.from_numpy(np.ascontiguousarray(part_THWC)).permute(0, 3, 1, 2)
-        return Clips(video_id, views)
+        return views
 
     def _crop(
         self,

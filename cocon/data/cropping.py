@@ -28,9 +28,9 @@ class Crop:
 
 
 def crop_size(clip: Clip, view: str) -> int:
-    """Side of the crop of a view, px."""
+    """Side of the crop of a view, px; 1 of a view that is no picture."""
     crops: dict[str, int] = dict(clip.crop.items())
-    return crops[view]
+    return crops.get(view, 1)
 
 
 def crop_at(height: int, width: int, size: int, position: Position) -> Crop:

@@ -21,7 +21,8 @@ from cocon.config.schema import Clip
 from cocon.config.schema.training import Workers
 from cocon.data.clips import Key, crop_size
 from cocon.errors import CoConError, DatasetError
-from cocon.registry.views import VIEWS
+from cocon.registry.encoders import TCN_STEPS
+from cocon.registry.views import view_named
 from cocon.text import messages
 
 log = logging.getLogger(__name__)
@@ -236,7 +237,11 @@ def number_of_workers(
 
 def clip_bytes(clip: Clip, views: Iterable[str]) -> int:
     """Bytes of a clip or window of these views, as it is loaded."""
-    return clip.frames * sum(VIEWS[view].channels * crop_size(clip, view) ** 2 for view in views)
+    of_measures = 2 * clip.blocks * TCN_STEPS
+    return sum(
+        view.channels * (of_measures if view.is_observed else clip.frames * crop_size(clip, view.name) ** 2)
+        for view in map(view_named, views)
+    )
 
 
 def _shared_memory_error(message: str) -> WorkerError:

@@ -25,6 +25,11 @@ def clip_features(z_BNDSS: Tensor) -> Tensor:
     return F.normalize(h_MD.unflatten(0, z_BNDSS.shape[:2]).mean(1), dim=1)
 
 
+def module_name(view: str) -> str:
+    """The name of a view within a module of torch, where a point would mean a part of it."""
+    return view.replace(".", ":")
+
+
 class ClipQueue(nn.Module):
     """The newest clips of past batches, of all processes: their vectors in every view, and their videos.
 
@@ -42,11 +47,11 @@ class ClipQueue(nn.Module):
         super().__init__()
         self.register_buffer("videos_Q", torch.full((size,), _EMPTY))
         for view in views:
-            self.register_buffer(view, torch.zeros(size, features))
+            self.register_buffer(module_name(view), torch.zeros(size, features))
 
     def of(self, view: str) -> Tensor:
         """The vectors of a view (Q, D), newest first; empty rows are zero."""
-        return self.get_buffer(view)
+        return self.get_buffer(module_name(view))
 
     def filled(self) -> Tensor:
         """Which rows hold a clip, (Q,)."""

@@ -78,6 +78,7 @@ class CoConLoss:
         *,
         mining: bool = True,
         keep: bool = True,
+        present: Mapping[str, Sequence[bool]] | None = None,
     ) -> LossTerms:
         """The loss of one batch; computed without autocast, in float32 or better (on a GPU TF32, by default).
 
@@ -87,6 +88,8 @@ class CoConLoss:
             videos: the ids of the B clips' videos, for presets with several clips of a video.
             mining: whether L_coclr mines positives from the other views.
             keep: whether the clips join the queue.
+            present: which of the B clips have a view, if not all need to. The terms of a pair of views are
+                computed on the clips that have both, and are 0 without any.
 
         Raises:
             ValueError: if there is no view, shapes do not match, or a term needs another clip of the same
@@ -101,10 +104,15 @@ class CoConLoss:
         device = outputs[views[0]][0].device.type
         with torch.autocast(device, enabled=False):
             full = {view: (_full(outputs[view][0]), _full(outputs[view][1])) for view in views}
-            return self._sum(full, videos, mining, keep)
+            return self._sum(full, videos, mining, keep, present or {})
 
     def _sum(
-        self, outputs: dict[str, tuple[Tensor, Tensor]], videos: Sequence[str], mining: bool, keep: bool
+        self,
+        outputs: dict[str, tuple[Tensor, Tensor]],
+        videos: Sequence[str],
+        mining: bool,
+        keep: bool,
+        present: Mapping[str, Sequence[bool]],
     ) -> LossTerms:
         terms: dict[str, Tensor] = {}
         parts: list[Tensor] = []
@@ -116,6 +124,10 @@ class CoConLoss:
             terms[f"{name}/{where}"] = value.detach()
 
         own = self._own(outputs, videos)
+        for view, has_B in present.items():
+            z_BNDSS = outputs[view][0]
+            has_M = torch.tensor(has_B, dtype=torch.int64).repeat_interleave(z_BNDSS.shape[1])
+            own["present", view] = sent(has_M, z_BNDSS.device)
         everyone = gather_together({key: x for key, x in own.items() if key[0] != "predictions"})
         for name in self.of_predictions:
             for view in outputs:
@@ -136,7 +148,11 @@ class CoConLoss:
                 self.queue.add(all_h, all_videos)
         for a, b in combinations(outputs, 2):
             for name in self.of_pairs:
-                value = self._compute[name](everyone["instances", a], everyone["instances", b], self.loss)
+                ha_MD, hb_MD = everyone["instances", a], everyone["instances", b]
+                if masks := [everyone["present", view] > 0 for view in (a, b) if view in present]:
+                    ha_MD, hb_MD = (h_MD[masks[0] & masks[-1]] for h_MD in (ha_MD, hb_MD))
+                # An empty sum keeps both networks in the graph, whose gradients other processes wait for.
+                value = self._compute[name](ha_MD, hb_MD, self.loss) if len(ha_MD) else (ha_MD + hb_MD).sum()
                 add(name, f"{a}-{b}", value)
         values = torch.stack(parts)
         return LossTerms((values * constant(tuple(weights), values.device, values.dtype)).sum(), terms)

@@ -12,7 +12,7 @@ from cocon.config.schema import Network
 from cocon.errors import ConfigError
 from cocon.models.conv_gru import ConvGRU
 from cocon.models.encoder import EncoderNetwork, build_encoder
-from cocon.registry.views import VIEWS
+from cocon.registry.views import VIEWS, view_named
 
 
 class Predictor(nn.Module):
@@ -98,9 +98,9 @@ def build_network(view: str, settings: Network) -> ViewNetwork:
     Raises:
         ConfigError: if there is no such view.
     """
-    if view not in VIEWS:
+    if not (channels := view_named(view).channels):
         raise ConfigError(f"there is no view '{view}'", f"choose from {', '.join(VIEWS)}")
-    return ViewNetwork(VIEWS[view].channels, settings.of(view))
+    return ViewNetwork(channels, settings.of(view))
 
 
 def encode_blocks(encoder: EncoderNetwork, x_BNCKHW: Tensor) -> Tensor:

@@ -33,6 +33,8 @@ from dataclasses import dataclass, field
 SHAPE = ("layers", "width")
 #: the encoder that reads its channels as heatmaps of joints
 KEYPOINT_MLP = "keypoint_mlp"
+#: that of observed views, and the time steps of its blocks
+TCN, TCN_STEPS = "tcn", 15
 
 
 @dataclass(frozen=True)
@@ -108,6 +110,13 @@ ENCODERS: dict[str, EncoderEntry] = {
         "cocon.models.convnet:ConvNet",
         "2D ConvNet",
         "projection head of Chen et al. 2020, arXiv 2002.05709",
+        stride=2**16,
+        reads=("width",),
+    ),
+    TCN: EncoderEntry(
+        "cocon.models.tcn:Tcn",
+        "Temporal ConvNet",
+        "Pavllo et al. 2019, arXiv 1811.11742",
         stride=2**16,
         reads=("width",),
     ),

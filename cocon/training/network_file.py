@@ -22,7 +22,7 @@ from cocon.files import atomic_path
 from cocon.files.checked import CHECKSUM, checksum, in_short, parse_object, reading
 from cocon.models.encoder import encoder_class
 from cocon.models.network import ViewNetwork, build_network
-from cocon.registry.views import VIEWS
+from cocon.registry.views import VIEWS, view_named
 
 AGAIN = "give a file that CoCon wrote; if this is one, delete it and run the command that wrote it again"
 """What to do about a file that cannot be used."""
@@ -141,7 +141,7 @@ def write_network(path: Path, model: nn.Module, kind: str, document: dict[str, A
 
 
 def _normalisation(view: str) -> dict[str, list[float]]:
-    return {"mean": list(VIEWS[view].mean), "std": list(VIEWS[view].std)}
+    return {"mean": list(view_named(view).mean), "std": list(view_named(view).std)}
 
 
 def changed_normalisation(views: Iterable[str]) -> dict[str, Any]:
@@ -204,7 +204,7 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
             f"{path} is not {_with_article(kind)} that this version can read", "use a later version"
         )
     view = document.get("view")
-    if view not in list(VIEWS):
+    if not isinstance(view, str) or not view_named(view).channels:
         known = ", ".join(VIEWS)
         raise CheckpointError(
             f"{path} is {_with_article(kind)} of the view '{str(view)[:40]}'; known are {known}",

@@ -4,6 +4,7 @@ import contextlib
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import partial
+from itertools import groupby
 from pathlib import Path
 from typing import Any, Literal
 
@@ -13,6 +14,7 @@ from cocon.config.keys_read import defaults_of, pooling, pretraining_settings
 from cocon.config.schema import Pretraining, Stage
 from cocon.data.clips import ClipDataset, check_crop
 from cocon.data.loader import steps_per_epoch
+from cocon.data.observed import ObservedClips
 from cocon.data.training_videos import BestEpochVideos, Selection, choosing_videos, select_videos
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
@@ -21,8 +23,11 @@ from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss, canonical_order
 from cocon.models.network import ViewNetwork
 from cocon.registry.pretrainings import PRESETS, STAGE1, WITHOUT_STAGE1
+from cocon.registry.views import shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, read_with
+from cocon.shards.ranges import range_of
+from cocon.shards.signals import SignalShard
 from cocon.training.collapse import findings
 from cocon.training.devices import World
 from cocon.training.initialise import InitSettings, initial_network
@@ -157,11 +162,17 @@ def pretrain(job: PretrainJob, world: World) -> None:
 
     videos = read_manifest(job.manifest)
     shards = {
-        view: ShardSet.of_folder(job.shards / view, job.shard_count, warn=reporter.warn) for view in job.views
+        view: ShardSet.of_folder(job.shards / view, job.shard_count, warn=reporter.warn)
+        for view in job.views
+        if view_named(view).is_picture
+    }
+    signals = {
+        view: SignalShard(job.shards, shards_of(view)) for view in job.views if view_named(view).is_observed
     }
     for shard_set in shards.values():
         shard_set.check_videos(videos)
     extraction = {view: common_parameters(shard_set.shards) for view, shard_set in shards.items()}
+    extraction |= {view: shard.parameters for view, shard in signals.items()}
     selection = select_videos(videos, job.split, shards, settings.validation_fraction, job.seed)
     held_out = f", {len(selection.validation)} held out for validation" if selection.validation else ""
     reporter.say(f"{len(selection.train)} videos{held_out}")
@@ -181,10 +192,14 @@ def pretrain(job: PretrainJob, world: World) -> None:
     features = job.settings.network.features
     queue = ClipQueue(job.views, features, settings.loss.queue) if PRESETS[job.preset].queues else None
     description = _description(job, shards, selection, choosing, world)
+    description["data"] |= {view: _content(shard, selection) for view, shard in signals.items()}
     state = RunState(job.state, description, settings.keep_checkpoints, defaults_of())
     run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
     per_video, cache_bytes = PRESETS[job.preset].clips, settings.cache_megabytes * 2**20
-    clips = partial(ClipDataset, shards, clip=job.settings.clip, seed=job.seed, per_video=per_video)
+    observed = _observed(signals, selection, settings.augmentation.time_shift)
+    clips = partial(
+        ClipDataset, shards, clip=job.settings.clip, seed=job.seed, per_video=per_video, observed=observed
+    )
 
     with contextlib.ExitStack() as stack:
         world.of_leader(lambda: stack.enter_context(state.locked()))
@@ -256,6 +271,23 @@ def _networks(job: PretrainJob) -> tuple[dict[str, ViewNetwork], dict[str, Any]]
     told = {info.extra.get(key) for _, info in loaded.values() for key in ("chosen_by", "start_chosen_by")}
     start = {"start_chosen_by": CHOSEN_BY["probe"]} if CHOSEN_BY["probe"] in told else {}
     return {view: network for view, (network, _) in loaded.items()}, start
+
+
+def _observed(signals: dict[str, SignalShard], selection: Selection, shift: int) -> list[ObservedClips]:
+    """The measures of each tracker or sensor, from the shards by view."""
+    ids = [*selection.train, *selection.validation]
+    sources = (list(views) for _, views in groupby(signals, shards_of))
+    return [ObservedClips(signals[views[0]], views, ids, shift) for views in sources]
+
+
+def _content(shard: SignalShard, selection: Selection) -> dict[str, str]:
+    """Identifies what is read of an observed view."""
+    rows = {
+        video: shard.videos.get(range_of(video)[0]) for video in (*selection.train, *selection.validation)
+    }
+    return {
+        "content": fingerprint([shard.parameters, {video: row and row.crc32 for video, row in rows.items()}])
+    }
 
 
 def _check_sizes(job: PretrainJob, shards: dict[str, ShardSet], selection: Selection) -> None:

@@ -14,7 +14,7 @@ from cocon.data.augmentation import Augmenter, to_network_input
 from cocon.data.clips import ClipDataset, Clips, crop_size
 from cocon.data.loader import Loader, clip_bytes, fixed_batches, number_of_workers, steps_per_epoch
 from cocon.data.training_videos import BestEpochVideos
-from cocon.losses.clip_vectors import ClipQueue
+from cocon.losses.clip_vectors import ClipQueue, module_name
 from cocon.losses.cocon import CoConLoss
 from cocon.machine.distributed import alone
 from cocon.machine.threads import divided_threads, parallel_networks
@@ -50,14 +50,14 @@ class ViewNetworks(nn.Module):
         side_by_side: bool = False,
     ) -> None:
         super().__init__()
-        self.by_view = nn.ModuleDict(networks)
+        self.by_view = nn.ModuleDict({module_name(view): network for view, network in networks.items()})
         self.predicted_blocks = predicted_blocks
         self.queue = queue
         self.side_by_side = side_by_side
 
     def forward(self, inputs: dict[str, Tensor]) -> dict[str, tuple[Tensor, Tensor]]:
         """Per view from x_BNCKHW to (z_BNDSS, p_BPDSS)."""
-        networks = {view: cast(ViewNetwork, self.by_view[view]) for view in inputs}
+        networks = {view: cast(ViewNetwork, self.by_view[module_name(view)]) for view in inputs}
         if not self.side_by_side:
             return {view: networks[view](x, self.predicted_blocks) for view, x in inputs.items()}
         features = parallel_networks([network.encode for network in networks.values()], [*inputs.values()])
@@ -172,7 +172,8 @@ class Trainer(Loop[Clips]):
         with self.autocast():
             outputs = self.model(inputs)
         mining = self.epoch >= self.mines_from
-        terms = self.loss(outputs, videos, mining=mining, keep=self.model.training)
+        present = self.train.present(videos)
+        terms = self.loss(outputs, videos, mining=mining, keep=self.model.training, present=present)
         return {"loss": terms.total, **terms.terms}
 
     def evaluate(self) -> Row:
@@ -207,7 +208,7 @@ class Trainer(Loop[Clips]):
 
     def _features(self, video_ids: Iterable[str]) -> Features:
         """Of the middle clip of each video."""
-        clips = ClipDataset(self.train.shards, list(video_ids), self.clip, None)
+        clips = ClipDataset(self.train.shards, list(video_ids), self.clip, None, observed=self.train.observed)
         return encoded(self.networks, clips, self.batch_size, self.switches.amp)
 
     @torch.no_grad()

@@ -110,8 +110,8 @@ def _needs(project: Project, dataset: str, work: Sequence[GpuWork], card: Card) 
         section = _STAGES.get(job.rule) or job.wildcards["protocol"]
         videos, split = project.lists.videos(dataset), job.wildcards.get("split", "")
         labelled = sum(bool(video.label) and video.splits.get(split) == TRAIN for video in videos)
-        each = [footprints[view] for view in trained]
-        if need := need_of(recipe, section, each, bf16=card.has_bf16, labelled=labelled):
+        each = [footprints[view] for view in trained if view in footprints]  # observed views need little
+        if each and (need := need_of(recipe, section, each, bf16=card.has_bf16, labelled=labelled)):
             yield need
 
 

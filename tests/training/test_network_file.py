@@ -11,7 +11,7 @@ from safetensors.torch import load_file, save_file
 from cocon.config.schema import Clip, Network
 from cocon.errors import CheckpointError
 from cocon.registry.encoders import ENCODERS
-from cocon.registry.views import VIEWS
+from cocon.registry.views import REGISTRY, VIEWS
 from cocon.training.initialise import InitSettings, initial_network, write_initial_encoders
 from cocon.training.network_file import changed_normalisation, load_network, save_encoder
 from tests.damage import flips, mutants, refused
@@ -188,7 +188,7 @@ def test_the_normalisation_of_the_view_is_that_of_the_training(
     load_network(unrecorded)
     assert changed_normalisation(VIEWS) == {}
 
-    monkeypatch.setitem(VIEWS, "flow", replace(VIEWS["flow"], std=(0.5, 0.5)))
+    monkeypatch.setitem(REGISTRY, "flow", replace(VIEWS["flow"], std=(0.5, 0.5)))
     assert changed_normalisation(VIEWS) == {
         "normalisation": {"flow": {"mean": [128 / 255] * 2, "std": [0.5] * 2}}
     }

@@ -8,7 +8,7 @@ from pydantic import Field, PrivateAttr, ValidationInfo, field_validator, model_
 
 from cocon.config.schema.base import Name, Place, PositiveInt, Section, ViewName
 from cocon.config.schema.clip import Clip
-from cocon.config.schema.datasets import Dataset, DemoDataset
+from cocon.config.schema.datasets import Dataset, DemoDataset, FolderDataset, ObservedView
 from cocon.config.schema.evaluation import Evaluation, PretrainingName
 from cocon.config.schema.extraction import BackendName, Extraction
 from cocon.config.schema.jobs import Jobs
@@ -19,7 +19,7 @@ from cocon.config.typed import expanded
 from cocon.errors import CoConError
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS, RANDOM, WITHOUT_STAGE1
 from cocon.registry.published_models import view_name
-from cocon.registry.views import SKELETON
+from cocon.registry.views import SKELETON, view_named, views_of_observed
 
 #: endings of the names of rules, which are those of targets with a data set's name: pretrain_stage1
 _NAMES_OF_RULES = {"stage1", "persons", "shards", "backends", "pairs"}
@@ -151,9 +151,28 @@ class Config(Section):
         return self._listed
 
     def views_of(self, dataset: str) -> list[str]:
-        """The views of a data set: its own, as far as they are among all views; all if none is."""
+        """The views of a data set's videos: its own, as far as they are among all views; all if none is."""
+        if any(view.files is None for view in self.observed_of(dataset).values()):
+            return []
         own = self.datasets[dataset].views
         return [view for view in self.views if view in own] or list(self.views)
+
+    def observed_of(self, dataset: str) -> dict[str, ObservedView]:
+        """The tracks and sensors of a data set, in the order of their names."""
+        section = self.datasets[dataset]
+        return dict(sorted(section.observed.items())) if isinstance(section, FolderDataset) else {}
+
+    def observed_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
+        """The views that are computed from these: for the model or, ``in_training``, for pretraining."""
+        sources = [
+            name for name, own in self.observed_of(dataset).items() if in_training or not own.training_only
+        ]
+        return [view for source in sources for view in views_of_observed(source)]
+
+    def encoded_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
+        """All views of a data set that have an encoder, likewise."""
+        views = [*self.views_of(dataset), *self.observed_views_of(dataset, in_training=in_training)]
+        return [view for view in views if view_named(view).is_encoded]
 
     def published_views_of(self, dataset: str) -> dict[str, str]:
         """The pretrained models of a data set, as it names them, by the name of their view."""
@@ -248,6 +267,8 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
     if lacking := set(views) - set(config.views_of(source)):
         yield f"{key}: its view {min(lacking)} is not pretrained on '{source}'"
     is_source = any(each.pretrain_on == name for each in config.datasets.values())
+    if config.observed_of(name) and recipe.evaluation.of_clips:
+        yield f"{key}.observed: the recipe '{dataset.recipe}' evaluates clips; choose the recipe 'recordings'"
     for view in views if recipe.clip.framing == "centre" else ():  # other framings scale their crops
         crop = recipe.clip.crop[view]
         stored = getattr(config.recipes[owner.recipe].extraction, view).short_side

@@ -1,18 +1,22 @@
 """Section ``datasets``: one class per kind."""
 
+import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal, Self
 
-from pydantic import BeforeValidator, Field, RootModel, ValidationError, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, RootModel, ValidationError, model_validator
 
-from cocon.config.schema.base import Name, Place, PositiveInt, Section, ViewName, by_kind
+from cocon.config.schema.base import Name, Place, PositiveFloat, PositiveInt, Section, ViewName, by_kind
 from cocon.errors import ConfigError
+from cocon.registry.published_models import PINNED
+from cocon.registry.views import REGISTRY
 
 #: of the demo; people with smaller numbers are trained on or tested on
 FIRST_VALIDATION_SUBJECT = 501
 #: values of pretrain_split that are no split: see _Dataset.pretrained_on
 EACH, COMMON, ALL = "each", "common", "all"
+ONLY_FOR_RECORDINGS = "tracks and sensors are for recordings with a table of events, and not for clips"
 
 
 def _folds(value: Any) -> Any:
@@ -239,6 +243,29 @@ class Columns(Section):
             raise ConfigError(f"columns: '{fault['loc'][0]}': {fault['msg'].lower()}") from None
 
 
+def _name_of_view(name: str) -> str:
+    if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_]{0,39}", name):
+        raise ValueError(f"'{name}' cannot name a view: begin with a letter, and use letters, digits and '_'")
+    if name.lower() in (*REGISTRY, *PINNED, "video"):
+        raise ValueError(f"'{name}' is the name of a view of the video; choose another, such as 'tracks'")
+    return name
+
+
+ObservedName = Annotated[str, AfterValidator(_name_of_view)]
+
+
+class ObservedView(Section):
+    """The files of a tracker or a sensor, one per recording."""
+
+    files: Path | None = Field(
+        None, description="their folder; null: the data set's own, which then needs no videos"
+    )
+    rate: PositiveFloat | None = Field(
+        None, le=1e6, description="rows per second of files without times; null: a row per frame of the video"
+    )
+    training_only: bool = Field(False, description="it takes part in pretraining, and no prediction needs it")
+
+
 class FolderDataset(_Dataset):
     """Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...)."""
 
@@ -289,6 +316,9 @@ class FolderDataset(_Dataset):
         description="what the unmarked time of annotated recordings is; auto: background, but unknown where "
         "the events of a recording plainly begin late or stop early",
     )
+    observed: dict[ObservedName, ObservedView] = Field(
+        {}, description="by name, keypoint tracks or sensors of untrimmed recordings; `--view` sets it"
+    )
     max_hours: float = Field(
         10,
         gt=0,
@@ -316,6 +346,24 @@ class FolderDataset(_Dataset):
         False,
         description="every text in the column label is a class, also 'talk;walk' and 'nan'",
     )
+
+    @model_validator(mode="after")
+    def _observed_views_fit(self) -> Self:
+        own = [view for view in self.observed.values() if view.files is None]
+        if self.observed and not self.untrimmed:
+            raise ValueError(ONLY_FOR_RECORDINGS)
+        if self.observed and (self.shards_of or self.pretrain_on):
+            raise ValueError("a data set with observed views has its own shards and encoders")
+        if len(own) > 1 or any(view.training_only for view in own):
+            raise ValueError("only one observed view, and no training view, may lack its `files`")
+        if own and self.published_models:
+            raise ValueError("pretrained models need videos, and this data set has only tracks or sensors")
+        return self
+
+    @property
+    def in_place_of_videos(self) -> str:
+        """The observed view whose files are the recordings; empty: these are videos."""
+        return next((name for name, view in self.observed.items() if view.files is None), "")
 
     @property
     def idle(self) -> dict[str, str]:

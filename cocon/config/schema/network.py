@@ -5,7 +5,8 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 from pydantic import Field, SerializerFunctionWrapHandler, model_serializer, model_validator
 
 from cocon.config.schema.base import Fraction, PositiveInt, Section, ViewName
-from cocon.registry.encoders import ENCODERS, KEYPOINT_MLP, SHAPE, EncoderEntry
+from cocon.registry.encoders import ENCODERS, KEYPOINT_MLP, SHAPE, TCN, EncoderEntry
+from cocon.registry.views import view_named
 
 if TYPE_CHECKING:
     EncoderName = str
@@ -114,6 +115,8 @@ class Network(Section):
         own = self.views[view].model_dump(exclude_none=True) if view in self.views else {}
         if view == "pose" and self.keypoint_encoder and "layers" not in own:
             own.setdefault("encoder", KEYPOINT_MLP)
+        if view_named(view).is_observed:
+            own = {"encoder": TCN}
         read = ENCODERS[own.get("encoder", self.encoder)].reads
         settings = {**dict(self), **own, "views": {}, "keypoint_encoder": False}
         settings |= {} if view == "rgb" else {"weights": "random"}

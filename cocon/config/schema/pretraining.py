@@ -119,6 +119,11 @@ class Augmentation(_Flips):
         "off, 3: the authors' code",
     )
     shared_crop: bool = Field(False, description="one crop for all views of a clip, drawn once")
+    time_shift: int = Field(
+        0,
+        ge=0,
+        description="each block of tracks or of a sensor is taken up to so many time steps off its time",
+    )
 
     @property
     def flips(self) -> dict[str, float]:
