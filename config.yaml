@@ -198,6 +198,27 @@ recipes:
       skeleton: true
       self_training: true
 
+  # ---- For keypoint tracks or sensors without videos: posture and movement are contrasted, a little apart in time.
+  # Command:   cocon run tracks/ --table events.csv --rate 30
+  # Expected:  see docs/results.md
+  signals:
+    clip: {blocks: 4, frames_per_block: 1, stride: 5, predicted_blocks: 2, framing: whole}
+    network: {encoder: tcn, width: 16, features: 64}
+    pretraining:
+      stage1: {steps: 200, batch_size: 32, learning_rate: 5.0e-3}
+      stage2: {steps: 600, batch_size: 32, learning_rate: 5.0e-3}
+      optimiser: muon
+      decoupled_weight_decay: true
+      schedule: cosine
+      warmup_steps: 40
+      loss: {temperature: 0.1, contrast_temperature: 0.1, cooperation: 1, earned: 20}
+      augmentation: {time_shift: 12}   # of the same moment, one view would only be computed from the other
+      validation_fraction: 0.0
+    evaluation:
+      pretrainings: [random, cmc]
+      protocols: [segmentation]
+      self_training: true
+
   # ---- Contrast between views, at the paper's size of network and frames, for a thousand videos or more.
   # Command:   cocon run eval_<name> of your own data set, with `recipe: large`
   # Hardware:  one GPU; no run of ours

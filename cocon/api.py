@@ -15,11 +15,13 @@ from sklearn.utils.validation import check_is_fitted
 
 from cocon.config import merged
 from cocon.datasets.arrays import PathLike, Videos, listed_videos, per_video, unique_videos
+from cocon.datasets.given_views import Folders, GivenViews, Rates
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.embedding import space_of_model
 from cocon.inference.labeller import Labeller, zero_shot_labeller
 from cocon.inference.metrics import classification_metrics, true_labels
+from cocon.inference.observed import own_files, with_signals
 from cocon.inference.outputs.results import Results, log_warnings
 from cocon.inference.predict import predictor
 from cocon.inference.retrieval import search as searching
@@ -76,7 +78,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     """
 
     # scikit-learn takes every argument but X and y for metadata
-    __metadata_request__fit: ClassVar = {"videos": UNUSED, "columns": UNUSED}
+    __metadata_request__fit: ClassVar = dict.fromkeys(
+        ("videos", "columns", "views", "training_views", "rate"), UNUSED
+    )
     __metadata_request__predict: ClassVar = {"videos": UNUSED}
     __metadata_request__predict_proba: ClassVar = {"videos": UNUSED}
 
@@ -104,6 +108,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         *,
         table: PathLike | None = None,
         columns: Mapping[str, Any] | None = None,
+        views: Folders | None = None,
+        rate: Rates | None = None,
+        training_views: Folders | None = None,
     ) -> Self:
         """Run ``cocon run`` in ``workdir``, in another process, and load its model.
 
@@ -115,6 +122,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             groups: a person or recording per video; the videos of a group are held out together.
             table: the labels or events of the folder ``videos``, as for ``cocon run FOLDER --table FILE``.
             columns: where that table has unusual names, as ``--column`` says: ``{"label": "Verhalten"}``.
+            views: folders of tracks or sensors, as ``--view`` says: ``{"tracks": "dlc/"}``. The folder
+                ``videos`` may also hold such files in the place of videos.
+            rate: rows per second of files without times: a number, or one by view.
+            training_views: like ``views``, but only pretraining needs them.
 
         Raises:
             CoConError: the videos or settings cannot be used, or a step failed.
@@ -145,6 +156,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             overrides=overrides,
             cores=machine.threads,
             verbose=self.verbose,
+            views=GivenViews.of(views, rate, training_views),
         ) as (folder, interpreters):
             config = read_config(folder)
             typed = [label for label in labels if type(label) in (bool, int, float)]
@@ -207,6 +219,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         table: PathLike | None = None,
         columns: Mapping[str, Any] | None = None,
         unmarked: str | None = None,
+        views: Folders | None = None,
+        rate: Rates | None = None,
     ) -> dict[str, Any]:
         """Score the model on new labelled videos, as ``cocon predict --evaluate`` does.
 
@@ -216,6 +230,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             table: the events of the folder ``videos``, to score timelines.
             columns: as of :meth:`fit`; None: as in training.
             unmarked: what the table's unmarked time is, as ``--unmarked`` says; None: as in training.
+            views: as of :meth:`timeline`.
+            rate: the same.
 
         Returns:
             ``n``, ``accuracy`` with its 95 % ``interval``, ``balanced_accuracy``, and by label ``classes``:
@@ -227,15 +243,16 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> metrics["accuracy"], metrics["classes"]["jump"]["precision"]
             (0.5, 1.0)
         """
-        model, listed = self._model, listed_videos(videos)
+        model, listed = self._model, self._listed(videos, views, rate)
         if table is not None:
             if y is not None or not isinstance(videos, str | os.PathLike):
                 raise ConfigError(_TABLE, 'call evaluate("new/", table="events.csv")')
-            annotated = true_events(Path(videos), Path(table), model.config.table, columns, unmarked)
-            names = list(self._labels)
-            listed = [video for video in listed if video.path.resolve() in annotated]
-            timelines = _results(model, listed, dict(zip(names, names, strict=True)), timeline=True)
-            return timeline_metrics(annotated, timelines, names).model.model_dump(mode="json")
+            with own_files(listed):
+                annotated = true_events(Path(videos), Path(table), model.config.table, columns, unmarked)
+                names = list(self._labels)
+                listed = [video for video in listed if video.path.resolve() in annotated]
+                timelines = _results(model, listed, dict(zip(names, names, strict=True)), timeline=True)
+                return timeline_metrics(annotated, timelines, names).model.model_dump(mode="json")
         if y is None:
             true = [self._labels.get(name or "", name) for name in true_labels(listed, self._labels)]
         else:
@@ -245,7 +262,13 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         return classification_metrics(true, [result.label for result in results], self.classes_.tolist())
 
     def timeline(
-        self, video: PathLike, *, threshold: float | None = None, min_duration: float | None = None
+        self,
+        video: PathLike,
+        *,
+        threshold: float | None = None,
+        min_duration: float | None = None,
+        views: Folders | None = None,
+        rate: Rates | None = None,
     ) -> list[Segment]:
         """What happens when in one video: ``start`` and ``end`` (s), ``label`` and ``score``, in order.
 
@@ -253,6 +276,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             video: of any length.
             threshold: score below which the label is None, "none of the classes"; None: the model's.
             min_duration: of a segment, s; None: the model's.
+            views: the folders or files of its tracks or sensors, by the names that they had in training.
+            rate: as of :meth:`fit`; None: as in training.
 
         Raises:
             CoConError: the video cannot be read, or the training videos had no classes.
@@ -263,7 +288,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             (['jump', 'walk'], 0.0)
         """
         model = self._model
-        if len(listed := listed_videos(video)) > 1:
+        if len(listed := self._listed(video, views, rate)) > 1:
             hint = "use annotate(videos, timeline=True)"
             raise ConfigError(f"a timeline is of one video, not of {len(listed)}", hint)
         (result,) = _results(model, listed, self._labels, True, threshold, min_duration)
@@ -279,6 +304,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         threshold: float | None = None,
         min_duration: float | None = None,
         fast: bool = False,
+        views: Folders | None = None,
+        rate: Rates | None = None,
     ) -> Results:
         """What ``cocon predict`` gives: per video its path, label, scores or segments, and its fault, if any.
 
@@ -288,6 +315,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             threshold: as of :meth:`timeline`.
             min_duration: the same.
             fast: use the model's second classifier, of cheaper views.
+            views: as of :meth:`timeline`.
+            rate: the same.
 
         Examples:
             >>> model = cocon.load("run/results/videos/model")
@@ -295,8 +324,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             [('new/a.mp4', 'jump'), ('new/b.mp4', 'walk')]
             >>> model.annotate("match.mp4", timeline=True).save("match.html")
         """
-        model = self._model
-        return _results(model, listed_videos(videos), self._labels, timeline, threshold, min_duration, fast)
+        listed = self._listed(videos, views, rate)
+        return _results(self._model, listed, self._labels, timeline, threshold, min_duration, fast)
 
     def embed(self, videos: Videos) -> np.ndarray:
         """A vector per video, float32 (N, E); their dot products are the similarities of search.
@@ -383,6 +412,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     def _model(self) -> Model:
         check_is_fitted(self)
         return self._copy.open(self._machine(self._interpreters))
+
+    def _listed(self, videos: Videos, views: Folders | None, rate: Rates | None) -> list[Video]:
+        listed = listed_videos(videos, self._model.config.reads_signals)
+        return with_signals(listed, self._model, GivenViews.of(views, rate))
 
     def _machine(self, interpreters: Mapping[str, Path]) -> Machine:
         own = {backend: _executable(python) for backend, python in (self.interpreters or {}).items()}

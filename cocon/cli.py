@@ -54,6 +54,7 @@ _UNLISTED = (
     "relations",
     "neighbours",
     "sizes",
+    "signals",
     "instants",
     "events",
     "segmentation",

@@ -13,6 +13,7 @@ STAGES: dict[str, int] = {
     "render": 2,
     "pairs": 1,
     "index": 1,
+    "signals": 1,
     "initialise": 1,
     "pretrain": 1,
     "features": 1,

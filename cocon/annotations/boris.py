@@ -199,7 +199,8 @@ def _files(
 
 
 def _length(video: Path, where: str) -> float:
-    from cocon.video import VideoError, duration  # PyAV takes time to load
+    from cocon.signals.recordings import duration
+    from cocon.video import VideoError  # PyAV takes time to load
 
     try:
         return duration(video)

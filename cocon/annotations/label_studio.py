@@ -209,7 +209,8 @@ def _rate(data: Json, configured: str | None, where: str) -> tuple[float, str | 
 
 
 def _check_end(video: Path, end: float, where: str, advice: str) -> None:
-    from cocon.video import VideoError, duration  # PyAV takes time to load
+    from cocon.signals.recordings import duration
+    from cocon.video import VideoError  # PyAV takes time to load
 
     try:
         length = duration(video)

@@ -108,7 +108,8 @@ def are_frames(positions: Sequence[float]) -> bool:
 
 def frame_times_of(video: Path, table: str) -> list[float]:
     """When each frame begins and the last one ends, s; raises DatasetError if the video cannot be read."""
-    from cocon.video import VideoError, frame_times  # PyAV takes time to load
+    from cocon.signals.recordings import frame_times
+    from cocon.video import VideoError  # PyAV takes time to load
 
     try:
         return list(frame_times(video).tolist())

@@ -208,7 +208,8 @@ def value_of(cell: str, column: str, unit: str, where: str, unclear: set[str]) -
 
 def times_of_frames(video: Path) -> np.ndarray | None:
     """When each frame begins and the last one ends, s; None if the file cannot be read."""
-    from cocon.video import VideoError, frame_times  # PyAV takes time to load
+    from cocon.signals.recordings import frame_times
+    from cocon.video import VideoError  # PyAV takes time to load
 
     with contextlib.suppress(VideoError):  # reported with the other missing and damaged files
         return frame_times(video)

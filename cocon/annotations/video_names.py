@@ -11,6 +11,8 @@ from pathlib import Path
 
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
+from cocon.signals.matching import recording_name
+from cocon.signals.recordings import signals_below
 from cocon.text.tables import Sheet
 from cocon.text.words import from_latin_1
 
@@ -157,7 +159,10 @@ class VideoNames:
 
     @cached_property
     def _videos(self) -> list[str]:
-        return [path.relative_to(self.folder).as_posix() for path in videos_below(self.folder)]
+        return [
+            path.relative_to(self.folder).as_posix()
+            for path in signals_below(self.folder) or videos_below(self.folder)
+        ]
 
     @cached_property
     def _named(self) -> dict[str, list[str]]:
@@ -165,7 +170,10 @@ class VideoNames:
 
     @cached_property
     def _stems(self) -> dict[str, list[str]]:
-        return _grouped((_stem(_parts(video)[-1]), video) for video in self._videos)
+        stems = [(_stem(_parts(video)[-1]), video) for video in self._videos]
+        if signals_below(self.folder):  # annotations name the video that was tracked
+            stems += [(_parts(recording_name(Path(video)))[-1], video) for video in self._videos]
+        return _grouped(dict.fromkeys(stems))
 
     @cached_property
     def _as_uploaded(self) -> dict[str, list[str]]:

@@ -7,6 +7,7 @@ import logging
 import os
 import re
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -18,6 +19,7 @@ from cocon.registry.views import view_named
 if TYPE_CHECKING:
     from cocon.config.schema import Config
     from cocon.config.schema.training import Workers
+    from cocon.datasets.given_views import GivenViews
     from cocon.datasets.manifest import Video
     from cocon.inference.views.extraction import Machine
 
@@ -57,12 +59,12 @@ def columns_of(args: argparse.Namespace) -> dict[str, Any]:
     return keys
 
 
-def videos_of(args: argparse.Namespace) -> list[Video]:
+def videos_of(args: argparse.Namespace, signals: bool = False) -> list[Video]:
     """The videos of the files, folders and tables that are named; tables are read as ``--column`` says."""
     from cocon.config.schema import Columns
     from cocon.datasets.inputs import videos_from
 
-    videos = videos_from(args.videos, columns=Columns().changed_by(columns_of(args)))
+    videos = videos_from(args.videos, columns=Columns().changed_by(columns_of(args)), signals=signals)
     if not any(video.origin for video in videos):
         warn_if_given(args, "--column", "no table is given")
     return videos
@@ -232,3 +234,42 @@ class EncodedViews(tuple[str, ...]):
 
     def __contains__(self, name: object) -> bool:
         return view_named(str(name)).channels > 0
+
+
+def add_views(parser: argparse.ArgumentParser, *, training: bool = False) -> None:
+    """``--view``, ``--rate`` and for a ``training`` also ``--training-view``; see :func:`views_of`."""
+    add = partial(parser.add_argument_group("keypoint tracks and sensors").add_argument, action="append")
+    about = "a file of DeepLabCut, SLEAP or a sensor for each recording, as tracks=dlc/; may be repeated"
+    add("--view", metavar="NAME=FOLDER", help=about)
+    if training:
+        about = "the same, but it only helps to pretrain the other views: no prediction needs it"
+        add("--training-view", metavar="NAME=FOLDER", help=about)
+    about = "rows per second of files without times; default: "
+    add("--rate", metavar="[NAME=]HZ", help=about + ("the video's frames" if training else "as in training"))
+
+
+def views_of(args: argparse.Namespace) -> GivenViews:
+    """What these options say; raises ConfigError if one is not understood."""
+    from cocon.datasets.given_views import GivenViews
+
+    def folders(option: str) -> dict[str, Path]:
+        found: dict[str, Path] = {}
+        for given in getattr(args, option.replace("-", "_"), None) or ():
+            name, _, folder = given.partition("=")
+            if not folder or name in found:
+                raise ConfigError(
+                    f"--{option} {given} needs a name of its own", "write NAME=FOLDER, as tracks=dlc/"
+                )
+            found[name] = Path(os.path.expanduser(folder))
+        return found
+
+    rates = {}
+    for given in getattr(args, "rate", None) or ():
+        name, _, hertz = given.rpartition("=")
+        try:
+            rates[name] = float(hertz.lower().removesuffix("hz"))
+        except ValueError:
+            raise ConfigError(
+                f"--rate {given} is not understood", "write a number, as 29.97 or gyro=50"
+            ) from None
+    return GivenViews(folders("view"), folders("training-view"), rates)

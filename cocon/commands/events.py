@@ -29,6 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="of the videos, for the figures of points; default: that of the steps",
     )
     add("--dataset", metavar="JSON", help="its section of config.yaml, to compare the observers of its table")
+    add("--seen-views", nargs="+", default=[], help="training views that pretraining saw of held-out groups")
     add("--threads", type=int, default=1, help="classifiers that are fitted at once")
     add("--output", type=output_folder, required=True, help="folder for the classifiers and events.json")
 
@@ -43,6 +44,7 @@ def run(args: argparse.Namespace) -> None:
     evaluation, classifiers = train(
         rows, features, args.framing, args.self_training, args.events_first, frame, max(1, args.threads)
     )
+    evaluation = evaluation.model_copy(update={"seen_views": tuple(args.seen_views)})
     if args.dataset:
         agreement = agreement_of(parse_settings(args.dataset, FolderDataset), frame or evaluation.time_step)
         evaluation = evaluation.model_copy(update={"agreement": agreement})

@@ -2,25 +2,28 @@
 
 import argparse
 import contextlib
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from cocon.commands.arguments import add_device, add_shards
 from cocon.config.load import parse_settings
 from cocon.config.schema import Clip
-from cocon.datasets.manifest import TRAIN, read_manifest
+from cocon.datasets.manifest import TRAIN, Video, read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.settings import StepSettings
 from cocon.features.clips.selection import videos_to_encode
 from cocon.features.steps.components import StepFeatures
 from cocon.features.steps.encode import source_of, step_features
 from cocon.features.steps.frames import step_times
+from cocon.features.steps.observed import stored_features
 from cocon.features.steps.presence import presence_of
 from cocon.features.steps.thumbnails import thumbnails_of
 from cocon.files import fingerprint, output_file
 from cocon.registry.views import DIFFERENCES, VIEWS, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.ranges import chunk_of, range_of
+from cocon.shards.signals import SignalShard
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -48,10 +51,12 @@ def run(args: argparse.Namespace) -> None:
     view, clip = source_of(args.view, settings.clip or Clip())
     if view_named(view).is_encoded != bool(args.checkpoint):
         raise ConfigError(f"--checkpoint is for the trained views, and each needs it: {', '.join(VIEWS)}")
+    if view_named(view).is_observed:
+        _of_signals(args).write(args.output)
+        return
     shards = ShardSet.of_folder(args.shards / shards_of(view), args.shard_count)
     ids = videos_to_encode(shards, sorted(shards.videos))
-    trained = {range_of(v.id)[0] for v in read_manifest(args.manifest) if TRAIN in v.splits.values()}
-    fit_on = sorted([video for video in ids if chunk_of(video)[0] in trained] or ids, key=fingerprint)
+    fit_on = _of_training(ids, read_manifest(args.manifest))
     with contextlib.ExitStack() as stack:
         network = encoder = None
         if args.checkpoint:
@@ -73,3 +78,19 @@ def run(args: argparse.Namespace) -> None:
         for told in (presence_of, thumbnails_of)
     )
     replace(features, presence=presence, step=step, thumbnails=thumbnails).write(args.output)
+
+
+def _of_signals(args: argparse.Namespace) -> StepFeatures:
+    shard, videos = SignalShard(args.shards, shards_of(args.view)), read_manifest(args.manifest)
+    chunks, layers = [video.id for video in videos if chunk_of(video.id)[0] in shard.videos], []
+    if args.checkpoint:
+        from cocon.training.network_file import load_layers
+
+        layers = load_layers(args.checkpoint, args.view)
+    return stored_features(args.view, shard, chunks, _of_training(chunks, videos), layers)
+
+
+def _of_training(chunks: Sequence[str], videos: Sequence[Video]) -> list[str]:
+    """The chunks of the recordings that are pretrained on, shuffled."""
+    trained = {range_of(video.id)[0] for video in videos if TRAIN in video.splits.values()}
+    return sorted([chunk for chunk in chunks if chunk_of(chunk)[0] in trained] or chunks, key=fingerprint)

@@ -20,9 +20,11 @@ from cocon.commands.arguments import (
     add_inference,
     add_interpreters,
     add_shards,
+    add_views,
     columns_of,
     machine_of,
     videos_of,
+    views_of,
     warn_if_given,
 )
 from cocon.commands.embed import IncompleteError
@@ -44,6 +46,7 @@ _EXAMPLES = """examples:
   cocon predict new/ --model results/videos/model --output labels.csv
   cocon predict match.mp4 --model results/videos/model --timeline --output match.html --output match.npz
   cocon predict match.npz --timeline --threshold 0.8 --output match.vtt   # from the kept scores
+  cocon predict new/ --model results/videos/model --timeline --view tracks=new_dlc/
   cocon predict new/ --labels "climbing stairs" pouring"""
 
 
@@ -76,6 +79,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--summary", type=output_file, metavar="FILE", help=about)
     add("--bin-duration", type=float, metavar="S", help="divide the summary into time bins of S seconds")
     add_columns(parser)
+    add_views(parser)
     add_interpreters(parser)
     add_inference(parser)
     add = parser.add_argument_group("with fine-tuned classifiers, from --shards").add_argument
@@ -143,6 +147,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     """The scores of the videos; with an output they are kept beside it until the block has succeeded."""
     from cocon.datasets.inputs import videos_from
     from cocon.inference.labeller import zero_shot_labeller
+    from cocon.inference.observed import own_files, with_signals
     from cocon.inference.outputs.results import Results, check_format
     from cocon.inference.outputs.resume import resumed
     from cocon.inference.predict import predictor
@@ -153,21 +158,27 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         raise ConfigError(
             "there is nothing to predict with", "give --model results/<name>/model, or classes with --labels"
         )
-    videos = videos_from(args.videos) if args.table else videos_of(args)
+    machine = machine_of(args)
+    model = Model(args.model, machine, args.batch_size) if args.model else None
+    signals = bool(model and model.config.reads_signals and not args.labels)
+    videos = videos_from(args.videos, signals=signals) if args.table else videos_of(args, signals)
     for path in args.output:
         check_format(path, args.timeline, [video.path for video in videos])
     if args.fast and args.labels:
         raise ConfigError("--fast chooses among the classifiers of a model", "leave out --fast or --labels")
     if args.labels:
-        warn_if_given(args, "--batch-size", "it does not apply to the pretrained model of --labels")
-    machine = machine_of(args)
-    model = Model(args.model, machine, args.batch_size) if args.model else None
+        warn_if_given(
+            args, "--batch-size --view --rate", "it does not apply to the pretrained model of --labels"
+        )
+    elif model:
+        videos = with_signals(videos, model, views_of(args), args.table)
     with model.features if model else _text_model(machine) as features:
         scorer = model if model and not args.labels else zero_shot_labeller(args.labels, features)
         scoring = partial(predictor, scorer, args.timeline, args.fast)
         classes = args.labels or (model.config.classes if model else ())
         training = model.config.table if model else {}
-        evaluate = _evaluation(args, videos, classes, training) if args.evaluate else None
+        with own_files(videos):
+            evaluate = _evaluation(args, videos, classes, training) if args.evaluate else None
         if output := next(iter(args.output), args.summary):
             job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
             with kept_beside(output, job) as kept, resumed(videos, scoring(kept), output, job) as scored:
@@ -175,7 +186,8 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         else:
             yield (results := _decoded(args, Results(list(scoring()(videos)), args.timeline)))
     if evaluate:
-        say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
+        with own_files(videos):
+            say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
 
 
 def _text_model(machine: Machine) -> FeatureExtractor:
@@ -213,7 +225,7 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
         )
     warn_if_given(
         args,
-        "--fast --batch-size --device --threads --interpreter --column",
+        "--fast --batch-size --device --threads --interpreter --column --view --rate",
         "the scores are read from a file",
     )
     results = Results.load(args.videos[0])
@@ -260,7 +272,9 @@ def _from_shards(args: argparse.Namespace) -> None:
             "to label video files: cocon predict VIDEO ... --model results/<name>/model",
         )
     unread = "--threshold --min-duration --summary --fast --evaluate --table --column --interpreter"
-    warn_if_given(args, f"{unread} --unmarked --bin-duration", "it is no option of --classifiers")
+    warn_if_given(
+        args, f"{unread} --unmarked --bin-duration --view --rate", "it is no option of --classifiers"
+    )
     from cocon.annotations.written import replacing
     from cocon.commands.ensemble import parse_inputs
     from cocon.config.load import parse_settings

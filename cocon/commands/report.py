@@ -4,7 +4,7 @@ import argparse
 import logging
 from pathlib import Path
 
-from cocon.commands.arguments import add_shards
+from cocon.commands.arguments import EncodedViews, add_shards
 from cocon.config.load import parse_settings
 from cocon.errors import ConfigError
 from cocon.files import output_file
@@ -27,7 +27,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--output", type=output_file, help="output file; default: <results>/report.html")
     parser.add_argument("--title", default="", help="name of the data set; default: that of the folder")
     parser.add_argument(
-        "--views", nargs="+", choices=list(VIEWS), default=(), help="trained views to show; default: all"
+        "--views",
+        nargs="+",
+        choices=EncodedViews(VIEWS),
+        default=(),
+        help="trained views to show; default: all",
     )
     parser.add_argument(
         "--pretraining",

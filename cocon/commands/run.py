@@ -17,7 +17,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.commands.arguments import CONFIG, add_columns, columns_of, model_names
+from cocon.commands.arguments import CONFIG, add_columns, add_views, columns_of, model_names, views_of
 from cocon.commands.run_folder import Choices, chosen_keys, describe_folder
 from cocon.commands.run_progress import Progress, errors_held_back, register
 from cocon.commands.summary import say_results
@@ -56,7 +56,10 @@ examples:
   cocon run videos/                                 everything, for your own videos
   cocon run videos/ --table labels.csv              with the labels of some of them
   cocon run recordings/ --table actions.xlsx        with labels and times from a table
+  cocon run tracks/ --table events.csv --rate 30    keypoint tracks or a sensor, without videos
   cocon run eval_hmdb51 --cores 8"""
+#: the options that set keys of other names
+_FLAGS = {"columns": "--column", "observed": "--view"}
 _OPTIONS = "`snakemake --help` lists the options"
 #: options with which Snakemake runs no job and prints something else
 _RUNS_NOTHING = (
@@ -82,6 +85,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "Label Studio, DeepEthogram or SimBA, or of subtitles; later runs keep it",
     )
     add_columns(parser)
+    add_views(parser, training=True)
     parser.add_argument(
         "--unmarked",
         choices=("auto", "background", "unknown"),
@@ -146,6 +150,7 @@ def run(args: argparse.Namespace) -> None:
         subjects=args.subjects,
         unmarked=args.unmarked,
         columns=columns_of(args),
+        views=views_of(args),
     )
     config = _with_settings_of_targets(snakemake, options, choices)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
@@ -202,12 +207,21 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
         folder = config.results / name
         model, project = shlex.quote(str(folder / "model")), shlex.quote(str(folder))
         say(f"\nmodel: {(folder / 'model').absolute()}")
-        if f"eval_{name}" in targets:
+        if f"eval_{name}" in targets and config.observed_views_of(name):
+            _say_how_to_predict(config, name, model)
+        elif f"eval_{name}" in targets:
             say(f"  label new videos:     cocon predict NEW_VIDEOS --model {model}")
             say(f"  draw a timeline:      cocon predict VIDEO --model {model} --timeline")
-        say(f"  find similar moments: cocon search VIDEO --in {project}")
+        if config.views_of(name):
+            say(f"  find similar moments: cocon search VIDEO --in {project}")
         if uses_unlabelled(config.datasets[name]):
             _say_what_to_label(folder)
+
+
+def _say_how_to_predict(config: Config, name: str, model: str) -> None:
+    needed = [view for view, own in config.observed_of(name).items() if own.files and not own.training_only]
+    views = "".join(f" --view {view}=NEW_{view.upper()}" for view in needed)
+    say(f"  draw timelines:       cocon predict NEW_FOLDER{views} --model {model} --timeline")
 
 
 def _say_what_to_label(project: Path) -> None:
@@ -334,7 +348,8 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
             overrides[name] |= keys
             if not choices.dry_run:
                 flags = (
-                    " and ".join(f"--{key.rstrip('s')}" for key in keys if key != "untrimmed") or "untrimmed"
+                    " and ".join(_FLAGS.get(key, f"--{key}") for key in keys if key != "untrimmed")
+                    or "untrimmed"
                 )
                 log.warning("%s applies to this run only; to keep it, change the settings of %s", flags, name)
         elif choices.table and not (table and table.resolve() == choices.table.resolve()):

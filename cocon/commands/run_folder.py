@@ -14,6 +14,8 @@ from cocon.config.editing import set_value
 from cocon.config.load import load_config
 from cocon.config.reading import read_file
 from cocon.config.schema import Config, Dataset, FolderDataset
+from cocon.config.schema.datasets import ONLY_FOR_RECORDINGS
+from cocon.datasets.given_views import GivenViews
 from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.datasets.own.untrimmed.rows import has_times
 from cocon.datasets.registry import listing_of
@@ -35,6 +37,7 @@ class Choices:
         subjects: what the videos show; None: as the settings have it, or a few frames tell.
         unmarked: what the unmarked time of recordings is; None: as the settings say.
         columns: the keys of ``columns`` that change.
+        views: tracks and sensors that are added or changed.
     """
 
     recipe: str | None = None
@@ -44,6 +47,7 @@ class Choices:
     subjects: Subjects | None = None
     unmarked: str | None = None
     columns: Mapping[str, Any] = field(default_factory=dict)
+    views: GivenViews = field(default_factory=GivenViews)
 
 
 def describe_folder(
@@ -86,9 +90,12 @@ def describe_folder(
             recipe=choices.recipe,
             published_models=choices.published_models,
             subjects=choices.subjects,
+            views=choices.views,
             download=not choices.dry_run,
         )
-        say(f"You can edit {' and '.join(map(str, new))}; the same command then uses your changes.\n")
+        say(
+            f"You can edit {' and '.join(map(str, filter(Path.exists, new)))}; the same command then uses your changes.\n"
+        )
     config = load_config(files[0], settings, *files[1:], lenient=True)
     if _data_set_of(folder, config) != name:
         raise ConfigError(
@@ -125,8 +132,18 @@ def chosen_keys(section: Dataset, choices: Choices) -> dict[str, Any]:
 
     A project of clips becomes one of recordings with the first table that has times.
     """
-    if not isinstance(section, FolderDataset):
-        return {}
+    keys = _keys_of_table(section, choices) if isinstance(section, FolderDataset) else {}
+    if choices.views:
+        if not isinstance(section, FolderDataset) or not (section.untrimmed or "untrimmed" in keys):
+            raise ConfigError(ONLY_FOR_RECORDINGS)
+        if (observed := choices.views.on_top_of(section.observed)) != section.model_dump(mode="json")[
+            "observed"
+        ]:
+            keys["observed"] = observed
+    return keys
+
+
+def _keys_of_table(section: FolderDataset, choices: Choices) -> dict[str, Any]:
     keys: dict[str, Any] = {}
     if (columns := section.columns.changed_by(choices.columns)) != section.columns:
         keys["columns"] = columns.model_dump(mode="json", exclude_defaults=True)
@@ -158,7 +175,9 @@ def _has_own_table(files: Sequence[Path], settings: Path, name: str, usual: Path
     if not settings.exists():
         return False
     section = load_config(files[0], settings, *files[1:], lenient=True).listed_datasets.get(name)
-    return isinstance(section, FolderDataset) and section.table not in (None, usual)
+    return isinstance(section, FolderDataset) and (
+        section.table not in (None, usual) or bool(section.in_place_of_videos)
+    )
 
 
 def _data_set_of(folder: Path, config: Config) -> str | None:
@@ -182,4 +201,4 @@ def _targets(name: str, config: Config, choices: Choices) -> list[str]:
     targets = targets_of(name, section, listing)
     # export_<name> would start a training that a recipe of random encoders does not ask for.
     exported = f"eval_{name}" not in targets and evaluation.chosen == evaluation.delivered
-    return [*[f"export_{name}"] * exported, *targets]
+    return [*[f"export_{name}"] * (exported and not section.in_place_of_videos), *targets]

@@ -1,6 +1,7 @@
 """What ``cocon run`` says about the table of a folder, and checks of it, before anything is planned."""
 
 import math
+import statistics
 import textwrap
 from collections.abc import Sequence
 from pathlib import Path
@@ -18,6 +19,7 @@ from cocon.datasets.registry import Listing
 from cocon.errors import DatasetError
 from cocon.machine.host import available_cores
 from cocon.registry.protocols import STEP
+from cocon.shards.ranges import chunk_of
 from cocon.text.terminal import aligned, duration, printable, say
 from cocon.text.words import counted
 from cocon.workflow.time_step import frame_of, needed_step
@@ -39,7 +41,9 @@ def review_table(config: Config, name: str, section: FolderDataset, listing: Lis
             if listing.untrimmed.second_opinions:
                 say(_agreement(section, listing.untrimmed))
             say(_time_step(config, name, listing.untrimmed))
-        if not (results / "shards").exists():
+        for view in section.observed:
+            say(_observed(view, listing.untrimmed))
+        if not (results / "shards").exists() and config.views_of(name):
             say(_forecast(config, name, *listing.untrimmed.seconds))
     elif line := unlisted(section, videos):
         say(line)
@@ -65,6 +69,20 @@ def _agreement(section: FolderDataset, listed: Untrimmed) -> str:
 
     agreement = agreement_of(section, frame_of(listed))
     return format_agreement(agreement) if agreement else "The observers have watched no time in common"
+
+
+def _observed(view: str, listed: Untrimmed) -> str:
+    """What the files of a tracker or a sensor hold, and how many recordings lack one."""
+    files, layout = listed.observed[view]
+    what = counted(
+        len(layout.columns), "channel" if layout.dimensions == 1 else f"{layout.dimensions}D point"
+    )
+    whose = f" of {len(layout.individuals)} individuals" * (len(layout.individuals) > 1)
+    rate = statistics.median(file.usual_rate for file in files.values())
+    line = f"View {view}: {what}{whose} at {rate:.4g} Hz, in {counted(len(files), 'file')}"
+    if lacking := sorted({chunk_of(chunk.id)[0] for chunk in listed.chunks} - files.keys()):
+        line += f"; there is none for {counted(len(lacking), 'recording')} ({named(lacking)})"
+    return printable(line)
 
 
 def _time_step(config: Config, name: str, listed: Untrimmed) -> str:

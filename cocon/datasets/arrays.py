@@ -17,10 +17,10 @@ PathLike = str | os.PathLike[str]
 Videos = PathLike | Iterable[PathLike]
 
 
-def listed_videos(videos: Videos) -> list[Video]:
+def listed_videos(videos: Videos, signals: bool = False) -> list[Video]:
     """The videos of one path or several, or of a ``DataFrame``, which is read as a table is.
 
-    Unlike on the command line, a path may be given twice.
+    Unlike on the command line, a path may be given twice. With ``signals``, they are tracks or channels.
 
     Raises:
         CoConError: there is no video, or something else than a path.
@@ -29,12 +29,12 @@ def listed_videos(videos: Videos) -> list[Video]:
     if hasattr(frame, "to_csv") and len(getattr(frame, "columns", ())) > 1:
         with tempfile.TemporaryDirectory(prefix="cocon-") as folder:
             frame.to_csv(table := Path(folder, "DataFrame.csv"), index=False)
-            return videos_from([table], root=Path())
+            return videos_from([table], root=Path(), signals=signals)
     paths = [videos] if isinstance(videos, str | os.PathLike) else _flat(videos)
     if wrong := [path for path in paths if not isinstance(path, str | os.PathLike)]:
         raise ConfigError(f"a video is given by its path, not as {type(wrong[0]).__name__}")
     paths = [os.fspath(path) if isinstance(path, os.PathLike) else str(path) for path in paths]
-    return [video for path in paths for video in videos_from([path])] or videos_from([])
+    return [video for path in paths for video in videos_from([path], signals=signals)] or videos_from([])
 
 
 def unique_videos(videos: Sequence[Video]) -> list[Video]:

@@ -18,7 +18,7 @@ from cocon.datasets.own.folder import unread_columns
 from cocon.datasets.own.labels import doubtful_labels
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.ranges import check_ends, overlapping
-from cocon.datasets.own.unlabelled import why_no_accuracy
+from cocon.datasets.own.unlabelled import is_untrimmed, why_no_accuracy
 from cocon.datasets.published import Official, archive_folder
 from cocon.datasets.registry import source
 from cocon.datasets.splits import (
@@ -88,7 +88,8 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
         )
     for finding in _classes_without_files(videos, missing):
         log.warning(f"data set '{name}': {finding.sentence}")
-    check_ends(videos)
+    if not is_untrimmed(settings):  # their listing has done it
+        check_ends(videos)
     for leak in _leaks(twins):
         raise DatasetError(leak.sentence, "leave out one of each pair")
 

@@ -20,6 +20,7 @@ from cocon.text.times import parse_time
 from cocon.text.words import look_alike
 
 if TYPE_CHECKING:
+    from cocon.signals.clock import SignalFile
     from cocon.video import Span
 
 TRAIN, TEST, VALIDATION, UNUSED = "train", "test", "validation", ""
@@ -54,6 +55,7 @@ class Video:
         span: the range of the file that is the video, in seconds; None: the whole file.
         origin: its table and line, for messages. Equality ignores it, ``source``, ``there`` and ``cells``.
         cells: in a table to predict, those of the user's own columns, such as animal and treatment.
+        signals: of a video to predict, its tracks and sensors by the name of their view; ignored likewise.
     """
 
     id: str
@@ -66,6 +68,7 @@ class Video:
     span: Span | None = None
     origin: str = ""
     cells: Mapping[str, str] = field(default_factory=dict)
+    signals: Mapping[str, SignalFile] = field(default_factory=dict)
 
     @property
     def path(self) -> Path:

@@ -1,8 +1,8 @@
 """Timelines by a classifier of time steps. Recordings are extracted and encoded chunk by chunk."""
 
 import logging
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from itertools import islice, pairwise
 from typing import ClassVar
 
@@ -14,12 +14,16 @@ from cocon.classifiers.timelines.curve import Curve, TrackScores
 from cocon.classifiers.timelines.intervals import interpolated
 from cocon.data.framing import zoom_of
 from cocon.datasets.manifest import OK, REPAIRED, SKIPPED, Video
-from cocon.datasets.own.untrimmed.chunks import chunks_of, extent_of
+from cocon.datasets.own.untrimmed.chunks import chunks_of, extent_of, within
+from cocon.datasets.own.untrimmed.recording import length
 from cocon.datasets.own.untrimmed.unmarked import gaps
+from cocon.errors import DatasetError
 from cocon.export.embeddings import video_status
 from cocon.features.steps.encode import source_of
 from cocon.features.steps.frames import step_times
+from cocon.features.steps.observed import times_of_steps
 from cocon.features.steps.presence import ABSENT, MOVING, SEEN, in_any_view, presence_of
+from cocon.features.steps.sources import VIDEO, by_source
 from cocon.features.steps.thumbnails import thumbnails_of
 from cocon.features.steps.tracks import Chunk
 from cocon.inference.doubts import about_frames, about_subject
@@ -28,6 +32,7 @@ from cocon.inference.spooled import SpooledRecording
 from cocon.inference.subject import outlines_of, showing_subject
 from cocon.inference.views.features import FeatureExtractor, Windows
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
+from cocon.inference.views.observed import MeasuredRecording, ObservedModel
 from cocon.registry.views import shards_of
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
@@ -105,6 +110,7 @@ class EventSegmenter:
         classifier: from components of features to scores.
         kept: holds the finished chunks of long recordings, so that a stopped command resumes.
         subject: that of the training, with which each recording's is compared.
+        observed: the tracks and sensors of the model, by name.
     """
 
     features: FeatureExtractor
@@ -112,28 +118,61 @@ class EventSegmenter:
     classifier: StepClassifier
     kept: KeptChunks | None = None
     subject: Subject | None = None
+    observed: Mapping[str, ObservedModel] = field(default_factory=dict)
 
     @property
     def views(self) -> list[str]:
-        """The views whose features it needs."""
-        return [source_of(name, self.features.clip)[0] for name in self.classifier.projections]
+        """The views of the video whose features it needs."""
+        return [source_of(name, self.features.clip)[0] for name in self._of_video]
+
+    @property
+    def _of_video(self) -> list[str]:
+        return by_source(self.classifier.projections).get(VIDEO, [])
 
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[StepScores | None, str]]:
         """See :class:`~cocon.inference.scores.Segmenter`. Time that cannot be read has no rows."""
+        if not self.views:
+            yield from map(self._without_video, videos)
+            return
         chunks = [chunks_of(video, extent_of(video.path)) for video in videos]
         encoded = resumed_chunks(chunks, self._encoded, self.kept)
-        for own in chunks:
-            with SpooledRecording(self.classifier) as recording:
-                reasons, measured = [], []
-                for arrays, reason in islice(encoded, len(own)):
-                    reasons.append(reason)
-                    if arrays:
-                        recording.append(self._chunk(arrays, is_whole=len(own) == 1))
-                    if _OUTLINES in arrays:
-                        measured.append((arrays[_OUTLINES], arrays[_ZOOM]))
-                if scores := self._scores(recording):
-                    scores = replace(scores, warnings=tuple(self._warnings(scores, recording, measured)))
-            yield scores, reasons_of(own, reasons)
+        for video, own in zip(videos, chunks, strict=True):
+            yield self._of_recording(video, own, islice(encoded, len(own)))
+
+    def _without_video(self, video: Video) -> tuple[StepScores | None, str]:
+        """A file that cannot be used gets its reason, as a damaged video does."""
+        try:
+            extent = next(file for file in video.signals.values() if file.path == video.path).extent
+            if not length(within(video, extent)):
+                return None, f"it lasts only {extent.end:.1f} s"
+            chunks = chunks_of(video, extent)
+            times = (times_of_steps(within(chunk, extent), self.classifier.step) for chunk in chunks)
+            scores, _ = self._of_recording(video, chunks, (EncodedChunk({"times": own}, "") for own in times))
+        except DatasetError as error:
+            return None, "; ".join(filter(None, [error.message, error.hint]))
+        return scores, "" if scores else "all its values are missing"
+
+    def _of_recording(
+        self, video: Video, chunks: Sequence[Video], encoded: Iterable[EncodedChunk]
+    ) -> tuple[StepScores | None, str]:
+        projections, reasons, measured = self.classifier.projections, [], []
+        models = {name: self.observed[name] for name in by_source(projections) if name != VIDEO}
+        observed = MeasuredRecording(models, video.signals)
+        with SpooledRecording(self.classifier) as recording:
+            for arrays, reason in encoded:
+                reasons.append(reason)
+                if arrays:
+                    arrays = {**arrays, **observed.components(projections, arrays["times"][:-1])}
+                    recording.append(self._chunk(arrays, is_whole=len(chunks) == 1))
+                if _OUTLINES in arrays:
+                    measured.append((arrays[_OUTLINES], arrays[_ZOOM]))
+            if scores := self._scores(recording):
+                warnings = (
+                    *self._warnings(scores, recording, measured),
+                    *observed.warnings(self.classifier.losses),
+                )
+                scores = replace(scores, warnings=warnings)
+        return scores, reasons_of(chunks, reasons)
 
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
         """Every video with the highest smoothed score of each class, (C,); (0,) if it is unreadable."""
@@ -189,7 +228,7 @@ class EventSegmenter:
 
     def _encoded(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
         projections, step = self.classifier.projections, self.classifier.step
-        sources = {name: source_of(name, self.features.clip) for name in projections}
+        sources = {name: source_of(name, self.features.clip) for name in self._of_video}
         # Crops need the view that they follow; the whole picture does not.
         framed = max((clip for _, clip in sources.values()), key=lambda clip: bool(clip.follows))
         for part, shards in self.features.extracted(chunks, self.views, at_once, framed):

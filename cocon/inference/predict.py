@@ -53,7 +53,7 @@ def _result(video: Video, before: FileState, reason: str) -> Result:
     """Without an answer yet. A file that is being recorded declares no length, so only its growth tells."""
     if FileState.of(video.path).contradicts(before):
         reason = "; ".join(filter(None, [reason, _GROWING]))
-    return Result(video.id, video.path.absolute(), reason, cells=video.cells)
+    return Result(video.id, video.path.absolute(), reason, cells=video.cells, signals=video.signals)
 
 
 def _lost_ends(video: Video, scores: Scores) -> Iterator[str]:

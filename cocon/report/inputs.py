@@ -95,7 +95,8 @@ class Inputs:
         self.missing = {"manifest": Missing(), "summary": Missing(), "shards": Missing()}
         self._read_manifest(manifest or results / "manifest.csv")
         self._read_summary(summary or results / "summary.json")
-        self.shards = self._open_shards(shards or results / "shards", views or VIEWS, shard_count)
+        pictures = [view for view in views or VIEWS if view_named(view).is_picture]
+        self.shards = self._open_shards(shards or results / "shards", pictures, shard_count)
         found = {row.task.view for row in self.summary.results} | set(self.shards)
         self.views = tuple(views) or tuple(view for view in VIEWS if view in found)
         self.pretrainings = ordered("pretraining", (row.task.pretraining for row in self.summary.results))

@@ -8,9 +8,7 @@ from pathlib import Path
 import numpy as np
 
 from cocon.errors import DatasetError
-from cocon.signals.layout import Layout
-from cocon.signals.outline import Outline, outline_of
-from cocon.signals.read import read_signal
+from cocon.signals.outline import Outline, outline_of, samples_of
 from cocon.signals.signal import Signal
 from cocon.video import Span, frame_times, open_video
 
@@ -63,7 +61,7 @@ class SignalFile:
         """When its N samples begin and the last one ends, (N + 1,), s."""
         samples = self.outline.samples
         if self.outline.clock:
-            return np.append(np.asarray(read_signal(self.path).times_N), self.extent.end)
+            return np.append(np.asarray(samples_of(self.path).times_N), self.extent.end)
         if self.video:
             times_F = frame_times(self.video)
             frame, more = float(np.median(np.diff(times_F))), samples + 1 - len(times_F)
@@ -82,9 +80,9 @@ class SignalFile:
             )
         return np.arange(samples + 1) / self.rate
 
-    def read(self, layout: Layout, whose: str) -> Signal:
-        """Its samples with their times, see :meth:`Layout.arranged`."""
-        signal = layout.arranged(read_signal(self.path), self.path, whose)
+    def read(self) -> Signal:
+        """Its samples, with their times."""
+        signal = samples_of(self.path)
         if len(signal.values_NPD) != self.outline.samples:
             raise DatasetError(f"{self.path} has changed while it was read", "wait until it is complete")
         return signal if self.outline.clock else replace(signal, times_N=self.times()[:-1])

@@ -10,6 +10,7 @@ from typing import Self
 
 import numpy as np
 from pydantic import BaseModel
+from xxhash import xxh64
 
 from cocon.errors import CoConError, DatasetError
 from cocon.files import fingerprint, write_text
@@ -30,12 +31,14 @@ class Outline(BaseModel, frozen=True):
     Attributes:
         layout: its points or channels.
         samples: their number.
+        checksum: of their names, values, times and confidences.
         clock: the first and the last time, s, and the usual rate, Hz; None if it has no times.
         box: least x and y, and largest x and y, of nearly all sure points; None unless they are in 2D.
     """
 
     layout: Layout
     samples: int
+    checksum: str
     clock: tuple[float, float, float] | None
     box: tuple[float, ...] | None
 
@@ -52,16 +55,35 @@ class Outline(BaseModel, frozen=True):
             box = tuple(
                 np.quantile(signal.values_NPD[sure_NP], [_STRAY, 1 - _STRAY], axis=0).ravel().tolist()
             )
-        return cls(layout=Layout.of(signal), samples=len(sure_NP), clock=clock, box=box)
+        digest = xxh64(ascii(Layout.of(signal)).encode())
+        for array in (signal.values_NPD, times_N, signal.confidence_NP):
+            digest.update(b"" if array is None else array.tobytes())
+        return cls(
+            layout=Layout.of(signal), samples=len(sure_NP), checksum=digest.hexdigest(), clock=clock, box=box
+        )
 
 
 def outline_of(path: Path) -> Outline:
     """Of a file; errors as of :func:`~cocon.signals.read.read_signal`."""
+    return _outline(path, _state_of(path))
+
+
+def samples_of(path: Path) -> Signal:
+    """As that function; a file that has just been read for its outline is not read again."""
+    return _samples(path, _state_of(path))
+
+
+def _state_of(path: Path) -> tuple[str | int, ...]:
     try:
         state = path.stat()
     except OSError as error:
         raise DatasetError(f"{path} cannot be read: {error.strerror}") from None
-    return _outline(path, (str(path.absolute()), state.st_size, state.st_mtime_ns, state.st_ctime_ns))
+    return str(path.absolute()), state.st_size, state.st_mtime_ns, state.st_ctime_ns
+
+
+@lru_cache(maxsize=1)
+def _samples(path: Path, state: tuple[str | int, ...]) -> Signal:
+    return read_signal(path)
 
 
 @lru_cache(maxsize=1 << 14)
@@ -69,7 +91,7 @@ def _outline(path: Path, state: tuple[str | int, ...]) -> Outline:
     kept = cache_folder() / "signals" / f"{fingerprint([__version__, *state])}.json"
     with contextlib.suppress(OSError, ValueError):
         return Outline.model_validate_json(kept.read_bytes())
-    outline = Outline.of(read_signal(path))
+    outline = Outline.of(_samples(path, state))
     with contextlib.suppress(OSError, CoConError):  # a cache that cannot be written only costs time
         write_text(kept, outline.model_dump_json())
     return outline

@@ -8,12 +8,13 @@ import contextlib
 import os
 from collections.abc import Iterable, Iterator, Mapping
 from contextvars import ContextVar
-from pathlib import Path
+from pathlib import Path, PurePath
 
 import numpy as np
 
 from cocon import video
 from cocon.errors import DatasetError
+from cocon.files.videos import video_id
 from cocon.signals.clock import SignalFile
 from cocon.signals.matching import recording_name, signal_files
 
@@ -56,6 +57,11 @@ def signal_at(path: Path) -> SignalFile | None:
 def signals_below(folder: Path) -> list[Path]:
     """The recordings of a folder that are no videos."""
     return [path for path in signal_files(folder) if signal_at(path)] if _files.get() else []
+
+
+def recording_id(name: PurePath, path: Path) -> str:
+    """The id of the recording at ``path``, from its ``name`` below the folder."""
+    return (name.parent / recording_name(path)).as_posix() if signal_at(path) else video_id(name, path)
 
 
 def duration(path: Path) -> float:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar
 
+import numpy as np
 import torch
 from pydantic import BaseModel, ValidationError
 from safetensors import safe_open
@@ -22,6 +23,7 @@ from cocon.files import atomic_path
 from cocon.files.checked import CHECKSUM, checksum, in_short, parse_object, reading
 from cocon.models.encoder import encoder_class
 from cocon.models.network import ViewNetwork, build_network
+from cocon.models.tcn import Tcn
 from cocon.registry.views import VIEWS, view_named
 
 AGAIN = "give a file that CoCon wrote; if this is one, delete it and run the command that wrote it again"
@@ -124,6 +126,13 @@ def load_network(
         )
     model = built_with(path, tensors, info.network, lambda: build_network(info.view, info.network))
     return model.to(device), info
+
+
+def load_layers(path: Path, view: str) -> list[np.ndarray]:
+    """The encoder of an observed view as arrays, which need no torch; errors as of :func:`load_network`."""
+    encoder = load_network(path, view=view)[0].encoder
+    assert isinstance(encoder, Tcn), view
+    return encoder.arrays()
 
 
 def write_network(path: Path, model: nn.Module, kind: str, document: dict[str, Any]) -> None:

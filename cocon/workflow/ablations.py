@@ -90,7 +90,7 @@ def curves(project: Project, dataset: str, ablation: str) -> Job:
     config, paths, source = project.config, project.paths, project.config.trained_on(dataset)
     compared = ((run, name) for (run, _), names in _runs(project, ablation).items() for name in names)
     trained = [(run, name) for run, name in with_starts(paths, compared) if name != RANDOM]
-    views, logs = one_of(config.views_of(source)), []
+    views, logs = one_of(config.encoded_views_of(source, in_training=True)), []
     for run in dict(trained):
         if (run, STAGE1) in trained:
             logs.append(paths.log(source, run, STAGE1, views))

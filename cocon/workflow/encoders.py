@@ -42,7 +42,9 @@ def pretrain_stage1(project: Project, dataset: str, run: str, view: str) -> Job:
 
 def pretrain_stage2(project: Project, dataset: str, run: str, pretraining: str) -> Job:
     """The encoders of stage 2."""
-    return _pretrain(project, dataset, run, pretraining, project.config.views_of(dataset))
+    return _pretrain(
+        project, dataset, run, pretraining, project.config.encoded_views_of(dataset, in_training=True)
+    )
 
 
 def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views: list[str]) -> Job:
@@ -99,6 +101,10 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
 def export(project: Project, dataset: str, pretraining: str) -> Job:
     """Encoders for others. Random ones lack the settings of the extraction, which their shards have."""
     config, paths, section = project.config, project.paths, project.config.datasets[dataset]
+    if not config.views_of(dataset):
+        raise CoConError(
+            f"only encoders of videos are exported, and {dataset} has none", f"make model_{dataset}"
+        )
     evaluated = pretraining in config.recipe_of(dataset).evaluation.pretrainings and not section.pretrain_on
     return project.job(
         f"{paths.dataset(dataset)}/export/{pretraining}",
@@ -116,7 +122,7 @@ def export(project: Project, dataset: str, pretraining: str) -> Job:
 
 def target(project: Project, dataset: str) -> list[str]:
     """The encoders that ``pretrain_<dataset>`` is for: of one pretraining, for all splits."""
-    paths, views = project.paths, project.config.views_of(dataset)
+    paths, views = project.paths, project.config.encoded_views_of(dataset, in_training=True)
     chosen = project.config.recipe_of(dataset).evaluation.chosen
     check_training(project, dataset, [chosen])
     runs = dict.fromkeys(paths.run_for(dataset, chosen, split) for split in project.lists.splits(dataset))

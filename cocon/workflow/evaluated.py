@@ -44,7 +44,7 @@ def joined_views(
     config: Config, dataset: str, pretraining: str, ensemble: str = ENSEMBLE, protocol: str = "linear"
 ) -> list[str]:
     """The views that an ensemble of :data:`cocon.registry.views.ENSEMBLES` joins."""
-    trained, frozen = config.views_of(dataset), frozen_views(config, dataset, pretraining, protocol)
+    trained, frozen = config.encoded_views_of(dataset), frozen_views(config, dataset, pretraining, protocol)
     published = [view for view in frozen if view in config.published_views_of(dataset)]
     return {
         ENSEMBLE: [*trained, *frozen],
@@ -65,7 +65,7 @@ def summary_rows(config: Config, dataset: str, pretraining: str, protocol: str) 
 
 def ablation_rows(config: Config, dataset: str) -> list[str]:
     """The trained views and their ensemble: frozen views would hide what the pretrainings differ in."""
-    views = config.views_of(dataset)
+    views = config.encoded_views_of(dataset)
     ensemble = ENSEMBLE_TRAINED if config.frozen_views_of(dataset) else ENSEMBLE
     return [*views, *([ensemble] if len(views) > 1 else [])]
 
@@ -113,7 +113,7 @@ def setting_of(config: Config, dataset: str) -> Setting:
         pretrained_on=config.datasets[source].kind,
         layers=network.layers,
         pixels=config.recipe_of(dataset).clip.crop.get("rgb", 1),
-        views=len(config.views_of(source)),
+        views=len(config.encoded_views_of(source)),
         **shape,
     )
 

@@ -15,14 +15,15 @@ from cocon.registry.views import (
     MOTION,
     SILHOUETTE,
     SPARSE_SILHOUETTE,
-    VIEWS,
     WHOLE,
     shards_of,
+    view_named,
 )
 from cocon.versions import STAGES, version_of
 from cocon.workflow.evaluated import joined_views
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.lists import as_text
+from cocon.workflow.observed import seen_training_views
 from cocon.workflow.project import Project
 from cocon.workflow.time_step import frame_of
 
@@ -43,7 +44,7 @@ def views_of_steps(config: Config, dataset: str) -> dict[str, str]:
     views += [SPARSE_SILHOUETTE] * (recipe.clip.follows == "mask" and recipe.evaluation.time_step <= STEP / 2)
     views += [name for name in (MOTION, DIFFERENCES) if recipe.evaluation.motion and shards_of(name) in views]
     whole = {name: view for view, name in WHOLE.items() if view in views and recipe.clip.follows == "pose"}
-    return {view: view for view in views} | whole
+    return {view: view for view in (*views, *config.observed_views_of(dataset))} | whole
 
 
 def instants(project: Project, dataset: str, view: str, encoders: str = "") -> Job:
@@ -57,7 +58,7 @@ def instants(project: Project, dataset: str, view: str, encoders: str = "") -> J
     if encoders:
         pretraining = PurePath(encoders).name
         run = encoders.removesuffix(f"{pretraining}/")
-    trained, mirror = [source] * (source in VIEWS), mirror_settings(recipe, [source])
+    trained, mirror = [source] * view_named(source).is_encoded, mirror_settings(recipe, [source])
     cropped, step = (
         [shards_of(source)] if source in (MOTION, DIFFERENCES) else trained,
         {"time_step": recipe.evaluation.time_step},
@@ -103,7 +104,7 @@ def segmentation(
     )
     encoders = "" if (run, pretraining) == of_model else f"{run}{pretraining}/"
     views = joined_views(config, dataset, pretraining, view, protocol) if view in ENSEMBLES else [view]
-    files = {name: paths.instants(dataset, name, encoders * (name in VIEWS)) for name in views}
+    files = {name: paths.instants(dataset, name, encoders * view_named(name).is_encoded) for name in views}
     return project.job(
         paths.metrics(dataset, run, pretraining, view, protocol, split),
         f"{protocol} of {dataset}",
@@ -147,6 +148,7 @@ def events(project: Project, dataset: str) -> Job:
         dataset=changed_keys(config.datasets[dataset]) if listed and listed.second_opinions else None,
         instants=[f"{view}={file}" for view, file in files.items()],
         self_training=self_training,
+        seen_views=seen_training_views(project, dataset),
         events_first=bool(listed and listed.seconds[1] < _WHOLE * listed.seconds[0]),
         framing=config.recipe_of(dataset).clip.framing,
         frame_rate=round(1 / frame_of(listed), 3) if listed else None,

@@ -239,7 +239,10 @@ def decoding_options(recipe: Recipe) -> dict[str, Any]:
 
 def target(project: Project, dataset: str) -> list[str]:
     """What ``extract_<dataset>`` is for: the shards of all views."""
-    views = [*project.config.views_of(dataset), *project.config.published_views_of(dataset)]
+    views = [
+        *project.config.encoded_views_of(dataset, in_training=True),
+        *project.config.published_views_of(dataset),
+    ]
     return project.paths.shards_read(dataset, views)
 
 

@@ -14,6 +14,7 @@ import yaml
 
 from cocon.config import merged
 from cocon.config.load import load_settings
+from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
 from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock
@@ -39,6 +40,7 @@ def trained(
     overrides: Mapping[str, Any],
     cores: int | None,
     verbose: bool,
+    views: GivenViews | None = None,
 ) -> Iterator[tuple[Path, dict[str, Path]]]:
     """Train, and keep other fits out of ``workdir`` until the block ends: they wait.
 
@@ -76,6 +78,7 @@ def trained(
             published_models=sources,
             overrides=overrides,
             overwrite=True,
+            views=views,
         )
         if f"eval_{NAME}" not in targets:
             log.warning("no accuracy is measured: no labelled video can be held out")

@@ -196,6 +196,8 @@ def in_words(key: str, then: Any, now: Any) -> str:
         return "other videos, groups, labels or splits"
     if key == "events":
         return "other rows, or another meaning of unmarked time"
+    if key.startswith(("signals", "training signals")):
+        return f"other {key.partition('.')[0]}: a file or its rate was changed"
     if key == "videos.files":
         return "a file of its videos was changed"
     if isinstance(then, list) and isinstance(now, list) and max(len(then), len(now)) > 4:

@@ -16,7 +16,7 @@ def model(project: Project, dataset: str) -> Job:
     """The ensemble of the chosen pretraining, with the encoders that the first split is evaluated with."""
     config, paths, recipe = project.config, project.paths, project.config.recipe_of(dataset)
     evaluation, split = recipe.evaluation, project.lists.splits(dataset)[0]
-    pretraining, trained = evaluation.delivered, config.views_of(dataset)
+    pretraining, trained = evaluation.delivered, config.encoded_views_of(dataset)
     run, views = paths.run_for(dataset, pretraining, split), joined_views(config, dataset, pretraining)
     videos = project.lists.videos(dataset)
     roles = {role for video in videos if video.label for role in video.splits.values()}
@@ -70,6 +70,7 @@ def model(project: Project, dataset: str) -> Job:
         events=timelines,
         settings={"clip": changed_keys(recipe.clip), **fusion, **mirror, **sample}
         | ({"table": table} if table else {})
+        | ({"observed": keys["observed"]} if "observed" in keys else {})
         | {name: changed_keys(section) for name, section in protocols.items()},
         device=config.device,
         shard_count=config.shard_count(dataset),

@@ -11,6 +11,8 @@ from cocon.config.compat.defaults import recipe_as_of
 from cocon.config.compat.releases import is_chosen, release_of
 from cocon.config.load import first_file
 from cocon.config.schema import Columns, Config, FolderDataset, Recipe
+from cocon.config.schema.datasets import ONLY_FOR_RECORDINGS, ObservedView
+from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.folder_table import table_from_folder, table_from_videos
 from cocon.datasets.own.unlabelled import has_report
@@ -25,6 +27,7 @@ from cocon.registry.protocols import STEP
 from cocon.text.words import counted
 from cocon.workflow.compat.recipe_choice import former_choice
 from cocon.workflow.new_settings import NewSettings
+from cocon.workflow.observed import OF_SIGNALS, holds_signals, name_of_view
 from cocon.workflow.recipe_choice import (
     PUBLISHED_MODELS,
     RECIPE,
@@ -55,6 +58,7 @@ def start_project(
     overwrite: bool = False,
     subjects: Subjects | None = None,
     download: bool = True,
+    views: GivenViews | None = None,
 ) -> list[str]:
     """Write the table of some videos, split by content, and the settings of a data set of them.
 
@@ -72,6 +76,7 @@ def start_project(
         overwrite: write the files even if they are there; otherwise only those that are missing.
         subjects: what the videos show; None: a few frames tell.
         download: whether networks may be fetched, or looked up.
+        views: tracks and sensors. A folder without videos may hold such files itself.
 
     Returns:
         The targets to make, see :func:`targets_of`; none if the settings were there, and so decide.
@@ -83,6 +88,22 @@ def start_project(
     """
     workdir, written = settings.parent, settings.with_suffix(".csv")
     results, is_new = workdir / config.results / name, overwrite or not settings.exists()
+    views = views or GivenViews()
+    if isinstance(videos, Path) and holds_signals(videos, table, views):
+        if published_models:
+            raise ConfigError(f"pretrained models need videos, and {videos} has only tracks or sensors")
+        if not is_new:
+            return []
+        check_recipe(config, recipe or OF_SIGNALS)
+        keys = {"kind": "folder", "recipe": recipe or OF_SIGNALS, "shards": 1, "untrimmed": True}
+        keys |= {"columns": Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True)}
+        keys |= {"observed": views.on_top_of({name_of_view(videos): ObservedView()})}
+        new = NewSettings(name, keys | _paths(videos, table, workdir))
+        section = FolderDataset.model_validate(keys | {"videos": videos, "table": table})
+        listing = _choose_for_signals(new, config, section)
+        _write(new, settings, videos, overrides, overwrite)
+        tell(f"{settings}: new, with the recipe '{new.recipe}'")
+        return targets_of(name, section, listing)
     is_there = written.exists() and not overwrite
     if is_new:  # before anything is written, so that other options still count
         check_recipe(config, recipe or RECIPE)
@@ -90,7 +111,7 @@ def start_project(
         if published_models is None:
             known = table or (written if is_there else None)
             models, why_models = _models(videos, known, columns, results, overwrite)
-        check_available(models if download and not overwrite else ())
+        check_available(models if download and not overwrite and not views else ())
     folder, found = (videos, None) if isinstance(videos, Path) else table_from_videos(videos)
     named = Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True)
     if not table and not is_there:
@@ -107,6 +128,12 @@ def start_project(
     # Beside given videos there may be others that must not be learned from.
     whole_folder = isinstance(videos, Path) and is_chosen("use_unlabelled", results)
     section = _choose_listing(new, section, own_table=bool(table), whole_folder=whole_folder)
+    if views:
+        if not section.untrimmed:
+            raise ConfigError(ONLY_FOR_RECORDINGS)
+        observed = views.on_top_of({})
+        new.choose_for_dataset("You have given these tracks or sensors.", observed=observed)
+        section = FolderDataset.model_validate(section.model_dump() | {"observed": observed})
     listing = listing_of(section)
 
     def tell_and_note(finding: str) -> None:
@@ -153,9 +180,7 @@ def start_project(
             new.choose_for_recipe(
                 "Statistics of the motion stand in for the skeleton.", evaluation={"motion": True}
             )
-    if overrides:
-        new.choose("These come from the call of `fit`.", overrides)
-    write_text(settings, new.text(folder, is_kept=not overwrite))
+    _write(new, settings, folder, overrides, overwrite)
     pretrained = f" and the pretrained models {', '.join(models)}" if models else ""
     tell(f"{settings}: new, with the recipe '{recipe}'{pretrained}")
     return targets_of(name, section, listing)
@@ -169,11 +194,34 @@ def targets_of(name: str, section: FolderDataset, listing: Listing) -> list[str]
     ]
 
 
-def _paths(folder: Path, table: Path, workdir: Path) -> dict[str, str]:
+def _write(
+    new: NewSettings, path: Path, folder: Path, overrides: Mapping[str, Any] | None, of_fit: bool
+) -> None:
+    if overrides:
+        new.choose("These come from the call of `fit`.", overrides)
+    write_text(path, new.text(folder, is_kept=not of_fit))
+
+
+def _choose_for_signals(new: NewSettings, config: Config, section: FolderDataset) -> Listing:
+    """The time step and the batches of a data set without videos."""
+    new.choose("The folder has no videos, so its tracks or channels are the recordings.", {})
+    listing, recipe = listing_of(section), config.recipes[new.recipe]
+    assert listing.untrimmed
+    seconds, reason = needed_step(listing.untrimmed)
+    if seconds < STEP and "time_step" not in recipe.evaluation.model_fields_set:
+        new.choose_for_recipe(
+            f"The time step is {seconds:.2g} s, since {reason}.", evaluation={"time_step": seconds}
+        )
+    _choose_batches(new, recipe, listing)
+    return listing
+
+
+def _paths(folder: Path, table: Path | None, workdir: Path) -> dict[str, str]:
     """The keys ``videos`` and ``table``, as the workflow finds them from its folder."""
     if workdir != Path():
-        folder, table = folder.absolute(), Path(table.name) if table.parent == workdir else table.absolute()
-    return {"videos": str(folder), "table": str(table)}
+        folder = folder.absolute()
+        table = table and (Path(table.name) if table.parent == workdir else table.absolute())
+    return {"videos": str(folder)} | ({"table": str(table)} if table else {})
 
 
 def _models(

@@ -13,6 +13,7 @@ from cocon.config.schema import EACH, Config, DemoDataset
 from cocon.datasets.splits import ANY
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.registry.views import VIEWS, shards_of
+from cocon.shards.signals import SHARD
 from cocon.workflow.jobs import Inputs, Job, Records, cli_options
 from cocon.workflow.lists import VideoLists
 
@@ -87,6 +88,8 @@ class Paths:
 
     def shards(self, dataset: str, view: str) -> list[str]:
         """All shards of one view of a data set, its own or those of another one."""
+        if view in self.config.observed_of(dataset):
+            return [self.shard(dataset, view, SHARD)]
         owner = self.config.owner_of_shards(dataset)
         return [
             self.shard(owner, view, f"{number:05d}") for number in range(self.config.shard_count(dataset))
@@ -94,7 +97,7 @@ class Paths:
 
     def all_shards(self, dataset: str) -> list[str]:
         """All shards of all trained views."""
-        return self.shards_read(dataset, self.config.views_of(dataset))
+        return self.shards_read(dataset, self.config.encoded_views_of(dataset, in_training=True))
 
     def views_read(self, dataset: str, views: Iterable[str]) -> list[str]:
         """The stored views that reading some views opens: pose for the skeleton, and what crops follow."""
@@ -130,7 +133,7 @@ class Paths:
 
     def start(self, dataset: str, run: str, pretraining: str) -> list[str]:
         """The encoders that stage 2 of a preset starts from."""
-        views = self.config.views_of(dataset)
+        views = self.config.encoded_views_of(dataset, in_training=True)
         return self.encoders(dataset, self.start_run(run, pretraining), start_of(pretraining), views)
 
     def start_run(self, run: str, pretraining: str) -> str:

@@ -42,8 +42,8 @@ class Gpus:
         return self.of_job() if backend.may_use_gpu(self.config.device) else 0
 
     def of_features(self, view: str) -> int:
-        """The GPUs of a job that computes features; those of frozen views need no network."""
-        return self.of_job() if view_named(view).is_encoded else 0
+        """The GPUs of a job that computes features; those of frozen and observed views need none."""
+        return self.of_job() if view_named(view).is_encoded and not view_named(view).is_observed else 0
 
     def threads_of_features(self, view: str) -> int:
         """Threads of such a job."""

@@ -100,7 +100,7 @@ def reproduce_paper(project: Project) -> Job:
 def page(project: Project, dataset: str) -> Job:
     """The report: all of the recipe that any result of a data set depends on."""
     config, paths = project.config, project.paths
-    section, views = config.datasets[dataset], config.views_of(dataset)
+    section, views = config.datasets[dataset], config.encoded_views_of(dataset, in_training=True)
     untested = why_no_accuracy(section, project.lists.videos(dataset))  # so no row names a pretraining
     settings = {
         "kind": section.kind,

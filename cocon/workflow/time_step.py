@@ -11,6 +11,7 @@ from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.untrimmed.listing import Untrimmed
 from cocon.datasets.own.untrimmed.time_step import TimeStep, frame_seconds, time_step_of
 from cocon.registry.protocols import STEP
+from cocon.signals.recordings import as_recordings
 
 #: s between the single frames of a clip that pretraining tells apart, and how many times more a clip has
 _CONTRASTED, _MORE_BLOCKS = 0.1, 3
@@ -18,7 +19,8 @@ _CONTRASTED, _MORE_BLOCKS = 0.1, 3
 
 def frame_of(listed: Untrimmed) -> float:
     """The seconds from one frame of the recordings to the next."""
-    return frame_seconds(chunk.path for chunk in listed.chunks)
+    with as_recordings(listed.signal_files):
+        return frame_seconds(chunk.path for chunk in listed.chunks)
 
 
 def needed_step(listed: Untrimmed) -> TimeStep:

@@ -8,10 +8,12 @@ out of its inputs. (Snakemake's ``ancient`` would hide the reasons of all later 
 import os
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import partial
 
 from cocon.config import merged
 from cocon.config.keys_read import Document
-from cocon.workflow import extraction
+from cocon.registry.views import view_named
+from cocon.workflow import extraction, observed
 from cocon.workflow.jobs import Job
 from cocon.workflow.lists import identity_of_training
 from cocon.workflow.project import Project
@@ -49,9 +51,12 @@ class TrainingData:
         owner = config.owner_of_shards(self.dataset)
         found = {
             "videos": lists.training(self.dataset, self.split),
-            "extraction": config.recipe_of(owner).extraction.in_use(self.views),
+            "extraction": config.recipe_of(owner).extraction.in_use(self._pictures),
             "shards": config.shard_count(self.dataset),
         }
+        if self._observed:
+            identify = partial(observed.identity, self.project, self.dataset, split=self.split)
+            found["training signals"] = {view: identify(view) for view in self._observed}
         if config.recipe_of(self.dataset).pretraining.reads_labels:
             found["labels"] = self._table_job().depends["labels"]
         return found
@@ -79,7 +84,7 @@ class TrainingData:
         if any(map(self._newer, [self.table, *shards])):
             return merged(found, self.depends(), {"videos": {"rows": "unknown"}})
         extracted: list[Document] = []
-        for view in self.views:
+        for view in self._pictures:
             job = extraction.extract(self.project, owner, "00000", view)
             records.reasons(job)  # completes its record, too
             extracted.append({**job.depends, **records.settings(job)}["extraction"])
@@ -95,6 +100,14 @@ class TrainingData:
         }
 
     @property
+    def _pictures(self) -> list[str]:
+        return [view for view in self.views if view_named(view).is_picture]
+
+    @property
+    def _observed(self) -> list[str]:
+        return [view for view in self.views if view in self.project.config.observed_of(self.dataset)]
+
+    @property
     def _suffix(self) -> str:
         return self.project.table_suffix(self.dataset, self.split)
 
@@ -103,8 +116,9 @@ class TrainingData:
 
     def _listing_jobs(self) -> list[Job]:
         """Jobs whose records show a change of the list: of the table or, without one, of the shards."""
-        if os.path.exists(self.table):
-            return [self._table_job()]
+        signals = [observed.extract_signals(self.project, self.dataset, view) for view in self._observed]
+        if signals or os.path.exists(self.table):
+            return [self._table_job(), *signals]
         config = self.project.config
         owner, numbers = config.owner_of_shards(self.dataset), range(config.shard_count(self.dataset))
         return [extraction.extract(self.project, owner, f"{n:05d}", self.views[0]) for n in numbers]

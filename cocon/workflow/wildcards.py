@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 from cocon.config.schema import Config
 from cocon.registry.protocols import protocols_on
-from cocon.registry.views import REGISTRY, VIEWS
+from cocon.registry.views import REGISTRY, VIEWS, views_of_observed
 from cocon.workflow.extraction import passes
 
 RUN = r"(seed\d+/)?(split\w+/)?"
@@ -25,6 +25,16 @@ def published_views(config: Config) -> list[str]:
 def derived_views() -> list[str]:
     """The views that are computed from stored pictures."""
     return [name for name, view in REGISTRY.items() if view.source in VIEWS]
+
+
+def observed(config: Config) -> list[str]:
+    """The names of the tracks and sensors of any data set."""
+    return sorted({view for name in config.datasets for view in config.observed_of(name)})
+
+
+def observed_views(config: Config) -> list[str]:
+    """The views that are computed from these."""
+    return [view for source in observed(config) for view in views_of_observed(source)]
 
 
 def rendered(config: Config) -> list[str]:

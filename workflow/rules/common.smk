@@ -82,7 +82,7 @@ extraction.set_aside_faulty_demos(PROJECT)
 JOBS, RESULTS, PATHS = CONFIG.jobs, str(CONFIG.results), PROJECT.paths
 GPUS = Gpus(CONFIG, gpu_count(), on_cluster)
 USES_CONDA = DeploymentMethod.CONDA in workflow.deployment_settings.deployment_method
-TRAINED_VIEWS = values.any_of(CONFIG.views)
+TRAINED_VIEWS = values.any_of([*CONFIG.views, *values.observed_views(CONFIG)])
 # A training of a data set's encoders and all that is made of them.
 RUN = PATHS.run()
 # Set, since Snakemake would otherwise add up the sizes of all inputs of every job while it plans.

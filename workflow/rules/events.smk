@@ -2,6 +2,31 @@
 
 from cocon.registry.protocols import STEPS
 from cocon.registry.views import ENSEMBLES
+from cocon.shards.signals import SHARD
+from cocon.workflow import observed
+
+
+rule extract_signals:
+    input:
+        unpack(inputs(observed.extract_signals)),
+    output:
+        stored(PATHS.shard(shard=SHARD)),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/extract/{{view}}_{SHARD}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/extract/{{view}}_{SHARD}.tsv"
+    wildcard_constraints:
+        view=values.any_of(values.observed(CONFIG)),
+    resources:
+        **growing(mem_mb=4000, runtime=60),
+        disk_mb=DISK_MB,
+    params:
+        **parameters(observed.extract_signals),
+    message:
+        "Reading the files of the view {wildcards.view} of {wildcards.dataset}"
+    shell:
+        "cocon signals --view {wildcards.view} {params.options:q} --output {output:q} > {log:q} 2>&1"
+        " && {params.record}"
 
 
 rule instants:
@@ -15,7 +40,14 @@ rule instants:
         f"{RESULTS}/{{dataset}}/benchmarks/instants/{{encoders}}{{view}}.tsv"
     wildcard_constraints:
         encoders=r"(\w+/)*",
-        view=values.any_of([*CONFIG.views, *values.derived_views(), *values.published_views(CONFIG)]),
+        view=values.any_of(
+            [
+                *CONFIG.views,
+                *values.observed_views(CONFIG),
+                *values.derived_views(),
+                *values.published_views(CONFIG),
+            ]
+        ),
     resources:
         **growing(
             mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.features), runtime=JOBS.features.runtime_minutes
@@ -64,7 +96,15 @@ rule segmentation:
         f"{RUN}benchmarks/evaluation/{{protocol}}_{{pretraining}}_{{view}}_split{{split}}.tsv"
     wildcard_constraints:
         protocol=values.any_of(values.protocols_with_input(CONFIG, STEPS)),
-        view=values.any_of([*CONFIG.views, SKELETON, *values.published_views(CONFIG), *ENSEMBLES]),
+        view=values.any_of(
+            [
+                *CONFIG.views,
+                *values.observed_views(CONFIG),
+                SKELETON,
+                *values.published_views(CONFIG),
+                *ENSEMBLES,
+            ]
+        ),
     resources:
         **growing(mem_mb=4000, runtime=60),
     params:

@@ -243,7 +243,8 @@ class Columns(Section):
             raise ConfigError(f"columns: '{fault['loc'][0]}': {fault['msg'].lower()}") from None
 
 
-def _name_of_view(name: str) -> str:
+def check_name_of_view(name: str) -> str:
+    """The name that a user gives to tracks or a sensor; raises ValueError if it cannot be one."""
     if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_]{0,39}", name):
         raise ValueError(f"'{name}' cannot name a view: begin with a letter, and use letters, digits and '_'")
     if name.lower() in (*REGISTRY, *PINNED, "video"):
@@ -251,7 +252,7 @@ def _name_of_view(name: str) -> str:
     return name
 
 
-ObservedName = Annotated[str, AfterValidator(_name_of_view)]
+ObservedName = Annotated[str, AfterValidator(check_name_of_view)]
 
 
 class ObservedView(Section):

@@ -34,7 +34,8 @@ from cocon.datasets.own.unlabelled import with_unlabelled
 from cocon.datasets.published import Source
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.errors import DatasetError
-from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, left_out_in_words, video_id
+from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, left_out_in_words
+from cocon.signals.recordings import recording_id
 from cocon.text.tables import Table, check_text, open_table
 from cocon.text.words import from_latin_1
 
@@ -293,7 +294,7 @@ def video_of(
             "give it one, or the split 'train': videos without a label are used for pretraining only",
         )
     name, path = place_of(settings.videos, row["video"])
-    own = video_id(PurePosixPath(name), path)
+    own = recording_id(PurePosixPath(name), path)
     return Video(own, path, row["label"], row.get("group") or own, roles, origin=where)
 
 

@@ -99,7 +99,8 @@ def check_ends(videos: Iterable[Video]) -> None:
 
 
 def _duration(path: Path) -> float:
-    from cocon.video import VideoError, duration
+    from cocon.signals.recordings import duration
+    from cocon.video import VideoError
 
     with contextlib.suppress(VideoError):  # reported with the other missing and damaged files
         return duration(path)

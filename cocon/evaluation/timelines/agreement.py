@@ -12,6 +12,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.own.readings import annotations_of
 from cocon.datasets.own.untrimmed.background import events_of, watched_parts
 from cocon.datasets.own.untrimmed.events import NONE, Event
+from cocon.datasets.own.untrimmed.observed import with_own_files
 from cocon.datasets.own.untrimmed.recording import recordings_of
 from cocon.datasets.own.untrimmed.rows import read_table
 from cocon.evaluation.timelines.metrics import FRAME, figures_of, frames_in
@@ -30,9 +31,10 @@ def agreement_of(settings: FolderDataset, frame: float) -> Agreement | None:
     Raises:
         DatasetError: the table has a fault, with its line.
     """
-    reading = annotations_of(settings)
-    if not reading or not (pairs := list(_pairs(settings, reading))):
-        return None
+    with with_own_files(settings):
+        reading = annotations_of(settings)
+        if not reading or not (pairs := list(_pairs(settings, reading))):
+            return None
     truth, found = _on_one_clock(pairs)
     if not (truth.stretches and truth.classes):
         return None

@@ -114,6 +114,7 @@ class Evaluation(Record):
     ``background`` has the figures of a timeline in which nothing ever happens. With ``excerpts``, only
     short parts of the recordings are annotated. ``shared_recordings`` have both training and test rows. With
     ``events_first`` only a part of the recordings is stored, in which chunks with events were preferred.
+    ``seen_views`` are training views that the encoders have seen of held-out groups.
     ``time_step`` is in seconds. With ``unknown_gaps``, most events border on unknown time.
     """
 
@@ -130,6 +131,7 @@ class Evaluation(Record):
     mistakes: tuple[Mistake, ...]
     shared_recordings: int = 0
     events_first: bool = False
+    seen_views: tuple[str, ...] = ()
     baseline: Baseline | None = None
     learning_curve: tuple[CurvePoint, ...] = ()
     time_step: float = STEP

@@ -42,6 +42,11 @@ def caveat(evaluation: Evaluation) -> str:
             f"The encoders were pretrained on these recordings without their labels{fast}. A recording whose "
             "rows all have the split 'test' is kept out."
         )
+    if evaluation.seen_views:
+        reasons.append(
+            f"These metrics are flattered: the encoders have seen {' and '.join(evaluation.seen_views)} of "
+            "the held-out groups, which new recordings will not have. Give whole groups the split 'test'."
+        )
     if shared := evaluation.shared_recordings:
         reasons.append(
             f"Test rows share {counted(shared, 'recording')} with training rows, so they were pretrained on "

@@ -47,10 +47,16 @@ class Projection(NamedTuple):
         length = max(np.linalg.norm(lengths_K) / len(z_ND) ** 0.5, 0.1)
         return cls(x_ND.mean(0), scale_D, np.ascontiguousarray(axes_KD.T / length, np.float32))
 
+    @classmethod
+    def keeping(cls, count: int) -> Self:
+        """Of so many standardised measures, which stay as they are: a single one may decide a class."""
+        scale_D = np.full(count, count**-0.5, np.float32)
+        return cls(np.zeros_like(scale_D), scale_D, np.zeros((0, count), np.float32))
+
     def __call__(self, x_ND: np.ndarray) -> np.ndarray:
         """The components, float16 (N, K); features that a view has gained since the fit are passed over."""
-        x_ND = x_ND[:, : len(self.mean_D)]
-        return np.asarray(_unit((x_ND - self.mean_D) * self.scale_D) @ self.axes_DK, np.float16)
+        z_ND = (x_ND[:, : len(self.mean_D)] - self.mean_D) * self.scale_D
+        return np.asarray(_unit(z_ND) @ self.axes_DK if len(self.axes_DK) else z_ND, np.float16)
 
 
 def _unit(x_ND: np.ndarray) -> np.ndarray:

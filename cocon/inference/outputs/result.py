@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from cocon.inference.scores import Scores, Segment
+from cocon.signals.clock import SignalFile
 
 
 @dataclass(frozen=True)
@@ -20,6 +21,7 @@ class Result:
         over_time: of a timeline: ``times`` (T, 2) in seconds, ``probabilities`` (T, C) and ``classes``.
         segments: of a timeline, ordered by start.
         cells: of its row in a table of videos, by column: animal, treatment and the like.
+        signals: its files of tracks and sensors, by the name of their view.
     """
 
     video: str
@@ -29,6 +31,7 @@ class Result:
     over_time: Scores | None = field(default=None, repr=False)
     segments: Sequence[Segment] = ()
     cells: Mapping[str, str] = field(default_factory=dict)
+    signals: Mapping[str, SignalFile] = field(default_factory=dict, repr=False)
 
     @property
     def label(self) -> Any:

@@ -37,7 +37,7 @@ def resumed(
         job: JSON-like; all that the scores depend on besides the video.
     """
     journal = output.with_name(f".{output.name}.partial")
-    keys = {v.id: fingerprint([job, v.id, v.path.absolute(), v.span, FileState.of(v.path)]) for v in videos}
+    keys = {video.id: _key(video, job) for video in videos}
     done = dict(_entries(journal))
     pending = [video for video in videos if keys[video.id] not in done]
     if len(pending) < len(videos):
@@ -54,12 +54,20 @@ def resumed(
         if journal.exists() and not journal.stat().st_size:
             journal.unlink()
     # The table's own columns may have been edited since.
-    yield [replace(done[keys[video.id]], cells=video.cells) for video in videos]
+    yield [replace(done[keys[video.id]], cells=video.cells, signals=video.signals) for video in videos]
     whole = [key for key in keys.values() if not done[key].reason]
     if 0 < len(whole) < len(videos):
         write_text(journal, "".join(_line(key, done[key]) for key in whole))
     else:
         journal.unlink(missing_ok=True)
+
+
+def _key(video: Video, job: Any) -> str:
+    signals = (
+        [name, file.path.absolute(), file.rate, FileState.of(file.path)]
+        for name, file in video.signals.items()
+    )
+    return fingerprint([job, video.id, video.path.absolute(), video.span, FileState.of(video.path), *signals])
 
 
 def _line(key: str, result: Result) -> str:

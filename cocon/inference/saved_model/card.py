@@ -50,6 +50,13 @@ def model_card(
         f"| {view} | {100 * weights.get(view, 0):.0f} % | {_origin(view, config, own)} |"
         for view in config.views
     )
+    for name in config.observed:
+        how = (
+            f"measures of its files, and two encoders, {own}"
+            if name in config.needed
+            else "only in pretraining"
+        )
+        views = f"{views}\n| {_text(name)} | | {how} |".lstrip()
     purpose = "It embeds and searches videos. Its training videos had no classes, so it does not predict."
     use = 'cocon.load("model").embed("new/")'
     if config.classes:
@@ -65,6 +72,9 @@ def model_card(
     if timelines:
         purpose = f"It marks in recordings when these happen: {', '.join(map(_text, config.classes))}."
         use = 'cocon.load("model").timeline("new.mp4")  # or: cocon predict new/ --model model --timeline'
+    if timelines and config.needed:
+        folders = {name: f"new_{name}/" for name, view in config.observed.items() if view.role == "view"}
+        use = f'cocon.load("model").annotate("new/", timeline=True{f", views={folders}" if folders else ""})'
     shares = (
         "The shares are those of search and of whole clips."
         if timelines

@@ -7,6 +7,7 @@ from pydantic import Field
 
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.config.schema import Clip, PositiveInt, Section
+from cocon.config.schema.datasets import ObservedName
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.files import fingerprint, write_json
@@ -25,6 +26,15 @@ FOLDER = FolderFormat(
 )
 
 
+class ObservedConfig(Section):
+    """What a model knows of the files of a tracker or a sensor."""
+
+    role: Literal["recordings", "view", "training view"] = Field(
+        description="recordings: there are no videos"
+    )
+    rate: float | None = Field(description="that the training was given for files without times, Hz")
+
+
 class ModelConfig(Section):
     """The whole of ``model.json``."""
 
@@ -33,7 +43,9 @@ class ModelConfig(Section):
     dataset: str = Field(description="name of the training data")
     pretraining: str = Field(description="random, stage1 or the preset of the loss")
     classes: tuple[str, ...] = Field(description="in the order of the probabilities; empty: no classifier")
-    views: tuple[str, ...] = Field(description="that have features: trained, skeleton, published")
+    views: tuple[str, ...] = Field(
+        description="of the video that have features: trained, skeleton, published"
+    )
     extraction: dict[str, dict[str, Any]] = Field(description="`parameters` of the training shards, by view")
     clip: Clip
     mirror: bool = Field(description="whether the skeleton and temporal pooling ignore mirroring")
@@ -45,6 +57,7 @@ class ModelConfig(Section):
     accuracy: list[dict[str, Any]] = Field(description="rows of summary.json")
     timelines: dict[str, Any] = Field({}, description="of a model of recordings: its held-out figures")
     subject: Subject | None = Field(None, description="of a model of recordings: how its subject looked")
+    observed: dict[ObservedName, ObservedConfig] = Field({}, description="tracks and sensors, by name")
     table: dict[str, Any] = Field(
         {}, description="`columns` and `unmarked` of the training, if they were set"
     )
@@ -54,6 +67,16 @@ class ModelConfig(Section):
     files: dict[str, str] = Field(description="sha256 by name")
     made_with: dict[str, str] = Field(description="versions, and git revision if known")
     checksum: str = Field("", description="of all other keys; identifies the model")
+
+    @property
+    def needed(self) -> list[str]:
+        """The observed views that a prediction reads."""
+        return [name for name, view in self.observed.items() if view.role != "training view"]
+
+    @property
+    def reads_signals(self) -> bool:
+        """Whether its recordings are files of a tracker or a sensor, and no videos."""
+        return any(view.role == "recordings" for view in self.observed.values())
 
     @property
     def published(self) -> dict[str, str]:
@@ -70,9 +93,14 @@ def encoder_file(view: str) -> str:
     return f"{view}.safetensors"
 
 
+def observed_file(name: str) -> str:
+    """The name of the measures and the encoders of a tracker or a sensor."""
+    return f"{name}.observed.npz"
+
+
 def write_config(folder: Path, config: ModelConfig) -> None:
     """Write ``model.json`` with its checksum."""
-    left_out = {"checksum", *(key for key in ("table", "subject") if not getattr(config, key))}
+    left_out = {"checksum", *(key for key in ("table", "subject", "observed") if not getattr(config, key))}
     document = config.model_dump(mode="json", by_alias=True, exclude=left_out)
     write_json(folder / NAME, document | {"checksum": fingerprint(document)})
 
@@ -87,7 +115,8 @@ def read_config(folder: Path) -> ModelConfig:
     if document.get("checksum") != fingerprint({k: v for k, v in document.items() if k != "checksum"}):
         raise CheckpointError(f"{path} is damaged or was edited: its checksum is wrong", COPY_AGAIN)
     config = FOLDER.validated(folder, document, ModelConfig)
-    needed = [SIMILARITY, *(encoder_file(view) for view in config.views if view_named(view).is_encoded)]
+    needed = [SIMILARITY] * bool(config.views) + [*map(observed_file, config.needed)]
+    needed += [encoder_file(view) for view in config.views if view_named(view).is_encoded]
     needed += [name for name in (CLASSIFIER, FAST_CLASSIFIER, EVENTS, FAST_EVENTS) if name in config.files]
     needed += [CLASSIFIER] * (bool(config.classes) and not {CLASSIFIER, EVENTS} & config.files.keys())
     for name in needed:

@@ -11,12 +11,15 @@ from cocon.config.schema import Clip
 from cocon.errors import CheckpointError, DatasetError
 from cocon.export.parameters import settings_of
 from cocon.features.clips.table import Features, check_view, read_features, write_features
+from cocon.features.steps.sources import VIDEO, by_source
 from cocon.files import fingerprint, sha256_of
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor, stored_views
+from cocon.inference.views.observed import ObservedModel
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters
-from cocon.training.network_file import load_network
+from cocon.shards.signals import SignalShard
+from cocon.training.network_file import load_layers, load_network
 from cocon.versions import STAGES
 
 
@@ -25,9 +28,10 @@ class Ingredients:
 
     Attributes:
         infos: of the encoders.
-        checkpoints: their files, by view.
+        checkpoints: the files of those of the video, by view.
+        observed: the measures and the encoders of tracks and sensors, by name.
         pretraining: that they all have.
-        views: with an encoder, then the frozen ones.
+        views: of the video: with an encoder, then the frozen ones.
         clip: what a window is.
         stored: the shards that these views need.
         extraction: the parameters of these, by view.
@@ -51,6 +55,11 @@ class Ingredients:
         if len(self.checkpoints) < len(encoders) or len({info.pretraining for info in self.infos}) > 1:
             raise CheckpointError("the encoders are not of one pretraining with one file per view")
         self.pretraining, self.clip = self.infos[0].pretraining, clip or self.infos[0].clip
+        self.observed: dict[str, ObservedModel] = {}
+        for name, views in by_source(self.checkpoints).items():
+            if name != VIDEO:
+                layers = {view: load_layers(self.checkpoints.pop(view), view) for view in views}
+                self.observed[name] = ObservedModel(SignalShard(shards, name).measures, layers)
         self.views = [*self.checkpoints, *frozen]
         self.stored = {
             view: ShardSet.of_folder(shards / view, shard_count)
@@ -67,7 +76,9 @@ class Ingredients:
         return all(video in own.videos and own.videos[video].usable for own in self.stored.values())
 
     def typical_frames(self, ids: Iterable[str]) -> int:
-        """The median length of some videos."""
+        """The median length of some videos; 1 if there are only tracks or sensors."""
+        if not self.stored:
+            return 1
         return int(np.median([next(iter(self.stored.values())).videos[video].frames for video in ids]))
 
     def features(self, view: str, ids: Sequence[str], file: Path | None = None) -> Features:

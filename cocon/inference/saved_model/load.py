@@ -24,6 +24,7 @@ from cocon.inference.saved_model.config import (
     NAME,
     SIMILARITY,
     encoder_file,
+    observed_file,
     read_config,
 )
 from cocon.inference.saved_model.onnx_files import verified_onnx
@@ -31,6 +32,7 @@ from cocon.inference.scores import Segmenter
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import KeptChunks
+from cocon.inference.views.observed import ObservedModel
 from cocon.registry.views import view_named
 
 log = logging.getLogger(__name__)
@@ -84,8 +86,17 @@ class Model:
 
     @cached_property
     def similarity(self) -> Similarity:
-        """What compares videos as the reported retrieval does."""
+        """What compares videos as the reported retrieval does; raises ConfigError if it has seen none."""
+        if not self.config.views:
+            raise ConfigError(f"search and embeddings need videos, and {self.config.dataset} had none")
         return self._read(SIMILARITY, Similarity.from_arrays)
+
+    @cached_property
+    def observed(self) -> dict[str, ObservedModel]:
+        """The tracks and sensors that it reads, by name."""
+        return {
+            name: self._read(observed_file(name), ObservedModel.from_arrays) for name in self.config.needed
+        }
 
     @cached_property
     def labeller(self) -> Labeller | EventSegmenter:
@@ -127,6 +138,7 @@ class Model:
                 self.config.classes,
                 self._read(name, read_classifier),
                 subject=self.config.subject,
+                observed=self.observed,
             )
             for name in (EVENTS, FAST_EVENTS)
             if name in self.config.files

@@ -13,6 +13,7 @@ from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.classifiers.clips.model import Examples, fit_weighted
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval
+from cocon.config.schema.datasets import ObservedView
 from cocon.config.schema.evaluation import ClassifierSwitches, EnsembleViews
 from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import read_manifest
@@ -32,7 +33,9 @@ from cocon.inference.saved_model.config import (
     SIMILARITY,
     VERSION,
     ModelConfig,
+    ObservedConfig,
     encoder_file,
+    observed_file,
     write_config,
 )
 from cocon.inference.saved_model.ingredients import Ingredients
@@ -56,6 +59,7 @@ class ModelSettings(ClassifierSwitches):
     table: dict[str, Any] = Field(
         {}, description="`columns` and `unmarked` of the training, if they were set"
     )
+    observed: dict[str, ObservedView] = Field({}, description="as in the data set")
     sample: PositiveInt = Field(2000, description="without classes: videos that standardise the similarity")
 
 
@@ -107,7 +111,7 @@ def write_model(
     examples = _examples(manifest, made_of, split, settings, timelines)
     kept = output.with_name(f".{output.name}.features") if timelines and not examples.labelled else None
     tables = _features(made_of, examples, features or {}, kept)
-    similarity, classifiers = _fitted(examples, tables, settings, made_of.clip)
+    similarity, classifiers = _fitted(examples, tables, settings, made_of.clip) if tables else (None, {})
     thresholds = {name: examples.threshold_of(each) for name, each in classifiers.items()}
     evaluated = read_summary(summary) if summary else None
     results = evaluated.results if evaluated else read_results(metrics).values()
@@ -117,11 +121,14 @@ def write_model(
         if events and timelines:
             for name in (EVENTS, FAST_EVENTS)[: 2 if timelines.fast else 1]:
                 shutil.copyfile(events.with_name(name), folder / name)
-        np.savez(folder / SIMILARITY, allow_pickle=False, **similarity.arrays())
+        if similarity:
+            np.savez(folder / SIMILARITY, allow_pickle=False, **similarity.arrays())
+        for name, observed in made_of.observed.items():
+            np.savez(folder / observed_file(name), allow_pickle=False, **observed.arrays())
         for name, classifier in classifiers.items():
             np.savez(folder / name, allow_pickle=False, **classifier.arrays())
         config = ModelConfig(
-            version=VERSION if timelines else 1,
+            version=VERSION if timelines or settings.observed else 1,
             dataset=dataset_name(manifest),
             pretraining=made_of.pretraining,
             classes=(timelines or examples).classes,
@@ -137,17 +144,24 @@ def write_model(
             accuracy=[result.row() for result in results if result.task.pretraining == made_of.pretraining],
             timelines=timelines.delivered.figures.model_dump(mode="json") if timelines else {},
             subject=subject_of(made_of.stored, made_of.clip) if timelines else None,
+            observed={name: _observed(view) for name, view in settings.observed.items()},
             table=settings.table,
             files={path.name: sha256_of(path) for path in sorted(folder.iterdir())},
             made_with={name: version for name, version in provenance().items() if version},
         )
         write_config(folder, config)
-        weights = (classifiers.get(CLASSIFIER) or similarity).weights
+        weights = (classifiers.get(CLASSIFIER) or similarity).weights if similarity else {}
         fast = list(classifiers[FAST_CLASSIFIER].weights) if FAST_CLASSIFIER in classifiers else []
         write_text(folder / CARD, model_card(config, made_of.infos, weights, evaluated, fast, timelines))
-        if timelines:
+        if timelines and made_of.checkpoints:
             _add_onnx(folder, config, output.with_name(f".{output.name}.onnx"))
     return config
+
+
+def _observed(view: ObservedView) -> ObservedConfig:
+    if view.training_only:
+        return ObservedConfig(role="training view", rate=view.rate)
+    return ObservedConfig(role="view" if view.files else "recordings", rate=view.rate)
 
 
 def _examples(

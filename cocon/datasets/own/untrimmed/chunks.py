@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cocon.datasets.manifest import Video
 from cocon.shards.format import FileState
+from cocon.signals.recordings import signal_at
 from cocon.video import Span, VideoError, duration, picture_delay, picture_start
 
 #: s; a multiple of what a pretrained model sees at once. Stored chunks are named after it.
@@ -19,7 +20,7 @@ STRETCH = 4.8
 
 def extent_of(path: Path) -> Span | None:
     """When a file's picture begins and ends, s; None if it cannot be read."""
-    return _extent(path.absolute(), FileState.of(path))
+    return file.extent if (file := signal_at(path)) else _extent(path.absolute(), FileState.of(path))
 
 
 @lru_cache(maxsize=1 << 16)

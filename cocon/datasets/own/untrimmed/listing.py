@@ -3,7 +3,7 @@
 import logging
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import numpy as np
@@ -18,9 +18,12 @@ from cocon.datasets.own.untrimmed.background import describe, events_of, watched
 from cocon.datasets.own.untrimmed.budget import within_budget
 from cocon.datasets.own.untrimmed.chunks import chunks_of, range_id, stretches_of
 from cocon.datasets.own.untrimmed.events import Event
+from cocon.datasets.own.untrimmed.observed import ObservedFiles, observed_files, with_own_files
 from cocon.datasets.own.untrimmed.recording import Recording, length, recordings_of
 from cocon.datasets.own.untrimmed.rows import Rows, read_table
+from cocon.datasets.splits import pretraining_videos
 from cocon.errors import DatasetError
+from cocon.signals.clock import SignalFile
 from cocon.text.words import counted
 from cocon.video import Span
 
@@ -44,6 +47,7 @@ class Untrimmed:
         seconds: of all recordings, and of the chunks.
         summary: one line on what the unmarked time was taken for.
         second_opinions: what further observers say; it is not learned from.
+        observed: the files of tracks and sensors, by the name of their view.
     """
 
     ranges: list[Video]
@@ -53,6 +57,16 @@ class Untrimmed:
     seconds: tuple[float, float]
     summary: str
     second_opinions: Sequence[SecondOpinion] = ()
+    observed: Mapping[str, ObservedFiles] = field(default_factory=dict)
+
+    @property
+    def signal_files(self) -> list[SignalFile]:
+        """Those of all observed views."""
+        return [file for view in self.observed.values() for file in view.files.values()]
+
+    def pretrained_on(self, split: str) -> set[str]:
+        """The recordings that the pretraining of a split sees."""
+        return {stretch.group for stretch in pretraining_videos(self.stretches, split)}
 
     @property
     def has_events(self) -> bool:
@@ -68,10 +82,12 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     """
     if not settings.videos.is_dir():
         raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this data set")
-    table = read_table(settings, needs_event=True)
-    recordings = recordings_of(settings, table.rows)
-    if not recordings:
-        raise DatasetError(f"{settings.videos} has no videos", "put the recordings there")
+    with with_own_files(settings):
+        table = read_table(settings, needs_event=True)
+        recordings = recordings_of(settings, table.rows)
+        if not recordings:
+            raise DatasetError(f"{settings.videos} has no videos", "put the recordings there")
+        observed = observed_files(settings, {name: each.video.path for name, each in recordings.items()})
     chunks = {name: chunks_of(each.video, each.extent) for name, each in recordings.items()}
     pretrained, stored = within_budget(recordings, chunks, 3600 * settings.max_hours, settings.budget_by_rows)
     missing = {
@@ -97,6 +113,11 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         if each.extent and chunk.id in pretrained
         for stretch in stretches_of(name, chunk, each.extent)
     ]
+    for view, (files, _) in observed.items():
+        if not any(each.group in files and TRAIN in each.splits.values() for each in stretches):
+            raise DatasetError(
+                f"no training recording has the view '{view}'", "add its files, or leave it out"
+            )
     kept = [(each, p) for name, each in recordings.items() for p in chunks[name] if p.id in stored]
     seconds = (
         sum(length(each.extent) for each in recordings.values()),
@@ -104,7 +125,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     )
     listed = [replace(chunk, splits=dict.fromkeys(splits, UNUSED)) for _, chunk in kept]
     summary = describe(settings, recordings, parts, events, seconds[1])
-    return Untrimmed(ranges, listed, stretches, events, seconds, summary, table.second_opinions)
+    return Untrimmed(ranges, listed, stretches, events, seconds, summary, table.second_opinions, observed)
 
 
 def annotated_time(

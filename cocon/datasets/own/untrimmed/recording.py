@@ -10,7 +10,8 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.untrimmed.chunks import extent_of, within
 from cocon.errors import DatasetError
-from cocon.files.videos import video_id, videos_below
+from cocon.files.videos import videos_below
+from cocon.signals.recordings import recording_id, signals_below
 from cocon.video import Span
 
 
@@ -47,8 +48,10 @@ class Recording:
 def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, Recording]:
     """All videos of the folder, and those outside it that the table names, by id."""
     files: dict[str, Path] = {}
-    for path in videos_below(settings.videos, all_formats=settings.all_formats):
-        name = video_id(PurePosixPath(path.relative_to(settings.videos)), path)
+    for path in signals_below(settings.videos) or videos_below(
+        settings.videos, all_formats=settings.all_formats
+    ):
+        name = recording_id(PurePosixPath(path.relative_to(settings.videos)), path)
         if files.setdefault(name, path) != path:
             raise DatasetError(
                 f"2 videos have the id '{name}': {files[name]}, {path}", "rename or remove one of them"

@@ -15,6 +15,7 @@ import numpy as np
 from cocon.datasets.own.untrimmed.events import NONE, Event
 from cocon.registry.protocols import STEP
 from cocon.shards.format import FileState
+from cocon.signals.recordings import signal_at
 from cocon.video import VideoError
 from cocon.video.source import frames_from
 
@@ -77,7 +78,9 @@ def frame_seconds(paths: Iterable[Path]) -> float:
     """The usual time from one frame to the next in some of these videos; :data:`STEP` if none can be read."""
     files = sorted(set(paths))
     found = [
-        _frame_seconds(path.absolute(), FileState.of(path))
+        1 / file.usual_rate
+        if (file := signal_at(path))
+        else _frame_seconds(path.absolute(), FileState.of(path))
         for path in files[:: 1 + len(files) // (_FILES + 1)]
     ]
     return statistics.median_low([seconds for seconds in found if seconds] or [STEP])

@@ -1,0 +1,53 @@
+"""Store the files of a tracker or a sensor in a shard, on the clocks of their recordings."""
+
+import argparse
+import logging
+
+from cocon.config.load import parse_settings
+from cocon.config.schema import FolderDataset
+from cocon.datasets.own.untrimmed.listing import list_untrimmed
+from cocon.errors import ConfigError
+from cocon.files import fingerprint, output_file
+from cocon.registry.protocols import STEP
+from cocon.shards.signals import write_signals
+from cocon.signals.measures import Measures
+from cocon.text.words import counted
+
+log = logging.getLogger(__name__)
+
+#: values of whole training recordings from which the usual size of each measure is learned, about
+_SAMPLE = 4_000_000
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    add = parser.add_argument
+    add("--settings", required=True, help="the data set's section of config.yaml, as JSON")
+    add("--view", required=True, help="its name under `observed` there")
+    add("--time-step", type=float, default=STEP, metavar="S", help="seconds between the steps of a timeline")
+    add("--output", type=output_file, required=True, help="the shard, <view>/00000.h5")
+
+
+def run(args: argparse.Namespace) -> None:
+    """Learn the measures from some training recordings, and write the samples of all."""
+    settings = parse_settings(args.settings, FolderDataset)
+    if args.view not in settings.observed or not args.time_step > 0:
+        raise ConfigError("--view has to be an observed view of the settings, and --time-step above 0")
+    listed = list_untrimmed(settings)
+    observed, training = (
+        listed.observed[args.view],
+        listed.pretrained_on(settings.pretrained_on(settings.first_split)),
+    )
+    sample = {}
+    for recording in sorted(training & observed.files.keys(), key=fingerprint):
+        sample[recording] = observed.read(recording)
+        if sum(signal.values_NPD.size for signal in sample.values()) > _SAMPLE:
+            break
+    measures = Measures.fit(list(sample.values()), args.time_step)
+    paths = {recording: file.path for recording, file in observed.files.items()}
+    write_signals(
+        args.output, args.view, measures, paths, lambda name: sample.get(name) or observed.read(name)
+    )
+    log.info(
+        "%s: %s, %d measures", args.output, counted(len(paths), "recording"), sum(map(len, measures.means))
+    )

@@ -1,0 +1,71 @@
+"""The features of every time step of tracks or of a sensor. They need no torch."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+from itertools import groupby
+
+import numpy as np
+
+from cocon.data.observed import encoder_input
+from cocon.features.steps.components import Projection, StepFeatures
+from cocon.registry.encoders import TCN_STEPS
+from cocon.shards.ranges import chunk_of
+from cocon.shards.signals import SignalShard
+from cocon.signals.sampling import Parts
+from cocon.video import Span
+
+Layers = Sequence[np.ndarray]
+"""An encoder, see :meth:`cocon.models.tcn.Tcn.arrays`; none for the view of the measures themselves."""
+
+
+def observed_features(view: str, parts: Parts, steps_N: np.ndarray, layers: Layers) -> np.ndarray:
+    """The features of some nearby time steps in order, float32 (N, D); NaN where the view is absent.
+
+    Args:
+        view: its name, as ``tracks.static``.
+        parts: the measures of the whole recording, which are continued by their last step.
+        steps_N: the numbers of the steps.
+        layers: of the view's encoder.
+    """
+    if not layers:
+        return np.hstack([x_TC.take(steps_N, 0, mode="clip") for x_TC in parts], dtype=np.float32)
+    near_L = np.arange(steps_N[0], steps_N[-1] + TCN_STEPS) - TCN_STEPS // 2
+    near = Parts(*(x_TC.take(near_L, 0, mode="clip") for x_TC in parts))
+    x_LC = encoder_input(near, view).astype(np.float32)
+    for number, weight in enumerate(layers):
+        apart = 1 << number
+        x_LC = np.hstack([x_LC[: -2 * apart], x_LC[apart:-apart], x_LC[2 * apart :]])
+        x_LC = (x_LC @ weight[:-1] + weight[-1]).clip(0)
+    absent_N1 = np.isnan(parts.static[:, :1].take(steps_N, 0, mode="clip"))
+    return np.where(absent_N1, np.nan, x_LC[steps_N - steps_N[0]])
+
+
+def times_of_steps(span: Span, step: float) -> np.ndarray:
+    """When the time steps of a span begin, of which there is at least one, and when it ends; (T + 1,), s."""
+    first, stop = (math.ceil(time / step - 0.01) for time in span)
+    return np.append(step * np.arange(first, stop), span.end) if stop > first else np.array(span)
+
+
+def stored_features(
+    view: str, shard: SignalShard, chunks: Sequence[str], fit_on: Sequence[str], layers: Layers
+) -> StepFeatures:
+    """The components of the chunks of stored recordings; those of ``fit_on`` give the axes."""
+    step, times, features = shard.measures.step, {}, {}
+    for recording, own in groupby(sorted(chunks, key=chunk_of), lambda chunk: chunk_of(chunk)[0]):
+        parts, last = shard.measures(shard.signal(recording)), shard.times(recording)[-1]
+        for chunk in own:
+            _, start, end = chunk_of(chunk)
+            times[chunk] = times_of_steps(Span(start, max(start, min(end, last))), step)
+            steps_T = np.rint(times[chunk][:-1] / step).astype(int)
+            features[chunk] = observed_features(view, parts, steps_T, layers).astype(np.float16)
+
+    def of_chunk(chunk: str) -> np.ndarray:
+        return features[chunk].astype(np.float32)
+
+    if layers:
+        return replace(
+            StepFeatures.compute(times, of_chunk, fit_on, standardise=False, may_lack=True), step=step
+        )
+    projection = Projection.keeping(sum(map(len, shard.measures.means)))
+    return StepFeatures(times, {chunk: projection(of_chunk(chunk)) for chunk in times}, projection, step=step)

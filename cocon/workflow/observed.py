@@ -1,0 +1,85 @@
+"""Tracks and sensors in a project: whether a folder holds them, and the job that stores them."""
+
+import contextlib
+import os
+import re
+from pathlib import Path
+
+from cocon.config.schema.datasets import check_name_of_view
+from cocon.datasets.given_views import GivenViews
+from cocon.datasets.manifest import TEST
+from cocon.datasets.own.untrimmed.listing import Untrimmed
+from cocon.errors import DatasetError
+from cocon.files import fingerprint
+from cocon.files.videos import videos_below
+from cocon.shards.signals import SHARD
+from cocon.signals.recordings import files_in
+from cocon.versions import STAGES
+from cocon.workflow.jobs import Job, changed_keys
+from cocon.workflow.project import Project
+
+OF_SIGNALS = "signals"
+
+
+def holds_signals(folder: Path, table: Path | None, views: GivenViews) -> bool:
+    """Whether a folder has tracks or channels in the place of videos."""
+    if next(videos_below(folder), None) or not (files := files_in(folder, None, table)):
+        return False
+    with contextlib.suppress(DatasetError):  # some text beside videos that are missing
+        return bool(table or views or files[0].outline)
+    return False
+
+
+def name_of_view(folder: Path) -> str:
+    """Of the folder's own files: its name, if that can be a view's."""
+    with contextlib.suppress(ValueError):
+        return check_name_of_view(re.sub(r"\W+", "_", os.path.basename(os.path.abspath(folder))))
+    return OF_SIGNALS
+
+
+def extract_signals(project: Project, dataset: str, view: str) -> Job:
+    """The shard of a tracker or a sensor."""
+    section = project.config.datasets[dataset]
+    return project.job(
+        project.paths.among_results(dataset, view, SHARD),
+        f"{view} of {dataset}",
+        {},
+        {
+            "version": STAGES["signals"],
+            "signals": identity(project, dataset, view),
+            "training signals": identity(project, dataset, view, section.pretrained_on(section.first_split)),
+            "evaluation": {"time_step": project.config.recipe_of(dataset).evaluation.time_step},
+        },
+        settings=changed_keys(section),
+        time_step=project.config.recipe_of(dataset).evaluation.time_step,
+    )
+
+
+def identity(project: Project, dataset: str, view: str, split: str = "") -> str:
+    """Identifies the files of a view and their clocks; with a split, of the recordings that it pretrains on.
+
+    Their content counts, and not their time: trackers write all files again, and projects are copied.
+    """
+    listed = _listed(project, dataset)
+    files, layout = listed.observed[view]
+    names = files.keys() & listed.pretrained_on(split) if split else files
+    own = {name: [files[name].outline.checksum, *files[name].extent] for name in names}
+    return fingerprint([own, layout, project.config.recipe_of(dataset).evaluation.time_step])
+
+
+def seen_training_views(project: Project, dataset: str) -> list[str]:
+    """The training views that the encoders have seen of groups which are held out for the metrics."""
+    names = [name for name, view in project.config.observed_of(dataset).items() if view.training_only]
+    if not names:
+        return []
+    listed, section = _listed(project, dataset), project.config.datasets[dataset]
+    groups = {row.group for row in [row for row in listed.events if row.split == TEST] or listed.events}
+    seen = listed.pretrained_on(section.pretrained_on(section.first_split))
+    seen &= {row.recording for row in listed.events if row.group in groups}
+    return [name for name in names if seen & listed.observed[name].files.keys()]
+
+
+def _listed(project: Project, dataset: str) -> Untrimmed:
+    listed = project.lists.listing(dataset).untrimmed
+    assert listed, dataset
+    return listed
