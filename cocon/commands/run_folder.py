@@ -93,9 +93,8 @@ def describe_folder(
             views=choices.views,
             download=not choices.dry_run,
         )
-        say(
-            f"You can edit {' and '.join(map(str, filter(Path.exists, new)))}; the same command then uses your changes.\n"
-        )
+        written = " and ".join(str(path) for path in new if path.exists())
+        say(f"You can edit {written}; the same command then uses your changes.\n")
     config = load_config(files[0], settings, *files[1:], lenient=True)
     if _data_set_of(folder, config) != name:
         raise ConfigError(

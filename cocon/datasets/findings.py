@@ -75,7 +75,7 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
         *against_official(videos, known.official),
         *_spellings(videos),
         *_of_the_table(settings, videos),
-        *_divided_recordings(twins),
+        *(() if getattr(settings, "observed", None) else _divided_recordings(twins)),  # ranges are no clips
     ):
         log.warning(f"data set '{name}': {finding.sentence}")
     missing = without_file(videos)

@@ -160,7 +160,7 @@ def is_forced(pattern):
 
 def training_is_forced():
     """Whether the command line forces a pretraining, or a job before it."""
-    return is_forced(r"initialise.*|pretrain_stage.*|extract|extract_persons|.*/pretrain/.*")
+    return is_forced(r"initialise.*|pretrain_stage.*|extract|extract_(persons|signals)|.*/pretrain/.*")
 
 
 def pretrained(dataset, kept=PROJECT.lists.pretrained):
