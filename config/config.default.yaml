@@ -185,6 +185,12 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
       # the observer who is learned from where several have scored a recording; empty: the one with the most recordings
       # [text]
       reference: ''
+    observed:  # by name, keypoint tracks or sensors of untrimmed recordings; --view sets it
+      tracks:  # The files of a tracker or a sensor, one per recording.
+        files: null  # their folder; null: the data set's own, which then needs no videos [path or null]
+        # rows per second of files without times; null: a row per frame of the video [number > 0, ≤ 1e+06 or null]
+        rate: null
+        training_only: false  # it takes part in pretraining, and no prediction needs it [true or false]
 
 recipes:  # by name; how the videos of a data set become views, encoders and accuracies
   r18_128:  # The settings of extraction, pretraining and evaluation; the defaults are the paper's.
@@ -339,7 +345,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
     network:  # An encoder, a one-layer ConvGRU and a predictor.
       # resnet2d3d: 2D3D-ResNet (Han et al. 2019); r2plus1d_18: R(2+1)D-18 (Tran et al. 2018); s3d: S3D (Xie et al.
       # 2018); keypoint_mlp: Keypoint MLP (after Yang et al. 2019); convnet: 2D ConvNet (projection head of Chen et al.
-      # 2020) [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp or convnet]
+      # 2020); tcn: Temporal ConvNet (Pavllo et al. 2019) [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet or tcn]
       encoder: resnet2d3d
       # residual blocks per stage, of resnet2d3d only: 2 2 2 2 is ResNet-18, 3 4 6 3 ResNet-34 [list of 4, each whole
       # number ≥ 1]
@@ -354,7 +360,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       keypoint_encoder: false
       views:  # encoder, layers and width of single views, where they differ
         rgb:  # What the network of one view has instead; D is common to all views, since L_sim compares them.
-          encoder: null  # null: that of all views [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp or convnet or null]
+          # null: that of all views [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet or tcn or null]
+          encoder: null
           # residual blocks per stage, of resnet2d3d only; null: that of all views [list of 4, each whole number ≥ 1 or
           # null]
           layers: null
@@ -453,6 +460,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # [whole number ≥ 1]
         crop_candidates: 3
         shared_crop: false  # one crop for all views of a clip, drawn once [true or false]
+        # each block of tracks or of a sensor is taken up to so many time steps off its time [whole number ≥ 0]
+        time_shift: 0
     evaluation:  # Which encoders are evaluated, how, and with what weights the views are fused.
       # encoders that are evaluated [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
       # cocon_nce or coclr]

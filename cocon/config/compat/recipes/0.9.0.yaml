@@ -166,6 +166,23 @@ recordings_cropped:
     protocols: [segmentation]
     self_training: true
     skeleton: true
+signals:
+  clip: {blocks: 4, frames_per_block: 1, stride: 5, predicted_blocks: 2, framing: whole}
+  network: {encoder: tcn, width: 16, features: 64}
+  pretraining:
+    warmup_steps: 40
+    stage1: {steps: 200, batch_size: 32, learning_rate: 0.005}
+    stage2: {steps: 600, batch_size: 32, learning_rate: 0.005}
+    loss: {temperature: 0.1, cooperation: 1.0, earned: 20.0, contrast_temperature: 0.1}
+    augmentation: {time_shift: 12}
+    optimiser: muon
+    decoupled_weight_decay: true
+    schedule: cosine
+    validation_fraction: 0.0
+  evaluation:
+    pretrainings: [random, cmc]
+    protocols: [segmentation]
+    self_training: true
 large:
   extraction:
     as_displayed: true
