@@ -82,8 +82,9 @@ def read_lines(path: Path) -> list[str]:
         padded = ([*rows.get(line + 1, ()), *[""] * width][:width] for line in range(max(rows, default=0)))
         return ["\t".join(" ".join(cell.split()) for cell in row) for row in padded]
     encoding = _encoding(path, start, DatasetError)
-    with path.open(encoding=encoding, errors="surrogateescape" if "8" in encoding else "replace") as handle:
-        return [from_latin_1(line.rstrip("\n")) for line in handle]
+    return from_latin_1(path.read_text(encoding, "surrogateescape" if "8" in encoding else "replace")).split(
+        "\n"
+    )
 
 
 def read_list(path: Path) -> Iterator[tuple[int, str, str]]:

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from functools import lru_cache
 from pathlib import Path
 
 import numpy as np
@@ -57,6 +58,7 @@ class Columns:
         return [column for column, name in enumerate(self.names) if role(name) == wanted]
 
 
+@lru_cache(maxsize=1 << 12)
 def role(name: str) -> str:
     """What a column is, by its name: time, frame, individual, part or other; "" for a measurement."""
     plain, unit = words(name), split_unit(name)[1]

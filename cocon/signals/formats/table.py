@@ -42,8 +42,9 @@ def table_signal(columns: Columns) -> Signal:
     check_shape(columns.path, length, len(tracks), len(columns.names))
     values_NTC = np.full((length, len(tracks), len(columns.names)), np.nan, np.float32)
     with np.errstate(over="ignore"):  # the largest number stands for a missing one
-        for track, own in enumerate(tracks.values()):
-            values_NTC[when_N[own].astype(np.intp), track] = columns.numbers_NC[own]
+        numbers_NC = columns.numbers_NC.astype(np.float32)
+    for track, own in enumerate(tracks.values()):
+        values_NTC[when_N[own].astype(np.intp), track] = numbers_NC[own]
     if points:
         return _keypoints(values_NTC, tracks, points, times_N)
     values_NPD = values_NTC.take(measured, axis=2).reshape(length, -1, 1)

@@ -4,14 +4,16 @@ import contextlib
 import csv
 import math
 import re
+import struct
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import compress, count
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
+from pydantic_core import from_json
 
 from cocon.errors import DatasetError
 from cocon.signals.formats.columns import Columns, role
@@ -25,8 +27,10 @@ _MISSING = re.compile(r"|n/?a|<na>|null|none|-+|\?|\.|#\S+", re.I)
 _CLOCK = re.compile(r"[\d\s./T-]*(days? )?\d+:\d\d.*|[\d.]+ ?m?s")
 _PLAIN = str.maketrans(",\u2212", ".-", "\xa0\u202f")
 #: lines, spread over the file, that show its form
-_SAMPLE = 40
+_SAMPLE = 30
 _LONGEST_HEADER = 1000
+#: parsed at once, so that they stay in the processor's cache
+_CELLS = 10_000
 _HINT = "it needs a row of numbers per sample, under names such as time,nose_x,nose_y or time,acc_x"
 
 
@@ -64,9 +68,8 @@ def read_columns(path: Path) -> Columns:
     Raises:
         DatasetError: there is none, a cell among numbers is no number, or a row has too many cells.
     """
-    every = read_lines(path)
-    numbers = [number for number, line in enumerate(every, start=1) if line.strip(" \0\x1a")]
-    lines = [every[number - 1] for number in numbers]
+    filled = [line.strip(" \0\x1a") for line in read_lines(path)]
+    lines, numbers = list(filter(None, filled)), list(compress(count(1), filled))
     if not lines:
         raise DatasetError(f"{path} is empty", _HINT)
     form = _form(lines)
@@ -195,38 +198,40 @@ def _parse_quickly(
     rows: Sequence[str], form: _Form, text_columns: set[int]
 ) -> tuple[NDArray[np.float64], dict[int, list[str]]]:
     """As :func:`_parse` for a regular table, many times as fast; raises ValueError for any other."""
+    numbers_NC = np.empty((len(rows), form.width))
     texts: dict[int, list[str]] = {column: [] for column in text_columns}
     mark = form.separator or " "
-    empty, filled = 2 * mark, f"{mark}nan{mark}"
-
-    def plain(row: str) -> str:
-        row = row if mark == "," else row.replace(",", ".")
-        return (
-            f"{mark}{row}{mark}".replace(empty, filled).replace(empty, filled)[1:-1]
-            if form.separator
-            else row
-        )
-
-    def collector(cells: list[str]) -> Any:
-        def collect(cell: str) -> float:
-            cells.append("" if cell == "nan" else cell.strip().strip('"'))
-            return math.nan
-
-        return collect
-
-    converters = {column: collector(cells) for column, cells in texts.items()}
-    numbers_NC = np.loadtxt(
-        map(plain, rows),
-        delimiter=form.separator,
-        comments=None,
-        quotechar='"',
-        converters=converters,
-        ndmin=2,
-        encoding=None,
-    )
-    if numbers_NC.shape != (len(rows), form.width):
-        raise ValueError(numbers_NC.shape)
+    for first in range(0, len(rows), at_once := 1 + _CELLS // form.width):
+        block = rows[first : first + at_once]
+        block = block if form.separator else [mark.join(row.split()) for row in block]
+        if {row.count(mark) for row in block} != {form.width - 1}:
+            raise ValueError("rows of different lengths")
+        text = mark.join(block)
+        if texts:
+            cells = text.split(mark)
+            for column, own in texts.items():
+                own += [cell.strip().strip('"') for cell in cells[column :: form.width]]
+                cells[column :: form.width] = [""] * len(block)
+            text = mark.join(cells)
+        text = text if mark == "," else text.replace(",", ".").replace(mark, ",")
+        numbers_NC[first : first + at_once] = _numbers(text).reshape(len(block), form.width)
     return numbers_NC, texts
+
+
+def _numbers(text: str) -> NDArray[np.float64]:
+    """Those between commas, NaN where there is none. As JSON, they are read faster than by ``np.loadtxt``."""
+    text = text.replace("nan", "") if "n" in text else text
+    letters = np.frombuffer(f",{text},".encode(), np.uint8)
+    commas = letters == ord(",")
+    kept = ~(commas[:-1] & commas[1:])
+    filled = kept[np.flatnonzero(commas[:-1])]
+    found = from_json(b"[%b]" % letters[:-1][kept][1:].tobytes())
+    numbers = np.full(len(filled), np.nan)
+    try:
+        numbers[filled] = np.frombuffer(struct.pack(f"{len(found)}d", *found))
+    except struct.error as error:
+        raise ValueError(error) from None
+    return numbers
 
 
 def _parse(
