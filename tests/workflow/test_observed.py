@@ -1,0 +1,163 @@
+"""From tracks and sensors to timelines: in the place of videos, beside them, and only in training."""
+
+import contextlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import numpy as np
+import pytest
+import yaml
+
+import cocon
+from tests.commands.test_run import cocon_run
+from tests.signals.animals import wandering
+from tests.workflow.test_events import film
+
+pytestmark = [pytest.mark.e2e, pytest.mark.usefixtures("warm_python")]
+
+SETTINGS = """
+device: cpu
+views: [rgb]
+recipes:
+  signals:
+    pretraining: &short
+      {warmup_steps: 1, stage1: {steps: 2, min_epochs: 0}, stage2: {steps: 2, min_epochs: 0}}
+    evaluation: {pretrainings: [cocon]}
+  recordings:
+    extraction: {rgb: {short_side: 32}}
+    clip: {crop: {rgb: 24}}
+    network: {width: 8}
+    pretraining: *short
+    evaluation: {pretrainings: [cmc]}
+"""
+RUN = "tracks", "--table", "events.csv", "--configfile", "short.yaml", "--cores", "1"
+
+
+def write_tracks(path: str, starts: list[int], order: int = 1, seconds: int = 60) -> None:
+    """Two animals at 20 Hz, of which one shakes its head for 3 s from each start."""
+    signal = wandering(seconds, animals=2)
+    for start in starts:
+        signal.values_NPD[20 * start : 20 * start + 60 : 2, 1] += 4
+    names = [
+        f"{who}_{part}_{axis}"
+        for who in ("rat1", "rat2")[::order]
+        for part in signal.names[:3]
+        for axis in "xy"
+    ]
+    Path(path).parent.mkdir(exist_ok=True)
+    rows = signal.values_NPD.reshape(-1, 12)[:, ::order]
+    np.savetxt(path, rows, "%.2f", ",", header=",".join(names[::order]), comments="")
+
+
+def found(segments: list, label: str) -> np.ndarray:
+    return np.array([segment[:2] for segment in segments if segment.label == label])
+
+
+@pytest.fixture(scope="module")
+def trained(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    with contextlib.chdir(folder := tmp_path_factory.mktemp("tracks")):
+        Path("short.yaml").write_text(SETTINGS)
+        rows = ["video,start,end,label,split"]
+        for day, split in enumerate(["train", "train", "test"]):
+            starts = [5 + 3 * day, 25 + day, 46]
+            write_tracks(f"tracks/day{day}DLC_resnet50_ratsMay1shuffle1_500.csv", starts)
+            rows += [f"day{day}.mp4,{start},{start + 3},shake,{split}" for start in starts]
+        Path("events.csv").write_text("\n".join(rows))
+        assert "View tracks: 6 2D points of 2 individuals at 20 Hz, in 3 files" in cocon_run(
+            *RUN, "--rate", "20"
+        )
+    return folder
+
+
+@pytest.fixture
+def project(trained: Path, tmp_path: Path) -> Iterator[None]:
+    with contextlib.chdir(shutil.copytree(trained, tmp_path / "copy")):
+        yield
+
+
+@pytest.mark.usefixtures("project")
+def test_a_tremor_is_found_in_the_test_and_by_the_finished_model() -> None:
+    evaluation = json.loads(Path("results/tracks/events/events.json").read_text())
+    assert evaluation["delivered"]["figures"]["frame_f1"] > 0.9
+    assert cocon.load("results/tracks").evaluate("tracks", table="events.csv")["frame_f1"] > 0.9
+
+
+@pytest.mark.usefixtures("project")
+def test_new_files_need_neither_torch_nor_the_order_of_columns_and_animals() -> None:
+    write_tracks("new/a.csv", [12, 95], order=-1, seconds=120)
+    Path("new/b.csv").write_text(Path("new/a.csv").read_text().replace("nose", "snout"))
+    code = "import sys; sys.modules.update(torch=None, safetensors=None)\n"
+    code += "from cocon.cli import main; sys.exit(main(sys.argv[1:]))"
+    command = "predict", "new", "--model", "results/tracks", "--timeline", "--output", "found.csv"
+    done = subprocess.run(
+        [Path(sys.prefix, "bin/python"), "-c", code, *command], capture_output=True, text=True
+    )
+    assert done.returncode == 3, done.stderr
+    assert re.search("b.csv has other body parts than the model: it lacks .*nose.* has .*snout", done.stderr)
+    shakes = [
+        line.split(",")[1:3] for line in Path("found.csv").read_text().splitlines() if ",shake," in line
+    ]
+    np.testing.assert_allclose(np.array(shakes, float), [[12, 15], [95, 98]], atol=0.9)
+
+
+@pytest.mark.usefixtures("project")
+def test_a_change_reruns_what_depends_on_it() -> None:
+    def planned() -> set[str]:
+        return set(
+            re.findall(r"^(extract_signals|pretrain_stage2|instants|events) +\d", cocon_run(*RUN, "-n"), re.M)
+        )
+
+    Path("events.csv").write_text(Path("events.csv").read_text().replace(",5,8,", ",5,8.2,"))
+    assert planned() == {"events"}
+    training, _, test = sorted(Path("tracks").iterdir())
+    write_tracks(str(test), [1])
+    assert planned() == {"extract_signals", "instants", "events"}
+    before = training.stat()
+    write_tracks(str(training), [1])
+    os.utime(training, ns=(before.st_atime_ns, before.st_mtime_ns))
+    assert planned() == {"extract_signals", "pretrain_stage2", "instants", "events"}
+
+
+def test_sensors_beside_videos_of_which_one_lacks_them(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The video shows the jumps, and only the sensor the hum."""
+    monkeypatch.chdir(tmp_path)
+    rows, times_N = ["video,start,end,label"], np.arange(1200) / 50
+    for folder in ("rec", "acc", "emg"):
+        Path(folder).mkdir()
+    for day in range(4):
+        film(f"rec/day{day}.mp4", 24, {2 + day: "jump", 19: "jump"}, day)
+        rows += [f"day{day}.mp4,{start},{start + 3},jump" for start in (2 + day, 19)]
+        if day < 3:
+            rows.append(f"day{day}.mp4,{13 - 2 * day},{16 - 2 * day},hum")
+            x_N2 = np.random.default_rng(day).normal(size=(1200, 2))
+            np.savetxt(f"emg/day{day}.txt", x_N2[::5])  # a row per frame
+            np.savetxt(
+                f"acc/day{day}.txt", x_N2 * (1 + 9 * (np.abs(times_N - 14.5 + 2 * day) < 1.5))[:, None]
+            )
+    Path("events.csv").write_text("\n".join(rows))
+    with cocon.VideoClassifier("run", settings=yaml.safe_load(SETTINGS), n_jobs=1) as model:
+        model.fit(
+            "rec", table="events.csv", views={"acc": "acc"}, training_views={"emg": "emg"}, rate={"acc": 50}
+        )
+        both, alone = model.annotate(["rec/day0.mp4", "rec/day3.mp4"], timeline=True, views={"acc": "acc"})
+    np.testing.assert_allclose(found(both.segments, "hum"), [[13, 16]], atol=0.9)
+    np.testing.assert_allclose(found(alone.segments, "jump"), [[5, 8], [19, 22]], atol=0.9)
+    assert [any("it has no view acc: " in text for text in each.warnings) for each in (both, alone)] == [
+        False,
+        True,
+    ]
+    results = Path("run/results/videos")
+    assert "cmc/rgb-emg.dynamic" in (results / "pretrain/cmc/log.jsonl").read_text()
+    assert not list(results.glob("model/emg*"))
+    assert (
+        "flattered: the encoders have seen emg of the held-out groups"
+        in (results / "report.html").read_text()
+    )
