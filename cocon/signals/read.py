@@ -5,6 +5,7 @@ from pathlib import Path
 import h5py
 
 from cocon.errors import DatasetError
+from cocon.signals.formats.fragments import joined_tracks
 from cocon.signals.formats.hdf5 import read_hdf5
 from cocon.signals.formats.limits import check_bytes
 from cocon.signals.formats.table import table_signal
@@ -39,8 +40,7 @@ def read_signal(path: Path) -> Signal:
         check_bytes(path)
         if suffix in EXPORTS:
             raise DatasetError(f"{path}: CoCon does not read {suffix} files", EXPORTS[suffix])
-        if suffix in (".h5", ".hdf5") or h5py.is_hdf5(path):
-            return read_hdf5(path)
-        return table_signal(read_columns(path))
+        is_hdf5 = suffix in (".h5", ".hdf5") or h5py.is_hdf5(path)
+        return joined_tracks(read_hdf5(path) if is_hdf5 else table_signal(read_columns(path)))
     except OSError as error:
         raise DatasetError(f"{path} cannot be read: {error.strerror or error}") from None

@@ -56,6 +56,7 @@ def test_every_layout_gives_the_same_points(tmp_path: Path, write) -> None:
 def test_tracks_that_never_meet_are_one_animal(tmp_path: Path) -> None:
     with h5py.File(tmp_path / "a.h5", "w") as file:
         sleap(file)
+        file["track_names"][:] = ["track_0", "track_1"]
         file["tracks"][0, ..., 2:] = file["tracks"][1, ..., :2] = np.nan
     assert_array_equal(
         read_signal(tmp_path / "a.h5").values_NPD, VALUES_NTP3[range(5), [0, 0, 1, 1, 1], :, :2]

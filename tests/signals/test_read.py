@@ -192,6 +192,15 @@ def test_tracks_that_never_meet_are_one_animal(read) -> None:
     assert signal.values_NPD.tolist() == [[[1, 2]], [[3, 4]]]
 
 
+def test_fragments_of_tracks_go_to_the_nearest_animal_that_is_missing(read) -> None:
+    fragments = [(0, 100, 10), (0, 90, 50), (110, 150, 51), (110, 140, 11), (5, 6, 99)]  # frames, and x
+    rows = [
+        f"track_{n},{frame},1,{x},1,1\n" for n, (*span, x) in enumerate(fragments) for frame in range(*span)
+    ]
+    signal = read(SLEAP + "".join(rows))
+    assert_array_equal(signal.values_NPD[[5, 95, 120, 145], :, 0], [[10, 50], [10, nan], [11, 51], [nan, 51]])
+
+
 def test_a_row_per_time_and_point(read) -> None:
     signal = read("time,keypoint,x,y\n0,nose,1,2\n0.5,nose,3,4\n0,tail,5,6\n0.5,tail,7,8\n")
     assert (signal.names, signal.times_N.tolist()) == (("nose", "tail"), [0, 0.5])

@@ -87,15 +87,7 @@ def _sleap(file: h5py.File) -> Signal:
     tracks = list(map(_text, _array(file, "track_names"))) if "track_names" in file else []
     if not values_NTPD.size or D not in (2, 3) or not len(nodes) == len(set(nodes)) == P:
         raise ValueError(f"{len(nodes)} body parts have tracks of the shape {file['tracks'].shape}")
-    seen_NT = np.isfinite(values_NTPD[..., 0]).any(axis=2)
-    if T > 1 and seen_NT.sum(axis=1).max() == 1:  # one animal, which was lost and named anew
-        own = np.arange(N), seen_NT.argmax(axis=1)
-        values_NTPD, scores_NTP, tracks = (
-            values_NTPD[own],
-            None if scores_NTP is None else scores_NTP[own],
-            [""],
-        )
-    elif not len(tracks) == len(set(tracks)) == T:
+    if not len(tracks) == len(set(tracks)) == T:
         tracks = [f"track_{track}" for track in range(T)] if T > 1 else [""]
     keys = [(track, node) for track in tracks for node in nodes]
     return keypoints(
