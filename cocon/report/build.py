@@ -20,6 +20,7 @@ from cocon.report.sections import (
     labels,
     nearest_classes,
     nearest_videos,
+    observed,
     resources,
     setup,
     sheets,
@@ -29,6 +30,7 @@ from cocon.report.sections import (
 )
 from cocon.report.style import asset, style_sheet
 from cocon.text.terminal import duration
+from cocon.text.words import counted, listed
 
 #: in their order on the page: module, anchor, title, and title in the list of sections
 _SECTIONS = (
@@ -37,6 +39,7 @@ _SECTIONS = (
     (duplicates, "duplicates", "Duplicates between training and test videos", "Duplicates"),
     (labels, "labels", "Labels: what to do next", "Labels"),
     (confusion, "confusion", "Confusion matrix and accuracy per class", "Confusion"),
+    (observed, "observed", "Tracks and sensors", "Tracks and sensors"),
     (sheets, "sheets", "Extracted views", "Views"),
     (nearest_videos, "neighbours", "Nearest neighbours", "Neighbours"),
     (feature_space, "space", "Feature space", "Feature space"),
@@ -50,6 +53,7 @@ _SECTIONS = (
 )
 #: these show test videos
 _OF_TESTS = (duplicates, confusion, nearest_videos, feature_space, nearest_classes, alignment)
+_OF_VIDEOS = (*_OF_TESTS, sheets, status)
 
 
 def file_size(size: float) -> str:
@@ -87,7 +91,13 @@ _TEMPLATES = jinja2.Environment(
     lstrip_blocks=True,
 )
 _TEMPLATES.filters.update(
-    duration=duration, file_size=file_size, per_cent=per_cent, points=points, isolated=isolated
+    duration=duration,
+    file_size=file_size,
+    per_cent=per_cent,
+    points=points,
+    isolated=isolated,
+    counted=counted,
+    listed=listed,
 )
 
 
@@ -95,6 +105,8 @@ def render_section(module: ModuleType, inputs: Inputs) -> Markup:
     """What a section shows, then its sentences on what is missing; empty if a data set does not have it."""
     missing, shown = Missing(), Markup()
     if module in _OF_TESTS and (inputs.summary.no_accuracy or not inputs.settings.recipe.evaluation.of_clips):
+        return shown
+    if module in _OF_VIDEOS and not inputs.has_videos:
         return shown
     template = _TEMPLATES.get_template(f"{module.__name__.rpartition('.')[2]}.html.jinja")
     with missing.on_failure("This section cannot be shown"):
@@ -119,7 +131,7 @@ def render(inputs: Inputs) -> str:
         sections=[(*names, body) for module, *names in sections if (body := render_section(module, inputs))],
         script=Markup(script),
         script_hash=base64.b64encode(hashlib.sha256(script.encode()).digest()).decode(),
-        style=Markup(style_sheet()),
+        style=Markup(style_sheet(inputs.views)),
     )
 
 

@@ -22,8 +22,13 @@ from cocon.features.clips.table import Features, read_features
 from cocon.files.checked import in_short
 from cocon.registry.pretrainings import main_of
 from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS, view_named
+from cocon.report.pictures import filmstrip
 from cocon.report.settings import ReportSettings
+from cocon.report.signal_pictures import stretch
 from cocon.shards import ShardSet
+from cocon.shards.ranges import range_of
+from cocon.shards.signals import SignalShard
+from cocon.signals.sketch import Sketch
 
 log = logging.getLogger(__name__)
 
@@ -66,12 +71,14 @@ class Inputs:
     Attributes:
         videos: the manifest by id; empty when it is absent.
         shards: the shards of each of the trained views that has any, in their order.
+        signals: the shard of each observed view, by the name that the user has given it.
+        has_videos: False if the recordings are only tracks or channels.
         published: the same of the pretrained models.
         evaluated: the views, then the skeleton and pretrained models that the shown pretraining has rows of.
         ensembles: those that the shown pretraining has rows of; without any rows, that of all views.
         summary: accuracies and what to read with them; empty when it is absent.
         pretrainings: those that have rows, from the least to the most trained.
-        missing: sentences on what could not be read of the ``manifest``, the ``summary`` and the ``shards``.
+        missing: sentences on what could not be read of ``manifest``, ``summary``, ``shards`` and ``signals``.
     """
 
     def __init__(
@@ -92,13 +99,23 @@ class Inputs:
         self.title = title or results.name
         self.encoders = encoders or results / "pretrain"
         self.settings = settings or ReportSettings()
-        self.missing = {"manifest": Missing(), "summary": Missing(), "shards": Missing()}
+        self.missing = {
+            "manifest": Missing(),
+            "summary": Missing(),
+            "shards": Missing(),
+            "signals": Missing(),
+        }
         self._read_manifest(manifest or results / "manifest.csv")
         self._read_summary(summary or results / "summary.json")
         pictures = [view for view in views or VIEWS if view_named(view).is_picture]
         self.shards = self._open_shards(shards or results / "shards", pictures, shard_count)
         found = {row.task.view for row in self.summary.results} | set(self.shards)
-        self.views = tuple(views) or tuple(view for view in VIEWS if view in found)
+        self.views = tuple(views) or (
+            *(view for view in VIEWS if view in found),
+            *(view.name for view in map(view_named, sorted(found)) if view.is_observed and view.is_encoded),
+        )
+        self.signals = self._open_signals(shards or results / "shards")
+        self.has_videos = not self.views or any(view_named(view).is_picture for view in self.views)
         self.pretrainings = ordered("pretraining", (row.task.pretraining for row in self.summary.results))
         self.pretraining = pretraining or main_of(self.pretrainings)
         self._rows = [row for row in self.summary.results if row.task.pretraining == self.pretraining]
@@ -135,6 +152,20 @@ class Inputs:
                     shards.check_videos(self.videos.values())
                 found[view] = shards
         return found
+
+    def _open_signals(self, folder: Path) -> dict[str, SignalShard]:
+        found = {}
+        for name in dict.fromkeys(view.source for view in map(view_named, self.views) if view.is_observed):
+            with self.missing["signals"].on_failure(f"The view {name} has no shard to show"):
+                found[name] = SignalShard(folder, name)
+        return found
+
+    def filmstrip(self, video_id: str) -> list[str]:
+        """Pictures of a range of a recording, as data URIs: frames or, without any, skeletons or curves."""
+        recording, start, end = range_of(video_id)
+        signals = (shard.signal(recording) for shard in self.signals.values() if recording in shard.videos)
+        drawn = (stretch(Sketch(signal), start, end) for signal in signals)
+        return filmstrip(self.shards, video_id) or next(filter(None, drawn), [])
 
     @cached_property
     def events(self) -> Evaluation | None:

@@ -1,10 +1,11 @@
 """Colours and marks of views and pretrainings, and the style sheet of reports."""
 
 import re
+from collections.abc import Iterable
 from pathlib import Path
 
 from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1
-from cocon.registry.views import VIEWS
+from cocon.registry.views import VIEWS, view_named
 
 _CIRCLE = "M-4.2 0a4.2 4.2 0 1 0 8.4 0a4.2 4.2 0 1 0-8.4 0z"
 _SQUARE = "M-4-4H4V4H-4z"
@@ -33,12 +34,15 @@ def colour_of(pretraining: str) -> str:
     return _COLOURS.get(pretraining, "quiet")
 
 
-def style_sheet() -> str:
+def style_sheet(views: Iterable[str] = ()) -> str:
     """CSS of a page: classes ``view-<name>`` colour lines, classes ``dot-<name>`` marks of pretrainings."""
     light, dark = (
         " ".join(f"--{view.name}: {view.colours[theme]};" for view in VIEWS.values()) for theme in (0, 1)
     )
     classes = "".join(f".view-{view} {{ --series: var(--{view}); }}\n" for view in VIEWS)
+    # The first four colours are those of the pictures.
+    for place, view in enumerate(view for view in views if view_named(view).is_observed):
+        classes += f'[class~="view-{view}"] {{ --series: var(--class-{4 + place % (_CLASSES - 3)}); }}\n'
     classes += "".join(f".dot-{name} {{ --mark: var(--{colour_of(name)}); }}\n" for name in PRESETS)
     return (
         f"{asset('report.css')}:root {{ {light} }}\n"

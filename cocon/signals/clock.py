@@ -10,7 +10,7 @@ import numpy as np
 from cocon.errors import DatasetError
 from cocon.signals.outline import Outline, outline_of, samples_of
 from cocon.signals.signal import Signal
-from cocon.video import Span, frame_times, open_video
+from cocon.video import Footage, Span, frame_times, open_video
 
 #: s by which a file may end before or after its recording: with a clock of its own, and with a row per frame
 _MOMENT, _MOMENT_OF_FRAMES = 2.0, 0.5
@@ -95,7 +95,7 @@ class SignalFile:
                 "check its rate, or cut both to the same time; empty cells mark time without samples",
             )
         if self.video and self.outline.box:
-            with open_video(self.video) as reader:
+            with open_video(Footage.of(self.video).uncropped) as reader:
                 height, width = next(iter(reader)).shape[:2]
             shares_22 = np.reshape(self.outline.box, (2, 2)) / [width, height]
             if (np.abs(shares_22 - 0.5) > 0.5 + _OUTSIDE).any():

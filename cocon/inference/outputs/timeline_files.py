@@ -4,13 +4,13 @@ import contextlib
 import logging
 import os
 from collections.abc import Sequence
-from importlib.resources import files
 from pathlib import Path
 from urllib.parse import quote
 
 from cocon.annotations.written import replacing
 from cocon.files import write_text
 from cocon.inference.outputs.result import Result
+from cocon.inference.outputs.signal_player import played
 from cocon.inference.scores import NONE, Segment
 from cocon.text.terminal import printable
 from cocon.text.times import timestamp
@@ -30,8 +30,11 @@ def write_subtitles(path: Path, result: Result) -> None:
 
 
 def write_page(path: Path, result: Result) -> None:
-    """Write a page with a lane of bars per label below the video, which it links by a relative path."""
-    from jinja2 import Environment
+    """Write a page with a lane of bars per label below the video, which it links by a relative path.
+
+    Tracks and channels are stored in the page, and drawn on the video, beside it or in its place.
+    """
+    from jinja2 import Environment, PackageLoader
 
     from cocon.annotations import subtitles
 
@@ -47,13 +50,15 @@ def write_page(path: Path, result: Result) -> None:
         }
         for number, label in enumerate(labels)
     ]
-    template = files(__package__).joinpath("assets", "timeline.html.jinja").read_text(encoding="utf-8")
+    has_video = all(file.path.absolute() != result.path for file in result.signals.values())
     page = (
-        Environment(autoescape=True, trim_blocks=True)
-        .from_string(template)
+        Environment(loader=PackageLoader(__package__, "assets"), autoescape=True, trim_blocks=True)
+        .get_template("timeline.html.jinja")
         .render(
             name=printable(result.path.name if footage.is_file else result.video),
-            parts=_parts(footage, path.parent),
+            parts=_parts(footage, path.parent) if has_video else [{"start": 0, "offset": 0}],
+            has_video=has_video,
+            signals=played(result, begin, end),
             region=footage.region,
             begin=begin,
             length=max(end - begin, 1e-3),

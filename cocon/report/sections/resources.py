@@ -14,7 +14,7 @@ from cocon.report.inputs import Inputs, Missing, Values
 #: the benchmark file of what an evaluation makes of one pretraining: of a known view or none, or of any view
 _EVALUATIONS = [
     re.compile(rf"(.+?)_(?:{'|'.join(PRETRAININGS)})(?:_(?:{views}))?_split\w+")
-    for views in ("|".join([*VIEWS, SKELETON, *ENSEMBLES]), r"\w+")
+    for views in ("|".join([*VIEWS, SKELETON, *ENSEMBLES]), r"[\w.]+")
 ]
 
 
@@ -102,9 +102,10 @@ def _number(text: str | None) -> float:
 def _storage(inputs: Inputs) -> list[Values]:
     """Of each kind of file their number and ``size`` in all; of shards also the size per video."""
     entries: list[Values] = []
-    for view, shards in (inputs.shards | inputs.published).items():
-        sizes = [shard.path.stat().st_size for shard in shards.shards]
-        per_video = sum(sizes) / max(1, sum(row.usable for row in shards.videos.values()))
+    stored = {view: list(shards.shards) for view, shards in (inputs.shards | inputs.published).items()}
+    for view, shards in (stored | {name: [shard] for name, shard in inputs.signals.items()}).items():
+        sizes = [shard.path.stat().st_size for shard in shards]
+        per_video = sum(sizes) / max(1, sum(row.usable for shard in shards for row in shard.videos.values()))
         entries.append(
             {"name": f"shards, {view}", "files": len(sizes), "size": sum(sizes), "each": per_video}
         )

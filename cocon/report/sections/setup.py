@@ -19,6 +19,7 @@ from cocon.machine.host import available_cores
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.sections.resources import read_stages
 from cocon.shards import ShardSet
+from cocon.shards.ranges import range_of
 from cocon.text.terminal import duration
 from cocon.training.provenance import processor, revision
 from cocon.versions import __version__
@@ -34,7 +35,7 @@ Headers = dict[Path, dict[str, Any]]
 
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Collect the facts from the manifest, the shards, the checkpoints and this machine."""
-    missing += inputs.missing["manifest"] + inputs.missing["shards"]
+    missing += inputs.missing["manifest"] + (inputs.missing["shards"] if inputs.has_videos else [])
     headers = _read_headers(inputs.encoders, missing)
     if not headers:
         missing.append(f"There are no checkpoints in {inputs.encoders}: settings are not known.")
@@ -52,6 +53,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "splits": {
             name: Counter(video.splits.get(name) or "unused" for video in inputs.videos.values())
             for name in inputs.split_names()
+            if inputs.has_videos
         },
         "sizes": {view: _sizes(shards) for view, shards in inputs.shards.items()},
         "changes": _changes(inputs.settings.recipe),
@@ -92,8 +94,11 @@ def _data(inputs: Inputs) -> Facts:
     videos, facts = inputs.videos.values(), {"Data set": inputs.title}
     if videos:
         labels, groups = {video.label for video in videos} - {""}, {video.group for video in videos}
-        facts["Videos"] = f"{len(videos):,}"
-        facts["Classes"] = f"{len(labels):,}"
+        if inputs.events:  # the manifest lists their chunks and marked ranges
+            facts["Recordings"] = f"{len({range_of(video.id)[0] for video in videos}):,}"
+        else:
+            facts["Videos"] = f"{len(videos):,}"
+        facts["Classes"] = f"{len(inputs.events.classes if inputs.events else labels):,}"
         facts["Groups"] = f"{len(groups):,}" if all(groups) else ""
     frames = [sum(row.frames for row in shards.videos.values()) for shards in inputs.shards.values()]
     return facts | {"Frames per view": f"{max(frames):,}" if any(frames) else ""}
@@ -119,7 +124,7 @@ def _encoders(inputs: Inputs, shown: Headers) -> Facts:
     return {
         "Clip": f"{clip.blocks} blocks of {clip.frames_per_block} frames, stride {clip.stride}",
         "Crop": ", ".join(f"{view} {crops[view]} px" for view in inputs.views if view in crops),
-        "Framing": clip.framing,
+        "Framing": clip.framing if inputs.has_videos else "",
         "Network": _networks(shown),
         "Epochs": f"{header.get('epoch', '')}{chosen}",
         "Trained on": header.get("hardware", ""),

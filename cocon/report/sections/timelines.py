@@ -6,7 +6,6 @@ from cocon.datasets.own.untrimmed.chunks import range_id
 from cocon.evaluation.timelines import summary
 from cocon.evaluation.timelines.result import Interval, Timeline
 from cocon.report.inputs import Inputs, Missing, Values
-from cocon.report.pictures import filmstrip
 from cocon.video import Span
 
 #: recordings that are drawn, and those of them that are open at first
@@ -26,7 +25,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         video = range_id(mistake.recording, Span(max(0, mistake.start - _MARGIN), mistake.end + _MARGIN))
         films.append((mistake, video, list[str]()))
         with missing.on_failure(f"The video {video} cannot be shown"):
-            films[-1][2].extend(filmstrip(inputs.shards, video))
+            films[-1][2].extend(inputs.filmstrip(video))
     return {
         "evaluation": evaluation,
         "held_out": summary.held_out_in_words(evaluation),

@@ -1,0 +1,73 @@
+"""Tracks and sensors as they were read: on a frame of their video, where a wrong size or a shift shows."""
+
+import numpy as np
+
+from cocon.datasets.own.untrimmed.chunks import range_id
+from cocon.registry.views import PHOTOGRAPH
+from cocon.report import pictures, signal_pictures
+from cocon.report.inputs import Inputs, Missing, Values
+from cocon.shards import ShardSet
+from cocon.shards.ranges import range_of
+from cocon.signals.body import length, sure_points
+from cocon.signals.sketch import Sketch
+from cocon.video import Footage, Span
+
+#: recordings that are drawn: on their videos, any of which may be the wrong one, and otherwise
+_ON_VIDEOS, _ALONE = 24, 6
+_HEIGHT = 240
+
+
+def section(inputs: Inputs, missing: Missing) -> Values:
+    """Nothing for a data set without observed views."""
+    missing += inputs.missing["signals"]
+    views = {name: _view(inputs, name, missing) for name in inputs.signals}
+    return {"views": views} if views else {}
+
+
+def _view(inputs: Inputs, name: str, missing: Missing) -> Values:
+    shard, drawn = inputs.signals[name], []
+    layout, paths = shard.measures.layout, {range_of(v.id)[0]: v.location for v in inputs.videos.values()}
+    frames = inputs.shards.get(PHOTOGRAPH) if layout.dimensions == 2 else None
+    lost_RP = []
+    for recording in pictures.spaced(list(shard.videos), _ON_VIDEOS if frames else _ALONE):
+        with missing.on_failure(f"The view {name} of {recording} cannot be shown"):
+            sketch = Sketch(signal := shard.signal(recording))
+            lost_RP.append(np.isnan(sure_points(signal)[..., 0]).mean(0))
+            if frames:
+                picture, when = _on_video(sketch, frames, recording, Footage.of(paths[recording]))
+            elif sketch.is_keypoints:
+                row = _telling_row(sketch)
+                picture, when = signal_pictures.on_its_way(sketch, row), sketch.times_N[row]
+            else:
+                picture, when = signal_pictures.curves(sketch, range(len(sketch.times_N))), sketch.times_N[-1]
+            drawn.append((recording, picture, when, lost_RP[-1].mean()))
+    return {
+        "measures": shard.measures,
+        "count": len(shard.videos),
+        "without": sorted(paths.keys() - shard.videos.keys()),
+        "on_videos": bool(frames),
+        "drawn": drawn,
+        "lost": np.mean(lost_RP, 0).tolist() if lost_RP else [],
+    }
+
+
+def _telling_row(sketch: Sketch) -> int:
+    """A late sample in which the animals are seen well and move quickly, so that a wrong clock shows."""
+    rows = np.array(pictures.spaced(range(len(sketch.times_N) // 2, len(sketch.times_N) * 9 // 10 + 1), 200))
+    moved_RP = length(sketch.values_NPD[rows] - sketch.values_NPD[(rows - 3).clip(0)])
+    speeds_R = np.median(np.nan_to_num(moved_RP), axis=1)
+    return int(rows[np.lexsort([speeds_R, np.isfinite(moved_RP).sum(1)])[-1]])
+
+
+def _on_video(sketch: Sketch, frames: ShardSet, recording: str, footage: Footage) -> tuple[str, float]:
+    """The picture, and its time, s."""
+    wanted = float(sketch.times_N[_telling_row(sketch)])
+    video = range_id(recording, Span(max(0.0, wanted - 1), wanted + 1))
+    times_F = frames.times(video)[:-1]
+    frame, stored = int(abs(times_F - wanted).argmin()), frames.videos[video]
+    points_P2 = sketch.values_NPD[abs(sketch.times_N - times_F[frame]).argmin()]
+    if region := footage.region:
+        points_P2 = points_P2 + sketch.origin(region) - region[:2]
+    below = pictures.thumbnail(frames.read(video, [frame])[0], min(_HEIGHT, 2 * stored.height))
+    picture = signal_pictures.on_frame(sketch, points_P2, below, stored.source_width, stored.source_height)
+    return picture, times_F[frame]
