@@ -150,7 +150,7 @@ recipes:
       fill_gaps: true             # where a camera has dropped frames, the one before is repeated
       rgb: {short_side: 72, jpeg_quality: 85}
       flow: {backend: dis, short_side: 72, compute_short_side: 96, reference_fps: 5, bound: 12}
-      mask: {short_side: 72, selfie: {movenet: *followed}, motion: {scale_early: true}}
+      mask: {short_side: 72, selfie: {movenet: *followed}, motion: {preset: fast}}
       pose: {short_side: 36, sigma: 1.0, movenet: *followed}
     clip:
       blocks: 4                   # single frames, a second apart

@@ -81,7 +81,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("model", type=Path, help="results/rec/model")
     parser.add_argument("--seconds", type=int, default=120, help="of the recording (default: 120)")
-    parser.add_argument("--seed", type=int, default=3, help="of the recording; 0 to 2 are the training's")
+    parser.add_argument("--seed", type=int, default=7, help="of the recording; 0 to 2 are the training's")
     parser.add_argument(
         "--distances", type=float, nargs="+", default=[1, 0.67, 1.5], help="the first is cut into files"
     )

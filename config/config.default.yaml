@@ -278,9 +278,9 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
             # faster, and whoever enters is found up to four frames late [true or false]
             follow: false
         motion:  # What differs from the still scene.
-          # extraction.scale_early also applies to masks of up to 120 px, which saves decoding each video a second time
-          # [true or false]
-          scale_early: false
+          # fast: extraction.scale_early applies to masks of up to 120 px, which saves a second decoding, and a shake of
+          # the camera is only looked for if most corners of the scene have changed [exact or fast]
+          preset: exact
         torchvision:  # Mask R-CNN or Keypoint R-CNN (He et al. 2017).
           score: 0.8  # detections below this score, 0 to 1, are left out; 0.8: Rai et al. 2021 [number 0 to 1]
           # largest number of persons per frame; those with the highest scores are kept [whole number ≥ 1]

@@ -34,18 +34,18 @@ class MotionMask(Extractor):
     @property
     def reads_detail(self) -> bool:
         """Whether the masks are stored finely, or the settings ask for the frames as they are."""
-        return not self.options.scale_early or 2 * self.settings.short_side > EARLY_SIDE
+        return self.options.preset == "exact" or 2 * self.settings.short_side > EARLY_SIDE
 
     def zoom_of(self, path: Path, as_displayed: bool) -> float:
         """The zoom at which a file shows :attr:`subject` at its usual size; raises as :meth:`survey`."""
         with open_video(path, as_displayed=as_displayed) as video:
             height, width = next(iter(video)).shape[:2]
         size = scaled_size(height, width, self.settings.short_side)
-        return _surveys(size, as_displayed, self.subject)(path)[1]
+        return _surveys(size, as_displayed, self.options.preset, self.subject)(path)[1]
 
     def survey(self, path: Path, as_displayed: bool) -> None:
         """Find the scene of the file."""
-        self._scene = _surveys(self.stored_size, as_displayed, self.subject)(path)[0]
+        self._scene = _surveys(self.stored_size, as_displayed, self.options.preset, self.subject)(path)[0]
 
     def store(self, result: np.ndarray) -> bytes:
         """Encode the mask of an RGB frame."""
@@ -54,13 +54,14 @@ class MotionMask(Extractor):
 
 @functools.lru_cache(maxsize=16)
 def _surveys(
-    size: tuple[int, int], as_displayed: bool, subject: Subject | None
+    size: tuple[int, int], as_displayed: bool, preset: str, subject: Subject | None
 ) -> Callable[[Path], tuple[Scene, float]]:
     """From a file to its scene at this size and its zoom, which are remembered for its other ranges."""
 
     def survey(path: Path) -> tuple[Scene, float]:
         shrunk = functools.partial(resize, size=size)
-        scene = Scene(samples := spread_frames(path, _SAMPLES, shrunk, as_displayed=as_displayed))
+        samples = spread_frames(path, _SAMPLES, shrunk, as_displayed=as_displayed)
+        scene = Scene(samples, fast=preset == "fast")
         if subject is None:
             return scene, 1.0
         remove_subject(scene, samples, subject)

@@ -15,6 +15,8 @@ import numpy as np
 _NOISE, _LEVELS = 4, (16, 40)
 #: if a larger share of the pixels differs, the camera may have been shaken
 _SHAKEN = 0.01
+#: unless most corners lie within so many px of their places
+_STEADY = 0.35
 #: it has moved if differences lie in more than half of 8 x 8 cells, and cover more than this share
 _MOVED = 0.06
 #: a region with less than this share of the strongest one's difference is litter
@@ -34,16 +36,19 @@ class Scene:
 
     Args:
         samples: RGB ``uint8`` (H, W, 3), from all over a video.
+        fast: a frame in which most corners of the scene are unchanged is not tested for a shake.
 
     Attributes:
         picture_HWC: the empty scene.
     """
 
-    def __init__(self, samples: Sequence[np.ndarray]) -> None:
+    def __init__(self, samples: Sequence[np.ndarray], fast: bool = False) -> None:
+        self._corners_N12: np.ndarray | None = None
         self._text_HW = _lines_of_text(samples)
         self.picture_HWC = sorted(samples, key=np.mean)[len(samples) // 2]  # one in the usual light
         matched = [self.matched(sample) for sample in samples]
         self.picture_HWC = np.sort(matched, axis=0, kind="stable")[len(matched) // 2].copy()
+        self._corners_N12 = _corners(self.picture_HWC) if fast else None
         for sample in matched:
             self._remove_ghosts(sample)
 
@@ -53,8 +58,8 @@ class Scene:
         regions_HW, numbers = self._regions(excess_HW)
         if not numbers:
             return np.zeros_like(excess_HW)
-        differs_HW = excess_HW > 0
-        excess_HW[differs_HW] *= np.isin(regions_HW[differs_HW], numbers)
+        differs_HW, is_subject_R = excess_HW > 0, np.bincount(numbers, minlength=regions_HW.max() + 1) > 0
+        excess_HW[differs_HW] *= is_subject_R[regions_HW[differs_HW]]
         if shake_23 is not None:
             excess_HW = cv2.warpAffine(excess_HW, cv2.invertAffineTransform(shake_23), excess_HW.shape[::-1])
         return cv2.convertScaleAbs(excess_HW, alpha=255 / max(_LEVELS[0], 0.6 * excess_HW.max()))
@@ -67,14 +72,24 @@ class Scene:
         """The frame in the scene's light and place, its difference beyond noise, its shake."""
         frame_HWC, excess_HW = self._in_same_light(frame_HWC)
         differing = np.count_nonzero(excess_HW)
-        shake_23 = _shake(self.picture_HWC, frame_HWC) if differing > _SHAKEN * excess_HW.size else None
-        if shake_23 is not None:
+        may_shake = differing > _SHAKEN * excess_HW.size and not self._has_same_corners(frame_HWC)
+        if may_shake and (shake_23 := _shake(self.picture_HWC, frame_HWC)) is not None:
             steady_HWC, size = self.picture_HWC.copy(), excess_HW.shape[::-1]
             cv2.warpAffine(frame_HWC, shake_23, size, steady_HWC, borderMode=cv2.BORDER_TRANSPARENT)
             steady = self._in_same_light(steady_HWC)
             if np.count_nonzero(steady[1]) < 0.7 * differing:  # else the subject was followed, not the floor
                 return *steady, shake_23
         return frame_HWC, excess_HW, None
+
+    def _has_same_corners(self, frame_HWC: np.ndarray) -> bool:
+        """By small windows and without a pyramid, at a fraction of the cost of :func:`_shake`."""
+        if (corners_N12 := self._corners_N12) is None:
+            return False
+        scene_HW, frame_HW = _grey(self.picture_HWC), _grey(frame_HWC)
+        found_N12 = cv2.calcOpticalFlowPyrLK(
+            scene_HW, frame_HW, corners_N12, corners_N12.copy(), winSize=(7, 7), maxLevel=0
+        )[0]
+        return bool(np.median(np.abs(found_N12 - corners_N12).max(axis=2)) < _STEADY)
 
     def _in_same_light(self, frame_HWC: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """:meth:`_compared` without the shake: a gain per channel undoes flicker and exposure control."""
@@ -127,11 +142,16 @@ def _grey(picture_HWC: np.ndarray) -> np.ndarray:
     return cv2.cvtColor(picture_HWC, cv2.COLOR_RGB2GRAY)
 
 
+def _corners(scene_HWC: np.ndarray) -> np.ndarray | None:
+    """Places (x, y) that can be tracked, (N, 1, 2); None if there are too few."""
+    corners_N12 = cv2.goodFeaturesToTrack(_grey(scene_HWC), 40, 0.01, min(scene_HWC.shape[:2]) / 10)
+    return None if corners_N12 is None or len(corners_N12) < 8 else corners_N12
+
+
 def _shake(scene_HWC: np.ndarray, frame_HWC: np.ndarray) -> np.ndarray | None:
     """The small shift, turn and zoom (2, 3) that takes a frame's corners to the scene's, if there is one."""
     scene_HW, frame_HW = _grey(scene_HWC), _grey(frame_HWC)
-    corners_N12 = cv2.goodFeaturesToTrack(scene_HW, 40, 0.01, min(scene_HW.shape) / 10)
-    if corners_N12 is None or len(corners_N12) < 8:
+    if (corners_N12 := _corners(scene_HWC)) is None:
         return None
     found_N12 = cv2.calcOpticalFlowPyrLK(scene_HW, frame_HW, corners_N12, corners_N12.copy(), maxLevel=2)[0]
     if np.median(np.abs(found_N12 - corners_N12).max(axis=2)) > 0.08 * min(scene_HW.shape):

@@ -97,10 +97,10 @@ class SelfieParameters(Section):
 class MotionParameters(Section):
     """What differs from the still scene."""
 
-    scale_early: bool = Field(
-        False,
-        description="extraction.scale_early also applies to masks of up to 120 px, which saves decoding "
-        "each video a second time",
+    preset: Literal["exact", "fast"] = Field(
+        "exact",
+        description="fast: extraction.scale_early applies to masks of up to 120 px, which saves a second "
+        "decoding, and a shake of the camera is only looked for if most corners of the scene have changed",
     )
 
 
@@ -115,10 +115,10 @@ class MaskExtraction(ViewExtraction):
     detectron2: PanopticParameters = PanopticParameters()
 
     def in_use(self) -> dict[str, Any]:
-        """As for every view; ``follow`` and ``motion`` are left out while they are off."""
+        """As for every view; ``follow`` and ``motion`` are left out while they have their defaults."""
         document = super().in_use()
         _without_unused_follow(document.get("selfie", {}).get("movenet", {}))
-        if not self.motion.scale_early:
+        if self.motion.preset == "exact":
             document.pop("motion", None)
         return document
 

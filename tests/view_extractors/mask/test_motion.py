@@ -13,7 +13,8 @@ from cocon.config.schema import MaskExtraction
 from cocon.shards import Shard
 from cocon.video import Span
 from view_extractors.base import Output
-from view_extractors.mask.motion import MotionMask, Scene
+from view_extractors.mask.motion import MotionMask
+from view_extractors.mask.scene import Scene
 from view_extractors.pipeline.run import extract
 
 Disturbance = Callable[[np.ndarray, int], np.ndarray]
@@ -61,6 +62,13 @@ def test_the_mask_is_the_animal(wandering: list[tuple[np.ndarray, np.ndarray]], 
         if name == "shaking":
             truth_HW = shift(truth_HW.view(np.uint8), 7 * number) > 0
         assert_shows(scene.mask(pictures[number]), truth_HW)
+
+
+@pytest.mark.parametrize("pixels", [0, 1, 3])
+def test_the_fast_preset_gives_the_same_mask_of_a_large_subject(wandering, pixels: int) -> None:
+    samples = [picture for picture, _ in wandering[::20]]
+    frame = np.roll(cv2.circle(samples[0].copy(), (120, 90), 20, (20, 20, 20), -1), (pixels, pixels), (0, 1))
+    np.testing.assert_array_equal(Scene(samples, fast=True).mask(frame), Scene(samples).mask(frame))
 
 
 def test_a_subject_that_nearly_always_rests_is_found_and_leaves_no_ghost(wandering) -> None:

@@ -72,7 +72,7 @@ recordings:
       short_side: 72
       selfie:
         movenet: {follow: true}
-      motion: {scale_early: true}
+      motion: {preset: fast}
     pose:
       short_side: 36
       sigma: 1.0
