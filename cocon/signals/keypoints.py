@@ -45,7 +45,8 @@ class Keypoints(Body, frozen=True):
         others = [x_GPE[:, None, self.objects, :-1]] if self.objects else []
         outer_GAKD = p_GAKD[:, :, self.anchors[:_OUTERMOST]]
         if len(self.animals) > 1:
-            others.append(np.take_along_axis(outer_GAKD, _neighbours(centre_GA1D)[..., None, None], 1))
+            nearest_GA11 = _neighbours(centre_GA1D)[..., None, None]
+            others.append(np.asfortranarray(np.take_along_axis(outer_GAKD, nearest_GA11, 1)))
         for q_GAJD in others:
             distances, approaches = _towards(outer_GAKD, q_GAJD, centre_GA1D, heading_GA1D, rate)
             static, dynamic = static + distances, dynamic + approaches

@@ -78,7 +78,7 @@ class Measures(BaseModel, frozen=True):
         """The measures in their own units, of some consecutive time steps each."""
         times_N = np.asarray(signal.times_N)
         x_NC, shown_N = self.subject.normalised(signal)
-        x_NC = np.asfortranarray(on_grid(times_N, x_NC, times_N))
+        x_NC = on_grid(times_N, x_NC, times_N)
         steps_T = self.step * np.arange(max(1, math.ceil(times_N[-1] / self.step) + 1))
         at_once = math.ceil(max(8 * _REACH, _SECTION / x_NC.shape[1] / self.rate) / self.step)
         absent_T = _absent(times_N[shown_N], steps_T, max(_BRIDGED, 3 / rate_of(times_N)))

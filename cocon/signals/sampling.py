@@ -1,4 +1,7 @@
-"""Samples on a regular grid, and their means over time."""
+"""Samples on a regular grid, and their means over time.
+
+Time is the first axis, but runs fastest in memory: along the short axes of points, numpy is slow.
+"""
 
 from typing import NamedTuple
 
@@ -29,7 +32,7 @@ def rate_of(times_N: np.ndarray) -> float:
 
 def on_grid(times_N: np.ndarray, x_NC: np.ndarray, grid_G: np.ndarray) -> np.ndarray:
     """The columns at other times, float32 (G, C): linear between known values, NaN if a column has none."""
-    x_GC = np.full((len(grid_G), x_NC.shape[1]), np.nan, np.float32)
+    x_GC = np.full((len(grid_G), x_NC.shape[1]), np.nan, np.float32, order="F")
     for column, x_N in enumerate(x_NC.T):
         if (known_N := np.isfinite(x_N)).any():
             x_GC[:, column] = np.interp(grid_G, times_N[known_N], x_N[known_N])
@@ -40,16 +43,21 @@ def smoothed(x: np.ndarray, samples: float) -> np.ndarray:
     """The means of about so many samples along the first axis, around each; the ends are continued."""
     if not (half := int(samples // 2)):
         return x
-    padded = np.pad(x, [(half + 1, half), *[(0, 0)] * (x.ndim - 1)], "edge")
-    sums, width = padded.cumsum(0, float), 2 * half + 1
+    sums, width = _continued(x, half + 1, half).cumsum(0, float), 2 * half + 1
     return np.asarray((sums[width:] - sums[:-width]) / width, np.float32)
 
 
 def change(x: np.ndarray, rate: float, seconds: float) -> np.ndarray:
     """The change per second along the first axis, across about so many seconds around each sample."""
     half = max(1, round(rate * seconds / 2))
-    padded = np.pad(x, [(half, half), *[(0, 0)] * (x.ndim - 1)], "edge")
+    padded = _continued(x, half, half)
     return np.asarray((padded[2 * half :] - padded[: -2 * half]) * np.float32(rate / 2 / half))
+
+
+def _continued(x: np.ndarray, before: int, after: int) -> np.ndarray:
+    longer = np.empty_like(x, shape=(before + len(x) + after, *x.shape[1:]))
+    longer[:before], longer[before:-after], longer[-after:] = x[0], x, x[-1]
+    return longer
 
 
 def octaves(x: np.ndarray, rate: float, longest: float) -> list[np.ndarray]:
@@ -64,4 +72,5 @@ def octaves(x: np.ndarray, rate: float, longest: float) -> list[np.ndarray]:
 
 def columns(parts: list[np.ndarray], kept: int = 1) -> np.ndarray:
     """Arrays side by side, which are flattened but for their first ``kept`` axes."""
-    return np.concatenate([x.reshape(*x.shape[:kept], -1) for x in parts], -1, dtype=np.float32)
+    rows = [np.moveaxis(x, 0, -1).reshape(*x.shape[1:kept], -1, len(x)) for x in parts]
+    return np.moveaxis(np.concatenate(rows, -2, dtype=np.float32), -1, 0)
