@@ -16,6 +16,7 @@ nav:
       - The paper's pipeline: reproduce_paper.md
       - Your own clips: own_videos.md
       - Your own recordings: own_recordings.md
+      - Your own tracks and sensors: own_signals.md
       - How much to annotate: how_much.md
       - Read the report: report.md
       - When something fails: troubleshooting.md
@@ -29,6 +30,7 @@ nav:
       - Input and output:
           - Data sets: datasets.md
           - Annotation formats: annotations.md
+          - Tracks and sensors: signals.md
           - Predictions and search: predict.md
           - Output files: outputs.md
           - Shards: shard_format.md

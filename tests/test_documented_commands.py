@@ -28,6 +28,7 @@ import cocon.cli
 import view_extractors.cli
 from cocon.compat.names import typed_today
 from cocon.config.load import load_config
+from cocon.video import duration
 from tests import warm
 from tests.conftest import REPOSITORY
 from tests.inference.project import write_video
@@ -159,6 +160,13 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     shutil.copytree(folder / "videos", folder / "recordings")
     for name in ("rec", "recordings"):
         write_video(folder / name / "day1.mp4", [0] * 500)
+    seconds = duration(folder / "rec" / "day1.mp4")
+    for name, rate in {"tracks": 500 / seconds, "acc": 50, "gyro": 100, "kin": 30}.items():
+        (folder / name).mkdir()
+        rows = (f"{row % 7}.5,{row % 5}.5" for row in range(round(rate * seconds)))
+        (folder / name / "day1.csv").write_text(
+            "\n".join(["nose_x,nose_y" if name == "tracks" else "a,b", *rows])
+        )
     (folder / "annotations").mkdir()
     (folder / "annotations" / "day1.vtt").write_text("WEBVTT\n\n00:01.000 --> 00:02.000\ngroom\n")
     (folder / "events.csv").write_text("video,start,end,label\nday1.mp4,1,2,groom\n")
