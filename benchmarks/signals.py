@@ -1,0 +1,148 @@
+"""Timelines of tracks or sensors, beside a random forest on the same measures.
+
+    python -m benchmarks.signals results/tracks                   # the folds of a finished project
+    python -m benchmarks.signals results/tracks --labelled 5      # draws of five labelled groups
+    python -m benchmarks.signals results/tracks --predict tracks/ # how many times as fast as they play
+
+A forest on measures and their rolling means is the method of SimBA and B-SOiD; neither program is run.
+The last line is one JSON object, with CPU seconds and the means over the draws.
+"""
+
+import argparse
+import json
+import os
+import tempfile
+import time
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+import numpy as np
+from scipy.ndimage import uniform_filter1d
+from sklearn.ensemble import RandomForestClassifier
+from threadpoolctl import threadpool_limits
+
+from benchmarks.waiting import timed
+from cocon.classifiers.timelines.annotated import Annotated
+from cocon.classifiers.timelines.curve import Curve, TrackScores
+from cocon.classifiers.timelines.fit import FULL
+from cocon.classifiers.timelines.intervals import holding, merged
+from cocon.datasets.manifest import TEST, TRAIN
+from cocon.datasets.own.untrimmed.events import Event, read_events
+from cocon.evaluation.timelines.held_out import HeldOut
+from cocon.evaluation.timelines.prediction import Prediction, joined
+from cocon.evaluation.timelines.result import measure
+from cocon.features.steps.components import StepFeatures
+from cocon.features.steps.tracks import Track
+from cocon.inference.outputs.results import Results
+
+#: of the forest: trees, time steps that it learns from, and those of each rolling mean
+TREES, STEPS, MEANS = 60, 20_000, (1, 5, 15)
+METHODS = ("cocon", "measures_alone", "forest")
+
+
+def rolling(track: Track) -> np.ndarray:
+    x_TC = np.nan_to_num(track.joined(list(track.components)).astype(np.float32))
+    return np.hstack([uniform_filter1d(x_TC, steps, axis=0) for steps in MEANS])
+
+
+def forest_of_fold(training: Annotated, tested: Annotated) -> Prediction:
+    """One class per time step, by scores that are smoothed over five steps, or over three short ones."""
+    classes, times_N = len(training.classes), np.concatenate([track.times_T for track in training.watched])
+    labels_N = np.full(len(times_N), classes)
+    for number, events_E2 in enumerate(training.events):
+        labels_N[holding(events_E2, times_N) >= 0] = number
+    rows = np.random.default_rng(0).permutation(np.flatnonzero(holding(training.known_K2, times_N) >= 0))[
+        :STEPS
+    ]
+    model = RandomForestClassifier(
+        TREES, min_samples_leaf=3, class_weight="balanced_subsample", random_state=0
+    )
+    model.fit(np.concatenate([rolling(track) for track in training.watched])[rows], labels_N[rows])
+    scores, best = [], []
+    for track in tested.watched:
+        p_TC = np.zeros((len(track.times_T), classes + 1))
+        p_TC[:, model.classes_] = model.predict_proba(rolling(track))
+        p_TC = uniform_filter1d(p_TC, 5 if tested.step >= 0.2 else 3, axis=0)
+        scores.append(TrackScores(track.times_T[0], track.end, track.times_T, p_TC[:, :classes]))
+        best.append(p_TC.argmax(1))
+    spans_M2 = np.concatenate([own.times_T for own in scores])[:, None] + np.array([-0.5, 0.5]) * tested.step
+    return Prediction(
+        Curve.of(scores, 0), [merged(spans_M2[np.concatenate(best) == c]) for c in range(classes)]
+    )
+
+
+def forest(held_out: HeldOut) -> Prediction:
+    folds = [forest_of_fold(*pair) for pair in held_out.pairs()]
+    return folds[0] if held_out.has_test else joined(held_out.training, folds)
+
+
+def tables(rows: Sequence[Event], labelled: int | None, draws: int) -> Iterator[Sequence[Event]]:
+    """The table as it is, or with some groups to learn from and all others to test."""
+    for draw in range(draws if labelled else 0):
+        few = set(np.random.default_rng(draw).permutation(sorted({row.group for row in rows}))[:labelled])
+        yield [row._replace(split=TRAIN if row.group in few else TEST) for row in rows]
+    if not labelled:
+        yield rows
+
+
+def figures(method: str, rows: Sequence[Event], features: dict[str, StepFeatures]) -> dict[str, float]:
+    if method != "cocon":
+        features = {view: own for view, own in features.items() if view.endswith(".measures")}
+    held_out, began = HeldOut.of(rows, features), time.process_time()
+    prediction = forest(held_out) if method == "forest" else held_out.predicted(FULL)
+    seconds, found = time.process_time() - began, measure(held_out.tested, prediction, held_out.tested.step)
+    return {
+        "frame_accuracy": found.frame_accuracy,
+        "f1": found.f1[-1],
+        "frame_f1": found.frame_f1 or 0.0,
+        "seconds": seconds,
+    }
+
+
+def speed(results: Path, files: Path) -> dict[str, float]:
+    """Of the whole command, with its start and the reading of the files."""
+    with tempfile.TemporaryDirectory() as folder:
+        output, before = Path(folder, "scores.npz"), os.times()
+        timed(
+            "-m",
+            "cocon",
+            "predict",
+            files,
+            "--model",
+            results,
+            "--timeline",
+            "--threads",
+            "1",
+            "--output",
+            output,
+        )
+        seconds = sum(os.times()[2:4]) - sum(before[2:4])
+        played = sum(result.over_time.span[1] for result in Results.load(output) if result.over_time)
+    return {"seconds": seconds, "played": played, "ratio": played / seconds}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("results", type=Path, help="results/<name> of a project with observed views")
+    parser.add_argument("--methods", nargs="+", choices=METHODS, default=METHODS)
+    parser.add_argument("--labelled", type=int, help="groups to learn from")
+    parser.add_argument("--draws", type=int, default=7, help="of these groups")
+    parser.add_argument("--predict", type=Path, metavar="FOLDER", help="only time the timelines of its files")
+    args = parser.parse_args()
+    if args.predict:
+        print(json.dumps(speed(args.results, args.predict)))
+        return
+    features = {path.stem: StepFeatures.read(path) for path in sorted(args.results.glob("instants/*.npz"))}
+    rows, means = read_events(args.results / "events.csv"), {}
+    for method in args.methods:
+        with threadpool_limits(1):
+            draws = [figures(method, table, features) for table in tables(rows, args.labelled, args.draws)]
+        means[method] = {key: round(float(np.mean([own[key] for own in draws])), 3) for key in draws[0]}
+        print(f"{method}: frame F1", *(f"{own['frame_f1']:.2f}" for own in draws), flush=True)
+    print(json.dumps(means))
+
+
+if __name__ == "__main__":
+    main()
