@@ -14,6 +14,8 @@ from cocon.video import Footage, Span, frame_times, open_video
 
 #: s by which a file may end before or after its recording: with a clock of its own, and with a row per frame
 _MOMENT, _MOMENT_OF_FRAMES = 2.0, 0.5
+#: s per row on average; with more, a time is wrong, as when a clock was set during the recording
+_SLOWEST = 600
 #: frames by which decoders disagree
 _MISCOUNTED = 3
 #: share of the picture's side by which points may lie outside it
@@ -48,6 +50,13 @@ class SignalFile:
         """When its first sample begins and its last one ends, s."""
         if self.outline.clock:
             first, last, rate = self.outline.clock
+            if last < 0:
+                raise DatasetError(f"{self.path} ends before its recording begins", "count its times from 0")
+            if last - first > _SLOWEST * self.outline.samples:
+                raise DatasetError(
+                    f"{self.path} has only {self.outline.samples:,} rows in {last - first:,.0f} s",
+                    "correct its first or last time, or name their unit in the header: time_ms",
+                )
             return Span(max(0.0, first), last + 1 / rate)
         return Span(*self.times()[[0, -1]].tolist())
 

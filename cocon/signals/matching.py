@@ -23,6 +23,7 @@ _ADDED = (
         rf"(?<=.)({_VIDEO}|\.(predictions|analysis|tracked|slp|\d{{6}}_\d{{6}})|[._]filtered)+$", re.I
     ),
 )
+_SENSOR = re.compile(r"^{0}[_ -](?=.)|(?<=.)[_ -]{0}$".format("(acc|accel|accelerometer|gyro|gyroscope|imu)"))
 _BY_PRODUCT = re.compile(
     r"(DLC|DeepCut|superanimal)_.*(\.pickle|\.json|_skeleton\.\w+)$|^(CollectedData_|machinelabels|~\$)"
     r"|_(temporal_norm|pixel_error|pca_\w+_error|bbox)\.csv$"  # Lightning Pose
@@ -33,6 +34,7 @@ _CONTENT = (
     rf"{SENSORS}|tracks?|tracking|trajectories|poses?|keypoints|dlc|sleap|predictions"
     r"|kin(ematics)?|e[cem]g|data|[23]d"
 )
+#: beside the numbers of :func:`_spellings`: a name without the word that all recordings have
 _BESIDE_VIEW = -1
 
 
@@ -44,7 +46,8 @@ def recording_name(path: PurePath) -> str:
         return sessions[-1].removeprefix("session_") if sessions else name
     for added in _ADDED:
         name = added.sub("", name)
-    return name
+    is_plain_table = name == path.stem and path.suffix.lower() in SUFFIXES
+    return _SENSOR.sub("", name) if is_plain_table else name
 
 
 def signal_files(folder: Path) -> list[Path]:

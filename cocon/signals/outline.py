@@ -31,6 +31,7 @@ class Outline(BaseModel, frozen=True):
     Attributes:
         layout: its points or channels.
         samples: their number.
+        is_blank: whether every value is missing.
         checksum: of their names, values, times and confidences.
         clock: the first and the last time, s, and the usual rate, Hz; None if it has no times.
         box: least x and y, and largest x and y, of nearly all sure points; None unless they are in 2D.
@@ -38,6 +39,7 @@ class Outline(BaseModel, frozen=True):
 
     layout: Layout
     samples: int
+    is_blank: bool
     checksum: str
     clock: tuple[float, float, float] | None
     box: tuple[float, ...] | None
@@ -59,7 +61,12 @@ class Outline(BaseModel, frozen=True):
         for array in (signal.values_NPD, times_N, signal.confidence_NP):
             digest.update(b"" if array is None else array.tobytes())
         return cls(
-            layout=Layout.of(signal), samples=len(sure_NP), checksum=digest.hexdigest(), clock=clock, box=box
+            layout=Layout.of(signal),
+            samples=len(sure_NP),
+            is_blank=not sure_NP.any(),
+            checksum=digest.hexdigest(),
+            clock=clock,
+            box=box,
         )
 
 

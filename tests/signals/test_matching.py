@@ -20,6 +20,7 @@ def folder_with(folder: Path, *names: str) -> Path:
     "file",
     [
         "{}.csv",
+        "acc_{}.txt",
         "{}.mp4.csv",
         f"{{}}{NET}_el_filtered.h5",
         "{}DLC_HrnetW32_miceMay1shuffle2_detector_200_snapshot_best-10.h5",

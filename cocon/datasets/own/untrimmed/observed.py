@@ -53,6 +53,10 @@ def observed_files(settings: FolderDataset, recordings: Mapping[str, Path]) -> d
                 f"{view.files or settings.videos} has no file of a tracker or a sensor",
                 f"correct the folder of the view '{name}'",
             )
+        if all(file.outline.is_blank for file in files.values()):
+            raise DatasetError(
+                f"every value is missing in the files of {view.files or settings.videos}", "export them again"
+            )
         layout = usual_layout([file.outline.layout for file in files.values()])
         for file in files.values():
             layout.places_of(file.outline.layout, file.path, _OTHERS)
