@@ -23,7 +23,9 @@ _BLOCK = 1 << 20
 _ENCRYPTED = 1  # bit of a zip member's flags
 _DEEPEST = 4  # archives in archives; some zip files hold themselves
 _LIBRARY = "`apt install libarchive13`, or `conda install libarchive`"
-_BY_HAND = "or unpack the archive with unrar or 7-Zip and give the folder to `cocon data get --from`"
+_BY_HAND = (
+    "or unpack the archive with unrar or 7-Zip and give the folder to `cocon data get NAME --from FOLDER`"
+)
 #: what the libraries raise for damaged, encrypted and unknown kinds of archives
 _DAMAGED = (
     *(OSError, EOFError, ValueError, LookupError, RuntimeError, MemoryError, OverflowError),
@@ -109,7 +111,7 @@ def unpack(archive: Path, take: Callable[[Member], bool]) -> int:
         raise DatasetError(
             f"{archive} cannot be unpacked: {error}",
             "if it is damaged, delete it and download it again; otherwise unpack it with another tool, "
-            "and give the folder to `cocon data get --from`",
+            "and give the folder to `cocon data get NAME --from FOLDER`",
         ) from error
 
 

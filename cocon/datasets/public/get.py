@@ -206,7 +206,7 @@ def _obtain(part: Part, store: Path) -> tuple[Path, dict[str, Any]]:
                 raise DatasetError(
                     f"{path} is not the published archive: {fault}",
                     f"remove it; or, if you trust it, use it without a check, with `cocon data get "
-                    f"--from {path}`",
+                    f"NAME --from {path}`",
                 )
             return path, _receipt(path) or _new_receipt(archive, path, "")
     usable = {store / archive.name: archive for archive in _usable(part, store)}
