@@ -41,7 +41,8 @@ from cocon.text.words import listed
 _OURS = {"video", "start", "end", "label", "score", "reason"}
 #: stands for the column of frames in a table that has none
 _LINE = "the line"
-_SUBJECT = ("subject", "animal", "individual", "participant", "subject id", "animal id")
+_ARENA = ("arena", "well", "cage", "tank", "chamber", "roi")
+_SUBJECT = ("subject", "animal", "individual", "participant", "subject id", "animal id", *_ARENA)
 _UNIT = re.compile(
     r"\W*(in )?(m?s|m?secs?|(milli)?seconds?|min(ute)?s?|frames?|(hh?:)?mm?:ss[.\w]*)\W*", re.I
 )

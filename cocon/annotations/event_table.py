@@ -130,7 +130,8 @@ def _events(recording: str, rows: Sequence[Row], layout: Layout, context: Contex
         start, end = _span(row, where, layout, is_event=any(labels) or not times.end)
         if FRAMES in times.units and (start, end) != (0, math.inf):
             start, end = in_seconds(start, end, frames(path), path, where)
-        subject = layout.subject and row[layout.subject]
+        ids = (cell for column, cell in row.items() if column.lower() == "id" and cell in context.names.ids)
+        subject = row[layout.subject] if layout.subject else next(ids, "")
         event = Annotation(recording, start, end, "", where, subject=subject, cells=_roles(row, layout))
         found += [event._replace(label=label) for label in labels]
     return found

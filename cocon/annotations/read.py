@@ -19,6 +19,7 @@ from cocon.annotations.elan_text import read_elan_text
 from cocon.annotations.event_columns import NoTimesError
 from cocon.annotations.event_table import TABLE, read_event_table
 from cocon.annotations.label_studio import CONFIGURATION, read_label_studio
+from cocon.annotations.layout import LaidOut, move_to_recordings
 from cocon.annotations.observers import SecondOpinion, observer_in, take_second_opinions
 from cocon.annotations.opinions import drop_predictions, joined
 from cocon.annotations.subtitles import read_subtitles
@@ -95,6 +96,7 @@ def read_annotations(
     *,
     literal: bool = False,
     maybe_clips: bool = False,
+    layout: Sequence[LaidOut] = (),
 ) -> Reading | None:
     """Read tables of events and the exports of annotation tools, and log what was taken from where.
 
@@ -104,6 +106,7 @@ def read_annotations(
         columns: the columns or tiers to read, where they have no usual names.
         literal: ``nan`` in a table is a label.
         maybe_clips: a table with a row per video and a single column of times is not taken for events.
+        layout: the recordings that are not simply a file.
 
     Returns:
         None if ``source`` is missing, or is a table without times.
@@ -114,8 +117,10 @@ def read_annotations(
     if not (source.is_file() or source.is_dir()):
         return None
     files = [path for path in annotation_files(source) if not path.name.endswith(CONFIGURATION)]
+    files = [path for path in files if not (layout and path.stem == "layout" and source.is_dir())]
     alone = sum(path.suffix.lower() not in (*_SELDOM, ".xml", *foreign.SUFFIXES) for path in files) <= 1
-    context = Context(VideoNames(videos), columns or Columns(), source.is_dir(), alone, literal, maybe_clips)
+    names = VideoNames(videos, {each.id: each.video for each in layout})
+    context = Context(names, columns or Columns(), source.is_dir(), alone, literal, maybe_clips)
     found = _Found()
     for path in files:
         _read(path, context, found)
@@ -124,6 +129,7 @@ def read_annotations(
         return None
     check_found(source, context.columns, {name for export in exports for name in export.named})
     dropped = label_tiers([export for export in exports if isinstance(export, Tiers)], context.columns)
+    move_to_recordings(exports, layout)
     dropped += drop_predictions(exports)
     _name_observers(source, exports)
     second_opinions = take_second_opinions(exports, context.columns.reference)

@@ -4,7 +4,7 @@ import difflib
 import os
 import re
 import unicodedata
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from functools import cached_property
 from itertools import takewhile
 from pathlib import Path
@@ -33,10 +33,11 @@ class VideoNames:
     A path that exists below the folder is itself. Any other means the video with the same name, whatever its
     capitals; failing that, with the same name before the suffix, since videos get converted. Of several, it
     is the one that shares the most folders with the path. The folder is listed only when that is needed.
+    ``ids`` has the paths of the recordings of a layout, whose ids come before the names of files.
     """
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
+    def __init__(self, folder: Path, ids: Mapping[str, str] | None = None) -> None:
+        self.folder, self.ids = folder, ids or {}
         self._found: dict[str, str | None] = {}
         self._claims: dict[str, tuple[_Parts, str, str]] = {}
 
@@ -51,7 +52,7 @@ class VideoNames:
             DatasetError: several videos may be meant, or two different paths lead to one video.
         """
         if name not in self._found:
-            video = self._exact(name)
+            video = self.ids.get(name) or self._exact(name)
             if not video and (video := self._by_name(name, where)):
                 self._claim(video, name, where)
             self._found[name] = video
@@ -166,7 +167,8 @@ class VideoNames:
 
     @cached_property
     def _named(self) -> dict[str, list[str]]:
-        return _grouped((_parts(video)[-1], video) for video in self._videos)
+        of_ids = _grouped(("".join(_parts(name)[-1:]), video) for name, video in self.ids.items())
+        return _grouped((_parts(video)[-1], video) for video in self._videos) | of_ids
 
     @cached_property
     def _stems(self) -> dict[str, list[str]]:

@@ -11,7 +11,6 @@ from cocon.datasets.registry import listing_of
 from cocon.datasets.splits import limited_to, with_labels_to_choose_by
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import output_file
-from cocon.shards import shard_of
 from cocon.workflow.lists import as_text, members_of, states_of, table_of, tracked
 
 log = logging.getLogger(__name__)
@@ -48,7 +47,7 @@ def run(args: argparse.Namespace) -> None:
     listing, what = listing_of(settings), "the data set"
     videos = listing.videos
     if args.shard is not None:
-        videos = [video for video in listing.stored if shard_of(video.id, args.shards) == args.shard]
+        videos = [video for video in listing.stored if video.shard(args.shards) == args.shard]
         what = f"shard {args.shard} of {args.shards}"
     files = states_of(videos) if tracked(settings) and args.expect else None
     found = table_of(videos, files, labels=True) if args.shard is None else members_of(videos, files)

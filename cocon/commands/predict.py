@@ -146,6 +146,7 @@ def _check(args: argparse.Namespace) -> None:
 def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     """The scores of the videos; with an output they are kept beside it until the block has succeeded."""
     from cocon.datasets.inputs import videos_from
+    from cocon.datasets.preview import preview
     from cocon.inference.labeller import zero_shot_labeller
     from cocon.inference.observed import own_files, with_signals
     from cocon.inference.outputs.results import Results, check_format
@@ -172,6 +173,9 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         )
     elif model:
         videos = with_signals(videos, model, views_of(args), args.table)
+    beside = next(iter(args.output), args.summary) or Path(Path(args.videos[0]).resolve().name or "videos")
+    for line in preview(videos, beside.with_suffix(".regions.jpg")):
+        log.info("%s", line)
     with model.features if model else _text_model(machine) as features:
         scorer = model if model and not args.labels else zero_shot_labeller(args.labels, features)
         scoring = partial(predictor, scorer, args.timeline, args.fast)

@@ -11,10 +11,13 @@ from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.findings import named, without_file
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.datasets.own.folder_table import unlisted
+from cocon.datasets.own.layout import layout_to_train
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
+from cocon.datasets.own.unobeyed import refuse_unobeyed
 from cocon.datasets.own.untrimmed.events import NONE, Event
 from cocon.datasets.own.untrimmed.listing import Untrimmed
+from cocon.datasets.preview import preview
 from cocon.datasets.registry import Listing
 from cocon.errors import DatasetError
 from cocon.machine.host import available_cores
@@ -29,12 +32,17 @@ def review_table(config: Config, name: str, section: FolderDataset, listing: Lis
     """Say what a table marks, which videos it lacks, and which of its labels are not used.
 
     Raises:
-        DatasetError: a later table of a project names a file that does not exist.
+        DatasetError: a later table of a project names a file that does not exist, or a new project would
+            pass over a region or a start.
     """
     videos, results = listing.videos, config.results / name
     if takes_any_table(section):
         _check_new_rows(videos, results / "manifest.csv")
+    if not (results / "shards").exists():  # what was learned without them stays
+        refuse_unobeyed(section)
     if listing.untrimmed:
+        for shown in preview(layout_to_train(section.videos), Path(f"{name}.regions.jpg")):
+            say(shown)
         say(f"{section.table}: {listing.untrimmed.summary}")
         if listing.has_events:
             say(textwrap.indent(_by_class(listing.untrimmed.events), "  "))

@@ -1,6 +1,7 @@
 """``cocon data check``: a data set's files against its lists, before hours are spent on them."""
 
 import contextlib
+import hashlib
 import json
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -35,7 +36,7 @@ from cocon.errors import DatasetError
 from cocon.files import atomic_path, file_lock, fingerprint, prepare_for_spreadsheets, sha256_of
 from cocon.shards.format import FileState
 from cocon.text.terminal import printable, say
-from cocon.video import Span, VideoError, open_video
+from cocon.video import Footage, Span, VideoError, open_video
 
 #: splits shown side by side; tested groups that are named
 _COLUMNS, _GROUPS = 3, 4
@@ -139,7 +140,10 @@ def facts_of(path: Path, span: Span | None = None) -> Facts:
 @lru_cache(maxsize=16)
 def _checksum(path: Path, *_state: int) -> str:
     """The ranges of a recording follow each other: its file is read once."""
-    return sha256_of(path)
+    if (footage := Footage.of(path)).is_file:
+        return sha256_of(path)
+    parts = [_checksum(file, *FileState.of(file)[:2]) for file in footage.files]
+    return hashlib.sha256(repr([parts, footage.region]).encode()).hexdigest()
 
 
 def _copies(videos: Sequence[Video], memory: Path, processes: int) -> list[tuple[Video, Video]]:

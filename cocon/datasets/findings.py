@@ -30,7 +30,9 @@ from cocon.datasets.splits import (
 )
 from cocon.errors import DatasetError
 from cocon.files.videos import left_out_in_words, videos_below
+from cocon.shards.format import FileState
 from cocon.text.words import look_alike
+from cocon.video import Footage
 from cocon.video.decoder import share_kept
 
 log = logging.getLogger(__name__)
@@ -341,6 +343,7 @@ def _in_the_folder(videos: Sequence[Video], folder: Path) -> Iterator[Finding]:
         return real(where), name
 
     listed = {place(video.location) for video in videos}
+    listed |= {place(file) for each in listed if "#" in each[1] for file in Footage.of(Path(*each)).files}
     left_out: list[Path] = []
     misplaced, unlisted = [], []
     for path in videos_below(folder, left_out=left_out) if folder.is_dir() else ():
@@ -378,7 +381,12 @@ def named(examples: Iterable[str], most: int = _EXAMPLES) -> str:
 def without_file(videos: Sequence[Video]) -> list[Video]:
     """Those whose file is missing."""
     there = _files_of(videos)
-    return [video for video in videos if video.id not in there]
+    return [video for video in videos if video.id not in there and not _has_its_files(str(video.location))]
+
+
+def _has_its_files(location: str) -> bool:
+    """Whether it is a region or several files, and all are there."""
+    return "#" in location and FileState.of(Path(location)).known
 
 
 def _same_files(videos: Sequence[Video]) -> list[list[Video]]:

@@ -6,6 +6,7 @@ import contextlib
 import csv
 import gc
 import math
+import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from operator import itemgetter
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from cocon.errors import DatasetError
 from cocon.files import atomic_text
-from cocon.shards.format import UNKNOWN, FileState, sha256_in
+from cocon.shards.format import UNKNOWN, FileState, sha256_in, shard_of
 from cocon.text.tables import open_table
 from cocon.text.times import parse_time
 from cocon.text.words import look_alike
@@ -74,6 +75,11 @@ class Video:
     def path(self) -> Path:
         """Where the file is. Created on access: 300,000 paths take longer than all other fields."""
         return Path(self.location)
+
+    def shard(self, shards: int) -> int:
+        """Which of so many shards stores it. The regions of a file share theirs, and so its decoding."""
+        file, region, _ = os.path.basename(self.location).rpartition("xywh=")
+        return shard_of(f"{file}@{(self.span or [0])[0]:.0f}" if region else self.id, shards)
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Video) and self._values() == other._values()

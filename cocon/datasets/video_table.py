@@ -6,7 +6,6 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import cache
 from pathlib import Path
 
 from cocon.annotations.columns import Row, check_found, known_names, named, read_rows, to_type, usual_column
@@ -22,6 +21,7 @@ from cocon.files.videos import refuse_url
 from cocon.text.tables import Table, open_table
 from cocon.text.words import listed
 from cocon.video import Footage, VideoError, open_video
+from cocon.video.opening import per_file
 
 #: the column that numbers the files of a recording
 _PART = ("part", "part number", "order", "chapter", "segment", "file number")
@@ -66,7 +66,7 @@ def _name_columns(table: Table, columns: Columns) -> tuple[RangeColumns | None, 
     check_found(table.path, columns, asked)
     if video := asked.get(columns.video) or usual_column(table, "video"):
         table.rename(video, "video")
-    table.need("video", hint=f"it needs video; or add {to_type('video', next(iter(table.columns), 'NAME'))}")
+    table.need("video", hint=f"it needs video; or add {to_type('video', 'NAME')}")
     if len(columns.label) > 1:
         raise DatasetError(f"a video of {table.path} has one label", "name one column of labels")
     for label in columns.label:
@@ -153,17 +153,18 @@ def _is_whole(video: Video) -> bool:
 
 
 def _check_regions(videos: Sequence[Video]) -> None:
-    size_of = cache(_size)
     for video in videos:
         files, region = Footage.of(video.path)
-        if region and (size := size_of(files[0])) and (misfit := region.misfit(*size)):
+        misfit = ""
+        with contextlib.suppress(VideoError):  # reported with the other missing and damaged files
+            misfit = region.misfit(*_size(files[0])) if region else ""
+        if misfit:
             raise DatasetError(
                 f"{video.origin}: {misfit}", "correct the line; x and y are its top left corner"
             )
 
 
+@per_file
 def _size(file: Path) -> tuple[int, ...]:
-    """Height and width, px; nothing of a file that is reported with the other missing and damaged ones."""
-    with contextlib.suppress(VideoError), open_video(file, as_displayed=True) as video:
+    with open_video(file, as_displayed=True) as video:
         return next(iter(video)).shape[:2]
-    return ()

@@ -16,6 +16,7 @@ from cocon.labelling.table import LabelTable, name_of
 from cocon.report.pictures import spaced, thumbnail
 from cocon.shards import ShardSet
 from cocon.text.terminal import printable
+from cocon.video.source import for_browser
 
 #: of a clip, at most; they are one picture, and JPEG ends at 65,500 px
 _FRAMES = 120
@@ -70,11 +71,12 @@ def _clip(video: Video, shards: ShardSet, folder: Path) -> dict[str, Any]:
     count, height, width, _ = frames_THWC.shape
     seconds = float(np.nan_to_num(times[-1] - times[0])) or count / _SLOWEST
     played = min(seconds, count / _SLOWEST) if count == _FRAMES else seconds
-    link = quote(os.fsencode(os.path.relpath(os.path.realpath(video.path), folder.resolve())))
+    file, offset = for_browser(video.path, times[0])
+    link = quote(os.fsencode(os.path.relpath(os.path.realpath(file), folder.resolve())))
     name = printable(name_of(video))
     if video.span:
         name += f", {times[0]:.1f} to {times[-1]:.1f} s"
-        link += f"#t={times[0]:.3f},{times[-1]:.3f}"
+        link += f"#t={times[0] + offset:.3f},{times[-1] + offset:.3f}"
     return {
         "name": name,
         "link": link,

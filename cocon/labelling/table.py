@@ -8,6 +8,7 @@ from typing import Self
 from cocon.datasets.manifest import Video, splits_of
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.files.videos import video_id
+from cocon.video import Footage
 
 Row = dict[str, str]
 
@@ -46,8 +47,10 @@ class LabelTable:
 
 
 def name_of(video: Video) -> str:
-    """The path of a video's file below the folder of videos."""
+    """The path of a video's file below the folder of videos, or its id in the folder's layout."""
     stem = _id_of_file(video)
+    if not Footage.of(video.path).is_file:
+        return stem
     name = stem + video.path.suffix
     return name if video_id(PurePosixPath(name), video.path) == stem else stem  # a folder keeps its suffix
 

@@ -269,6 +269,15 @@ def browser_offset(path: Path) -> float:
     return 0.0
 
 
+def for_browser(path: Path, seconds: float) -> tuple[Path, float]:
+    """The file that shows a time of a recording, and the s that a web page must add to the recording's."""
+    files, number, start = Footage.of(path).files, 0, 0.0
+    with contextlib.suppress(VideoError):
+        starts = file_starts(path)[:-1] if files[1:] else (0.0,)
+        start = starts[number := bisect.bisect_right(starts, seconds, 1) - 1]
+    return files[number], browser_offset(files[number]) - start
+
+
 def is_video(path: Path) -> bool:
     """Whether a file, whatever its name, has at least two frames that can be decoded."""
     try:

@@ -32,8 +32,9 @@ from cocon.datasets.splits import (
     with_labels_to_choose_by,
 )
 from cocon.errors import CoConError
-from cocon.shards import Shard, shard_of
+from cocon.shards import Shard
 from cocon.shards.format import FileState
+from cocon.video import Footage
 from cocon.workflow.rounds import as_pretrained
 
 _NAMED = 3  # of changed files
@@ -98,7 +99,7 @@ class VideoLists:
         """The videos of every shard of a data set."""
         shards: list[list[Video]] = [[] for _ in range(self.config.datasets[dataset].shards)]
         for video in self.listing(dataset).stored:
-            shards[shard_of(video.id, len(shards))].append(video)
+            shards[video.shard(len(shards))].append(video)
         return shards
 
     def _states(self, dataset: str) -> Mapping[str, FileState] | None:
@@ -114,8 +115,8 @@ class VideoLists:
         """
         with contextlib.suppress(OSError):
             for path, then, now in self._changes(dataset):
-                if now.size == then.size:
-                    os.utime(path, ns=(then.modified, then.modified))
+                for file in Footage.of(path).files if now.size == then.size else ():
+                    os.utime(file, ns=(then.modified, then.modified))
         self.files.cache_clear()
 
     def _changes(self, dataset: str) -> Iterator[tuple[Path, FileState, FileState]]:

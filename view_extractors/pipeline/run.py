@@ -21,7 +21,7 @@ from cocon.shards import Shard, ShardWriter, nobody
 from cocon.shards.format import FileState
 from cocon.shards.reader import verify
 from cocon.shards.writer import essential
-from cocon.video import Span, numbered_pictures
+from cocon.video import Footage, Span, numbered_pictures
 from view_extractors.base import Extractor, Output, Resources, SharedNetwork
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.stages import Decoding, Stages
@@ -175,7 +175,8 @@ def extract(
             wanted.append(output)
     check_content = functools.cache(_check_content)  # many ranges share a file
     for video_id, source in sources.items():
-        if wanted and source.known and (listed := checksums.get(video_id)):
+        listed = checksums.get(video_id)
+        if wanted and source.known and listed and Footage.of(videos[video_id]).is_file:
             check_content(videos[video_id], listed)
             sources[video_id] = source._replace(sha256=listed)
     summary = Summary()

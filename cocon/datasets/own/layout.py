@@ -1,11 +1,15 @@
 """``layout.csv`` in a folder of videos: which recordings are a region of a file, or several files."""
 
+import math
 import os
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from itertools import pairwise
 from pathlib import Path, PurePosixPath
 
 from cocon.annotations.columns import known_names, usual_column
+from cocon.annotations.layout import LaidOut
 from cocon.config.schema import Columns
 from cocon.datasets.cut_columns import region_columns
 from cocon.datasets.manifest import Video
@@ -13,7 +17,7 @@ from cocon.datasets.video_table import read_videos
 from cocon.errors import DatasetError
 from cocon.files.videos import video_id
 from cocon.text.tables import open_table
-from cocon.video import Footage
+from cocon.video import Footage, VideoError, file_starts
 
 LAYOUTS = ("layout.csv", "layout.xlsx")
 
@@ -46,10 +50,41 @@ def layout_to_train(folder: Path) -> list[Video]:
             )
         name = os.path.relpath(video.path, folder)
         is_unnamed = video.id.partition(f"{name}@")[0] in ("", name)
+        video.location = folder / name  # as the rows of annotations will have it
         found[video.path] = (
             replace(video, id=video_id(PurePosixPath(name), video.path)) if is_unnamed else video
         )
     return list(found.values())
+
+
+def laid_out(folder: Path) -> list[LaidOut]:
+    """The same for the readers of annotations; raises DatasetError if the clock of one is not known."""
+    found = []
+    for video in layout_to_train(folder):
+        name, *files = (os.path.relpath(each, folder) for each in (video.path, *Footage.of(video.path).files))
+        try:
+            starts = file_starts(video.path) if files[1:] else (0.0, math.inf)
+        except VideoError as error:
+            raise DatasetError(f"{video.origin}: {error.message}", "correct its row, or delete it") from None
+        times = dict(zip(files, pairwise(starts), strict=True))
+        found.append(LaidOut(video.id, name, times, video.span or (0.0, math.inf), video.cells))
+    return found
+
+
+def of_recordings(rows: Sequence[Video], layout: Sequence[Video]) -> list[Video]:
+    """The rows of a table with the ids of the layout. One of a whole file is one of all its recordings."""
+    meant: dict[str, list[Video]] = defaultdict(list)
+    for video in layout:
+        for name in {video.id, str(video.path), *map(str, Footage.of(video.path).files)}:
+            meant[name].append(video)
+    found = []
+    for row in rows:
+        recordings = meant.get(str(row.location)) or meant.get(row.id, [])
+        found += [
+            replace(row, id=each.id, location=each.path, group=each.id if row.group == row.id else row.group)
+            for each in recordings
+        ] or [row]
+    return found
 
 
 def other_files(files: Iterable[Path], layout: Sequence[Video]) -> list[Path]:

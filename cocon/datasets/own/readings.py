@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 from cocon.annotations.read import Reading, read_annotations
 from cocon.config.schema import FolderDataset
+from cocon.datasets.own.layout import laid_out
 
 #: of each block of :func:`read_once` that is open: by what was asked, and whether of recordings
 _kept: list[dict[tuple[str, bool], Reading]] = []
@@ -36,6 +37,7 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
         settings.columns,
         literal=settings.literal_labels,
         maybe_clips=not settings.untrimmed,
+        layout=laid_out(settings.videos),
     )
     if not reading:
         return None

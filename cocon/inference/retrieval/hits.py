@@ -17,7 +17,8 @@ from cocon.inference.outputs.results import write_table
 from cocon.inference.outputs.timeline_files import clock
 from cocon.inference.retrieval.index import Hit
 from cocon.text.terminal import printable
-from cocon.video import Span, VideoError, browser_offset, open_video
+from cocon.video import Span, VideoError, open_video
+from cocon.video.source import for_browser
 
 #: px of a thumbnail's longer side
 _SIDE = 200
@@ -55,12 +56,13 @@ def write_page(path: Path, query: str, hits: Sequence[Hit]) -> None:
     results = [
         {
             "name": printable(hit.video),
-            "link": quote(os.fsencode(os.path.relpath(os.path.realpath(hit.video), path.parent.resolve()))),
-            "offset": browser_offset(Path(hit.video)),
+            "link": quote(os.fsencode(os.path.relpath(os.path.realpath(file), path.parent.resolve()))),
+            "offset": offset,
             "pictures": _thumbnails(hit),
             **hit._asdict(),
         }
         for hit in hits
+        for file, offset in [for_browser(Path(hit.video), hit.start)]
     ]
     template = files(__package__).joinpath("assets", "search.html.jinja").read_text(encoding="utf-8")
     page = Environment(autoescape=True, trim_blocks=True).from_string(template)

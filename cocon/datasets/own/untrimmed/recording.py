@@ -3,11 +3,12 @@
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
-from pathlib import Path, PurePosixPath
+from pathlib import PurePosixPath
 
 from cocon.annotations import NONE
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TRAIN, Video
+from cocon.datasets.own.layout import layout_to_train, other_files
 from cocon.datasets.own.untrimmed.chunks import extent_of, within
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
@@ -17,7 +18,7 @@ from cocon.video import Span
 
 @dataclass(frozen=True)
 class Recording:
-    """One file.
+    """One file, or what the folder's layout makes of files.
 
     Attributes:
         video: the whole of it.
@@ -47,10 +48,10 @@ class Recording:
 
 def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, Recording]:
     """All videos of the folder, and those outside it that the table names, by id."""
-    files: dict[str, Path] = {}
-    for path in signals_below(settings.videos) or videos_below(
-        settings.videos, all_formats=settings.all_formats
-    ):
+    layout = layout_to_train(settings.videos)
+    files = {video.id: video.path for video in layout}
+    below = signals_below(settings.videos) or videos_below(settings.videos, all_formats=settings.all_formats)
+    for path in other_files(below, layout):
         name = recording_id(PurePosixPath(path.relative_to(settings.videos)), path)
         if files.setdefault(name, path) != path:
             raise DatasetError(

@@ -14,6 +14,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video
 from cocon.datasets.own import folder
 from cocon.datasets.own.labels import combined_labels
+from cocon.datasets.own.layout import layout_to_train, of_recordings
 from cocon.datasets.own.ranges import check_ends
 from cocon.datasets.own.readings import annotations_of
 from cocon.errors import DatasetError
@@ -66,6 +67,7 @@ def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: R
         video = folder.video_of(settings, row | roles | {"label": row["label"] or NONE}, where, column_of)
         splits = _roles(settings, video)
         rows.append(replace(video, label=row["label"], splits=splits, span=None if span == _WHOLE else span))
+    rows = of_recordings(rows, layout_to_train(settings.videos))
     # The rest of a recording may be unknown from its very end on.
     check_ends(row for row in rows if row.label or (row.span or _WHOLE).end < math.inf)
     several = {} if settings.literal_labels else combined_labels(row.label for row in rows)

@@ -1,0 +1,48 @@
+"""Refuses what would change the meaning of a data set's table, and is not obeyed in training."""
+
+import contextlib
+
+from cocon.annotations.columns import known_names, usual_column
+from cocon.config.schema import FolderDataset
+from cocon.datasets.cut_columns import open_range_columns, region_columns
+from cocon.datasets.own.layout import read_layout
+from cocon.errors import DatasetError
+from cocon.text.tables import Table, open_table
+from cocon.text.words import listed
+
+
+def refuse_unobeyed(settings: FolderDataset) -> None:
+    """Raise DatasetError for regions outside a layout and, of clips, for a layout or half a range."""
+    layout = read_layout(settings.videos)
+    if layout and not settings.untrimmed:
+        raise DatasetError(
+            f"{layout[0].origin}: a layout is for uncut recordings, and these videos are taken for clips",
+            "give a table of events with start and end, or rename the layout",
+        )
+    if not (table := _table_of_videos(settings)):
+        return
+    if not layout and (regions := region_columns(table)):
+        raise DatasetError(
+            f"{table.path} has regions in {listed(regions.names)}, but whole pictures would be learned from",
+            f"list them in {settings.videos / 'layout.csv'} as video,id,x,y,width,height; "
+            "if the columns mean something else, rename them",
+        )
+    times = (
+        open_range_columns(table, settings.columns) if settings.ranges and not settings.untrimmed else None
+    )
+    if times and not (times.start and times.end) and not times.is_duration:
+        raise DatasetError(
+            f"{table.path} has '{times.start or times.end}', but whole files would be learned from",
+            "a range needs both start and end; if the column means something else, rename it",
+        )
+
+
+def _table_of_videos(settings: FolderDataset) -> Table | None:
+    """None of a tool's export, and of a folder."""
+    if settings.table and settings.table.is_file():
+        with (
+            contextlib.suppress(DatasetError),
+            open_table(settings.table, known_names(settings.columns)) as table,
+        ):
+            return table if settings.columns.video or usual_column(table, "video") else None
+    return None
