@@ -14,6 +14,10 @@ class FileServer(ThreadingHTTPServer):
         files: content by path, with the leading slash.
         limit: bytes after which every answer breaks off.
         ranges: whether it can resume.
+        part: bytes of a range that it sends at most, as it says.
+        shift: bytes by which a range begins later than was asked for.
+        tells_size: whether the answer to a range has the size of the file.
+        stalls: whether it keeps a connection open and silent after the last byte.
         status: when set, the answer to every request.
         asked: path and Range header of every request.
     """
@@ -23,6 +27,7 @@ class FileServer(ThreadingHTTPServer):
         self.files: dict[str, bytes] = {}
         self.limit = 10**9
         self.ranges = True
+        self.part, self.shift, self.tells_size, self.stalls = 10**9, 0, True, False
         self.status = 0
         self.asked: list[tuple[str, str | None]] = []
 
@@ -47,9 +52,15 @@ class _Handler(BaseHTTPRequestHandler):
             self.send_error(416)
             return
         self.send_response(206 if start else 200)
+        if start:
+            start, size = start + self.server.shift, len(content) if self.server.tells_size else "*"
+            content = content[: start + self.server.part]
+            self.send_header("Content-Range", f"bytes {start}-{len(content) - 1}/{size}")
         self.send_header("Content-Length", str(len(content) - start))
         self.end_headers()
         self.wfile.write(content[start : start + self.server.limit])
+        if self.server.stalls:
+            self.rfile.read()
 
     def log_message(self, *args: object) -> None:
         pass

@@ -6,7 +6,6 @@ What has arrived is never overwritten: a reply has to repeat its last bytes befo
 import logging
 import os
 import re
-import shutil
 import ssl
 import threading
 import time
@@ -39,6 +38,7 @@ OVERLAP = 256
 _BLOCK = 1 << 20
 _AGENT = {"User-Agent": f"cocon/{__version__}"}
 _HUB = "https://huggingface.co"
+_RANGE = re.compile(r"bytes[ =](\d+)-(\d+)/(?:(\d+)|\*)", re.I)
 _WEB_PAGE = re.compile(rb"\s*<(!doctype html|html)", re.I)
 
 
@@ -207,7 +207,8 @@ def _complete(offer: Offer, partial: Path, patient: bool) -> None:
 def fetch_rest(url: str, partial: Path, size: int = 0, patience: float | None = None) -> None:
     """Append the bytes of ``url`` that ``partial`` lacks, in one attempt.
 
-    A server that cannot resume sends the file from its start, which is compared with what is there.
+    A server that cannot resume sends the file from its start, which is compared with what is there. One
+    that sends only a part of the range (RFC 9110, 15.3.7) is asked for the next.
 
     Args:
         url: of the whole file.
@@ -220,30 +221,50 @@ def fetch_rest(url: str, partial: Path, size: int = 0, patience: float | None = 
         AssetError: it cannot be reached, or the connection broke; what came is kept.
         OSError: the disk is full; what came is kept.
     """
-    start = max(0, bytes_in(partial) - OVERLAP)
+    is_complete = False
     try:
-        with _open(url, start, patience) as answer:
-            start = start if answer.status == 206 else 0
-            length = answer.headers.get("Content-Length", "")
-            expected = start + int(length) if length.isdecimal() else size
-            log.debug("%s: status %s, %s bytes to come after %d", url, answer.status, length, start)
-            if not start and _WEB_PAGE.match(answer.peek(100)):
-                led = f" ({answer.url})" if answer.url != url else ""
-                raise RefusedError(f"{url} sent a web page{led}, not the file")
-            if size and expected != size:
-                raise RefusedError(f"{url} has {expected:,} bytes, not {size:,}")
-            if 0 < expected < bytes_in(partial) or not _repeats(answer, partial, start):
-                raise _contradiction(url, partial)
-            with full_disk_named(partial), partial.open("ab") as sink:
-                shutil.copyfileobj(answer, sink, _BLOCK)
-                sink.flush()
-                os.fsync(sink.fileno())
+        while not is_complete:
+            with _open(url, start := max(0, bytes_in(partial) - OVERLAP), patience) as answer:
+                is_complete = _append(answer, url, partial, start, size)
     except (OSError, HTTPException) as error:
         if no_room(error):
             raise
         raise _explained(error, url, partial) from error
-    if bytes_in(partial) < expected:
-        raise AssetError(f"the connection broke after {bytes_in(partial)} of {expected} bytes of {url}")
+
+
+def _append(answer: HTTPResponse, url: str, partial: Path, asked: int, size: int) -> bool:
+    """Keep the new bytes of an answer to a request from the byte ``asked`` on; whether they were the last."""
+    had, (start, end, total) = bytes_in(partial), _range_of(answer, asked)
+    log.debug("%s: status %s, bytes %d to %d of %d", url, answer.status, start, end, total)
+    if not start and _WEB_PAGE.match(answer.peek(100)):
+        led = f" ({answer.url})" if answer.url != url else ""
+        raise RefusedError(f"{url} sent a web page{led}, not the file")
+    if size and total not in (0, size):
+        raise RefusedError(f"{url} has {total:,} bytes, not {size:,}")
+    if start > asked:
+        raise RefusedError(f"{url} sent its bytes from {start:,} on, not from {asked:,}")
+    total = total or size
+    if 0 < total < had or not _repeats(answer, partial, start):
+        raise _contradiction(url, partial)
+    with full_disk_named(partial), partial.open("ab") as sink:
+        while block := answer.read1(_BLOCK):  # read() would drop what it has when the connection stalls
+            sink.write(block)
+            sink.flush()
+        os.fsync(sink.fileno())
+    has = bytes_in(partial)
+    if has < (end or total) or had == has < total:
+        raise AssetError(f"the connection broke after {has} of {total or end} bytes of {url}")
+    # Where nobody knows the size, only an answer without a new byte shows that a part was the last one.
+    return has >= total if total else answer.status != 206 or has == had
+
+
+def _range_of(answer: HTTPResponse, asked: int) -> tuple[int, int, int]:
+    """Where an answer begins and ends in the file, and the file's size; bytes, 0 where it does not say."""
+    if answer.status == 206 and (found := _RANGE.fullmatch(answer.headers.get("Content-Range", "").strip())):
+        return int(found[1]), int(found[2]) + 1, int(found[3] or 0)
+    start, length = asked if answer.status == 206 else 0, answer.headers.get("Content-Length", "")
+    end = start + int(length) if length.isdecimal() else 0
+    return start, end, end
 
 
 def _open(url: str, start: int, patience: float | None) -> HTTPResponse:

@@ -164,3 +164,33 @@ def test_a_mirror_of_the_hub_is_asked_in_its_place(
     monkeypatch.setenv("HF_ENDPOINT", "127.0.0.1")
     with pytest.raises(AssetError, match="has to begin with https://"):
         download(["https://huggingface.co/datasets/a.rar"], tmp_path / "a.rar", PIN)
+
+
+@pytest.mark.parametrize("pin", [PIN, Pin()], ids=["pinned", "unknown"])
+@pytest.mark.parametrize(("tells_size", "shift"), [(True, 0), (False, 0), (True, -500)])
+def test_a_range_may_come_in_parts(
+    server: FileServer, tmp_path: Path, pin: Pin, tells_size: bool, shift: int
+) -> None:
+    server.part, server.tells_size, server.shift = 70_000, tells_size, shift
+    (tmp_path / "a.rar.part").write_bytes(CONTENT[:1000])
+    download([server.add("/a.rar", CONTENT)], tmp_path / "a.rar", pin)
+    assert (tmp_path / "a.rar").read_bytes() == CONTENT
+
+
+@pytest.mark.parametrize(("key", "sentence"), [("shift", "from 1,000 on"), ("part", "after 1000 of 5000")])
+def test_a_range_that_leaves_a_hole_or_brings_nothing_is_no_file(
+    server: FileServer, tmp_path: Path, key: str, sentence: str
+) -> None:
+    setattr(server, key, OVERLAP)
+    (tmp_path / "a.rar.part").write_bytes(bytes(1000))
+    with pytest.raises(AssetError, match=sentence):
+        download([server.add("/a.rar", bytes(5000))], tmp_path / "a.rar", Pin())
+
+
+def test_the_bytes_before_a_stall_are_kept(
+    server: FileServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("cocon.files.download.TIMEOUT", 0.5)
+    server.limit, server.stalls = 200_000, True
+    download([server.add("/a.rar", CONTENT)], tmp_path / "a.rar", PIN)
+    assert server.asked[-1] == ("/a.rar", f"bytes={200_000 - OVERLAP}-")
