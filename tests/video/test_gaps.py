@@ -35,3 +35,13 @@ def test_a_camera_that_drops_unchanged_frames_gives_the_frames_of_one_that_does_
 def test_a_slow_camera_drops_nothing(tmp_path: Path) -> None:
     path = write(tmp_path / "slow.mp4", [np.zeros((32, 32, 3), np.uint8)] * 6, times=range(0, 6000, 1000))
     assert [time for time, _ in shown(path, None)] == pytest.approx(range(6))
+
+
+@pytest.mark.parametrize("close", [[10], [2010], [2010, 2020, 2030]])
+def test_close_timestamps_do_not_make_a_slow_camera_one_that_drops_frames(
+    tmp_path: Path, close: list[int]
+) -> None:
+    times = sorted([*range(0, 8000, 200), *close])
+    path = write(tmp_path / "slow.mp4", [np.zeros((32, 32, 3), np.uint8)] * len(times), times=times)
+    with open_video(path, fill_gaps=True) as video:
+        assert [round(1000 * each.time) for each in video.instants()] == times
