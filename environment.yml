@@ -21,7 +21,7 @@ dependencies:
   - safetensors >=0.4
   - scikit-learn >=1.5
   - scipy >=1.13
-  - pytorch >=2.6
+  - pytorch >=2.6,<2.15
   - tensorboard >=2.18
   - threadpoolctl >=3.1
   - tqdm >=4.66

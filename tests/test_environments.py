@@ -57,7 +57,7 @@ def test_one_opencv_and_no_more(repository: Path) -> None:
     assert len(set(importlib.metadata.packages_distributions()["cv2"])) == 1
 
 
-REQUIREMENT = re.compile(r"([\w-]+)(>=([\w.]+)(?:,<\d+)?)(; .+)?")
+REQUIREMENT = re.compile(r"([\w-]+)(>=([\w.]+)(?:,<[\d.]+)?)(; .+)?")
 
 
 def required(repository: Path, extra: str) -> dict[str, re.Match[str]]:

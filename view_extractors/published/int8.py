@@ -83,7 +83,7 @@ def _exported(files: ModelFiles, inputs: Inputs) -> Any:
     try:
         with warnings.catch_warnings(action="ignore"):  # of the tracer; the size of the images is fixed
             torch.onnx.export(encoder, example, file, opset_version=20, dynamo=False, **options)  # type: ignore[arg-type]
-    except (RuntimeError, ValueError) as error:
+    except (RuntimeError, ValueError, TypeError, ImportError) as error:  # also of a torch without the tracer
         reason = str(error).partition("\n")[0]
         raise AssetError(
             f"the model {files.source} cannot be converted to int8: {reason}", "set precision to float32"
