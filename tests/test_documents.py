@@ -148,7 +148,7 @@ def test_the_page_on_shards_shows_the_script(repository: Path) -> None:
     script = (repository / "examples" / "read_a_shard.py").read_text()
     section = (repository / "docs" / "shard_format.md").read_text().partition("## User block")[0]
     blocks = re.findall(r"```python\n(.*?)```", section, re.S)
-    assert [block in script for block in blocks] == [True, True]
+    assert [block in script for block in blocks] == [True]
 
 
 def test_the_example_of_a_backend_finds_a_motion(repository: Path) -> None:

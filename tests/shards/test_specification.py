@@ -5,11 +5,15 @@ import zlib
 from pathlib import Path
 from typing import Any
 
+import cv2
 import h5py
+import lz4.block
 import numpy as np
 import pytest
+from scipy.fft import idctn
 from xxhash import xxh64_intdigest
 
+from cocon.compat.dct import quantisation
 from cocon.shards import Shard
 from cocon.shards.codecs import encode_as
 from tests.shards.written import MASKS, PICTURES, recorded, write_shard
@@ -35,13 +39,40 @@ def test_pictures(repository: Path, path: Path, codec: Any, view: str, channels:
     np.testing.assert_array_equal(snippet(repository, codec)["picture"], Shard(path).read("a", [0])[0])
 
 
+def dct_as_specified(frame: bytes) -> np.ndarray:
+    height, width = np.frombuffer(frame, "<u2", 2, 4).tolist()
+    grids = [(-(-height // side), -(-width // side)) for side in (8, 16, 16)]  # blocks down, blocks across
+    ends = np.cumsum([down * across for down, across in grids])
+    wide = np.frombuffer(
+        frame, [("index", "<u4"), ("value", "<i2")], int.from_bytes(frame[8:12], "little"), 12
+    )
+    values = np.frombuffer(lz4.block.decompress(frame[12 + wide.nbytes :], 64 * ends[-1]), np.int8).astype(
+        int
+    )
+    values[wide["index"]] = wide["value"]
+    ycc = []
+    for part, (down, across), table in zip(
+        np.hsplit(values.reshape(64, -1), ends[:2]), grids, (0, 1, 1), strict=True
+    ):
+        part[0] = part[0].cumsum()
+        coefficients = (part.T * quantisation(frame[2])[table]).reshape(down, across, 8, 8)
+        blocks = idctn(coefficients, axes=(2, 3), norm="ortho")
+        plane = np.floor(blocks + 0.5).clip(-128, 127).transpose(0, 2, 1, 3).reshape(8 * down, 8 * across)
+        if table:  # bilinear: 3/4 and 1/4
+            plane = cv2.resize(plane[: -(-height // 2), : -(-width // 2)], None, fx=2, fy=2)
+        ycc.append(plane[:height, :width])
+    y, cb, cr = ycc
+    rgb = np.stack([y + 1.402 * cr, y - 0.344136 * cb - 0.714136 * cr, y + 1.772 * cb], axis=2) + 128
+    return rgb.round().clip(0, 255).astype(np.uint8)
+
+
 @pytest.mark.parametrize("video", ["1x1", "1x9", "9x1", "15x17", "16x16", "45x70", "90x121", "squares"])
-def test_dct(repository: Path, path: Path, video: str) -> None:
+def test_dct(path: Path, video: str) -> None:
     """The specification is the decoder's slow twin: they differ by the rounding of colours."""
     old = Shard(recorded("dct", path.with_name("dct.h5")))
     picture = old.read(video, [0])[0]
-    write_shard(path, "rgb", "dct", {"a": list(old.stored(video, [0]))}, picture.shape[:2])
-    off = np.abs(snippet(repository, "dct")["picture"].astype(int) - picture)
+    (frame,) = old.stored(video, [0])
+    off = np.abs(dct_as_specified(bytes(frame)).astype(int) - picture)
     assert off.mean() < 0.1
     assert off.max() <= 1
 
