@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 
 from cocon.config.schema import Dataset
 from cocon.datasets.manifest import TEST, TRAIN, Video
-from cocon.datasets.registry import listing_of, source
+from cocon.datasets.registry import Listing, listing_of, source
 from cocon.datasets.splits import evaluated_splits, pretraining_splits, role_in
 from cocon.errors import DatasetError
 
@@ -41,14 +41,16 @@ class Roles:
     marked: float = 0.0
 
 
-def roles_of(name: str, settings: Dataset) -> tuple[Roles, list[Video]]:
+def roles_of(name: str, settings: Dataset, listing: Listing | None = None) -> tuple[Roles, list[Video]]:
     """The numbers of a data set and the videos that are extracted: from its lists, or as published.
+
+    The lists are read unless their ``listing`` is given.
 
     Raises:
         DatasetError: there are no lists, and it is not known how large the data set is.
     """
     try:
-        listing = listing_of(settings)
+        listing = listing or listing_of(settings)
     except DatasetError:
         official = source(settings.kind).official
         if (extent := official.extent) is None:

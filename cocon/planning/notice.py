@@ -2,14 +2,14 @@
 
 import shutil
 from collections import Counter
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.public.get import room_needed
-from cocon.datasets.registry import source
+from cocon.datasets.registry import Listing, source
 from cocon.errors import ConfigError, OutputError
 from cocon.files.hub import is_cached
 from cocon.files.weights import WEIGHTS
@@ -40,6 +40,7 @@ class Notice:
         cores: that jobs may use; None: they go to a cluster.
         gpus: that jobs may use here.
         conda: where the environments of backends are created; None: they get none.
+        listings: the lists that have been read, by data set.
     """
 
     config: Config
@@ -48,6 +49,7 @@ class Notice:
     cores: int | None
     gpus: int
     conda: Path | None = None
+    listings: Mapping[str, Listing] = field(default_factory=dict)
 
     def lines(self) -> list[str]:
         """The notice, for a target that begins with a public data set."""
@@ -105,7 +107,7 @@ class Notice:
             kept
             for name, beginnings in rows.items()
             if config.datasets[name].published  # the length of other videos is unknown
-            for stage in typical_plan(config, name, self.gpus).stages()
+            for stage in typical_plan(config, name, self.gpus, self.listings.get(name)).stages()
             if (kept := [jobs for jobs in stage if jobs.row.startswith(beginnings)])
         ]
 

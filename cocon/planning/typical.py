@@ -6,7 +6,7 @@ backends without an entry here may be off by a factor of two or more.
 
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.published import Extent
-from cocon.datasets.registry import source
+from cocon.datasets.registry import Listing, source
 from cocon.planning.amount import roles_of
 from cocon.planning.costs import ExtractionCosts, Rate, Rates, ViewCost
 from cocon.planning.stages import Plan
@@ -33,16 +33,17 @@ _VECTOR = 1500
 _PROBE, _SEARCH = 2e-6, 2e-8
 
 
-def typical_plan(config: Config, dataset: str, gpus: int) -> Plan:
+def typical_plan(config: Config, dataset: str, gpus: int, listing: Listing | None = None) -> Plan:
     """The plan of a public data set, whose lists need not be there.
 
     Args:
         config: the configuration.
         dataset: name of the data set.
         gpus: of the machine; 0: everything runs on its cores.
+        listing: its lists, if they have been read.
     """
     settings, recipe = config.datasets[dataset], config.recipe_of(dataset)
-    roles, _ = roles_of(dataset, settings)
+    roles, _ = roles_of(dataset, settings, listing)
     extent = source(settings.kind).official.extent
     assert extent, "every public data set has one"
     frames = extent.frames / extent.videos * roles.videos * share_kept(extent.fps, recipe.extraction.fps)

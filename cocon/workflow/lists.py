@@ -58,7 +58,7 @@ class VideoLists:
         self.pretrained = cache(self._pretrained)
         self.shards = cache(self._shards)
         self.members = cache(self._members)
-        self.table = cache(self._table)
+        self._tables = cache(self._table)
         self.training = cache(self._training)
         self.splits = cache(self._splits)
         self.splits_independent = cache(self._splits_independent)
@@ -166,11 +166,14 @@ class VideoLists:
         listed = {name for video in self.videos(dataset) for name in video.splits}
         return stand_apart(self.config.datasets[dataset], len(listed))
 
-    def _table(self, dataset: str, *, labels: bool, split: str = "") -> Identity:
+    def table(self, dataset: str, *, labels: bool, split: str = "") -> Identity:
         """Identifies the table of a data set's videos: groups, roles, files, and labels on request.
 
         With a split (or ``common``, ``all``, ``any``) the roles are those in it only.
         """
+        return self._tables(dataset, labels, split)
+
+    def _table(self, dataset: str, labels: bool, split: str) -> Identity:
         # The features of marked ranges change with their times, and the pretraining does not.
         marked = split == ANY and self.listing(dataset).untrimmed
         videos = self.videos(dataset) if labels or marked else self.pretrained(dataset)
@@ -283,15 +286,18 @@ def table_of(
 
     Of one split and without labels, it only covers which videos are trained on.
     """
+    written: dict[tuple[tuple[str, str], ...], str] = {}  # a table has few combinations of roles
 
-    def row(video: Video) -> str:
-        found = video.splits if not split else {split: role_in(video, split)}
-        roles = {
-            name: role for name, role in found.items() if role == TRAIN or (role and (labels or not split))
-        }
-        return f"{video.group}\t{sorted(roles.items())}\t{video.label if labels else ''}"
+    def roles(video: Video) -> str:
+        if (key := tuple(video.splits.items())) not in written:
+            found = video.splits if not split else {split: role_in(video, split)}
+            every = labels or not split
+            written[key] = str(
+                sorted((n, role) for n, role in found.items() if role == TRAIN or (role and every))
+            )
+        return written[key]
 
-    return _identity({video.id: row(video) for video in videos}, files)
+    return _identity({v.id: f"{v.group}\t{roles(v)}\t{v.label if labels else ''}" for v in videos}, files)
 
 
 def identity_of_table(path: Path | str, *, labels: bool, split: str = "") -> Identity:
@@ -350,5 +356,5 @@ def as_text(identity: Identity) -> str:
 
 def _digest(lines: Iterable[str]) -> str:
     """16 hexadecimal digits that identify some lines."""
-    text = "".join(f"{line}\n" for line in lines)
+    text = "\n".join([*lines, ""])
     return hashlib.sha256(text.encode("utf-8", "surrogateescape")).hexdigest()[:16]

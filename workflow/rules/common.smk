@@ -214,14 +214,27 @@ def keep_defaults():
 # ---- From wildcards to values.
 
 
+def with_signature(function):
+    """Snakemake inspects a function several times per job, which takes longer than most calls."""
+    function.__signature__ = inspect.signature(function)
+    return function
+
+
+@functools.cache
+def check_section(key):
+    """Stop if this data set or ablation has a fault."""
+    checked(CONFIG.check)(key)
+
+
 def bind_wildcards(function, **fixed):
     """Adapt a function to Snakemake: its parameters are filled by name from the wildcards, `project` and `config`."""
     names, call = inspect.signature(function).parameters, checked(function)
 
+    @with_signature
     def of_wildcards(wildcards):
         known = {"project": PROJECT, "config": CONFIG, **dict(wildcards.items()), **fixed}
         for name in {"dataset", "ablation"} & known.keys():
-            checked(CONFIG.check)(f"{name}s.{known[name]}")
+            check_section(f"{name}s.{known[name]}")
         return call(**{name: known[name] for name in names if name in known})
 
     return of_wildcards
@@ -237,6 +250,7 @@ def inputs(function, **fixed):
     """The files that the job of a function of cocon.workflow reads, by name."""
     job_of = bind_job(function, **fixed)
 
+    @with_signature
     def of_wildcards(wildcards):
         job = job_of(wildcards)
         files = {**job.inputs, "shards": stored(job.inputs.get("shards", [])), "changed": changed(job)}
@@ -251,9 +265,9 @@ def parameters(function, **fixed):
     """That job's `options`, the folder of its `shards`, and the command that writes its `record`."""
     job_of = bind_job(function, **fixed)
     return dict(
-        options=lambda wildcards: job_of(wildcards).options,
+        options=with_signature(lambda wildcards: job_of(wildcards).options),
         shards=folder_of_shards,
-        record=lambda wildcards, output: RECORDS.command(job_of(wildcards), output),
+        record=with_signature(lambda wildcards, output: RECORDS.command(job_of(wildcards), output)),
     )
 
 
@@ -271,6 +285,7 @@ def growing(**resources):
     """
 
     def by_attempt(name, value):
+        @with_signature
         def of_job(wildcards, attempt):
             grown = attempt * (value(wildcards) if callable(value) else value)
             return min(grown, JOBS.features.runtime_minutes) if name == "runtime" else grown
@@ -305,6 +320,7 @@ def resources_of_training(job):
     )
 
 
+@with_signature
 def folder_of_shards(wildcards, input):
     """The folder with a folder of shards per view, if any is read; of a storage, the local copies."""
     return os.path.dirname(os.path.dirname(input.shards[0])) if input.shards else ""

@@ -2,6 +2,7 @@
 # plans the rest once it is done.
 
 from collections import defaultdict
+from contextlib import suppress
 
 from snakemake_interface_logger_plugins.common import LogEvent
 
@@ -71,7 +72,12 @@ def announce(verb, dataset):
     cores = min(available_cores(), workflow.resource_settings.cores or available_cores())
     gpus = GPUS.here if GPUS.of_job() else 0
     prefix = Path(workflow.deployment_settings.conda_prefix or ".snakemake/conda") if USES_CONDA else None
-    notice = Notice(CONFIG, verb, dataset, None if on_cluster() else cores, gpus, prefix)
+    listings = {}
+    for name in downloads.new_to(CONFIG, verb, dataset):
+        if not awaited_as(name):
+            with suppress(CoConError):  # what is missing is said after the notice
+                listings[name] = PROJECT.lists.listing(name)
+    notice = Notice(CONFIG, verb, dataset, None if on_cluster() else cores, gpus, prefix, listings)
     NOTICES.append(notice)
     logger.warning(printable("\n".join(notice.lines()), keep="\n"))
 

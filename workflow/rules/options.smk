@@ -1,10 +1,12 @@
 # Snakemake's options that select jobs (docs/reruns.md): they hold before a download as after it, and one that
 # selects nothing is an error. Snakemake has no hook for this, so methods of its graph of jobs are wrapped.
 
+import gc
 import shutil
 
 from snakemake.io import is_flagged
 
+from cocon.datasets.manifest import no_collection
 from cocon.shards.writer import previous_shard, work_folder
 
 
@@ -78,7 +80,9 @@ def build_with_options(build=workflow._build_dag):
     until_after_downloads(dag)
     want_last_outputs(dag)
     delete_shards_wholly(dag)
-    build()
+    with no_collection():  # the jobs stay until the end
+        build()
+        gc.freeze()
     if workflow.touch and AWAITED and waiting_targets(dag):
         targets = " ".join(f"get_{name}" for name in AWAITED.values())
         raise WorkflowError(

@@ -138,12 +138,15 @@ def _rows(path: Path) -> Iterator[tuple[int, tuple[str, ...]]]:
     with open_table(path, COLUMNS) as table:
         table.need(*COLUMNS)
         cells = itemgetter(*map(table.columns.index, COLUMNS))
+        labels: dict[str, str] = {}  # each is checked once
         for line, row in table.rows(whole=True):
-            label, *rest = map(cell_text, cells(row))
-            if not rest[0]:
+            label, youtube_id, start, end = map(cell_text, cells(row))
+            if not youtube_id:
                 raise DatasetError(f"{path}, line {line}: the column youtube_id is empty", "delete the line")
-            check_text(label, "label", f"{path}, line {line}")
-            yield line, (" ".join(label.split()), *rest)
+            if label not in labels:
+                check_text(label, "label", f"{path}, line {line}")
+                labels[label] = " ".join(label.split())
+            yield line, (labels[label], youtube_id, start, end)
 
 
 _DOWNLOAD = Download(_LIST_NAME, _LISTS, list_parts, is_replacement, _BYTES_PER_CLIP)
