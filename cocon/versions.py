@@ -29,7 +29,7 @@ STAGES: dict[str, int] = {
     "frame_size": 1,
     "ablation": 1,
     "curves": 1,
-    "audit": 1,
+    "audit": 2,
     "summary": 2,
     "report": 2,
     "model": 1,

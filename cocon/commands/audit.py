@@ -48,7 +48,7 @@ def run(args: argparse.Namespace) -> None:
     splits = [labelled_split(videos, name, need_test=False) for name in args.splits]
     audit = Audit(find_duplicates(shards, [split for split in splits if split.test]))
     for name, found in audit.duplicates.items():
-        counts = f"{len(found.copies):,} are copies, {len(found.same_scene):,} more show the same scene"
+        counts = f"{len(found.copies):,} are copies, {len(found.same_scene):,} more may show the same scene"
         say(f"split {name}, test videos that match a training video: {counts}")
     if files:
         features, split = read_views(files, args.manifest, args.splits[0], need_test=False)

@@ -19,10 +19,12 @@ class Duplicates:
     Attributes:
         copies: pictures and motion match.
         same_scene: only the pictures look alike, as in two clips of one recording.
+        confirmed: those of ``same_scene`` in which details match, and not only colours.
     """
 
     copies: dict[str, str] = field(default_factory=dict)
     same_scene: dict[str, str] = field(default_factory=dict)
+    confirmed: list[str] = field(default_factory=list)
 
 
 @dataclass(frozen=True)

@@ -1,14 +1,15 @@
 """Finds test videos that are copies of training videos or show the same scene, in their stored frames."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 
 import numpy as np
 
 from cocon.datasets.labelled_split import Split
 from cocon.datasets.own.copies import FRAMES, SKETCH_FRAMES, find_copies, signature, sketch
-from cocon.datasets.own.scenes import colour_histogram, same_scene
+from cocon.datasets.own.scenes import colour_histogram
 from cocon.evaluation.audit import MOST_SCENES, Duplicates
+from cocon.evaluation.same_scene import Scenes
 from cocon.registry.views import PHOTOGRAPH
 from cocon.shards import ShardSet
 
@@ -34,6 +35,12 @@ class _Signatures(Mapping[str, np.ndarray]):
         return len(self._ids)
 
 
+def spaced_frames(shards: ShardSet, video: str) -> np.ndarray:
+    """The frames by which a video is compared with all others, ``uint8`` (8, H, W, C)."""
+    last = min(FRAMES, shards.videos[video].frames) - 1
+    return shards.read(video, np.linspace(0, last, SKETCH_FRAMES).round())
+
+
 def find_duplicates(shards: ShardSet, splits: Sequence[Split]) -> dict[str, Duplicates]:
     """The duplicates between the labelled training and test videos of each split, by its name.
 
@@ -49,14 +56,12 @@ def find_duplicates(shards: ShardSet, splits: Sequence[Split]) -> dict[str, Dupl
     sample = {listed[row] for row in np.random.default_rng(0).permutation(len(listed))[:MOST_SCENES]}
     for video in listed:
         if (info := shards.videos.get(video)) and info.usable:
-            spaced = np.linspace(0, min(FRAMES, info.frames) - 1, SKETCH_FRAMES).round()
-            frames_THWC = shards.read(video, spaced)
+            frames_THWC = spaced_frames(shards, video)
             if shards.view == PHOTOGRAPH and video in sample:
                 looks[video] = colour_histogram(list(frames_THWC))
             if shards.view == PHOTOGRAPH or np.ptp(frames_THWC, axis=0).any():
                 sketches[video] = sketch(signature(frames_THWC))
-    ids = list(looks)
-    alike = [(ids[i], ids[j]) for i, j, _ in same_scene(np.stack(list(looks.values())))] if looks else []
+    scenes = Scenes(looks, partial(spaced_frames, shards)) if looks else None
     found = {}
     for split in splits:
         test, train = (
@@ -65,9 +70,7 @@ def find_duplicates(shards: ShardSet, splits: Sequence[Split]) -> dict[str, Dupl
         copies: dict[str, str] = {}
         for video, original, _ in sorted(find_copies(test, train, sketches), key=lambda pair: -pair[2]):
             copies.setdefault(video, original)
-        scenes: dict[str, str] = {}
-        for video, other in (pair[::step] for pair in alike for step in (1, -1)):
-            if video in split.test and other in split.train and video not in copies:
-                scenes.setdefault(video, other)
-        found[split.name] = Duplicates(copies, scenes)
+        shared = scenes.shared([v for v in split.test if v not in copies], split.train) if scenes else {}
+        confirmed = [video for video, match in shared.items() if match.confirmed]
+        found[split.name] = Duplicates(copies, {v: match.video for v, match in shared.items()}, confirmed)
     return found

@@ -72,7 +72,7 @@ class Headline:
             what = "is a copy of a training video" if copies == 1 else "are copies of training videos"
             yield f"{copies:,} of {result.n:,} test videos {what}. {_remainder(no_copies)}"
         if scenes > copies and (no_scenes is None or (no_copies or 0) - no_scenes >= _NOTICEABLE):
-            what = f"{'shows' if scenes == 1 else 'show'} the same scene as a training video"
+            what = f"probably show{'s' * (scenes == 1)} the same scene as a training video"
             yield f"{scenes:,} of {result.n:,} test videos {what}. {_remainder(no_scenes)}"
         if result.low <= result.chance:
             guess = "always predicting the most frequent class" if self.table.unequal else "chance"

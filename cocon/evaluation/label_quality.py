@@ -37,7 +37,6 @@ def check_labels(
 ) -> tuple[list[LabelIssue], list[CurvePoint], int]:
     """Likely label errors, the learning curve, and the number of training videos that were examined.
 
-    Training videos are judged by fits without their group, test videos by the fit on the training videos.
     ``unlabelled`` are the split's other training videos, see :func:`learning_curve`.
 
     Raises:
@@ -51,6 +50,19 @@ def check_labels(
         train={train[row]: split.train[train[row]] for row in kept},
         test={video: split.test[video] for video in test},
     )
+    probabilities, classifier = held_out_probabilities(split, groups, features, settings)
+    curve = learning_curve(split, groups, features, classifier, [v for v in unlabelled if v in known_ids])
+    return label_issues(split, probabilities), curve, len(classifier.held_out)
+
+
+def held_out_probabilities(
+    split: Split, groups: Mapping[str, str], features: Mapping[str, Features], settings: EnsembleSettings
+) -> tuple[dict[str, np.ndarray], LinearEnsemble]:
+    """The probabilities (C,) of the videos of a split, which all views must have, and its classifier.
+
+    Training videos are judged by fits without their group, test videos by the fit on the training videos.
+    """
+    test = list(split.test)
     classifier = fit_classifier(
         features,
         split.train,
@@ -63,9 +75,7 @@ def check_labels(
     tested_NC = classifier.probabilities({view: features[view].vectors(test) for view in classifier.weights})
     known = set(split.train.values())  # a class without training videos is never predicted
     tested = {video: row for video, row in zip(test, tested_NC, strict=True) if split.test[video] in known}
-    issues = label_issues(split, {**classifier.held_out, **tested})
-    others = [video for video in unlabelled if video in known_ids]
-    return issues, learning_curve(split, groups, features, classifier, others), len(classifier.held_out)
+    return {**classifier.held_out, **tested}, classifier
 
 
 def label_issues(split: Split, probabilities: Mapping[str, np.ndarray]) -> list[LabelIssue]:

@@ -81,8 +81,10 @@ def test_the_accuracy_without_copies_and_without_the_same_scenes(capsys: pytest.
     assert Path("summary.csv").read_text().splitlines()[0].count(",copies,top1_without_copies") == 1
     for video, warned in (("9", True), ("10", False)):  # only a scene that raises the accuracy
         write_json(Path("audit.json"), {"duplicates": {"1": {"same_scene": {video: "1"}}}})
-        assert ("1 of 4 test videos shows the same scene" in summarised(capsys, METRICS)) == warned
-        assert shown(duplicates, Inputs(Path())).texts("h3") == ["Same scene 1 test video"]
+        assert ("1 of 4 test videos probably shows the same scene" in summarised(capsys, METRICS)) == warned
+        assert shown(duplicates, Inputs(Path())).texts("h3") == ["Possibly the same recording 1 test video"]
+    write_json(Path("audit.json"), {"duplicates": {"1": {"same_scene": {"9": "1"}, "confirmed": ["9"]}}})
+    assert shown(duplicates, Inputs(Path())).texts("h3") == ["Same scene 1 test video"]
 
 
 def test_unequal_classes_have_the_most_frequent_one_as_baseline(capsys: pytest.CaptureFixture[str]) -> None:

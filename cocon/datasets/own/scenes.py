@@ -17,7 +17,7 @@ _SIZE = (64, 48)  # px
 _NEIGHBOURS = 12
 #: of the median distance to all videos: the least scale, for scenes with more clips than neighbours
 _LEAST_SCALE = 0.2
-#: relative distance below which two videos show one scene
+#: relative distance below which a split keeps two videos together; generous, as a false pair costs little
 _SAME = 0.75
 #: factor on the distance of videos of two classes
 _OTHER_CLASS = 1.5
@@ -48,10 +48,10 @@ def colour_histogram(frames: Sequence[np.ndarray]) -> np.ndarray:
     return np.asarray(look / np.linalg.norm(look), np.float32)
 
 
-def same_scene(looks_ND: np.ndarray) -> list[tuple[int, int, float]]:
-    """The pairs of videos that probably show one scene: their rows and relative distance, closest first."""
+def same_scene(looks_ND: np.ndarray, limit: float = _SAME) -> list[tuple[int, int, float]]:
+    """The pairs of videos that may show one scene: their rows and relative distance, closest first."""
     pairs = _neighbours(looks_ND, np.zeros(len(looks_ND), int))
-    return sorted(((*pair, d) for pair, d in pairs.items() if d < _SAME), key=lambda found: found[2])
+    return sorted(((*pair, d) for pair, d in pairs.items() if d < limit), key=lambda found: found[2])
 
 
 def _neighbours(looks_ND: np.ndarray, classes_N: np.ndarray) -> Pairs:
