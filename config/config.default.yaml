@@ -8,73 +8,71 @@
 # or the program's [list, each text]
 include: []
 results: results  # folder for everything that is computed [path]
-shard_storage: ''  # s3://bucket/folder for the shards; empty: among the results [text]
-seed: 0  # seed of initialisation, sampling and augmentation [whole number]
+shard_storage: ''  # s3://bucket/folder for the shards; empty: among the results
+seed: 0  # seed of initialisation, sampling and augmentation [integer]
 device: auto  # where networks run; auto: on a GPU if the machine has one [auto, cpu or cuda]
 views: [rgb, flow, mask, pose]  # what is extracted, pretrained and evaluated [list, each rgb, flow, mask or pose]
 # the Python interpreter of each backend that is installed in another environment [for tvl1, raft, selfie, blazepose,
 # torchvision, detectron2, movenet or mmpose: path]
 interpreters: {}
-# image that jobs run in with --sdm apptainer: a file, or a place such as docker://...; empty: none [text]
-container: ''
+container: ''  # image that jobs run in with --sdm apptainer: a file, or a place such as docker://...; empty: none
 # in config.yaml and its copies, the release whose recipes the file came with: a value that differs from them is yours,
-# and applies to existing projects too [text]
+# and applies to existing projects too
 release: ''
 paper: []  # data sets that fill the paper's table of results [list, each text]
 
 jobs:  # How the stages run: threads, memory, time, and all else that does not change a result.
   render:  # Resources for rendering the demo.
     # time limit of a job on a cluster, in minutes; rules without such a key never ask for more than that of features
-    # [whole number ≥ 1]
+    # [integer ≥ 1]
     runtime_minutes: 240
-    threads: 2  # CPU cores of a job [whole number ≥ 1]
-    memory_mb: 4000  # memory of a job, MB, for a scheduler; doubled, then tripled on a retry [whole number ≥ 1]
+    threads: 2  # CPU cores of a job [integer ≥ 1]
+    memory_mb: 4000  # memory of a job, MB, for a scheduler; doubled, then tripled on a retry [integer ≥ 1]
   extract:  # Resources for extracting one shard.
     runtime_minutes: 240
-    threads: null  # CPU cores of a job; null: 1, or 4 for each of its GPUs [whole number ≥ 1 or null]
+    threads: null  # CPU cores of a job; null: 1, or 4 for each of its GPUs [integer ≥ 1 or null]
     # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: 4000, or 8000 for each of its GPUs
-    # [whole number ≥ 1 or null]
+    # [integer ≥ 1 or null]
     memory_mb: null
     max_failed_fraction: 0.05  # a shard fails if more than this fraction of its videos cannot be read [number 0 to 1]
   pretrain_stage1:  # Resources for pretraining; threads and memory are those of a node, for all its processes.
     # epochs between two measurements for the training curves, which are a linear probe, k-NN and neighbours on training
-    # videos; the first comes before the training, and 0 turns them off [whole number ≥ 0]
+    # videos; the first comes before the training, and 0 turns them off [integer ≥ 0]
     probe_every: 0
-    # number of training videos in such a measurement, of which a quarter is tested [whole number ≥ 8]
-    probe_videos: 400
-    checkpoint_every: 1  # epochs between two checkpoints, which are always at least a minute apart [whole number ≥ 1]
+    probe_videos: 400  # number of training videos in such a measurement, of which a quarter is tested [integer ≥ 8]
+    checkpoint_every: 1  # epochs between two checkpoints, which are always at least a minute apart [integer ≥ 1]
     # a long epoch also gets a checkpoint every so many minutes; 0 turns that off [number ≥ 0]
     checkpoint_minutes: 30.0
-    # number of checkpoints that are kept; an older one is used if the newest is damaged [whole number ≥ 1]
+    # number of checkpoints that are kept; an older one is used if the newest is damaged [integer ≥ 1]
     keep_checkpoints: 2
     # processes that load data; with 0, the training process does it; auto is 0 on a CPU, and on a GPU one less than the
-    # threads, if shared memory suffices [whole number ≥ 0 or auto]
+    # threads, if shared memory suffices [integer ≥ 0 or auto]
     workers: auto
-    # memory for decoded frames, MB, of all workers together; 0: decode every time [whole number ≥ 0]
+    # memory for decoded frames, MB, of all workers together; 0: decode every time [integer ≥ 0]
     cache_megabytes: 1000
     loggers: []  # where the curves go in addition to log.jsonl and tensorboard/ [list, each wandb or mlflow]
-    tf32: true  # a GPU rounds the factors of products in float32 to 10 bits (TF32), and is faster [true or false]
-    fused_optimiser: true  # on a GPU a step of the optimiser is one kernel [true or false]
-    pin_memory: true  # batches are in page-locked memory, so that copies to the GPU are asynchronous [true or false]
+    tf32: true  # a GPU rounds the factors of products in float32 to 10 bits (TF32), and is faster
+    fused_optimiser: true  # on a GPU a step of the optimiser is one kernel
+    pin_memory: true  # batches are in page-locked memory, so that copies to the GPU are asynchronous
     runtime_minutes: 2880
     threads: null
     memory_mb: null
-    nodes: 1  # machines of a cluster that train together [whole number ≥ 1]
-    # number of GPUs per machine, each of which gets a process; without GPUs, these processes run on the CPU [whole
-    # number ≥ 1]
+    nodes: 1  # machines of a cluster that train together [integer ≥ 1]
+    # number of GPUs per machine, each of which gets a process; without GPUs, these processes run on the CPU [integer ≥
+    # 1]
     gpus: 1
   pretrain_stage2:  # Resources for pretraining all views together.
     # as in jobs.pretrain_stage1: every key that is not given below
-    threads: null  # CPU cores of a job; null: 4, or 8 for each of its GPUs [whole number ≥ 1 or null]
+    threads: null  # CPU cores of a job; null: 4, or 8 for each of its GPUs [integer ≥ 1 or null]
     # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: 8000, or 16000 for each of its GPUs
-    # [whole number ≥ 1 or null]
+    # [integer ≥ 1 or null]
     memory_mb: null
   features:  # Resources for computing features.
     # as in jobs.extract: runtime_minutes, threads, memory_mb
     # processes that decode frames; with 0, the main process does it; auto is 0 on a CPU, and on a GPU one less than the
-    # threads [whole number ≥ 0 or auto]
+    # threads [integer ≥ 0 or auto]
     workers: auto
-    batch_size: 16  # windows per forward pass [whole number ≥ 1]
+    batch_size: 16  # windows per forward pass [integer ≥ 1]
     amp: auto  # auto: a GPU computes in half precision, which rounds like TF32 (10 bits) [auto or 'off']
   finetune: {}  # Resources for fine-tuning.
     # as in jobs.pretrain_stage1: checkpoint_every, checkpoint_minutes, keep_checkpoints, workers, cache_megabytes,
@@ -82,8 +80,8 @@ jobs:  # How the stages run: threads, memory, time, and all else that does not c
 
 datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and eval_<name>
   demo:  # Synthetic human actions, rendered on this machine.
-    recipe: r18_128  # name of the recipe, under recipes, that this data set is processed with [text]
-    shards: 1  # HDF5 files per view; aim at 100-300 videos each, 600 beyond 100,000 [whole number 1 to 100000]
+    recipe: r18_128  # name of the recipe, under recipes, that this data set is processed with
+    shards: 1  # HDF5 files per view; aim at 100-300 videos each, 600 beyond 100,000 [integer 1 to 100000]
     splits: ['1']  # official splits to evaluate on [list, each text]
     # the views of this data set, a subset of the top-level key views; empty: all of them [list, each rgb, flow, mask or
     # pose]
@@ -91,32 +89,28 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # frozen models that are further views: xclip, dinov2, or any image encoder of transformers by its name on the model
     # hub or its folder [list, each text]
     published_models: []
-    shards_of: ''  # data set of the same videos whose shards are used; empty: its own [text]
-    pretrain_on: ''  # data set whose encoders are evaluated; empty: this one [text]
+    shards_of: ''  # data set of the same videos whose shards are used; empty: its own
+    pretrain_on: ''  # data set whose encoders are evaluated; empty: this one
     # which videos are evaluated; choose validation while you compare settings, so that the test videos stay unseen
     # [test or validation]
     evaluate_on: test
     # name of the split whose training videos are pretrained on; with each, every split gets its own encoders; common
-    # takes the videos that train in every split, and all takes all videos [text]
+    # takes the videos that train in every split, and all takes all videos
     pretrain_split: '1'
-    # extract again when the size or the time of a video file changes; false plans faster beyond 20,000 videos [true or
-    # false]
+    # extract again when the size or the time of a video file changes; false plans faster beyond 20,000 videos
     track_videos: true
-    # export_<name> evaluates the encoders first, and the model card has the accuracies [true or false]
-    card_accuracies: false
-    kind: demo  # rendered people doing ten actions [demo]
+    card_accuracies: false  # export_<name> evaluates the encoders first, and the model card has the accuracies
+    kind: demo  # rendered people doing ten actions
     root: data/demo  # where the videos and their ground truth are rendered to [path]
-    train_subjects: 8  # people in the training split [whole number ≥ 1]
-    test_subjects: 4  # other people, in the test split [whole number ≥ 1]
-    # further people, in the validation split; rendered with the others [whole number 0 to 500]
-    validation_subjects: 0
-    takes: 2  # clips per person and action [whole number ≥ 1]
-    frames: 48  # frames per clip, at 16 frames per second [whole number ≥ 1]
-    size: 160  # width and height of a clip, px [whole number ≥ 1]
-    seed: 0  # seed of people, clothes, rooms and motion [whole number]
-    truth_flow_every: 6  # ground-truth flow is rendered once in so many frames [whole number ≥ 1]
-    # the report compares every installed backend with the ground truth, as score_<name> does [true or false]
-    compare_backends: false
+    train_subjects: 8  # people in the training split [integer ≥ 1]
+    test_subjects: 4  # other people, in the test split [integer ≥ 1]
+    validation_subjects: 0  # further people, in the validation split; rendered with the others [integer 0 to 500]
+    takes: 2  # clips per person and action [integer ≥ 1]
+    frames: 48  # frames per clip, at 16 frames per second [integer ≥ 1]
+    size: 160  # width and height of a clip, px [integer ≥ 1]
+    seed: 0  # seed of people, clothes, rooms and motion [integer]
+    truth_flow_every: 6  # ground-truth flow is rendered once in so many frames [integer ≥ 1]
+    compare_backends: false  # the report compares every installed backend with the ground truth, as score_<name> does
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
     # as in datasets.demo: splits, views, published_models, shards_of, pretrain_on, evaluate_on, pretrain_split,
     # track_videos, card_accuracies
@@ -125,21 +119,21 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     archives: null  # where get_<name> puts its archives, or finds yours; null: next to the videos [path or null]
     # archives or folders that get_<name> takes as they are, instead of downloading [list, each path]
     from_archives: []
-    kind: ucf101  # UCF101 (Soomro et al. 2012) [ucf101]
+    kind: ucf101  # UCF101 (Soomro et al. 2012)
     videos: data/ucf101/videos  # folder with <Class>/v_<Class>_gXX_cYY.avi [path]
     lists: data/ucf101/lists  # folder with classInd.txt, trainlist01.txt, testlist01.txt, ... [path]
   hmdb51:  # HMDB51 in videos/<class>/<name>.avi and its official split lists.
     # as in datasets.ucf101: every key that is not given below
     recipe: r18_128
     shards: 1
-    kind: hmdb51  # HMDB51 (Kuehne et al. 2011) [hmdb51]
+    kind: hmdb51  # HMDB51 (Kuehne et al. 2011)
     videos: data/hmdb51/videos  # folder with <class>/<name>.avi [path]
     lists: data/hmdb51/lists  # folder with <class>_test_split1.txt, ... [path]
   kinetics400:  # Kinetics-400 in videos/<split>/<label>/<id>_<start>_<end>.mp4 and its csv lists.
     # as in datasets.ucf101: every key that is not given below
     recipe: r18_128
     shards: 1
-    kind: kinetics400  # Kinetics-400 (Kay et al. 2017) [kinetics400]
+    kind: kinetics400  # Kinetics-400 (Kay et al. 2017)
     videos: data/kinetics400/videos  # folder with <id>_<start>_<end>.mp4 anywhere below [path]
     lists: data/kinetics400/lists  # folder with train.csv and val.csv (test.csv if it has labels) [path]
   folder:  # Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...).
@@ -149,76 +143,71 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     splits: []  # those to evaluate on; empty: all of the table [list, each text]
     # which videos are pretrained on; with each, every split gets encoders from its own training videos; all splits
     # share one pretraining with common (the videos that train in every split), with all, or with the name of a split
-    # [text]
     pretrain_split: each
-    kind: folder  # your own videos and their table [folder]
+    kind: folder  # your own videos and their table
     videos: /path/to/videos  # folder that the paths of the table start from [path]
     # CSV or Excel with the columns video, label, split (or split_1, ...), group; null: the folders are the classes
     # [path or null]
     table: null
-    # cross-validation instead of the column split: a number of folds, or leave_one_group_out [whole number or
+    # cross-validation instead of the column split: a number of folds, or leave_one_group_out [integer or
     # leave_one_group_out or null]
     folds: null
-    auto_split: false  # without a column split and without folds, a quarter of the groups is tested [true or false]
+    auto_split: false  # without a column split and without folds, a quarter of the groups is tested
     # videos that the table does not list are trained on without a label, and a changed label or split repeats neither
-    # pretraining nor features; cocon run FOLDER sets it [true or false]
+    # pretraining nor features; cocon run FOLDER sets it
     use_unlabelled: false
     # all videos of the folder are recordings that are stored whole, and the table marks events in them; cocon run
-    # FOLDER sets it for a table with times, and for long unlabelled videos [true or false]
+    # FOLDER sets it for a table with times, and for long unlabelled videos
     untrimmed: false
     # what the unmarked time of annotated recordings is; auto: background, but unknown where the events of a recording
     # plainly begin late or stop early [auto, background or unknown]
     unmarked: auto
     max_hours: 10  # largest number of hours that are extracted; chunks with events come first [number > 0]
     columns:  # how the table is read, where its names are unusual; --column sets it
-      video: ''  # the column with the video [text]
+      video: ''  # the column with the video
       # the columns, tiers or Label Studio's tags with the labels; tier: the names of ELAN's tiers are the labels [list,
       # each text]
       label: []
-      start: ''  # the column with the start, or with the time of each row [text]
-      end: ''  # the column with the end [text]
-      duration: ''  # the column with the duration, in place of the end [text]
+      start: ''  # the column with the start, or with the time of each row
+      end: ''  # the column with the end
+      duration: ''  # the column with the duration, in place of the end
       # unit of times that are plain numbers; auto takes it from the column's name, and otherwise seconds [auto, s, ms,
       # min or frames]
       unit: auto
-      observer: ''  # the column that says who has scored a row [text]
+      observer: ''  # the column that says who has scored a row
       # the observer who is learned from where several have scored a recording; empty: the one with the most recordings
-      # [text]
       reference: ''
     observed:  # by name, keypoint tracks or sensors of untrimmed recordings; --view sets it
       tracks:  # The files of a tracker or a sensor, one per recording.
         files: null  # their folder; null: the data set's own, which then needs no videos [path or null]
         # rows per second of files without times; null: a row per frame of the video [number > 0, ≤ 1e+06 or null]
         rate: null
-        training_only: false  # it takes part in pretraining, and no prediction needs it [true or false]
+        training_only: false  # it takes part in pretraining, and no prediction needs it
 
 recipes:  # by name; how the videos of a data set become views, encoders and accuracies
   r18_128:  # The settings of extraction, pretraining and evaluation; the defaults are the paper's.
     extraction:  # How the views are made from videos; one sub-section per view.
-      brighten: false  # amplify dark frames, up to 16 times, before any view is extracted [true or false]
+      brighten: false  # amplify dark frames, up to 16 times, before any view is extracted
       # pictures as a player shows them: HDR is tone-mapped, pixels that are not square are stretched, and grey of more
-      # than 8 bit is scaled to the range that it uses [true or false]
+      # than 8 bit is scaled to the range that it uses
       as_displayed: false
       # a frame that shows nothing new but noise, flicker or a clock gets the results of the one before, and no flow
-      # [true or false]
       skip_unchanged: false
       # large frames are scaled to a shorter side of 240 px while they are decoded, for views that need no higher
-      # resolution [true or false]
+      # resolution
       scale_early: false
-      # where a camera has dropped frames, the one before is repeated, as a player shows it [true or false]
-      fill_gaps: false
+      fill_gaps: false  # where a camera has dropped frames, the one before is repeated, as a player shows it
       # frames per second that are stored, the same ones in every view; flow also reads frames in between; 0: all
       # [number ≥ 0]
       fps: 0.0
       rgb:  # Decoded frames.
-        short_side: 150  # stored size of the shorter side, px [whole number ≥ 1]
+        short_side: 150  # stored size of the shorter side, px [integer ≥ 1]
         codec: jpeg  # coding of stored frames; new frames are JPEG with either value [dct or jpeg]
-        jpeg_quality: 90  # quality of stored frames, on JPEG's scale [whole number 1 to 100]
+        jpeg_quality: 90  # quality of stored frames, on JPEG's scale [integer 1 to 100]
       flow:  # Optical flow from a frame to a later one, 2 channels, 8 bit, zero = 128.
         backend: tvl1  # the method; each has a section of its name [tvl1, tvl1_opencv, dis, farneback or raft]
         short_side: 150
-        # frames are scaled to this before the flow is computed, px; 0: full size [whole number ≥ 0]
-        compute_short_side: 0
+        compute_short_side: 0  # frames are scaled to this before the flow is computed, px; 0: full size [integer ≥ 0]
         bound: 20.0  # flow is clipped to +-bound px per frame, at stored size; 20: Rai et al. 2021 [number > 0]
         # flow is scaled to this many frames per second, whatever a video's own rate and even if it repeats frames; with
         # 0, it is the displacement to the next frame [number ≥ 0]
@@ -229,10 +218,10 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           lambda: 0.15  # weight of the data term, relative to the total variation [number > 0, ≤ 100]
           # coupling of the flow and its auxiliary copy, without unit; smaller: tighter [number > 0, ≤ 100]
           theta: 0.3
-          scales: null  # levels of the image pyramid, at most [whole number ≥ 1 or null]
+          scales: null  # levels of the image pyramid, at most [integer ≥ 1 or null]
           scale_step: null  # size of a level, as a fraction of the finer one [number > 0, < 1 or null]
-          warps: null  # warps at the finest level, at most; twice as many at coarser ones [whole number ≥ 1 or null]
-          iterations: null  # iterations per warp; coarser levels have more, by scale_step [whole number ≥ 1 or null]
+          warps: null  # warps at the finest level, at most; twice as many at coarser ones [integer ≥ 1 or null]
+          iterations: null  # iterations per warp; coarser levels have more, by scale_step [integer ≥ 1 or null]
           # a level ends when a warp changes the flow by less than this, px (root mean square) [number ≥ 0 or null]
           epsilon: null
           median_filter: null  # width of the median filter of the flow, px; 1: off [1, 3 or 5 or null]
@@ -240,25 +229,25 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           tau: 0.25  # time step of the numerical scheme, without unit [number > 0]
           lambda: 0.15  # weight of the data term, relative to the total variation [number > 0]
           theta: 0.3  # coupling of the flow and its auxiliary copy, without unit; smaller: tighter [number > 0]
-          scales: 5  # levels of the image pyramid, at most [whole number ≥ 1]
+          scales: 5  # levels of the image pyramid, at most [integer ≥ 1]
           scale_step: 0.8  # size of a level, as a fraction of the finer one [number > 0, < 1]
-          warps: 5  # warps per level [whole number ≥ 1]
+          warps: 5  # warps per level [integer ≥ 1]
           epsilon: 0.01  # iterations end when the update is below this, px (root mean square) [number > 0]
-          inner_iterations: 30  # iterations between two median filters, at most [whole number ≥ 1]
-          outer_iterations: 10  # rounds of inner iterations per warp, at most [whole number ≥ 1]
+          inner_iterations: 30  # iterations between two median filters, at most [integer ≥ 1]
+          outer_iterations: 10  # rounds of inner iterations per warp, at most [integer ≥ 1]
           median_filter: 5  # width of the median filter of the flow, px; 1: off [1, 3 or 5]
         dis:  # Dense inverse search (Kroeger et al. 2016).
           preset: medium  # OpenCV's preset: medium is the slowest and the most accurate [ultrafast, fast or medium]
         farneback:  # Polynomial expansion (Farneback 2003) by the names that OpenCV gives its parameters.
           scale_step: 0.5
-          levels: 3  # levels of the image pyramid [whole number ≥ 1]
-          window: 15  # width of the averaging window, px [whole number ≥ 1]
-          iterations: 3  # iterations per level [whole number ≥ 1]
+          levels: 3  # levels of the image pyramid [integer ≥ 1]
+          window: 15  # width of the averaging window, px [integer ≥ 1]
+          iterations: 3  # iterations per level [integer ≥ 1]
           neighbourhood: 5  # width of the polynomial's neighbourhood, px [5 or 7]
           sigma: 1.2  # width of the Gaussian of the polynomial, px [number > 0]
         raft:  # RAFT (Teed and Deng 2020) through torchvision, with its published weights.
           model: large  # small: four times faster on a CPU, errors on Sintel a third larger [large or small]
-          updates: 12  # updates (iterations) of the recurrent network [whole number ≥ 1]
+          updates: 12  # updates (iterations) of the recurrent network [integer ≥ 1]
       mask:  # Confidence that a pixel shows a person or, with the backend motion, any subject; 1 channel.
         # the method; each with options has a section of its name [selfie, blazepose, torchvision, detectron2 or motion]
         backend: selfie
@@ -267,15 +256,14 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           margin: 1.1  # side of the square, as a multiple of the longer side of the person's box [number 1 to 4]
           movenet:  # the person detector; with equal settings in pose.movenet the two views share it
             # longer side of the frames that the network sees, px; a larger one finds smaller persons, and takes longer
-            # [whole number 32 to 1280]
+            # [integer 32 to 1280]
             frame_long_side: 256
             # persons below this score, 0 to 1, are left out; with the default, a second person needs 0.2; a lower value
             # finds more who are small or blurred [number 0 to 1]
             score: 0.08
-            # largest number of persons per frame; those with the highest scores are kept [whole number 1 to 6]
-            persons: 6
+            persons: 6  # largest number of persons per frame; those with the highest scores are kept [integer 1 to 6]
             # only every fifth frame is searched as a whole, and the others around the persons that were found in it:
-            # faster, and whoever enters is found up to four frames late [true or false]
+            # faster, and whoever enters is found up to four frames late
             follow: false
         motion:  # What differs from the still scene.
           # fast: extraction.scale_early applies to masks of up to 120 px, which saves a second decoding, and a shake of
@@ -283,9 +271,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           preset: exact
         torchvision:  # Mask R-CNN or Keypoint R-CNN (He et al. 2017).
           score: 0.8  # detections below this score, 0 to 1, are left out; 0.8: Rai et al. 2021 [number 0 to 1]
-          # largest number of persons per frame; those with the highest scores are kept [whole number ≥ 1]
-          persons: 10
-          # shorter side of the frames that the network sees, px; the published weights expect 800 [whole number ≥ 1]
+          persons: 10  # largest number of persons per frame; those with the highest scores are kept [integer ≥ 1]
+          # shorter side of the frames that the network sees, px; the published weights expect 800 [integer ≥ 1]
           frame_short_side: 480
         detectron2:  # Panoptic FPN (Kirillov et al. 2019).
           # as in mask.torchvision: all keys
@@ -296,7 +283,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # the method; each with options has a section of its name [movenet, blazepose, torchvision, detectron2 or
         # mmpose]
         backend: movenet
-        short_side: 75  # size of the heatmaps' shorter side, px [whole number ≥ 1]
+        short_side: 75  # size of the heatmaps' shorter side, px [integer ≥ 1]
         sigma: 1.5  # width of a keypoint's Gaussian, px of the heatmap [number > 0]
         smoothing: none  # one_euro: keypoints are filtered along time [none or one_euro]
         movenet: {}  # MoveNet MultiPose Lightning (Google 2021).
@@ -318,20 +305,19 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           beta: 20.0  # Hz that the cutoff rises by at a speed of one person's size per second [number ≥ 0]
           speed_cutoff: 1.0  # cutoff of the speed itself, Hz [number > 0]
       published:  # Embeddings of a pretrained model: X-CLIP, DINOv2, or another image encoder of transformers.
-        frames: 2  # frames that an image encoder sees of every 2.4 s; X-CLIP sees 8 [whole number ≥ 1]
+        frames: 2  # frames that an image encoder sees of every 2.4 s; X-CLIP sees 8 [integer ≥ 1]
         # int8: ONNX Runtime on the CPU; float32: torch, on a GPU if there is one; auto: int8 for xclip and dinov2,
         # float32 for other models [auto, int8 or float32]
         precision: auto
-        halve_short: false  # the model sees half as many frames if a video lasts 1.6 s or less [true or false]
+        halve_short: false  # the model sees half as many frames if a video lasts 1.6 s or less
     clip:  # What the network sees of a video: N blocks of K frames.
-      blocks: 8  # N, blocks per clip (Rai et al. 2021) [whole number ≥ 1]
-      frames_per_block: 5  # K, frames per block (Rai et al. 2021) [whole number ≥ 1]
-      # stored frames from one used frame to the next; fewer in a video that is too short [whole number ≥ 1]
-      stride: 3
-      # the last blocks of a clip, which are predicted from the others (Rai et al. 2021) [whole number ≥ 1]
+      blocks: 8  # N, blocks per clip (Rai et al. 2021) [integer ≥ 1]
+      frames_per_block: 5  # K, frames per block (Rai et al. 2021) [integer ≥ 1]
+      stride: 3  # stored frames from one used frame to the next; fewer in a video that is too short [integer ≥ 1]
+      # the last blocks of a clip, which are predicted from the others (Rai et al. 2021) [integer ≥ 1]
       predicted_blocks: 3
       # side of the square that the network sees, px, by view; those not named keep these values (Rai et al. 2021) [for
-      # rgb, flow, mask or pose: whole number ≥ 1]
+      # rgb, flow, mask or pose: integer ≥ 1]
       crop: {rgb: 128, flow: 128, mask: 64, pose: 64}
       # the part of the frames that is scaled to the crop; centre: none is scaled, the crop is cut out (Rai et al.
       # 2021); whole: the whole picture; persons: a box around the persons of the clip, and the whole picture if there
@@ -347,48 +333,45 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # 2018); keypoint_mlp: Keypoint MLP (after Yang et al. 2019); convnet: 2D ConvNet (projection head of Chen et al.
       # 2020); tcn: Temporal ConvNet (Pavllo et al. 2019) [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet or tcn]
       encoder: resnet2d3d
-      # residual blocks per stage, of resnet2d3d only: 2 2 2 2 is ResNet-18, 3 4 6 3 ResNet-34 [list of 4, each whole
-      # number ≥ 1]
+      # residual blocks per stage, of resnet2d3d only: 2 2 2 2 is ResNet-18, 3 4 6 3 ResNet-34 [list of 4, each integer
+      # ≥ 1]
       layers: [2, 2, 2, 2]
-      width: 64  # channels of the stem; those of all stages but the last are in proportion [whole number ≥ 1]
-      features: 256  # D, channels of the last stage, in all views (Han et al. 2019) [whole number ≥ 1]
+      width: 64  # channels of the stem; those of all stages but the last are in proportion [integer ≥ 1]
+      features: 256  # D, channels of the last stage, in all views (Han et al. 2019) [integer ≥ 1]
       # what the encoder of rgb starts from; kinetics400: torchvision's weights of r2plus1d_18 (width 64, features 512)
       # or s3d (64, 1024), trained with labels [random or kinetics400]
       weights: random
       dropout: 0.1  # probability of dropout on the state of the ConvGRU (Han et al. 2019) [number 0 to 1]
-      # pose has the encoder keypoint_mlp, unless views.pose names an encoder or layers [true or false]
-      keypoint_encoder: false
+      keypoint_encoder: false  # pose has the encoder keypoint_mlp, unless views.pose names an encoder or layers
       views:  # encoder, layers and width of single views, where they differ
         rgb:  # What the network of one view has instead; D is common to all views, since L_sim compares them.
           # null: that of all views [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet or tcn or null]
           encoder: null
-          # residual blocks per stage, of resnet2d3d only; null: that of all views [list of 4, each whole number ≥ 1 or
-          # null]
+          # residual blocks per stage, of resnet2d3d only; null: that of all views [list of 4, each integer ≥ 1 or null]
           layers: null
-          width: null  # channels of the stem; null: that of all views [whole number ≥ 1 or null]
+          width: null  # channels of the stem; null: that of all views [integer ≥ 1 or null]
     pretraining:  # Two stages: every view alone with L_cpc, then all views together.
       weight_decay: 1.0e-05  # strength of the L2 penalty on the weights; 1e-5: Rai et al. 2021 [number ≥ 0]
       warmup_epochs: 0.0  # epochs in which the learning rate rises linearly, step by step; 0: off [number ≥ 0]
-      warmup_steps: 0  # steps of the optimiser, in place of warmup_epochs; 0: off [whole number ≥ 0]
+      warmup_steps: 0  # steps of the optimiser, in place of warmup_epochs; 0: off [integer ≥ 0]
       clip_gradient: 0.0  # largest L2 norm of the gradient; a larger one is scaled down to it; 0: off [number ≥ 0]
       # mixed precision: the type that convolutions compute in; auto: bf16 on a GPU that has it, off elsewhere (results
       # are not recomputed between these two); fp16 has a loss scale [auto, bf16, fp16 or 'off']
       amp: auto
-      # training steps run the networks through torch.compile; not together with amp on a CPU [true or false]
-      compile: false
+      compile: false  # training steps run the networks through torch.compile; not together with amp on a CPU
       # weights of convolutions have their channels last in memory; null: on a GPU (results are not recomputed between
       # null and false) [true or false or null]
       channels_last_3d: null
       optimiser: adam  # adam, as in the paper; muon (Jordan et al. 2024) learns more in few steps [adam or muon]
       # with optimiser muon: each step multiplies the weights by 1 - learning rate * weight_decay (Jordan et al. 2024);
-      # false: weight_decay is an L2 penalty, added to the gradient [true or false]
+      # false: weight_decay is an L2 penalty, added to the gradient
       decoupled_weight_decay: false
       # how the learning rate falls; plateau: when the validation loss stalls (Rai et al. 2021); step: tenfold at every
       # milestone; cosine: down to the minimum, step by step [plateau, step, cosine or constant]
       schedule: plateau
       milestones: [0.6, 0.8]  # with schedule step: fractions of the epochs [list, each number 0 to 1]
       plateau_factor: 0.1  # with schedule plateau: factor of the learning rate each time [number > 0, < 1]
-      plateau_patience: 10  # with schedule plateau: epochs without improvement [whole number ≥ 1]
+      plateau_patience: 10  # with schedule plateau: epochs without improvement [integer ≥ 1]
       minimum_learning_rate: 1.0e-05  # with the schedules plateau and cosine: the lowest learning rate [number ≥ 0]
       # fraction of the training groups held out; 0: no validation, no plateau [number ≥ 0, < 1]
       validation_fraction: 0.1
@@ -396,20 +379,19 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # with result best: the epoch with the lowest loss on videos held out, or with the highest accuracy of k-NN on
       # labelled training videos [validation_loss or probe]
       best_by: validation_loss
-      # with best_by probe: epochs between measurements; null: a twentieth of the training [whole number ≥ 1 or null]
+      # with best_by probe: epochs between measurements; null: a twentieth of the training [integer ≥ 1 or null]
       best_every: null
-      best_videos: 400  # with best_by probe: number of labelled training videos, at most [whole number ≥ 8]
-      sync_batch_norm: false  # batch norm over the batches of all processes of a distributed run [true or false]
+      best_videos: 400  # with best_by probe: number of labelled training videos, at most [integer ≥ 8]
+      sync_batch_norm: false  # batch norm over the batches of all processes of a distributed run
       stage1:  # Every view alone, with L_cpc; 100 epochs on UCF101, 80 on Kinetics-400 (Rai et al. 2021).
-        # passes over the training videos, one clip of each; null: steps are given [whole number ≥ 1 or null]
-        epochs: 100
+        epochs: 100  # passes over the training videos, one clip of each; null: steps are given [integer ≥ 1 or null]
         # steps of the optimiser, in place of epochs and rounded up to whole ones; a small data set then trains as long
-        # as a large one [whole number ≥ 1 or null]
+        # as a large one [integer ≥ 1 or null]
         steps: null
-        # with steps: at least this many epochs, so that many videos are trained on longer [whole number ≥ 0]
+        # with steps: at least this many epochs, so that many videos are trained on longer [integer ≥ 0]
         min_epochs: 0
-        batch_size: 16  # clips per process and batch (Rai et al. 2021: 16 on each of 4 GPUs) [whole number ≥ 1]
-        # batches whose mean gradient makes one step; each is contrasted within itself only [whole number ≥ 1]
+        batch_size: 16  # clips per process and batch (Rai et al. 2021: 16 on each of 4 GPUs) [integer ≥ 1]
+        # batches whose mean gradient makes one step; each is contrasted within itself only [integer ≥ 1]
         accumulate: 1
         learning_rate: 0.001  # learning rate at its highest, per step [number > 0]
       stage2:  # All views together, with all terms; 60 epochs on UCF101, 40 on Kinetics-400 (Rai et al. 2021).
@@ -432,9 +414,9 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # tau of every InfoNCE: sim: infonce, and the presets cmc, nce and coclr (Wu et al. 2018) [number > 0]
         contrast_temperature: 0.07
         # with coclr: number of clips from past batches that are kept as further candidates (Han, Xie and Zisserman
-        # 2020) [whole number ≥ 1]
+        # 2020) [integer ≥ 1]
         queue: 2048
-        # with coclr: so many clips of the queue, the nearest in another view, count as positives [whole number ≥ 1]
+        # with coclr: so many clips of the queue, the nearest in another view, count as positives [integer ≥ 1]
         nearest: 5
       augmentation:  # Augmentation in pretraining; the crop is random in any case.
         rgb_flip: 0.5  # probability of a horizontal flip of rgb [number 0 to 1]
@@ -457,10 +439,10 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # 0 to 0.5]
         hue: 0.25
         # random crops of flow, mask and pose, of which the one with most content is taken; 1: off, 3: the authors' code
-        # [whole number ≥ 1]
+        # [integer ≥ 1]
         crop_candidates: 3
-        shared_crop: false  # one crop for all views of a clip, drawn once [true or false]
-        # each block of tracks or of a sensor is taken up to so many time steps off its time [whole number ≥ 0]
+        shared_crop: false  # one crop for all views of a clip, drawn once
+        # each block of tracks or of a sensor is taken up to so many time steps off its time [integer ≥ 0]
         time_shift: 0
     evaluation:  # Which encoders are evaluated, how, and with what weights the views are fused.
       # encoders that are evaluated [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
@@ -483,27 +465,27 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # weighted]
       ensemble_views: all
       # the classifier also learns from what has no label: that of timelines from time that is not annotated, and that
-      # of clips, with ensemble_views: weighted, from training videos [true or false]
+      # of clips, with ensemble_views: weighted, from training videos
       self_training: false
       # with ensemble_views: weighted, the model gets a second classifier for cocon predict --fast, of cheap views that
-      # do nearly as well as all on folds of the training videos [true or false]
+      # do nearly as well as all on folds of the training videos
       cheapest_views: false
-      skeleton: false  # statistics of the keypoints of the view pose are a further view, skeleton [true or false]
+      skeleton: false  # statistics of the keypoints of the view pose are a further view, skeleton
       # adds two views for timelines that need no network: motion (statistics of the flow) and differences (where the
-      # picture changes) [true or false]
+      # picture changes)
       motion: false
       # seconds between the steps of a timeline; cocon run chooses a finer one for quick events, together with
       # extraction.fps [number 0.001 to 0.2]
       time_step: 0.2
-      bootstrap: 1000  # resamples of the bootstrap for the 95 % interval [whole number ≥ 1]
+      bootstrap: 1000  # resamples of the bootstrap for the 95 % interval [integer ≥ 1]
       linear:  # Logistic regression on cached features of the frozen encoder.
         # C of logistic regression: the inverse of the weight of the L2 penalty [number > 0]
         inverse_regularisation: 0.1
-        max_iterations: 2000  # iterations of L-BFGS, at most [whole number ≥ 1]
+        max_iterations: 2000  # iterations of L-BFGS, at most [integer ≥ 1]
       retrieval:  # Nearest neighbours by cosine; gallery: training videos, queries: test videos (CoCLR's protocol).
-        ranks: [1, 5, 10, 20, 50]  # k of the reported R@k [list, each whole number ≥ 1]
+        ranks: [1, 5, 10, 20, 50]  # k of the reported R@k [list, each integer ≥ 1]
         # compare mean and maximum of the features, standardised on the training videos; false: the plain mean, as in
-        # published figures [true or false]
+        # published figures
         standardise: false
       segmentation: {}  # Kernel ridge regression on the time steps of untrimmed recordings; it has no settings.
       finetune:  # The encoder and the aggregator trained further with labels, as in CoCon (Rai et al. 2021).
@@ -512,8 +494,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         epochs: 100
         steps: null
         min_epochs: 0
-        batch_size: 16  # clips per batch; batch norm needs two [whole number ≥ 2]
-        accumulate: 1  # batches whose mean gradient makes one step [whole number ≥ 1]
+        batch_size: 16  # clips per batch; batch norm needs two [integer ≥ 2]
+        accumulate: 1  # batches whose mean gradient makes one step [integer ≥ 1]
         learning_rate: 0.001
         # learning rate of encoder and aggregator, as a fraction of learning_rate; 0: frozen [number 0 to 1]
         backbone_rate: 1.0
@@ -563,18 +545,17 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         dropout: 0.9
         test_crops: 10
       relations:  # Do the views agree on which classes are alike? See cocon/evaluation/relations.py.
-        neighbours: 5  # nearest classes that are compared per class (Rai et al. 2021: 5) [whole number ≥ 1]
-        # the views agree on a class if they share this number of its nearest classes (Rai et al. 2021: 4) [whole number
-        # ≥ 1]
+        neighbours: 5  # nearest classes that are compared per class (Rai et al. 2021: 5) [integer ≥ 1]
+        # the views agree on a class if they share this number of its nearest classes (Rai et al. 2021: 4) [integer ≥ 1]
         shared: 4
 
 ablations:  # by name; each gives the target ablation_<name>
   example:  # What the terms of the loss are worth: several pretrainings by one budget, over several seeds.
-    dataset: demo  # name of the data set, under datasets [text]
+    dataset: demo  # name of the data set, under datasets
     # encoders that are compared [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
     # cocon_nce or coclr]
     pretrainings: [random, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce, coclr]
-    seeds: 3  # number of repetitions, with the seeds seed, seed + 1, ... [whole number ≥ 1]
+    seeds: 3  # number of repetitions, with the seeds seed, seed + 1, ... [integer ≥ 1]
     # ways to evaluate them [list, each linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc,
     # finetune_coclr or segmentation]
     protocols: [linear, retrieval]

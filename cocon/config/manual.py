@@ -123,11 +123,9 @@ An empty cell means the default. [Recipes](#recipes) explains each key.
 
 ## All keys
 
-Each key has its default, or an example where a value must be given. The allowed values are in brackets.
-A repeated key is explained once, and "as in" names the keys that a section has as well,
-with the same defaults. `config/config.default.yaml` is the same as a file. The background is in
-[data sets](datasets.md), [backends](backends.md), [extraction](extraction.md), [the method](method.md),
-[training](training.md) and [evaluation](evaluation.md).
+Each key has its default, or an example where a value must be given. Brackets give the allowed values,
+except for switches and free text. A repeated key is explained once, and "as in" names the keys that a section
+has as well, with the same defaults. `config/config.default.yaml` is the same as a file.
 """
 
 
@@ -267,7 +265,9 @@ def _as_section(name: str, node: Node) -> Node | None:
 
 def _key(name: str, node: Node) -> _Key:
     value = node.get("default", node.get("const", node.get("examples", [None])[0]))
-    return _Key(name, _as_yaml(value), f"{_meaning(node)} [{_type_of(node)}]", "default" not in node)
+    evident = "const" in node or _type_of(node) in ("true or false", "text")
+    allowed = "" if evident else f" [{_type_of(node)}]"
+    return _Key(name, _as_yaml(value), _meaning(node) + allowed, "default" not in node)
 
 
 def _meaning(node: Node) -> str:
@@ -283,7 +283,7 @@ def _type_of(node: Node) -> str:
         return " or ".join(map(_type_of, node["anyOf"]))
     match node["type"]:
         case "integer":
-            return f"whole number{_range(node)}"
+            return f"integer{_range(node)}"
         case "number":
             return f"number{_range(node)}"
         case "boolean":
