@@ -76,7 +76,7 @@ class Layout(NamedTuple):
         places = self.places_of(Layout.of(signal), path, whose)
         values_NPD = np.full((len(signal.values_NPD), len(self.columns), self.dimensions), np.nan, np.float32)
         values_NPD[:, places] = signal.values_NPD
-        confidence_NP = np.isfinite(values_NPD).all(2).astype(np.float32)
+        confidence_NP = np.asarray(np.isfinite(values_NPD).all(2), np.float32)
         if signal.confidence_NP is not None:
             confidence_NP[:, places] *= signal.confidence_NP
         individuals, names = zip(*self.columns, strict=True)

@@ -62,7 +62,7 @@ class Outline(BaseModel, frozen=True):
             digest.update(b"" if array is None else array.tobytes())
         return cls(
             layout=Layout.of(signal),
-            samples=len(sure_NP),
+            samples=len(signal.values_NPD),
             is_blank=not sure_NP.any(),
             checksum=digest.hexdigest(),
             clock=clock,

@@ -77,7 +77,8 @@ def read_lines(path: Path) -> list[str]:
     with path.open("rb") as raw:
         start = raw.read(_START)
     if start.startswith(_ZIP):
-        rows = dict(max(_sheets(path).values(), key=len))
+        longest = max(_sheets(path).values(), key=len)
+        rows = dict(longest)
         width = max(map(len, rows.values()), default=0)
         padded = ([*rows.get(line + 1, ()), *[""] * width][:width] for line in range(max(rows, default=0)))
         return ["\t".join(" ".join(cell.split()) for cell in row) for row in padded]

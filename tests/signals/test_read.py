@@ -226,6 +226,7 @@ def test_a_row_per_time_and_sensor(read) -> None:
         ("frame,a\n0,1\n0.5,1\n", "line 3: 0.5 is no number of a frame"),
         ("frame,a\n0,1\n9000000000,1\n", "at most 200,000,000 are read"),
         ("a,b\n1,2\n1,2o\n1,2\n1,2\n1,2\n", "line 3: '2o' in column 2 is no number"),
+        ("a,b\n1,2\n1,2o\n1,\n1,\n1,\n1,\n", "line 3: '2o' in column 2 is no number"),
         ("a,b\n1,2o\n1,2\n1,2\n1,2\n1,2\n", "line 2: '2o' in column 2 is no number"),
         ("a,b\n1,2\n1,2,5\n1,2\n1,2\n1,2\n", "line 3: 3 cells, but the table has 2 columns"),
         ("nose_x,nose_y,nose_x,nose_y\n1,2,3,4\n", "has two columns 'nose_x'"),

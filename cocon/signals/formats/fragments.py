@@ -21,7 +21,7 @@ def joined_tracks(signal: Signal) -> Signal:
     if not all(re.fullmatch(r"track_\d+", track) for track in tracks) or signal.names != parts * T:
         return signal
     values_NTKD = signal.values_NPD.reshape(N, T, -1, D)
-    seen_NT = np.isfinite(values_NTKD[..., 0]).any(axis=2)
+    seen_NT = np.asarray(np.isfinite(values_NTKD[..., 0]).any(axis=2))
     counts_N = seen_NT.sum(axis=1)
     if (
         not counts_N.any()

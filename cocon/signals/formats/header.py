@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Collection, Sequence
-from itertools import accumulate
 
 _UNIT = re.compile(
     r"[(\[].*[)\]]|([mµunck]?[smgvtn]|sec|seconds|deg|rad|°c?|dps|px|hz|%|-|k?pa|bpm|no_units)(/.*)?|", re.I
@@ -61,7 +60,10 @@ def _are_units(row: Sequence[str]) -> bool:
 
 def _spread(row: Sequence[str]) -> list[str]:
     """A name that stands once above several columns, for each of them."""
-    return list(accumulate(row, lambda before, cell: cell or before))
+    spread = [""]
+    for cell in row:
+        spread.append(cell or spread[-1])
+    return spread[1:]
 
 
 def _joined(parts: Sequence[str], axes: Sequence[str]) -> list[str]:

@@ -240,6 +240,7 @@ def _parse(
     """The numbers of the rows, and the cells of the columns of text."""
     numbers_NC = np.full((len(rows), form.width), np.nan)
     texts = {column: [""] * len(rows) for column in text_columns}
+    words: dict[int, tuple[int, str]] = {}
     for row, line in enumerate(lines):
         cells = _cells(rows[row], form.separator)
         if any(cells[form.width :]) or (form.separator is None and len(cells) < form.width):
@@ -254,10 +255,12 @@ def _parse(
             try:
                 numbers_NC[row, column] = _number(cell)
             except ValueError:
-                if column in form.values:
-                    raise DatasetError(
-                        f"{path}, line {line}: '{cell[:40]}' in column {column + 1} is no number",
-                        "correct the cell, or empty it",
-                    ) from None
-                texts[column] = [""] * len(rows)  # rare remarks
+                words.setdefault(column, (line, cell))
+    for column, (line, cell) in words.items():
+        if not np.isnan(numbers_NC[:, column]).all():
+            raise DatasetError(
+                f"{path}, line {line}: '{cell[:40]}' in column {column + 1} is no number",
+                "correct the cell, or empty it",
+            )
+        texts[column] = [""] * len(rows)  # rare remarks
     return numbers_NC, texts
