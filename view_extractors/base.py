@@ -214,7 +214,7 @@ class Extractor(ABC):
 
     def encode(self, picture_HWC: np.ndarray) -> bytes:
         """A stored frame from a ``uint8`` picture (H, W, C)."""
-        if self.codec == "keypoints" or self.codec == "embedding":
+        if self.codec == "keypoints" or self.codec == "embedding" or self.codec == "samples":
             raise TypeError("arrays are stored unchanged")
         return encode_as(self.codec, picture_HWC, getattr(self.settings, "jpeg_quality", 0))
 

@@ -72,7 +72,7 @@ def clip_settings(clip: Clip, views: Sequence[str], without: Collection[str] = (
 
 def mirror_settings(recipe: Recipe, views: Collection[str]) -> Document:
     """Whether features ignore mirroring, if that counts for any of these views: as the pretraining does."""
-    pooled = recipe.clip.pooling == "temporal" and any(view in VIEWS for view in views)
+    pooled = recipe.clip.pooling == "temporal" and any(view_named(view).is_picture for view in views)
     return (
         {"mirror": recipe.pretraining.augmentation.flips["pose"] > 0} if pooled or SKELETON in views else {}
     )

@@ -10,7 +10,7 @@ from pydantic import Field
 from cocon.config.schema import Clip, Network, PositiveInt, Section
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
-from cocon.registry.views import VIEWS
+from cocon.registry.views import VIEWS, view_named
 
 NAME, CARD = "config.json", "README.md"
 FORMAT: Final = "cocon-encoder"
@@ -72,7 +72,7 @@ def read_config(folder: Path) -> EncoderConfig:
     folder = Path(folder)
     path, config = folder / NAME, FOLDER.validated(folder, FOLDER.read(folder), EncoderConfig)
     for view, exported in config.views.items():
-        if view not in VIEWS or exported.normalisation != Normalisation.of(view):
+        if not view_named(view).is_picture or exported.normalisation != Normalisation.of(view):
             raise CheckpointError(
                 f"{path} has a view '{view}' that is unknown or different in this version",
                 "use the version of cocon that exported it",

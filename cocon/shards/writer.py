@@ -20,7 +20,7 @@ from cocon.config import flat
 from cocon.config.schema import Extraction
 from cocon.errors import CoConError, ShardError
 from cocon.files import atomic_path, file_lock, fingerprint, no_room, read_json, write_json, write_text
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 from cocon.shards.assemble import VideoSpool, assemble, read_index
 from cocon.shards.format import UNKNOWN, VERSION, Codec, FileState, VideoInfo, VideoRecord
 from cocon.shards.reader import Shard, verify
@@ -298,7 +298,7 @@ def essential(view: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
 
     A key added by a later version of the program is at its default in shards without it.
     """
-    section = getattr(Extraction(), view, None) if view in VIEWS else None
+    section = getattr(Extraction(), view, None) if view_named(view).is_picture else None
     defaults = flat(section.model_dump(mode="json", by_alias=True)) if section else {}
     return {
         key: value for key, value in flat(parameters).items() if key not in defaults or defaults[key] != value

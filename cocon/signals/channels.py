@@ -33,7 +33,7 @@ class Channels(BaseModel, frozen=True):
     def normalised(self, signal: Signal) -> tuple[np.ndarray, np.ndarray]:
         """The standardised channels (N, P), and which samples have any, (N,)."""
         x_NP = signal.values_NPD[..., 0] - np.array(self.means, np.float32)
-        return x_NP / np.array(self.deviations, np.float32), np.isfinite(x_NP).any(1)
+        return x_NP / np.array(self.deviations, np.float32), np.asarray(np.isfinite(x_NP).any(1))
 
     def measures(self, x_GP: np.ndarray, rate: float) -> Parts:
         """Of :meth:`normalised` channels without gaps, at ``rate`` Hz."""

@@ -24,18 +24,24 @@ class Keypoints(Body, frozen=True):
     """Measures the bodies. Of several animals, the least and the largest value count, whoever has them."""
 
     def normalised(self, signal: Signal) -> tuple[np.ndarray, np.ndarray]:
-        """Coordinates in body sizes and confidences, (N, P (D + 1)); and which show an animal, (N,)."""
+        """The samples as columns, and which of them show an animal, (N,).
+
+        Each point has its coordinates in body sizes and its confidence. The last column is that size, as a
+        multiple of the training's.
+        """
         p_NPD = sure_points(signal)
         seen_NP, size = (
             np.isfinite(p_NPD).all(2),
             self.size_in(p_NPD, float(np.ptp(np.asarray(signal.times_N)))),
         )
         x_NPE = np.dstack([p_NPD / size, seen_NP * np.asarray(signal.confidence_NP)])
-        return columns([x_NPE]), seen_NP[:, np.ravel(self.animals)].any(1)
+        return columns([x_NPE, np.full(len(x_NPE), size / self.size)]), seen_NP[
+            :, np.ravel(self.animals)
+        ].any(1)
 
     def measures(self, x_GC: np.ndarray, rate: float) -> Parts:
         """Of :meth:`normalised` points without gaps, at ``rate`` Hz; NaN for a point that is never seen."""
-        x_GPE = x_GC.reshape(len(x_GC), np.size(self.animals) + len(self.objects), -1)
+        x_GPE = x_GC[:, :-1].reshape(len(x_GC), np.size(self.animals) + len(self.objects), -1)
         p_GAKD, confidence_GAK = x_GPE[:, self.animals, :-1], x_GPE[:, self.animals, -1]
         centre_GA1D = _mean(p_GAKD)[:, :, None]
         front, back = self.axis
@@ -50,13 +56,16 @@ class Keypoints(Body, frozen=True):
         for q_GAJD in others:
             distances, approaches = _towards(outer_GAKD, q_GAJD, centre_GA1D, heading_GA1D, rate)
             static, dynamic = static + distances, dynamic + approaches
+        # Zones and objects keep their size whoever visits them, so here lengths are those of the arena.
+        places_GAKD, objects_GJD = outer_GAKD * x_GC[0, -1], x_GPE[:, self.objects, :-1] * x_GC[0, -1]
         sided = [
-            centre_GA1D,
+            places_GAKD,
+            _log(length(places_GAKD[:, :, :, None] - objects_GJD[:, None, None])),
             heading_GA1D,
             _cross(heading_GA1D, outer_GAKD - centre_GA1D),
             _soft(_cross(heading_GA1D, change(heading_GA1D, rate, _SPEED))),
         ]
-        particular = [_extremes(sided), _soft(length(change(x_GPE[:, self.objects, :-1], rate, _SPEED)))]
+        particular = [_extremes(sided), _soft(length(change(objects_GJD, rate, _SPEED)))]
         if len(self.animals) > 1:
             own_GAC = columns([_mean(columns([x], 2)) for x in static + dynamic if x.size], 2)
             particular.append(own_GAC[:, 1:] - own_GAC[:, :1])

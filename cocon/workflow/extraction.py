@@ -319,7 +319,10 @@ def environment(config: Config, dataset: str, view: str = "pose") -> str | None:
 
     As the rules see it; None for most backends. Without a view, of the pass that gives mask and pose.
     """
-    name = view in VIEWS and backend_named(view, backend_of(config.recipe_of(dataset), view)).environment
+    name = (
+        view_named(view).is_picture
+        and backend_named(view, backend_of(config.recipe_of(dataset), view)).environment
+    )
     return f"../envs/{name}.yml" if name else None
 
 
@@ -329,7 +332,7 @@ def python(config: Config, dataset: str, view: str = "pose", conda: bool = False
     It is that of ``interpreters``; else, with ``conda``, that of the backend's environment; else the one next
     to Snakemake, which is the first on the path.
     """
-    backend = backend_of(config.recipe_of(dataset), view) if view in VIEWS else ""
+    backend = backend_of(config.recipe_of(dataset), view) if view_named(view).is_picture else ""
     if backend in config.interpreters:
         return shlex.quote(str(config.interpreters[backend]))
     # Activating an environment replaces conda's base where it stands on the path, behind our own folder.

@@ -12,7 +12,7 @@ from cocon.config.keys_read import Document
 from cocon.config.schema import EACH, Config, DemoDataset
 from cocon.datasets.splits import ANY
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
-from cocon.registry.views import VIEWS, shards_of
+from cocon.registry.views import shards_of, view_named
 from cocon.shards.signals import SHARD
 from cocon.workflow.jobs import Inputs, Job, Records, cli_options
 from cocon.workflow.lists import VideoLists
@@ -103,7 +103,7 @@ class Paths:
         """The stored views that reading some views opens: pose for the skeleton, and what crops follow."""
         stored = list(map(shards_of, views))
         followed = self.config.recipe_of(dataset).clip.follows
-        if followed and any(view in VIEWS for view in stored):
+        if followed and any(view_named(view).is_picture for view in stored):
             stored.append(followed)
         return list(dict.fromkeys(stored))
 

@@ -18,6 +18,7 @@ SMALL = {
     "s3d": Network(encoder="s3d", width=8, features=8),
     "keypoint_mlp": Network(encoder="keypoint_mlp", width=1, features=8),
     "convnet": Network(encoder="convnet", width=4, features=8),
+    "tcn": Network(encoder="tcn", width=4, features=8),
 }
 every_encoder = pytest.mark.parametrize("name", ENCODERS)
 

@@ -124,3 +124,14 @@ def test_sections_join_without_a_seam(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_the_rate_of_rounded_and_interrupted_times() -> None:
     times_N = (np.arange(9000) / 30).round(1)
     assert rate_of(times_N + 100 * (times_N > 200)) == pytest.approx(30, rel=0.01)
+
+
+def test_a_larger_animal_is_in_the_same_place() -> None:
+    small, large = wandering(200, 5, bowl=True), wandering(200, 5, bowl=True)
+    large.values_NPD[:, 2] += 0.4 * (large.values_NPD[:, 2] - large.values_NPD[:, 1])
+    measures = Measures.fit([small], 0.2)
+    nose = measures.subject.anchors.index(1)
+    x_y_and_distance = [2 * nose, 2 * nose + 1, 6 + nose]
+    np.testing.assert_allclose(
+        *(measures(each).particular[:, x_y_and_distance] for each in (small, large)), atol=0.01
+    )

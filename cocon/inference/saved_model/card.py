@@ -19,7 +19,13 @@ from cocon.export.card import labels_used
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import published_model
-from cocon.registry.views import ENSEMBLE, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED, ENSEMBLE_TRAINED, VIEWS
+from cocon.registry.views import (
+    ENSEMBLE,
+    ENSEMBLE_LOCAL,
+    ENSEMBLE_PUBLISHED,
+    ENSEMBLE_TRAINED,
+    view_named,
+)
 from cocon.text.terminal import printable
 from cocon.training.network_file import EncoderInfo
 
@@ -143,7 +149,7 @@ def _timelines(evaluation: Evaluation) -> str:
 
 
 def _origin(view: str, config: ModelConfig, own: str) -> str:
-    if view in VIEWS:
+    if view_named(view).is_encoded:
         return f"an encoder, {own}"
     if view not in config.published:
         return "statistics of the keypoints of a published pose estimator"
@@ -156,7 +162,7 @@ def _accuracy(config: ModelConfig, summary: Summary | None, own: str) -> str:
     rows = [row for row in config.accuracy if row["protocol"] == "linear"]
     if summary is None or not rows:
         return "Not measured: no linear probe was tested."
-    trained = tuple(view for view in config.views if view in VIEWS)
+    trained = tuple(view for view in config.views if view_named(view).is_encoded)
     local = tuple(view for view in config.views if view not in config.published)
     parts = {  # equal sets of views have the last name, as in the summary
         tuple(config.published): (ENSEMBLE_PUBLISHED, "pretrained models alone"),

@@ -18,7 +18,7 @@ from cocon.inference.saved_model.config import ModelConfig, encoder_file
 from cocon.inference.saved_model.onnx_files import INDEX, onnx_file, source_checksum, verified_onnx
 from cocon.inference.views.onnx_encoder import INPUT, OUTPUT, OnnxEncoder
 from cocon.machine.gpu_errors import first_line
-from cocon.registry.views import VIEWS
+from cocon.registry.views import VIEWS, view_named
 from cocon.training.network_file import load_network
 
 _OPSET = 17
@@ -35,7 +35,7 @@ def write_onnx(model: Path, config: ModelConfig, output: Path) -> list[Path]:
     with contextlib.suppress(CheckpointError):  # damaged files are written again
         if paths := verified_onnx(output, config):
             return [*paths.values(), output / INDEX]
-    paths = {view: output / onnx_file(view) for view in config.views if view in VIEWS}
+    paths = {view: output / onnx_file(view) for view in config.views if view_named(view).is_encoded}
     for view, path in paths.items():
         network, _ = load_network(model / encoder_file(view), view=view)
         with atomic_path(path) as temporary:

@@ -10,7 +10,7 @@ from cocon.errors import CheckpointError
 from cocon.files import fingerprint, sha256_of
 from cocon.files.checked import read_object, reading
 from cocon.inference.saved_model.config import ModelConfig, encoder_file
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 
 INDEX = "onnx.json"
 
@@ -23,7 +23,11 @@ def onnx_file(view: str) -> str:
 def source_checksum(config: ModelConfig) -> str:
     """A hash of all that the ONNX files of a model depend on; no label is among it."""
     crops = dict(config.clip.crop.items())
-    views = {view: [config.files[encoder_file(view)], crops[view]] for view in config.views if view in VIEWS}
+    views = {
+        view: [config.files[encoder_file(view)], crops[view]]
+        for view in config.views
+        if view_named(view).is_encoded
+    }
     return fingerprint([views, config.clip.frames_per_block, config.mirror])
 
 
@@ -40,7 +44,7 @@ def verified_onnx(folder: Path, config: ModelConfig) -> dict[str, Path]:
         index = read_object(folder / INDEX)
         if index["source"] != source_checksum(config):
             return {}
-        paths = {view: folder / onnx_file(view) for view in config.views if view in VIEWS}
+        paths = {view: folder / onnx_file(view) for view in config.views if view_named(view).is_encoded}
         for path in paths.values():
             if not path.is_file() or sha256_of(path) != index["files"][path.name]:
                 raise CheckpointError(f"{path} is missing or damaged", again)

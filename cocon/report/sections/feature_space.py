@@ -11,7 +11,7 @@ from cocon.classifiers.clips.scaling import concatenate_weighted
 from cocon.errors import CoConError
 from cocon.features.clips.table import Features
 from cocon.registry.pretrainings import RANDOM
-from cocon.registry.views import ENSEMBLE, VIEWS
+from cocon.registry.views import ENSEMBLE, view_named
 from cocon.report.charts import element, svg
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.pictures import spaced
@@ -32,7 +32,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         return {}
     if inputs.pretraining != RANDOM:
         with suppress(CoConError, KeyError):  # without the baseline, or one that lacks some of these videos
-            trained = [view for view in tables if view in VIEWS]
+            trained = [view for view in tables if view_named(view).is_encoded]
             untrained = unit_features(inputs, inputs.features(RANDOM, trained), ids)
             if len(trained) < len(tables):
                 untrained.pop(ENSEMBLE, None)
@@ -41,7 +41,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     for view, x_ND in features.items():
         cosines = {RANDOM: compare(untrained[view], labels_N)} if view in untrained else {}
         cosines[inputs.pretraining] = compare(x_ND, labels_N)
-        style = f"view-{view}" if view in VIEWS else "view-all"
+        style = f"view-{view}" if view_named(view).is_encoded else "view-all"
         views[view] = {
             "map": draw_map(embed(x_ND), labels_N, styles, f"t-SNE of {view}"),
             "histograms": draw_cosines(cosines, style, f"Cosines of {view}"),
