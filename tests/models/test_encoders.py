@@ -120,7 +120,7 @@ def test_the_lower_bound_of_the_weights(name: str, shape: dict[str, int]) -> Non
     assert 0 < bound <= count
     for key in ("width", "features"):
         # The weights of an MLP grow with its features, those of a convolution with their square.
-        size = 10**9 if name in ("keypoint_mlp", "convnet") and key == "features" else 10**6
+        size = 10**9 if name in ("keypoint_mlp", "convnet", "tcn") and key == "features" else 10**6
         larger = network.model_copy(update={key: size})
         assert encoder_class(name).fewest_weights(larger) > 10**10
 
