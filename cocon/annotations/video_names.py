@@ -15,6 +15,7 @@ from cocon.signals.matching import recording_name
 from cocon.signals.recordings import signals_below
 from cocon.text.tables import Sheet
 from cocon.text.words import from_latin_1
+from cocon.video import Footage
 
 #: what tools append to the name of a recording in that of its annotations; a language, as in a.en.vtt
 _APPENDED = re.compile(
@@ -100,7 +101,8 @@ class VideoNames:
     def _exact(self, name: str) -> str | None:
         for form in (name, name.replace("\\", "/")):
             below = os.path.relpath(self.folder / form, self.folder)
-            if below.split("/")[0] not in (".", "..") and os.path.lexists(self.folder / below):
+            files = Footage.of(self.folder / below).files
+            if below.split("/")[0] not in (".", "..") and all(map(os.path.lexists, files)):
                 return below
         return None
 

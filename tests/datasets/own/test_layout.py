@@ -121,3 +121,9 @@ def test_training_refuses_what_it_would_pass_over() -> None:
     with pytest.raises(DatasetError, match="'Onset', but whole files"):
         refuse_unobeyed(section("video,label,Onset\n", untrimmed=False))
     refuse_unobeyed(section("video,label,duration,width,height\n", untrimmed=False))
+
+
+def test_the_timeline_of_a_region_never_labels_the_whole_picture() -> None:
+    Path("rec/layout.csv").unlink()
+    name = "a.mp4#xywh=16,0,16,16"
+    assert events(f'video,start,end,label\n"{name}",0,40,rear') == [(name, 0, 40, "rear")]
