@@ -102,7 +102,8 @@ def run(args: argparse.Namespace) -> None:
             _deliver(args, results)
     if failed := [result for result in results if not result.usable]:
         listed = "".join(f"\n    {result.video}: {result.reason}" for result in failed[:5])
-        raise IncompleteError(f"{len(failed)} of {len(results)} videos cannot be read:{listed}")
+        what = "recordings" if any(result.signals for result in results) else "videos"
+        raise IncompleteError(f"{len(failed)} of {len(results)} {what} cannot be read:{listed}")
 
 
 def _check(args: argparse.Namespace) -> None:

@@ -82,7 +82,8 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
         log.warning(f"data set '{name}': {finding.sentence}")
     missing = without_file(videos)
     if len(missing) > max(max_failed_fraction, known.official.may_lack) * len(videos):
-        examples = "\n".join(f"    {with_likely_file(video.path)}" for video in missing[:_EXAMPLES])
+        files = list(dict.fromkeys(video.location for video in missing))[:_EXAMPLES]
+        examples = "\n".join(f"    {with_likely_file(Path(file))}" for file in files)
         archives = archive_folder(settings) if hasattr(settings, "archives") else ""
         raise DatasetError(
             f"{len(missing):,} of {len(videos):,} videos are missing, the first of them:\n{examples}",

@@ -149,7 +149,11 @@ class EventSegmenter:
             times = (times_of_steps(within(chunk, extent), self.classifier.step) for chunk in chunks)
             scores, _ = self._of_recording(video, chunks, (EncodedChunk({"times": own}, "") for own in times))
         except DatasetError as error:
-            return None, "; ".join(filter(None, [error.message, error.hint]))
+            # A reason stands beside the name of its file.
+            fault = (
+                error.message.replace(f"{video.path} ", "it ", 1).removeprefix(str(video.path)).lstrip(":, ")
+            )
+            return None, "; ".join(filter(None, [fault, error.hint]))
         return scores, "" if scores else "all its values are missing"
 
     def _of_recording(

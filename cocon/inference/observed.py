@@ -45,7 +45,8 @@ def with_signals(
     rates = {name: given.rate_of(name, view.rate) for name, view in observed.items()}
     for name in model.config.needed:
         if rates[name] and not given.rate_of(name):
-            log.info("%s: files without times are taken to have %g Hz, as in training", name, rates[name])
+            clock = "times or a row per frame" if len(beside) == len(model.config.needed) else "times"
+            log.info("%s: files without %s are taken to have %g Hz, as in training", name, clock, rates[name])
         if name not in beside:
             videos = [replace(video, signals={name: SignalFile(video.path, rates[name])}) for video in videos]
     with own_files(videos):

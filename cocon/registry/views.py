@@ -195,8 +195,8 @@ REGISTRY: dict[str, View] = {
         # Where the picture changes.
         _described(DIFFERENCES, source="rgb", is_cropped=True),
         # Posture or level; movement or vibration; and the measures that these two encoders read.
-        _observed(f"{_OBSERVED}.static", 128, colours=("#6a4fb3", "#a993f0")),
-        _observed(f"{_OBSERVED}.dynamic", 128, colours=("#8a6d00", "#d9b93c")),
+        _observed(f"{_OBSERVED}.static", 128),
+        _observed(f"{_OBSERVED}.dynamic", 128),
         _observed(f"{_OBSERVED}.measures", features="described"),
         _numbers(_MODEL, features="pretrained"),
         *(_numbers(name, features="joined") for name in ENSEMBLES),

@@ -16,6 +16,7 @@ from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.folder_table import table_from_folder, table_from_videos
 from cocon.datasets.own.unlabelled import has_report
+from cocon.datasets.own.untrimmed.observed import with_own_files
 from cocon.datasets.own.untrimmed.rows import has_times
 from cocon.datasets.own.untrimmed.time_step import TimeStep
 from cocon.datasets.registry import Listing, listing_of
@@ -204,6 +205,11 @@ def _write(
 
 def _choose_for_signals(new: NewSettings, config: Config, section: FolderDataset) -> Listing:
     """The time step and the batches of a data set without videos."""
+    with with_own_files(section):
+        if not has_times(section):
+            raise ConfigError(
+                ONLY_FOR_RECORDINGS, "give --table a file with the columns video,start,end,label"
+            )
     new.choose("The folder has no videos, so its tracks or channels are the recordings.", {})
     listing, recipe = listing_of(section), config.recipes[new.recipe]
     assert listing.untrimmed

@@ -100,7 +100,8 @@ def test_new_files_need_neither_torch_nor_the_order_of_columns_and_animals() -> 
         [Path(sys.prefix, "bin/python"), "-c", code, *command], capture_output=True, text=True
     )
     assert done.returncode == 3, done.stderr
-    assert re.search("b.csv has other body parts than the model: it lacks .*nose.* has .*snout", done.stderr)
+    assert "1 of 2 recordings cannot be read" in done.stderr
+    assert re.search("b.csv: it has other body parts than the model: it lacks .*nose.*snout", done.stderr)
     shakes = [
         line.split(",")[1:3] for line in Path("found.csv").read_text().splitlines() if ",shake," in line
     ]

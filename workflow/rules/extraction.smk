@@ -65,7 +65,7 @@ rule index:
     params:
         **parameters(extraction.index),
     message:
-        "Listing the videos of {wildcards.dataset}"
+        "Listing the files of {wildcards.dataset}"
     shell:
         "cocon index {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"
 
@@ -87,7 +87,7 @@ rule index_for_pretraining:
     params:
         **parameters(extraction.index_for_pretraining),
     message:
-        "Listing the videos of {wildcards.dataset} for pretraining"
+        "Listing the files of {wildcards.dataset} for pretraining"
     shell:
         "cocon index {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"
 

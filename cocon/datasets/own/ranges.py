@@ -92,10 +92,18 @@ def check_ends(videos: Iterable[Video]) -> None:
             raise DatasetError(
                 f"{video.origin}: {start if end == math.inf else end:g} s is beyond the end of {video.path}, "
                 f"which lasts {round(length, 3):g} s",
-                "correct the line; name columns of frame numbers 'start_frame' and 'end_frame', and of "
-                "milliseconds 'start_ms' and 'end_ms', or add --column unit=frames or --column unit=ms; if "
-                "the files are already cut, delete the columns",
+                f"{_hint_on_rate(video.path)}correct the line; name columns of frame numbers 'start_frame' "
+                "and 'end_frame', and of milliseconds 'start_ms' and 'end_ms', or add --column unit=frames "
+                "or --column unit=ms; if the files are already cut, delete the columns",
             )
+
+
+def _hint_on_rate(path: Path) -> str:
+    """The length of tracks without times rests on the rate that the user has given."""
+    from cocon.signals.recordings import signal_at
+
+    file = signal_at(path)
+    return f"check --rate {file.rate:g}, or " if file and not file.outline.clock else ""
 
 
 def _duration(path: Path) -> float:

@@ -116,6 +116,4 @@ def _other_cause(data: Annotated, found: Sequence[np.ndarray], number: int, row:
         return "It is found, but not at the annotated times: check that all its rows follow the same rule."
     if false > missed:
         return f"It has {counted(int(false), 'false alarm')}: see whether the table lacks these events."
-    return (
-        f"{missed} of its {row.events} events are missed: check that the picture shows it, and annotate more."
-    )
+    return f"{missed} of its {row.events} events are missed: check that the views show it, and annotate more."

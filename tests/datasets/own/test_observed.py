@@ -7,9 +7,12 @@ import pytest
 
 from benchmarks.arena import Arena
 from cocon.annotations import NONE
+from cocon.config.load import load_config
 from cocon.config.schema import FolderDataset
+from cocon.datasets.given_views import GivenViews
 from cocon.datasets.own.untrimmed.listing import Untrimmed, list_untrimmed
-from cocon.errors import DatasetError
+from cocon.errors import CoConError, DatasetError
+from cocon.workflow.new_project import start_project
 
 NET = "DLC_resnet50_miceMay1shuffle1_500"
 EVENTS = "video,start,end,label\na.mp4,1,2,groom\n"
@@ -95,6 +98,7 @@ def test_a_file_that_does_not_fit_is_named(listed, videos, name: str, text: str,
     [
         ({}, None, "a.csv has no column of times, and no rate is given"),
         ({f"a{NET}.csv": tracks()}, 10, "both belong to the recording 'a'"),
+        ({}, 100, "beyond the end of .*a.csv, which lasts 0.6 s\n  hint: check --rate 100"),
         ({"b.csv": "nothing"}, 10, "b.csv has no table of numbers"),
         ({"a.csv": tracks(row="0,0,0,0")}, 10, "every value is missing"),
         ({"a.csv": sensor(np.arange(-9, -3))}, None, "a.csv ends before its recording begins"),
@@ -128,3 +132,28 @@ def test_annotations_of_a_video_fit_its_tracks_alone(listed, table: tuple[str, s
     assert [(e.recording, e.start, e.end, e.label) for e in events if e.label != NONE] == [
         ("a", 1, 2, "groom")
     ]
+
+
+def test_a_recording_of_the_table_that_has_no_file_is_named(listed) -> None:
+    with pytest.raises(DatasetError, match=r"names 1 recording without a file in .*dlc: 'a'"):
+        listed({"b.csv": tracks(), "c.csv": tracks()}, rate=10)
+
+
+@pytest.mark.parametrize("table", ["", "video,label\ngroom/a.csv,groom\nrear/a.csv,rear\n"])
+@pytest.mark.parametrize("rate", [None, 10])
+def test_tracks_of_clips_get_a_sentence(tmp_path: Path, table: str, rate: float | None) -> None:
+    for label in ("groom", "rear"):
+        (tmp_path / "dlc" / label).mkdir(parents=True)
+        (tmp_path / "dlc" / label / "a.csv").write_text(tracks())
+    (tmp_path / "clips.csv").write_text(table)
+    given = {"table": tmp_path / "clips.csv" if table else None, "views": GivenViews.of(None, rate)}
+    with pytest.raises(CoConError, match="with a table of events, and not for clips"):
+        start_project(
+            load_config(Path(__file__).parents[3] / "config.yaml"),
+            "dlc",
+            tmp_path / "dlc",
+            tmp_path / "dlc.yaml",
+            print,
+            **given,
+        )
+    assert not (tmp_path / "dlc.yaml").exists()

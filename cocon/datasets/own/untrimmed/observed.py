@@ -14,6 +14,7 @@ from cocon.signals.layout import Layout, usual_layout
 from cocon.signals.matching import match_files, signal_files
 from cocon.signals.recordings import as_recordings, files_in, signal_at
 from cocon.signals.signal import Signal
+from cocon.text.words import counted, listed
 
 _OTHERS = "the other files"
 
@@ -40,8 +41,16 @@ def observed_files(settings: FolderDataset, recordings: Mapping[str, Path]) -> d
     """Those of each observed view of a data set, within :func:`with_own_files`.
 
     Raises:
-        DatasetError: a file cannot be read, or fits neither its recording nor the other files.
+        DatasetError: a file is absent or unreadable, or fits neither its recording nor the other files.
     """
+    if settings.in_place_of_videos and (
+        absent := [name for name in recordings if not signal_at(recordings[name])]
+    ):
+        raise DatasetError(
+            f"{settings.table} names {counted(len(absent), 'recording')} without a file in "
+            f"{settings.videos}: {listed(absent, 3)}",
+            "add the files, or correct or delete these rows",
+        )
     found = {}
     for name, view in sorted(settings.observed.items()):
         if view.files:
