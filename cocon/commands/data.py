@@ -8,6 +8,7 @@ from typing import Any
 from cocon.commands.arguments import add_dataset, configuration
 from cocon.config.load import parse_settings
 from cocon.config.schema import AnyDataset
+from cocon.errors import ConfigError
 from cocon.files import output_file, write_json
 
 log = logging.getLogger(__name__)
@@ -91,6 +92,11 @@ def _check(args: argparse.Namespace) -> None:
     from cocon.datasets.check import check
 
     config = configuration(args)
+    if getattr(config.datasets[args.dataset], "in_place_of_videos", ""):
+        raise ConfigError(
+            f"this checks videos, and {args.dataset} has none",
+            f"`cocon run eval_{args.dataset} -n` checks its table and the columns of its files",
+        )
     recipe = config.recipe_of(args.dataset)
     check(
         config.datasets[args.dataset],

@@ -7,10 +7,13 @@ operations of a step are counted and divided by the sustained speed of a GPU (``
 
 import argparse
 import json
+import logging
 
 from cocon.commands.arguments import add_dataset, configuration
 from cocon.errors import ConfigError
 from cocon.text.terminal import say
+
+log = logging.getLogger(__name__)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -42,8 +45,16 @@ def run(args: argparse.Namespace) -> None:
     if args.cpus < 1 or args.gpus < 0 or args.gpu_tflops <= 0:
         raise ConfigError("--cpus must be at least 1, --gpus at least 0, and --gpu-tflops positive")
     config = configuration(args)
+    section = config.datasets[args.dataset]
+    if getattr(section, "in_place_of_videos", ""):
+        raise ConfigError(
+            f"only the work on videos is estimated, and {args.dataset} has none",
+            f"`cocon run eval_{args.dataset} -n` lists its jobs",
+        )
+    if observed := getattr(section, "observed", ()):
+        log.warning("only the work on videos is estimated, not that on %s", ", ".join(observed))
     config = config.model_copy(update={"views": config.views_of(args.dataset)})
-    roles, videos = roles_of(args.dataset, config.datasets[args.dataset])
+    roles, videos = roles_of(args.dataset, section)
     extraction = measure_extraction(config, args.dataset, videos)
     threads = config.jobs.pretrain_stage1.threads_with(0)
     on_cpu = not args.gpus or config.device == "cpu"

@@ -164,8 +164,6 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     model = Model(args.model, machine, args.batch_size) if args.model else None
     signals = bool(model and model.config.reads_signals and not args.labels)
     videos = videos_from(args.videos, signals=signals) if args.table else videos_of(args, signals)
-    for path in args.output:
-        check_format(path, args.timeline, [video.path for video in videos])
     if args.fast and args.labels:
         raise ConfigError("--fast chooses among the classifiers of a model", "leave out --fast or --labels")
     if args.labels:
@@ -177,6 +175,8 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     beside = next(iter(args.output), args.summary) or Path(Path(args.videos[0]).resolve().name or "videos")
     for line in preview(videos, beside.with_suffix(".regions.jpg")):
         log.info("%s", line)
+    for path in args.output:
+        check_format(path, args.timeline, videos)
     with model.features if model else _text_model(machine) as features:
         scorer = model if model and not args.labels else zero_shot_labeller(args.labels, features)
         scoring = partial(predictor, scorer, args.timeline, args.fast)
@@ -238,7 +238,7 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
         what, hint = ("timelines", "add") if results.timeline else ("whole videos", "leave out")
         raise ConfigError(f"{args.videos[0]} has the scores of {what}", f"{hint} --timeline")
     for path in args.output:
-        check_format(path, args.timeline, [result.path for result in results])
+        check_format(path, args.timeline, results)
     yield _decoded(args, results)
 
 

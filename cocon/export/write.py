@@ -111,6 +111,11 @@ def _load(paths: Sequence[Path]) -> dict[str, tuple[Path, ViewNetwork, EncoderIn
     loaded: dict[str, tuple[Path, ViewNetwork, EncoderInfo]] = {}
     for path in paths:
         network, info = load_network(path)
+        if info.view not in VIEWS:
+            raise CheckpointError(
+                f"{path} encodes tracks or sensors, and only encoders of videos are exported",
+                "leave it out; the model's folder has it",
+            )
         if info.view in loaded:
             raise CheckpointError(
                 f"{loaded[info.view][0]} and {path} are both encoders of the view '{info.view}'",

@@ -35,23 +35,27 @@ def predictor(
 
 
 def _whole(labeller: Labeller | EventSegmenter, videos: Sequence[Video]) -> Iterator[Result]:
-    states = [FileState.of(video.path) for video in videos]
+    states = list(map(_states, videos))
     for video, state, (read, p_C) in zip(videos, states, labeller.predict(videos), strict=True):
         scores = dict(zip(labeller.classes, p_C.tolist(), strict=read.usable))
         yield replace(_result(video, state, read.reason), scores=scores)
 
 
 def _over_time(segmenter: Segmenter, videos: Sequence[Video]) -> Iterator[Result]:
-    states = [FileState.of(video.path) for video in videos]
+    states = list(map(_states, videos))
     for video, state, (scores, reason) in zip(videos, states, segmenter.scores(videos), strict=True):
         if scores and reason:
             scores = replace(scores, warnings=(*_lost_ends(video, scores), *scores.warnings))
         yield replace(_result(video, state, reason), over_time=scores)
 
 
-def _result(video: Video, before: FileState, reason: str) -> Result:
+def _states(video: Video) -> list[FileState]:
+    return [FileState.of(each) for each in (video.path, *(file.path for file in video.signals.values()))]
+
+
+def _result(video: Video, before: Sequence[FileState], reason: str) -> Result:
     """Without an answer yet. A file that is being recorded declares no length, so only its growth tells."""
-    if FileState.of(video.path).contradicts(before):
+    if any(map(FileState.contradicts, _states(video), before)):
         reason = "; ".join(filter(None, [reason, _GROWING]))
     return Result(video.id, video.path.absolute(), reason, cells=video.cells, signals=video.signals)
 

@@ -1,5 +1,6 @@
 import shutil
 from collections.abc import Mapping
+from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 
@@ -11,6 +12,8 @@ from scipy.special import softmax
 from cocon.annotations import read_annotations
 from cocon.classifiers.clips.model import choose_threshold
 from cocon.config.schema import Clip
+from cocon.datasets.inputs import videos_from
+from cocon.datasets.own.untrimmed.listing import annotated_time
 from cocon.errors import ConfigError
 from cocon.inference.labeller import Labeller
 from cocon.inference.outputs.result import Result
@@ -248,3 +251,14 @@ def test_a_click_on_a_bar_seeks(tmp_path: Path) -> None:
         video.unlink()
         page.reload()
         expect(page.locator("#fault")).to_be_visible()
+
+
+@pytest.mark.parametrize("name", ["x.eaf", "x.csv", "two.vtt"])
+def test_the_timeline_of_an_arena_is_read_back_as_that_arena_s(name: str, tmp_path: Path) -> None:
+    folder = write_video(tmp_path / "rec" / "v.mp4", [0] * 30).parent
+    (folder / "layout.csv").write_text("video,id,x,y,width,height\nv.mp4,one,0,0,16,16\nv.mp4,two,16,0,16,16")
+    _, arena = videos_from([folder])
+    (result,) = results_of(arena.path, [Segment(0, 1, None, 1), Segment(1, 3, "a", 1)])
+    Results([replace(result, video=arena.id)], True).save(tmp_path / name)
+    (events,) = annotated_time(folder, tmp_path / name).values()
+    assert [event[:3] for event in events if event.label == "a"] == [("two", 1, 3)]

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Self, overload
 
 from cocon.annotations.written import refuse_corrected, replacing
+from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.inference.outputs.result import Result
@@ -117,7 +118,7 @@ class Results(Sequence[Result]):
                 is a timeline that somebody has corrected.
         """
         path = Path(path)
-        check_format(path, self.timeline, [result.path for result in self])
+        check_format(path, self.timeline, self)
         with replacing(path):
             self._write(path, top_k)
 
@@ -145,7 +146,7 @@ class Results(Sequence[Result]):
             raise ConfigError(f"{what} needs timelines, and these are labels of whole videos")
 
 
-def check_format(path: Path, timeline: bool, videos: Sequence[Path]) -> None:
+def check_format(path: Path, timeline: bool, videos: Sequence[Video | Result]) -> None:
     """Raise CoConError unless a file of this name can hold the results of these videos, and may."""
     suffix = path.suffix.lower()
     of_timelines = [*_OF_ONE_TIMELINE, _LABEL_STUDIO]
@@ -154,7 +155,11 @@ def check_format(path: Path, timeline: bool, videos: Sequence[Path]) -> None:
         raise ConfigError(f"{path}: unknown format", hint)
     if suffix in _OF_ONE_TIMELINE and len(videos) != 1:
         raise ConfigError(f"{path} holds one video, not {len(videos)}", "write a .csv, or name one video")
-    for footage in map(Footage.of, videos) if suffix in (".vtt", ".eaf", _LABEL_STUDIO) else ():
+    for video in videos if suffix in (".vtt", ".eaf", _LABEL_STUDIO) else ():
+        footage = Footage.of(video.path)
+        is_signal = any(file.path.absolute() == video.path.absolute() for file in video.signals.values())
+        if is_signal and suffix == _LABEL_STUDIO:
+            raise ConfigError(f"{path} is for Label Studio, which needs videos", "write .csv or .html")
         if len(footage.files) > 1:
             raise ConfigError(f"{path} cannot hold a recording of several files", "write .csv or .html")
         if footage.region and suffix == _LABEL_STUDIO:

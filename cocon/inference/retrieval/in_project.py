@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 
 from cocon.datasets.manifest import Video, read_manifest
-from cocon.errors import DatasetError
+from cocon.errors import ConfigError, DatasetError
 from cocon.files import fingerprint
 from cocon.files.assets import cache_folder
 from cocon.inference.embedding import space_of_model
@@ -49,6 +49,8 @@ def rank_project(
         CoConError: the example cannot be read, no view has a text encoder, or shards are missing or not
             those of the model.
     """
+    if model.config.reads_signals:
+        raise ConfigError(f"a search needs videos, and {project} has tracks or sensors in their place")
     manifest, folder = project / "manifest.csv", shards or project / "shards"
     videos = read_manifest(manifest) if manifest.exists() else []
     root, files = _root_of(project, videos), {video.id: video.location for video in videos}
