@@ -26,7 +26,6 @@ _ENTRIES = {
     "recipes": "r18_128",
     "ablations": "example",
     "views": "rgb",
-    "observed": "tracks",
 }
 #: so many keys that a section has in common with another are worth a line of their own
 _MANY = 3

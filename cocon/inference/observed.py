@@ -14,6 +14,7 @@ from cocon.errors import ConfigError, DatasetError
 from cocon.inference.saved_model.load import Model
 from cocon.shards.ranges import range_of
 from cocon.signals.clock import SignalFile
+from cocon.signals.matching import is_overlay
 from cocon.signals.recordings import as_recordings
 
 log = logging.getLogger(__name__)
@@ -42,6 +43,8 @@ def with_signals(
     if given.rates and not observed:
         raise ConfigError("a rate is for tracks and sensors, and the model reads only videos")
     given.check_rates(observed)
+    if beside:
+        videos = [video for video in videos if not is_overlay(video.path)] or videos
     rates = {name: given.rate_of(name, view.rate) for name, view in observed.items()}
     for name in model.config.needed:
         if rates[name] and not given.rate_of(name):

@@ -50,6 +50,11 @@ def recording_name(path: PurePath) -> str:
     return _SENSOR.sub("", name) if is_plain_table else name
 
 
+def is_overlay(video: PurePath) -> bool:
+    """Whether a video is a tracker's copy of a recording, with the points drawn in."""
+    return bool(re.search(r"(DLC|DeepCut|superanimal)_.*_(labeled|full)(_\w+_adapt)?$", video.stem))
+
+
 def signal_files(folder: Path) -> list[Path]:
     """The files of trackers and sensors in a folder and below it, in order; of a file, itself.
 

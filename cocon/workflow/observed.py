@@ -13,6 +13,7 @@ from cocon.errors import DatasetError
 from cocon.files import fingerprint
 from cocon.files.videos import videos_below
 from cocon.shards.signals import SHARD
+from cocon.signals.matching import is_overlay
 from cocon.signals.recordings import files_in
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
@@ -23,7 +24,7 @@ OF_SIGNALS = "signals"
 
 def holds_signals(folder: Path, table: Path | None, views: GivenViews) -> bool:
     """Whether a folder has tracks or channels in the place of videos."""
-    if next(videos_below(folder), None) or not (files := files_in(folder, None, table)):
+    if not all(map(is_overlay, videos_below(folder))) or not (files := files_in(folder, None, table)):
         return False
     with contextlib.suppress(DatasetError):  # some text beside videos that are missing
         return bool(table or views or files[0].outline)

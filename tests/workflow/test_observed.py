@@ -69,6 +69,7 @@ def trained(tmp_path_factory: pytest.TempPathFactory) -> Path:
             starts = [5 + 3 * day, 25 + day, 46]
             write_tracks(f"tracks/day{day}DLC_resnet50_ratsMay1shuffle1_500.csv", starts)
             rows += [f"day{day}.mp4,{start},{start + 3},shake,{split}" for start in starts]
+        Path("tracks/day0DLC_resnet50_ratsMay1shuffle1_500_labeled.mp4").touch()
         Path("events.csv").write_text("\n".join(rows))
         assert "View tracks: 6 2D points of 2 individuals at 20 Hz, in 3 files" in cocon_run(
             *RUN, "--rate", "20"
@@ -117,7 +118,7 @@ def test_a_change_reruns_what_depends_on_it() -> None:
 
     Path("events.csv").write_text(Path("events.csv").read_text().replace(",5,8,", ",5,8.2,"))
     assert planned() == {"events"}
-    training, _, test = sorted(Path("tracks").iterdir())
+    training, _, test = sorted(Path("tracks").glob("*.csv"))
     write_tracks(str(test), [1])
     assert planned() == {"extract_signals", "instants", "events"}
     before = training.stat()

@@ -318,7 +318,9 @@ class FolderDataset(_Dataset):
         "the events of a recording plainly begin late or stop early",
     )
     observed: dict[ObservedName, ObservedView] = Field(
-        {}, description="by name, keypoint tracks or sensors of untrimmed recordings; `--view` sets it"
+        {},
+        description="keypoint tracks or sensors of untrimmed recordings, as `--view` sets them: "
+        "{gyro: {files: gyro, rate: 50, training_only: false}}",
     )
     max_hours: float = Field(
         10,

@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import filterfalse
 from pathlib import PurePosixPath
 
 from cocon.annotations import NONE
@@ -12,6 +13,7 @@ from cocon.datasets.own.layout import layout_to_train, other_files
 from cocon.datasets.own.untrimmed.chunks import extent_of, within
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
+from cocon.signals.matching import is_overlay
 from cocon.signals.recordings import recording_id, signals_below
 from cocon.video import Span
 
@@ -51,7 +53,7 @@ def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, R
     layout = layout_to_train(settings.videos)
     files = {video.id: video.path for video in layout}
     below = signals_below(settings.videos) or videos_below(settings.videos, all_formats=settings.all_formats)
-    for path in other_files(below, layout):
+    for path in other_files(filterfalse(is_overlay, below) if settings.observed else below, layout):
         name = recording_id(PurePosixPath(path.relative_to(settings.videos)), path)
         if files.setdefault(name, path) != path:
             raise DatasetError(
