@@ -4,15 +4,15 @@ import json
 import math
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import NamedTuple, Self
 
 import numpy as np
 
-from cocon.classifiers.compat.classifier import completed, former_tracks
 from cocon.classifiers.timelines.curve import TrackScores
-from cocon.classifiers.timelines.decoding import Decoder, read_decoding
+from cocon.classifiers.timelines.decoding import Decoder, Decoding
 from cocon.classifiers.timelines.intervals import interpolated
+from cocon.classifiers.timelines.measures import Reduction, reduced
 from cocon.classifiers.timelines.network import TemporalNetwork
 from cocon.classifiers.timelines.ridge import Kernel, Regression
 from cocon.compat.names import in_module
@@ -105,11 +105,11 @@ class Head:
         }
 
     @classmethod
-    def from_arrays(cls, arrays: Mapping[str, np.ndarray], views: Sequence[str]) -> Self:
+    def from_arrays(cls, arrays: Mapping[str, np.ndarray]) -> Self:
         """The inverse of :meth:`arrays`."""
         kernel, scales = (
             json.loads(str(arrays["kernel"])),
-            {view: arrays[key] for view in views if (key := f"{view}.parts") in arrays},
+            {key.removesuffix(".parts"): array for key, array in arrays.items() if key.endswith(".parts")},
         )
         return cls(
             Inputs(*(int(arrays[name]) for name in Inputs._fields)),
@@ -133,6 +133,7 @@ class StepClassifier:
         step: s from one time step to the next.
         sampling: from chunks to tracks of that step.
         losses: by source, a clause on how much worse the held-out timelines were without it.
+        reductions: of the views whose projection keeps all measures.
     """
 
     projections: Mapping[str, Projection]
@@ -142,6 +143,7 @@ class StepClassifier:
     step: float
     sampling: Callable[[Sequence[Chunk], float], list[Track]] = tracks_of
     losses: Mapping[str, str] = field(default_factory=dict)
+    reductions: Mapping[str, Reduction] = field(default_factory=dict)
 
     @property
     def margin(self) -> int:
@@ -167,7 +169,10 @@ class StepClassifier:
 
     def scores(self, track: Track) -> TrackScores:
         """The scores of the time steps of a track."""
-        is_sparse = track.frame > _SPARSE
+        track, is_sparse = reduced(track, self.reductions), track.frame > _SPARSE
+        is_sparse &= SPARSE_SILHOUETTE in self.projections and bool(
+            has_views(track.components, [SPARSE_SILHOUETTE]).any()
+        )
         own = [head for head in self.heads if (SPARSE_SILHOUETTE in head.kernel.scales) == is_sparse]
         classes, outputs = len(self.heads[0].shares_C), len(self.heads[0].regression.bias_C)
         p_TO, total_TO = np.zeros((2, len(track.times_T), outputs), np.float32)
@@ -189,17 +194,15 @@ class StepClassifier:
             "losses": np.array(json.dumps(self.losses)),
             "step": np.array(self.step),
         }
-        for view, projection in self.projections.items():
-            arrays |= {f"{view}.{name}": array for name, array in projection._asdict().items()}
+        for view, part in (*self.projections.items(), *self.reductions.items()):
+            arrays |= {f"{view}.{name}": array for name, array in part._asdict().items()}
         for number, head in enumerate(self.heads):
             arrays |= {f"{number}/" * bool(number) + name: array for name, array in head.arrays().items()}
         return arrays
 
     @classmethod
     def from_arrays(cls, arrays: Mapping[str, np.ndarray], decoding: Decoder | None = None) -> Self:
-        """The inverse of :meth:`arrays`; raises KeyError if one is missing."""
-        if "step" not in arrays:
-            return replace(cls.from_arrays(completed(arrays)), sampling=former_tracks)
+        """The inverse of :meth:`arrays`; raises KeyError if one is missing. ``decoding`` replaces theirs."""
         views = [name.removesuffix(".axes_DK") for name in arrays if name.endswith(".axes_DK")]
         of_heads: dict[str, dict[str, np.ndarray]] = defaultdict(dict)
         for key, array in arrays.items():
@@ -207,11 +210,16 @@ class StepClassifier:
             of_heads[number][name] = array
         return cls(
             {view: Projection(*(arrays[f"{view}.{name}"] for name in Projection._fields)) for view in views},
-            [Head.from_arrays(own, views) for own in of_heads.values()],
-            decoding or read_decoding(str(arrays["decoding"])),
+            [Head.from_arrays(own) for own in of_heads.values()],
+            decoding or Decoding.model_validate_json(str(arrays["decoding"])),
             json.loads(str(arrays["familiar"])),
             float(arrays["step"]),
             losses=json.loads(str(arrays.get("losses", "{}"))),
+            reductions={
+                view: Reduction(*(arrays[f"{view}.{name}"] for name in Reduction._fields))
+                for view in views
+                if f"{view}.columns_S" in arrays
+            },
         )
 
 

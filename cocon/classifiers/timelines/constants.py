@@ -5,6 +5,9 @@ or a loss were compared on folds of JIGSAWS Suturing, GolfDB, the ceiling camera
 the rendered animal. Gains are points of F1@0.5; on the last three, a few events make several points.
 """
 
+#: of every random draw: the same table gives the same model
+SEED = 0
+
 # ---- Kernel ridge regression.
 #: Of the Gaussian kernel, for rows of variance 1, and of the regression, for weights of mean 1. Half that
 #: gamma loses 4 on UR Fall, and a penalty of 3 loses 9; with one of 0.1, points are found twice.
@@ -19,6 +22,8 @@ AROUND_BOUNDARY = 1.5
 #: The least share that is worth a head of the invariant views, and the largest. Suturing and golf give them
 #: none; the animal and the ceiling camera need them.
 INVARIANT = 0.35, 0.8
+#: weight of the heads of one source of views, beside 1 for those of all sources; not tuned
+ONE_SOURCE = 0.2
 
 # ---- Temporal network. It adds about 1 to the regression on golf, and less on Suturing.
 NETWORK_WIDTH = 32

@@ -1,6 +1,5 @@
 """From the scores of time steps to events."""
 
-import json
 from typing import Protocol
 
 import numpy as np
@@ -30,7 +29,7 @@ class Decoder(Protocol):
         """See :meth:`Decoding.events`."""
 
     def model_dump_json(self) -> str:
-        """The inverse of :func:`read_decoding`."""
+        """As it is stored."""
 
 
 class Decoding(Record):
@@ -69,12 +68,3 @@ class Decoding(Record):
                 p_N = track.p_NC[:, number] * (scenes_N <= self.stillness.stillest[number])
                 found[number].append(peaks.events(track.times_N, p_N, threshold))
         return [np.concatenate(parts) for parts in found]
-
-
-def read_decoding(text: str) -> Decoder:
-    """A decoding from its JSON; raises ValueError if that is damaged."""
-    if "exclusive" in json.loads(text):
-        return Decoding.model_validate_json(text)
-    from cocon.classifiers.compat.decoding import FormerDecoding
-
-    return FormerDecoding.model_validate_json(text)

@@ -1,6 +1,6 @@
 """Fits the classifier of time steps."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -11,11 +11,13 @@ from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import Head, Inputs, StepClassifier, explained
 from cocon.classifiers.timelines.intervals import holding
 from cocon.classifiers.timelines.invariant import invariant_share, invariant_views
+from cocon.classifiers.timelines.measures import SELECTED, Reduction, reduced
 from cocon.classifiers.timelines.network_training import train_network
 from cocon.classifiers.timelines.ridge import Kernel, Regression, Sample
-from cocon.classifiers.timelines.targets import boundary_targets, sample_of, targets_of
+from cocon.classifiers.timelines.targets import boundary_targets, drawn, sample_of, targets_of
 from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.datasets.own.untrimmed.time_step import SLOW
+from cocon.errors import DatasetError
 from cocon.features.steps.components import COMPONENTS, Projection, StepFeatures
 from cocon.features.steps.sources import by_source, has_views
 from cocon.registry.protocols import STEP
@@ -56,17 +58,46 @@ def fit(
         table: decides which parts the classifier has, so that those of folds are like the model's; by default
             ``data``.
     """
-    table = table or data
+    table, decoding = table or data, decoding_of(data)
+    reductions = dict(_reductions(data, projections, effort))
+    sources = by_source(view for view in data.watched[0].components if view != SPARSE_SILHOUETTE)
+    sets = [[*own, *(view + SELECTED for view in own if view in reductions)] for own in sources.values()]
+    data = replace(data, tracks=[reduced(track, reductions) for track in data.watched])
+    heads = _of_views(data, table, effort, [view for views in sets for view in views], 1)
+    for views in sets if len(sets) > 1 else ():
+        heads += _of_views(data, table, effort, views, constants.ONE_SOURCE)
+    if SPARSE_SILHOUETTE in projections and _known(data, [SPARSE_SILHOUETTE]).any():
+        sparse = _Training(data, [SPARSE_SILHOUETTE], Inputs(COMPONENTS, 1, 0))
+        heads.append(sparse.head(sparse.sample(effort.steps), effort.landmarks, np.ones(len(data.classes))))
+    if not heads:
+        raise DatasetError("no annotated time step has a whole view", "see `cocon shards show --status`")
+    return StepClassifier(projections, heads, decoding, {}, data.step, reductions=reductions)
+
+
+def _reductions(data: Annotated, projections: Projections, effort: Effort) -> Iterator[tuple[str, Reduction]]:
+    """Of the views of measures that the annotated time has."""
+    for view, projection in projections.items():
+        if not len(projection.axes_DK) and (known_N := _known(data, [view])).any():
+            times_N = np.concatenate([track.times_T for track in data.watched])
+            targets_NC, weights_N = targets_of(data, times_N, data.step)
+            kept, weights_S, own = drawn(data.watched, weights_N * known_N, effort.steps)
+            x_SD = np.concatenate([track.components[view][rows] for track, rows in own], dtype=np.float32)
+            yield view, Reduction.fit(x_SD, targets_NC[kept], weights_S, effort.components)
+
+
+def _of_views(
+    data: Annotated, table: Annotated, effort: Effort, views: list[str], weight: float
+) -> list[Head]:
+    """The heads of some views. They weigh less the less of the annotated time has these views."""
+    if not (known := _known(data, views).sum()):
+        return []
+    weight *= (known / _known(data, []).sum()) ** 2
     # At a fine step the context is too short for events of seconds: half of their score is of the usual step.
     pooled = round(STEP / data.step)
     slow_C = np.array([len(own) > 0 and np.median(np.diff(own)) >= SLOW for own in table.events])
-    has_coarse = pooled > 1 and slow_C.any() and _has_steps(data, pooled)
-    coarse = _heads(data, table, effort, pooled, slow_C / 2) if has_coarse else []
-    fine = _heads(data, table, effort, 1, 1 - slow_C / 2 * has_coarse)
-    if SPARSE_SILHOUETTE in projections:
-        sparse = _Training(data, [SPARSE_SILHOUETTE], Inputs(COMPONENTS, 1, 0))
-        fine.append(sparse.head(sparse.sample(effort.steps), effort.landmarks, np.ones(len(slow_C))))
-    return StepClassifier(projections, [*fine, *coarse], decoding_of(data), {}, data.step)
+    has_coarse = pooled > 1 and slow_C.any() and _known(data, views, pooled).any()
+    coarse = _heads(data, table, effort, views, pooled, weight * slow_C / 2) if has_coarse else []
+    return [*_heads(data, table, effort, views, 1, weight * (1 - slow_C / 2 * has_coarse)), *coarse]
 
 
 def with_familiar(classifier: StepClassifier, features: Mapping[str, StepFeatures]) -> StepClassifier:
@@ -94,10 +125,13 @@ def is_slow(data: Annotated) -> bool:
     )
 
 
-def _has_steps(data: Annotated, pooled: int) -> bool:
-    """Whether a time step is annotated when so many are pooled into one."""
-    times = (track._replace(components={}).pooled(pooled).times_T for track in data.watched)
-    return any((holding(data.known_K2, times_T + 1e-6) >= 0).any() for times_T in times)
+def _known(data: Annotated, views: Sequence[str], pooled: int = 1) -> np.ndarray:
+    """Whether each time step is annotated and has some views, when so many are pooled into one; bool (N,)."""
+    times = [track._replace(components={}).pooled(pooled).times_T for track in data.watched]
+    known_N = holding(data.known_K2, np.concatenate(times) + 1e-6) >= 0
+    if views:
+        known_N &= np.concatenate([has_views(track.components, views)[::pooled] for track in data.watched])
+    return known_N
 
 
 class _Training:
@@ -108,9 +142,7 @@ class _Training:
         self.tracks = [inputs.of(track, views).with_centred(inputs.centred) for track in data.watched]
         times_N = np.concatenate([track.times_T for track in self.tracks])
         self.targets_NC, self.weights_N = targets_of(data, times_N, self.step)
-        self.weights_N *= np.concatenate(
-            [has_views(t.components, views)[:: inputs.pooled] for t in data.watched]
-        )
+        self.weights_N *= _known(data, views, inputs.pooled)
 
     def sample(self, size: int) -> Sample:
         return sample_of(self.tracks, self.targets_NC, self.weights_N, size)
@@ -123,30 +155,15 @@ class _Training:
 
 
 def _heads(
-    data: Annotated, table: Annotated, effort: Effort, pooled: int, shares_C: np.ndarray
+    data: Annotated, table: Annotated, effort: Effort, views: list[str], pooled: int, shares_C: np.ndarray
 ) -> list[Head]:
     """Those of one length of time steps."""
-    views = [view for view in data.watched[0].components if view != SPARSE_SILHOUETTE]
-    sources = list(by_source(views).values())
-    sets = [views, *sources] if len(sources) > 1 else sources
-    return [
-        head
-        for own in sets
-        for head in _of_views(data, table, effort, pooled, shares_C * (1 if own == views else 0.2), own)
-    ]
-
-
-def _of_views(
-    data: Annotated, table: Annotated, effort: Effort, pooled: int, shares_C: np.ndarray, views: list[str]
-) -> list[Head]:
     long = has_long_context(table, pooled * data.step)
     stride, invariant_stride = constants.SLOW_STRIDES
-    if not (long and is_slow(table) and _has_steps(data, stride) and _has_steps(data, invariant_stride)):
+    if not (long and is_slow(table) and all(_known(data, views, n).any() for n in constants.SLOW_STRIDES)):
         stride = invariant_stride = 1
     inputs = Inputs(effort.components, pooled * stride, (constants.CENTRED // stride | 1) * long)
     every = _Training(data, views, inputs)
-    if not every.weights_N.any():
-        return []
     sample = every.sample(effort.steps)
     share = invariant_share(data, sample)
     head = every.head(sample, effort.landmarks, (1 - share) * shares_C)

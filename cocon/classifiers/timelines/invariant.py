@@ -12,6 +12,7 @@ import numpy as np
 from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.intervals import holding
+from cocon.classifiers.timelines.measures import SELECTED
 from cocon.classifiers.timelines.ridge import Kernel, Regression, Sample
 from cocon.registry.views import MOTION, SILHOUETTE, SKELETON
 
@@ -21,7 +22,7 @@ _STEPS, _LANDMARKS, _PARTS = 1500, 160, 3
 
 def invariant_views(views: Iterable[str]) -> list[str]:
     """Those among some views."""
-    return [view for view in views if view in (MOTION, SILHOUETTE, SKELETON)]
+    return [view for view in views if view in (MOTION, SILHOUETTE, SKELETON) or view.endswith(SELECTED)]
 
 
 def invariant_share(data: Annotated, sample: Sample) -> float:

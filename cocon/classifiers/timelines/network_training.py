@@ -29,7 +29,7 @@ def train_network(
         weights_N: of these; 0 for unknown time.
         stride: time steps that the tracks pool into one, a power of 2; the network spans the same seconds.
     """
-    random, length = np.random.default_rng(0), constants.NETWORK_WINDOW // stride
+    random, length = np.random.default_rng(constants.SEED), constants.NETWORK_WINDOW // stride
     z_ND = np.concatenate([track.joined(views) for track in tracks])
     ends_R = np.cumsum([0, *(len(track.times_T) for track in tracks)])
     widths_V = [tracks[0].components[view].shape[1] for view in views]

@@ -81,7 +81,7 @@ def _scaled(contexts: Mapping[str, np.ndarray], scales: Mapping[str, np.ndarray]
 
 def _weighted_choice(weights_N: np.ndarray, count: int) -> np.ndarray:
     """At most ``count`` different rows in order, each as likely as its weight; always the same ones."""
-    keys_N = np.random.RandomState(0).exponential(size=len(weights_N)) / weights_N
+    keys_N = np.random.RandomState(constants.SEED).exponential(size=len(weights_N)) / weights_N
     return np.sort(np.argsort(keys_N)[:count])
 
 

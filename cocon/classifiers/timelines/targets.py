@@ -56,21 +56,35 @@ def _gaussian(away_N: np.ndarray, deviation: float) -> np.ndarray:
     return np.asarray(np.exp(-0.5 * (away_N / deviation).clip(0, 9) ** 2))
 
 
-def sample_of(tracks: Sequence[Track], targets_NC: np.ndarray, weights_N: np.ndarray, size: int) -> Sample:
-    """About ``size`` of the tracks' annotated time steps at most, of rare classes first."""
+def drawn(
+    tracks: Sequence[Track], weights_N: np.ndarray, size: int
+) -> tuple[np.ndarray, np.ndarray, list[tuple[Track, np.ndarray]]]:
+    """About ``size`` of the tracks' annotated time steps at most, of rare classes first.
+
+    Returns:
+        Their rows among all steps, their weights as a sample, and the tracks that have any with their rows.
+    """
     known_L = np.flatnonzero(weights_N)
     likely_L = _inclusion(weights_N[known_L], size)
-    kept_L = np.random.RandomState(0).random_sample(len(known_L)) < likely_L
+    kept_L = np.random.RandomState(constants.SEED).random_sample(len(known_L)) < likely_L
     kept, starts = known_L[kept_L], np.cumsum([0, *(len(track.times_T) for track in tracks[:-1])])
-    own = list(zip(tracks, starts, np.split(kept, np.searchsorted(kept, starts[1:])), strict=True))
+    own = zip(tracks, starts, np.split(kept, np.searchsorted(kept, starts[1:])), strict=True)
+    return (
+        kept,
+        weights_N[kept] / likely_L[kept_L],
+        [(t, rows - start) for t, start, rows in own if len(rows)],
+    )
+
+
+def sample_of(tracks: Sequence[Track], targets_NC: np.ndarray, weights_N: np.ndarray, size: int) -> Sample:
+    """The time steps that are :func:`drawn`, with their contexts."""
+    kept, weights_S, own = drawn(tracks, weights_N, size)
     contexts = {
-        view: np.concatenate(
-            [context(track.components[view], rows - start) for track, start, rows in own if len(rows)]
-        )
+        view: np.concatenate([context(track.components[view], rows) for track, rows in own])
         for view in tracks[0].components
     }
     times_N = np.concatenate([track.times_T for track in tracks])
-    return Sample(contexts, targets_NC[kept], weights_N[kept] / likely_L[kept_L], times_N[kept])
+    return Sample(contexts, targets_NC[kept], weights_S, times_N[kept])
 
 
 def _inclusion(weights_N: np.ndarray, size: int) -> np.ndarray:
