@@ -65,7 +65,7 @@ def settings(section: dict[str, Any]) -> dict[str, dict[str, Any]]:
     config, videos = load_config(PROGRAM / "config.yaml"), list_videos(FolderDataset(**section))
     changes = {
         "whole": {"datasets": {"whole": {"views": ["rgb", "flow"]}}},
-        "mask": settings_of_subjects(config, "mask", "small", videos, "other"),
+        "mask": settings_of_subjects(config, "mask", "small", videos, print, subjects="other"),
     }
     return {
         name: merged({"datasets": {name: section}, "recipes": {"small": _SHORT}}, change)

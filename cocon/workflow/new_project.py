@@ -2,7 +2,6 @@
 
 import logging
 from collections.abc import Callable, Mapping, Sequence
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -26,19 +25,21 @@ from cocon.files.hub import check_available
 from cocon.machine.gpu import find_gpus
 from cocon.registry.protocols import STEP
 from cocon.text.words import counted
-from cocon.workflow.compat.recipe_choice import former_choice
 from cocon.workflow.new_settings import NewSettings
 from cocon.workflow.observed import OF_SIGNALS, holds_signals, name_of_view
 from cocon.workflow.recipe_choice import (
+    CROPPED,
+    OF_RECORDINGS,
     PUBLISHED_MODELS,
     RECIPE,
-    Choice,
-    choice_for_recordings,
+    recipe_of_recordings,
+    share_of_subject,
     shows_recordings,
+    use_of_mask,
     usual_models,
     why_not_to_choose,
 )
-from cocon.workflow.subjects import REASONS, Subjects, settings_of_subjects, subjects_in
+from cocon.workflow.subjects import Subjects, settings_of_subjects, subjects_in
 from cocon.workflow.time_step import kept_step, keys_of_step, needed_step
 
 log = logging.getLogger(__name__)
@@ -141,26 +142,28 @@ def start_project(
         tell(finding)
         new.choose(f"{finding}.", {})
 
-    step = TimeStep(STEP, "")
+    step, mask = TimeStep(STEP, ""), None
     if listing.untrimmed and is_chosen("time_step", results):
         is_stored = settings.exists() and (results / "shards").exists()
         step = kept_step(settings, name) if is_stored else needed_step(listing.untrimmed)
-    look = partial(subjects_in, config, name, RECIPE, listing.stored, tell_and_note, download)
     if recipe:
-        choice = Choice(recipe, "You have named the recipe.", subjects)
+        why_recipe = "You have named the recipe."
     elif not listing.untrimmed or not is_chosen("recipe", results):
-        choice = Choice(RECIPE, "This is the usual recipe, for up to some hundred clips.", subjects)
-    elif why_not := why_not_to_choose(config):
-        choice = Choice(RECIPE, why_not, subjects)
-        log.warning(why_not)
-    elif is_chosen("one_recipe", results):
-        choice = choice_for_recordings(listing.stored, subjects or look())
+        recipe, why_recipe = RECIPE, "This is the usual recipe, for up to some hundred clips."
+    elif why_recipe := why_not_to_choose(config):
+        recipe = RECIPE
+        log.warning(why_recipe)
     else:
-        choice = former_choice(
-            results, settings, listing, step.seconds, subjects, look, "mask" in config.views
-        )
-    recipe, subjects = choice.recipe, choice.subjects
-    new.choose_for_dataset(choice.reason, recipe=recipe)
+        if step.only_quick and not subjects:
+            new.choose("All events are quick, so no person detector runs: --subjects persons adds it.", {})
+            subjects = "other"
+        subjects = subjects or subjects_in(config, name, RECIPE, listing.stored, tell_and_note, download)
+        share = share_of_subject(listing.stored)
+        recipe, why_recipe = recipe_of_recordings(share, persons=subjects == "persons")
+        if subjects == "other" and "mask" in config.views and is_chosen("mask", results):
+            mask = use_of_mask(share, step)
+            recipe = OF_RECORDINGS if mask else recipe
+    new.choose_for_dataset(why_recipe, recipe=recipe)
     kept = recipe_as_of(release_of(results), config, recipe, [first_file(workdir)])
     config = config.model_copy(update={"recipes": config.recipes | {recipe: kept}})
 
@@ -171,13 +174,20 @@ def start_project(
         new.choose_for_recipe(f"The time step is {step.seconds:.2g} s, since {step.reason}.", **finer)
         kept = Recipe.model_validate(merged(kept.model_dump(by_alias=True, exclude_unset=True), finer))
     _choose_batches(new, kept, listing)
-    if not subjects and is_chosen("subjects", results):
-        subjects = subjects_in(config, name, recipe, listing.stored, tell_and_note, download)
-    if subjects and (
-        own := settings_of_subjects(config, name, recipe, listing.stored, subjects, choice.focus)
+    if (subjects or is_chosen("subjects", results)) and (
+        without_persons := settings_of_subjects(
+            config,
+            name,
+            recipe,
+            listing.stored,
+            tell_and_note,
+            subjects=subjects,
+            download=download,
+            mask=mask,
+        )
     ):
-        new.choose(REASONS[subjects], own)
-        if recipe == "recordings_cropped" and is_chosen("mask", results):
+        new.choose("Without persons there is no pose, and what moves is the subject.", without_persons)
+        if recipe == CROPPED and is_chosen("mask", results):
             new.choose_for_recipe(
                 "Statistics of the motion stand in for the skeleton.", evaluation={"motion": True}
             )
@@ -213,7 +223,7 @@ def _choose_for_signals(new: NewSettings, config: Config, section: FolderDataset
     new.choose("The folder has no videos, so its tracks or channels are the recordings.", {})
     listing, recipe = listing_of(section), config.recipes[new.recipe]
     assert listing.untrimmed
-    seconds, reason = needed_step(listing.untrimmed)
+    seconds, reason, _ = needed_step(listing.untrimmed)
     if seconds < STEP and "time_step" not in recipe.evaluation.model_fields_set:
         new.choose_for_recipe(
             f"The time step is {seconds:.2g} s, since {reason}.", evaluation={"time_step": seconds}

@@ -5,7 +5,7 @@ import statistics
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 
@@ -17,13 +17,15 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.own.untrimmed.chunks import extent_of
 from cocon.datasets.own.untrimmed.recording import length
 from cocon.datasets.own.untrimmed.rows import has_times
+from cocon.datasets.own.untrimmed.time_step import TimeStep
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
+from cocon.registry.protocols import STEP
 from cocon.video import VideoError
 from cocon.video.samples import spread_frames
-from cocon.workflow.subjects import Focus, Subjects
+from cocon.workflow.subjects import MaskUse
 
-RECIPE, OF_RECORDINGS = "small", "recordings"
+RECIPE, OF_RECORDINGS, CROPPED = "small", "recordings", "recordings_cropped"
 PUBLISHED_MODELS = ("xclip", "dinov2")
 #: s of the usual video, and the videos that tell
 _LONGEST_CLIP, _MEASURED = 30, 20
@@ -31,19 +33,11 @@ _LONGEST_CLIP, _MEASURED = 30, 20
 _FILES, _FRAMES, _SIDE = 7, 12, 64
 #: grey levels by which the subject differs from the median picture
 _CONTRAST = 25
-#: share of the picture below which a subject is cropped. Of 64 x 64 px it would have 9 x 9, or less.
-_SMALL = 0.02
+#: share of the picture below which a subject is cropped. Of 64 x 64 px it would have 9 x 9, or less. Persons
+#: have fine limbs and change rooms: on folds of UR Fall, at 0.06, crops give an F1 of 0.89 against 0.80.
+_SMALL, _SMALL_PERSONS = 0.02, 0.2
 #: below this share, what moves is taken for a body, whose outline shows its posture
 _ONE_BODY = 0.125
-
-
-class Choice(NamedTuple):
-    """A recipe and its reason; what the videos show, if that is known; and what is made of the subject."""
-
-    recipe: str
-    reason: str
-    subjects: Subjects | None = None
-    focus: Focus | None = None
 
 
 def shows_recordings(section: FolderDataset) -> bool:
@@ -80,28 +74,35 @@ def why_not_to_choose(config: Config) -> str:
     A user who has changed ``small`` means it to be used.
     """
     outcome = f"These recordings get the recipe '{RECIPE}', which is made for clips,"
-    if OF_RECORDINGS not in config.recipes:
-        return f"{outcome} since your config.yaml has no recipe '{OF_RECORDINGS}'."
+    if lacking := {OF_RECORDINGS, CROPPED} - config.recipes.keys():
+        return f"{outcome} since your config.yaml has no recipe '{min(lacking)}'."
     own, shipped = (
         defaults_of(each.recipes[RECIPE]) for each in (config, load_config(PROGRAM / "config.yaml"))
     )
     if changed := [key for key in own | shipped if own.get(key) != shipped.get(key)]:
         return (
             f"{outcome} since you have changed its {', '.join(changed)}. For one that is made for "
-            f"recordings, delete the new settings and name the recipe '{OF_RECORDINGS}'."
+            f"recordings, delete the new settings and name the recipe '{OF_RECORDINGS}' or '{CROPPED}'."
         )
     return ""
 
 
-def choice_for_recordings(videos: Sequence[Video], subjects: Subjects | None) -> Choice:
-    """Persons and small subjects are cropped. The table has no say."""
-    if subjects != "other":
-        return Choice(OF_RECORDINGS, "This is the recipe for recordings.", "persons", "crops")
-    share = share_of_subject(videos)
-    focus: Focus | None = "crops" if 0 < share < _SMALL else "silhouette" if 0 < share < _ONE_BODY else None
-    seen = "a crop around it" if focus == "crops" else "the whole picture"
-    reason = f"What moves covers {share:.1%} of the picture, so the encoders see {seen}."
-    return Choice(OF_RECORDINGS, reason, subjects, focus)
+def recipe_of_recordings(share: float, persons: bool) -> tuple[str, str]:
+    """The recipe that sees the whole picture or, for a small subject, that which crops; and why."""
+    limit = _SMALL_PERSONS if persons else _SMALL
+    found = (
+        f"What moves covers {share:.1%} of the picture" if share else "Nothing moves in the sampled frames"
+    )
+    if 0 < share < limit:
+        return CROPPED, f"{found}, less than {limit:.0%}, so the encoders see a crop around it."
+    return OF_RECORDINGS, f"{found}, so the encoders see the whole picture."
+
+
+def use_of_mask(share: float, step: TimeStep) -> MaskUse | None:
+    """What the mask of a subject that is no person does in the recipe that sees the whole picture."""
+    if 0 < share < _SMALL:  # its encoders of single frames tell quick events apart, at a fraction of the cost
+        return "crops" if step.seconds < STEP else None
+    return "silhouette" if 0 < share < _ONE_BODY and not step.only_quick else None
 
 
 def share_of_subject(videos: Sequence[Video]) -> float:

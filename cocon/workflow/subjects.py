@@ -1,4 +1,4 @@
-"""Whether the videos of a new project show persons, and the settings that follow."""
+"""Whether the videos of a new project show persons, and the settings that follow if they do not."""
 
 import contextlib
 import json
@@ -22,18 +22,10 @@ from cocon.video import VideoError, is_video, open_video
 log = logging.getLogger(__name__)
 
 Subjects = Literal["persons", "other"]
-#: what a recipe that sees the whole picture makes of the subject besides
-Focus = Literal["silhouette", "crops"]
+MaskUse = Literal["silhouette", "crops"]
 
-#: for :func:`settings_of_subjects`
-REASONS = {
-    "persons": "The encoders see a crop around the persons, and the whole picture.",
-    "other": "Without persons there is no pose, and what moves is the subject.",
-}
 #: stored px of the shorter side: an animal of a twentieth of the picture's width then has a dozen
 _SHORT_SIDE = 192
-#: the same for persons, whose keypoints are found at full size
-_OF_PERSONS = {"rgb": {"short_side": 160}, "flow": {"short_side": 96, "compute_short_side": 120}}
 #: px of a crop around it, in a recipe that has none of its own
 _CROP = 48
 #: videos whose size is looked up, and in which persons are looked for
@@ -45,27 +37,38 @@ def settings_of_subjects(
     name: str,
     recipe: str,
     videos: Sequence[Video],
-    subjects: Subjects,
-    focus: Focus | None = None,
+    tell: Callable[[str], object],
+    *,
+    subjects: Subjects | None = None,
+    download: bool = True,
+    mask: MaskUse | None = None,
 ) -> dict[str, Any]:
-    """What the settings of a new data set need on top of its recipe, for what its videos show."""
-    usual, views = config.recipes[recipe], [view for view in config.views if view != "pose"]
-    if subjects == "persons" and focus and "pose" in config.views:
-        is_wanted = "backend" in usual.extraction.mask.model_fields_set
-        views = [view for view in config.views if view != "mask" or is_wanted]
-        clip = {"framing": "persons", "crop": dict.fromkeys(_OF_PERSONS, _CROP)}
-        changes = {"extraction": _OF_PERSONS, "clip": clip}
-    elif subjects == "persons" or not views:
+    """What a new data set's settings need on top if no persons are found in it; else nothing.
+
+    Nothing is looked at where the configuration has decided: by its views, or by naming a backend.
+
+    Args:
+        config: the program's configuration, with the user's.
+        name: of the data set.
+        recipe: its name.
+        videos: of the data set.
+        tell: is given one line: what the videos show, and how to overrule it.
+        subjects: what the user says that they show; None: a few frames tell, in some seconds.
+        download: whether the person detector may be fetched. Without it, persons are assumed.
+        mask: what the mask of what moves is for, in a recipe that sees the whole picture and needs none.
+    """
+    usual = config.recipes[recipe]
+    subjects = subjects or subjects_in(config, name, recipe, videos, tell, download)
+    views = [view for view in config.views if view != "pose"]
+    if subjects != "other" or not views:
         return {}
-    elif (
-        (focus and "mask" in views)
-        or usual.clip.framing != "whole"
-        or usual.extraction.mask.backend == "motion"
-    ):
-        changes = _following_motion(usual, videos, focus == "crops")
-    else:  # nothing is cropped, and flow shows what moves
+    if usual.clip.framing == "whole" and usual.extraction.mask.backend != "motion" and not mask:
+        # Nothing is cropped, and flow shows what moves.
         return {"datasets": {name: {"views": [view for view in views if view != "mask"] or views}}}
-    return {"datasets": {name: {"views": views}}, "recipes": {recipe: changes}}
+    return {
+        "datasets": {name: {"views": views}},
+        "recipes": {recipe: _following_motion(usual, videos, mask == "crops")},
+    }
 
 
 def subjects_in(
@@ -76,16 +79,7 @@ def subjects_in(
     tell: Callable[[str], object],
     download: bool,
 ) -> Subjects | None:
-    """What a few frames show; None if the configuration has decided, by its views or by naming a backend.
-
-    Args:
-        config: the program's configuration, with the user's.
-        name: of the data set.
-        recipe: its name.
-        videos: of the data set.
-        tell: is given one line: what the videos show, and how to overrule it.
-        download: whether the person detector may be fetched. Without it, persons are assumed.
-    """
+    """What a few frames show; None if that changes nothing. Arguments as of :func:`settings_of_subjects`."""
     mask, pose = config.recipes[recipe].extraction.mask, config.recipes[recipe].extraction.pose
     if mask.backend == "motion":
         return "other"

@@ -30,7 +30,7 @@ def recorded(folder: Path, side: int) -> tuple[Path, Path]:
     ("side", "changed", "recipe", "views"),
     [
         (30, {}, "recordings", ["rgb", "flow"]),
-        (6, {}, "recordings", ["rgb", "flow", "mask"]),
+        (6, {}, "recordings_cropped", ["rgb", "flow", "mask"]),
         (30, {"recipes": {"small": {"clip": {"stride": 2}}}}, "small", ["rgb", "flow", "mask"]),
     ],
 )

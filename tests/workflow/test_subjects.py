@@ -16,7 +16,7 @@ from cocon.errors import AssetError
 from cocon.files import assets
 from cocon.workflow.new_project import start_project
 from cocon.workflow.project import Paths
-from cocon.workflow.subjects import settings_of_subjects, subjects_in
+from cocon.workflow.subjects import settings_of_subjects
 from view_extractors.pose.presence import CONVINCING, agreement
 
 
@@ -26,13 +26,11 @@ def configured(**overrides: Any) -> Config:
 
 
 def decided(
-    paths: list[Path], config: Config | None = None, subjects: Any = None, download: bool = True
+    paths: list[Path], config: Config | None = None, **options: Any
 ) -> tuple[dict[str, Any], list[str]]:
     """The settings, and what is said."""
     videos, said = [Video(path.stem, path, "", "", {}) for path in paths], list[str]()
-    project = config or configured(), "x", "small", videos
-    subjects = subjects or subjects_in(*project, said.append, download)
-    return settings_of_subjects(*project, subjects) if subjects else {}, said
+    return settings_of_subjects(config or configured(), "x", "small", videos, said.append, **options), said
 
 
 @pytest.fixture(scope="module")

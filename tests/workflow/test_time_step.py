@@ -61,7 +61,7 @@ def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.parametrize(
     ("side", "subjects", "framing", "encoder"),
-    [(30, None, "whole", "convnet"), (6, None, "mask", "convnet"), (6, "persons", "persons", "convnet")],
+    [(30, None, "whole", "convnet"), (6, None, "mask", "convnet"), (6, "persons", "persons", "resnet2d3d")],
 )
 def test_a_new_project_of_points_stores_every_frame(
     side: int, subjects: str | None, framing: str, encoder: str, capsys: pytest.CaptureFixture[str]
@@ -107,26 +107,3 @@ def test_a_second_fit_keeps_the_step_of_the_stored_frames(tables: tuple[str, str
         Path("results/rec/shards").mkdir(parents=True, exist_ok=True)
         keep_release(Path("results/rec"))
     assert recipes[0] == recipes[1]
-
-
-@pytest.mark.parametrize(
-    ("release", "table", "recipe", "framing"),
-    [
-        ("0.8.0", "quick.csv", "recordings", "mask"),
-        ("0.8.0", "slow.csv", "recordings_cropped", "persons"),
-        ("0.9.0", "quick.csv", "recordings", "persons"),
-        ("0.9.0", "slow.csv", "recordings", "persons"),
-    ],
-)
-def test_persons_get_their_views_however_quick_the_events_but_in_former_projects(
-    release: str, table: str, recipe: str, framing: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("cocon.workflow.subjects._found_in", lambda *_: ("persons", "There are persons"))
-    recorded(6)
-    keep_release(Path("results/rec"), release)
-    start_project(
-        load_config(CONFIG), "rec", Path("rec"), Path("rec.yaml"), print, table=Path(table), overwrite=True
-    )
-    config = load_config(CONFIG, Path("rec.yaml"))
-    assert (config.datasets["rec"].recipe, config.recipe_of("rec").clip.framing) == (recipe, framing)
-    assert ("pose" in config.views_of("rec")) == (framing == "persons")

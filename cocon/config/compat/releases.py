@@ -23,7 +23,6 @@ _CHOSEN_SINCE = {
     "published_models": "0.7.0",
     "mask": "0.8.0",
     "time_step": "0.8.0",
-    "one_recipe": "0.9.0",
 }
 
 

@@ -32,10 +32,11 @@ _FILES, _FRAMES = 5, 24
 
 
 class TimeStep(NamedTuple):
-    """Its seconds, and the reason for them."""
+    """Its seconds, the reason for them, and whether every class is quick."""
 
     seconds: float
     reason: str
+    only_quick: bool = False
 
 
 def time_step_of(events: Sequence[Event], frame: float) -> TimeStep:
@@ -52,7 +53,8 @@ def time_step_of(events: Sequence[Event], frame: float) -> TimeStep:
         return TimeStep(STEP, "no class is too quick for it")
     if seconds > 0.75 * STEP:
         return TimeStep(STEP, f"the videos have only {1 / frame:.3g} frames/s, although {reason}")
-    return TimeStep(max(round(seconds, 8), 0.001), reason)
+    only_quick = all(statistics.median(e.end - e.start for e in own) < SLOW for own in of_class.values())
+    return TimeStep(max(round(seconds, 8), 0.001), reason, only_quick)
 
 
 def _needs(events: Sequence[Event], pauses: set[tuple[str, float, float]]) -> Iterator[tuple[float, str]]:
