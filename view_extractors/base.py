@@ -93,7 +93,10 @@ class SharedNetwork(ABC):
     def __init__(self, options: Any, resources: Resources) -> None: ...
 
     def start(self) -> None:  # noqa: B027 (most need nothing)
-        """Start a new video; for a network whose results depend on earlier frames."""
+        """Start a new video; for a network whose results depend on earlier frames.
+
+        Each region of a video gets a shallow copy, so attributes must be bound anew, not cleared.
+        """
 
     @abstractmethod
     def infer(self, frames: Sequence[np.ndarray]) -> list[Any]:

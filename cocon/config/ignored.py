@@ -8,8 +8,8 @@ from cocon.config.keys_read import RUNNING
 from cocon.config.schema import Config, Running, Section
 from cocon.registry.protocols import FRAMES, PROTOCOLS
 
-#: keys that the recipe ``small`` sets for the networks that most of its projects have
-_SHIPPED = ("halve_short", "follow")
+#: keys that the recipes for folders set for the backends that most of their projects have
+_SHIPPED = ("halve_short", "follow", "motion")
 _OF_FOLDERS = ("recipes.small.", "recipes.recordings.", "recipes.recordings_cropped.")
 
 

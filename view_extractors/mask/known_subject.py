@@ -70,7 +70,7 @@ def _covered(
         return cv2.blur((picture_HWC - floor_HWC) @ contrast_C / (contrast_C @ contrast_C + 1), (3, 3))
 
     like_HW, often_HW = likeness(scene_HWC), cv2.GaussianBlur(moving_SHW.mean(0, np.float32), (0, 0), size)
-    centre = int((like_HW * _grown(moving_SHW.any(0), size / 3) * often_HW**0.5).argmax())
+    centre = int((like_HW * _grown(moving_SHW.max(0), size / 3) * often_HW**0.5).argmax())
     if (contrast := like_HW.flat[centre]) < _FAINTEST:
         return None
     body_HW = _region(like_HW > _BODY * contrast, centre)

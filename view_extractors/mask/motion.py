@@ -34,7 +34,7 @@ class MotionMask(Extractor):
     @property
     def reads_detail(self) -> bool:
         """Whether the masks are stored finely, or the settings ask for the frames as they are."""
-        return self.options.preset == "exact" or 2 * self.settings.short_side > EARLY_SIDE
+        return bool(self.options.preset == "exact" or 2 * self.settings.short_side > EARLY_SIDE)
 
     def zoom_of(self, path: Path, as_displayed: bool) -> float:
         """The zoom at which a file shows :attr:`subject` at its usual size; raises as :meth:`survey`."""
@@ -52,7 +52,7 @@ class MotionMask(Extractor):
         return self.encode(self._scene.mask(resize(result, self.stored_size))[:, :, None])
 
 
-@functools.lru_cache(maxsize=16)
+@functools.lru_cache(maxsize=256)  # each region of a picture may have another size
 def _surveys(
     size: tuple[int, int], as_displayed: bool, preset: str, subject: Subject | None
 ) -> Callable[[Path], tuple[Scene, float]]:
