@@ -1,12 +1,15 @@
 """Why the timeline of a recording may be wrong, as the sentences of ``Scores.warnings``."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 
 import numpy as np
 
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.decoding import Decoder, Decoding
+from cocon.features.steps.tracks import Chunk
 from cocon.inference.subject import seen, stretch_of
+from cocon.registry.views import PHOTOGRAPH
 from cocon.video.subject import Subject
 
 #: factors beyond the sizes, and beyond the ratios of length and width, that the training had
@@ -19,6 +22,8 @@ _ZOOM = 1.7
 _FEW, _SPARSE = 1.5, 3.0
 #: s that show enough of any class
 _ENOUGH = 2.0
+#: share of the usual familiarity that a crop needs: a model of crops finds most events in a new room too
+_OF_CROPS = 0.75
 
 
 def about_subject(subject: Subject | None, outlines_N3: np.ndarray, zoom: float = 1.0) -> Iterator[str]:
@@ -50,6 +55,14 @@ def about_subject(subject: Subject | None, outlines_N3: np.ndarray, zoom: float 
         )
         if factor > _STRETCH:
             yield f"its subject looks stretched to {factor:.2g} times its {side}: check the aspect ratio"
+
+
+def about_scene(classifier: StepClassifier, chunks: Iterable[Chunk], follows_subject: bool) -> Iterator[str]:
+    """Whether the pictures of a recording are unlike those of the training."""
+    if follows_subject and PHOTOGRAPH in classifier.familiar:
+        classifier = replace(classifier, familiar={PHOTOGRAPH: _OF_CROPS * classifier.familiar[PHOTOGRAPH]})
+    if unfamiliar := classifier.unfamiliar_views(chunks):
+        yield f"it is unlike the training recordings (in {', '.join(unfamiliar)}): check its timeline"
 
 
 def about_frames(

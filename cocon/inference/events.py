@@ -26,7 +26,7 @@ from cocon.features.steps.presence import ABSENT, MOVING, SEEN, in_any_view, pre
 from cocon.features.steps.sources import VIDEO, by_source
 from cocon.features.steps.thumbnails import thumbnails_of
 from cocon.features.steps.tracks import Chunk
-from cocon.inference.doubts import about_frames, about_subject
+from cocon.inference.doubts import about_frames, about_scene, about_subject
 from cocon.inference.scores import Scores, Segment
 from cocon.inference.spooled import SpooledRecording
 from cocon.inference.subject import outlines_of, showing_subject
@@ -208,8 +208,7 @@ class EventSegmenter:
             yield from about_subject(self.subject, np.concatenate(outlines), float(np.median(zooms)))
         elif scores.absent is not None and scores.absent.all():
             yield "no subject is seen in it: nothing moves"
-        if unfamiliar := self.classifier.unfamiliar_views(recording):
-            yield f"it is unlike the training recordings (in {', '.join(unfamiliar)}): check its timeline"
+        yield from about_scene(self.classifier, recording, bool(measured and self.features.clip.follows))
         start, end = scores.span
         yield from about_frames(self.classifier, self.classes, recording.frame_interval(), end - start)
 

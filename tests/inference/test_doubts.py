@@ -4,8 +4,9 @@ import cv2
 import numpy as np
 import pytest
 
+from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.decoding import Decoding
-from cocon.inference.doubts import about_frames, about_subject
+from cocon.inference.doubts import about_frames, about_scene, about_subject
 from cocon.video.subject import Outline, Subject
 
 #: an ellipse of 40 x 16 px in a picture of 200
@@ -32,6 +33,15 @@ def turning(length: int, width: int, stretch: float = 1.0) -> np.ndarray:
 def test_another_size_or_shape_is_named(shape: tuple, zoom: float, expected: str) -> None:
     sentences = about_subject(ANIMAL, turning(*shape), zoom)
     assert [sentence[: len(expected)] for sentence in sentences] == [expected] * bool(expected)
+
+
+@pytest.mark.parametrize(
+    ("kept", "is_cropped", "warnings"), [(0.7, False, 1), (0.7, True, 0), (0.5, True, 1)]
+)
+def test_a_new_room_matters_less_to_crops(kept: float, is_cropped: bool, warnings: int) -> None:
+    classifier = StepClassifier({}, [], None, {"rgb": 0.8, "rgb_whole": 0.8}, 0.2)
+    chunk = SimpleNamespace(components={"rgb": np.full((3, 1), kept**0.5), "rgb_whole": np.zeros((3, 1))})
+    assert len(list(about_scene(classifier, [chunk], is_cropped))) == warnings
 
 
 def test_a_subject_that_is_never_seen_is_named_and_a_rare_visitor_is_not() -> None:

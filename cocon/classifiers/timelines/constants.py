@@ -88,5 +88,5 @@ NOT_GOING_ON = 1.1
 SOMETIMES_STILL, OFTEN_EMPTY = 0.05, 0.4
 
 # ---- A recording is unlike the training if the components of rgb keep less than this share of what they kept
-#: there. Known rooms of UR Fall have 0.95 or more, new ones 0.72 to 0.86, other data sets 0.64 to 0.77.
+#: there, in all but a tenth of the chunks: a model of many scenes, as that of golf, expects new ones.
 FAMILIAR = 0.8

@@ -103,7 +103,8 @@ def _of_views(
 def with_familiar(classifier: StepClassifier, features: Mapping[str, StepFeatures]) -> StepClassifier:
     """The classifier, which now tells recordings that are unlike these."""
     scenes = [view for view in classifier.projections if view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH])]
-    least = {view: constants.FAMILIAR * explained(features[view].components.values()) for view in scenes}
+    kept = {view: [explained([z_TK]) for z_TK in features[view].components.values()] for view in scenes}
+    least = {view: constants.FAMILIAR * float(np.quantile(own, 0.1)) for view, own in kept.items()}
     return replace(classifier, familiar=least)
 
 
