@@ -162,6 +162,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # what the unmarked time of annotated recordings is; auto: background, but unknown where the events of a recording
     # plainly begin late or stop early [auto, background or unknown]
     unmarked: auto
+    # keypoint tracks or sensors of untrimmed recordings, as --view sets them: {gyro: {files: gyro, rate: 50,
+    # training_only: false}} [for any name: files, rate, training_only]
+    observed: {}
     max_hours: 10  # largest number of hours that are extracted; chunks with events come first [number > 0]
     columns:  # how the table is read, where its names are unusual; --column sets it
       video: ''  # the column with the video
@@ -177,12 +180,6 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
       observer: ''  # the column that says who has scored a row
       # the observer who is learned from where several have scored a recording; empty: the one with the most recordings
       reference: ''
-    observed:  # by name, keypoint tracks or sensors of untrimmed recordings; --view sets it
-      tracks:  # The files of a tracker or a sensor, one per recording.
-        files: null  # their folder; null: the data set's own, which then needs no videos [path or null]
-        # rows per second of files without times; null: a row per frame of the video [number > 0, ≤ 1e+06 or null]
-        rate: null
-        training_only: false  # it takes part in pretraining, and no prediction needs it
 
 recipes:  # by name; how the videos of a data set become views, encoders and accuracies
   r18_128:  # The settings of extraction, pretraining and evaluation; the defaults are the paper's.

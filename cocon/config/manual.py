@@ -296,6 +296,8 @@ def _type_of(node: Node) -> str:
         case "object" if "patternProperties" in node:
             return "sections"
         case "object":
+            if "propertyNames" not in node:
+                return f"for any name: {', '.join(node['additionalProperties']['properties'])}"
             return f"for {_type_of(node['propertyNames'])}: {_type_of(node['additionalProperties'])}"
     return "path" if node.get("format") == "path" else "text"
 

@@ -16,6 +16,7 @@ import yaml
 
 import cocon
 from benchmarks import signals as benchmark
+from cocon.cli import main
 from tests.commands.test_run import cocon_run
 from tests.signals.animals import wandering
 from tests.workflow.test_events import film
@@ -174,3 +175,20 @@ def test_sensors_beside_videos_of_which_one_lacks_them(
         "flattered: the encoders have seen emg of the held-out groups"
         in (results / "report.html").read_text()
     )
+
+
+@pytest.mark.usefixtures("project")
+@pytest.mark.parametrize(
+    ("command", "message"),
+    [
+        ("search shaking --in results/tracks", "a search needs videos"),
+        ("plan tracks --cpus 1 --configfile tracks.yaml", "only the work on videos"),
+        ("data check tracks --configfile tracks.yaml", "this checks videos"),
+        ("predict tracks --in results/tracks --timeline --output a.json", "which needs videos"),
+        ("export --output e --encoders ENCODER", "only encoders of videos"),
+    ],
+)
+def test_what_needs_videos_says_so(command: str, message: str, capfd: pytest.CaptureFixture[str]) -> None:
+    encoder = next(Path("results/tracks/pretrain").glob("*/*.safetensors"))
+    assert main(command.replace("ENCODER", str(encoder)).split()) == 2
+    assert message in capfd.readouterr().err
