@@ -43,20 +43,21 @@ class _Forwarder(logging.Handler):
 
 
 class _Reporter(Progress):
-    """Tells the parent how many videos of a request are done, with the fraction of the current one."""
+    """Tells the parent how many videos of a request are done, with fractions; regions advance together."""
 
     def __init__(self, send: Callable[..., None]) -> None:
         self._send = send
-        self._videos = self._frames = 0
+        self._videos, self._done = 0, 0.0
 
     def frames(self, count: int, expected: int) -> None:
-        self._frames += count
         if expected:
-            self._send(videos=self._videos + min(1, self._frames / expected))
+            self._done += min(1, count / expected)
+            self._send(videos=self._done)
 
     def video(self, video_id: str, frames: int, reason: str) -> None:
-        self._videos, self._frames = self._videos + 1, 0
-        self._send(videos=self._videos)
+        self._videos += 1
+        self._done = max(self._done, self._videos)
+        self._send(videos=self._done)
 
     def finish(self, summary: Summary) -> None:
         for sentence in summary.advice:
