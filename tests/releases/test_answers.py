@@ -39,7 +39,8 @@ def assert_the_same_table(today: Path, then: Path, *scores: str) -> None:
         found, wanted = ([row[column] for row in table] for table in (rows, expected))
         if column in (*scores, *_TIMES):
             tolerance = TOLERANCE if column in scores else SECONDS
-            assert list(map(float, found)) == pytest.approx(list(map(float, wanted)), abs=tolerance), column
+            now, before = ([float(cell or "nan") for cell in cells] for cells in (found, wanted))
+            assert now == pytest.approx(before, abs=tolerance, nan_ok=True), column
         else:
             assert found == wanted
 
