@@ -154,10 +154,11 @@ def start_project(
         recipe = RECIPE
         log.warning(why_recipe)
     else:
-        if step.only_quick and not subjects:
-            new.choose("All events are quick, so no person detector runs: --subjects persons adds it.", {})
+        if step.only_quick and not subjects and not is_chosen("distant_persons", results):
             subjects = "other"
-        subjects = subjects or subjects_in(config, name, RECIPE, listing.stored, tell_and_note, download)
+        subjects = subjects or subjects_in(
+            config, name, RECIPE, listing.stored, tell_and_note, download, step.only_quick
+        )
         share = share_of_subject(listing.stored)
         recipe, why_recipe = recipe_of_recordings(share, persons=subjects == "persons")
         if subjects == "other" and "mask" in config.views and is_chosen("mask", results):

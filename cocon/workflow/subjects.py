@@ -28,6 +28,8 @@ MaskUse = Literal["silhouette", "crops"]
 _SHORT_SIDE = 192
 #: px of a crop around it, in a recipe that has none of its own
 _CROP = 48
+#: per cent of the picture's height from which persons fill it; GolfDB's players have 54
+_NEAR = 33
 #: videos whose size is looked up, and in which persons are looked for
 _SIZED, _SEARCHED = 5, 48
 
@@ -78,8 +80,12 @@ def subjects_in(
     videos: Sequence[Video],
     tell: Callable[[str], object],
     download: bool,
+    only_quick: bool = False,
 ) -> Subjects | None:
-    """What a few frames show; None if that changes nothing. Arguments as of :func:`settings_of_subjects`."""
+    """What a few frames show; None if that changes nothing. Arguments as of :func:`settings_of_subjects`.
+
+    With ``only_quick`` events the detector would run on every frame, so only distant persons get it.
+    """
     mask, pose = config.recipes[recipe].extraction.mask, config.recipes[recipe].extraction.pose
     if mask.backend == "motion":
         return "other"
@@ -88,7 +94,7 @@ def subjects_in(
     searched = _spread(videos, _SEARCHED)
     if not any(is_video(video.path) for video in searched):  # the run reports that
         return None
-    subjects, finding = _found_in(searched, config, download)
+    subjects, finding = _found_in(searched, config, download, only_quick)
     opposite = "other" if subjects == "persons" else "persons"
     tell(f"{finding}. To choose otherwise, delete {name}.yaml and add --subjects {opposite}")
     return subjects
@@ -117,14 +123,20 @@ def _short_side(videos: Sequence[Video]) -> int:
     return statistics.median_high(sides or [_SHORT_SIDE])
 
 
-def _found_in(videos: Sequence[Video], config: Config, download: bool) -> tuple[Subjects, str]:
+def _found_in(
+    videos: Sequence[Video], config: Config, download: bool, only_quick: bool
+) -> tuple[Subjects, str]:
     """The subjects, and the evidence in words."""
     try:
         found = _look_at(videos, config, download)
     except CoConError as error:
+        if only_quick:
+            return "other", f"What moves is taken for the subject, unchecked: {error.message}"
         return "persons", f"The videos are taken to show persons, unchecked: {error.message}"
     frames = f"{found['frames']} sampled frames"
     counted = f"in {found['convincing']} of {frames}"
+    if found["persons"] and only_quick and found["height"] >= _NEAR:
+        return "other", "The persons fill the picture, which shows their quick events without the detector"
     if found["persons"]:
         return "persons", f"The videos show persons (clearly {counted})"
     # It also misses persons who are very small, or seen from above.
