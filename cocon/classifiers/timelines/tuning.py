@@ -64,6 +64,9 @@ def _exclusive(data: Annotated, classes: Sequence[int]) -> ExclusiveClasses:
     ranges_S2 = np.array([_usual_range(own_E2 if len(own_E2) else runs_R2, data) for own_E2 in states])
     # Rare events are far apart by chance. A pause that is half as long as an event is no flicker.
     shortest, ranges_S2[0, 0] = ranges_S2[:, 0].min(), min(ranges_S2[0, 0], ranges_S2[1:, 0].min() / 2)
+    # Onsets and offsets are learned only where no unknown time hides them. If most are hidden, they mislead.
+    seen_R2 = holding(data.known_K2, runs_R2 + np.array([-1, 1]) * data.step) >= 0
+    trust = np.clip(2 * seen_R2.sum() / max(1, seen_R2.size), 0.1, 1) ** 2
     return ExclusiveClasses(
         classes=tuple(classes),
         has_background=has_background,
@@ -75,7 +78,7 @@ def _exclusive(data: Annotated, classes: Sequence[int]) -> ExclusiveClasses:
         durations=ranges_S2.tolist(),
         too_short=constants.TOO_SHORT,
         too_long=constants.TOO_LONG,
-        reach=constants.BOUNDARY_REACH * data.step,
+        reach=constants.BOUNDARY_REACH * data.step * trust,
     )
 
 

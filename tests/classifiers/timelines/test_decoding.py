@@ -6,7 +6,7 @@ from itertools import groupby, product
 import numpy as np
 import pytest
 
-from cocon.classifiers.timelines.annotated import Annotated, classes_in
+from cocon.classifiers.timelines.annotated import Annotated, Stretch, classes_in
 from cocon.classifiers.timelines.curve import Curve
 from cocon.classifiers.timelines.decoding import Decoding
 from cocon.classifiers.timelines.tuning import decoding_of
@@ -209,3 +209,9 @@ def test_points_of_a_burst_are_found_one_by_one_between_the_time_steps() -> None
     decoding = decoding_of(annotated({"x": [(at, at, "peck") for at in pecks_E]}, 20))
     scores_T = np.exp(-0.5 * ((np.arange(100)[:, None] / 5 - pecks_E) / 0.16) ** 2).max(1)
     assert decoding.events(curve(scores_T))[0][:, 0] == pytest.approx(pecks_E, abs=0.03)
+
+
+def test_boundaries_are_hardly_moved_if_unknown_time_hides_those_of_the_table() -> None:
+    table = annotated({"x": IN_TURN}, 60)
+    apart = table.part([Stretch(start + 0.5, end - 0.5, 0) for start, end, _ in IN_TURN])
+    assert decoding_of(apart).exclusive[0].reach < 0.1 < 1 < decoding_of(table).exclusive[0].reach
