@@ -7,12 +7,15 @@ from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
 from cocon.datasets.own.untrimmed.events import read_events
+from cocon.datasets.registry import listing_of
 from cocon.evaluation.timelines.agreement import agreement_of
 from cocon.evaluation.timelines.protocol import train, write_trained
 from cocon.evaluation.timelines.summary import format_evaluation
 from cocon.features.steps.components import StepFeatures
 from cocon.files import output_folder
+from cocon.registry.protocols import STEP
 from cocon.text.terminal import say
+from cocon.workflow.time_step import frames_of
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -28,7 +31,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=float,
         help="of the videos, for the figures of points; default: that of the steps",
     )
-    add("--dataset", metavar="JSON", help="its section of config.yaml, to compare the observers of its table")
+    add("--dataset", metavar="JSON", help="its section of config.yaml, for its observers and frame rates")
     add("--seen-views", nargs="+", default=[], help="training views that pretraining saw of held-out groups")
     add("--threads", type=int, default=1, help="classifiers that are fitted at once")
     add("--output", type=output_folder, required=True, help="folder for the classifiers and events.json")
@@ -41,12 +44,15 @@ def run(args: argparse.Namespace) -> None:
     }
     rows = read_events(args.table)
     frame = 1 / args.frame_rate if args.frame_rate else None
+    section = parse_settings(args.dataset, FolderDataset) if args.dataset else None
+    listed = listing_of(section).untrimmed if section else None
+    frames = {row.recording: frame or STEP for row in rows} | frames_of(listed) if listed else frame
     evaluation, classifiers = train(
-        rows, features, args.framing, args.self_training, args.events_first, frame, max(1, args.threads)
+        rows, features, args.framing, args.self_training, args.events_first, frames, max(1, args.threads)
     )
     evaluation = evaluation.model_copy(update={"seen_views": tuple(args.seen_views)})
-    if args.dataset:
-        agreement = agreement_of(parse_settings(args.dataset, FolderDataset), frame or evaluation.time_step)
+    if section:
+        agreement = agreement_of(section, frame or evaluation.time_step)
         evaluation = evaluation.model_copy(update={"agreement": agreement})
     write_trained(args.output, evaluation, classifiers)
     say(format_evaluation(evaluation))

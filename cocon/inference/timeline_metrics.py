@@ -79,7 +79,8 @@ def timeline_metrics(
             spans[segment.label].append(np.add(segment[:2], offset))
     found = [merged(np.array(spans[label])) for label in labels]
     points = [are_points(t_E2 if len(t_E2) else f_F2) for t_E2, f_F2 in zip(truth.events, found, strict=True)]
-    truth, frame = replace(truth, points=tuple(points)), frame_seconds(annotated)
+    truth = replace(truth, points=tuple(points))
+    frame = {str(path): frame_seconds([path]) for path in annotated}
     number = most_frequent(truth)
     return TimelineMetrics(
         figures_of(truth, found, scores_NC, frame),

@@ -11,6 +11,7 @@ from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.untrimmed.listing import Untrimmed
 from cocon.datasets.own.untrimmed.time_step import TimeStep, frame_seconds, time_step_of
 from cocon.registry.protocols import STEP
+from cocon.shards.ranges import chunk_of
 from cocon.signals.recordings import as_recordings
 
 #: s between the single frames of a clip that pretraining tells apart, and how many times more a clip has
@@ -21,6 +22,13 @@ def frame_of(listed: Untrimmed) -> float:
     """The seconds from one frame of the recordings to the next."""
     with as_recordings(listed.signal_files):
         return frame_seconds(chunk.path for chunk in listed.chunks)
+
+
+def frames_of(listed: Untrimmed) -> dict[str, float]:
+    """The same for each recording; it opens all their files."""
+    paths = {chunk_of(chunk.id)[0]: chunk.path for chunk in listed.chunks}
+    with as_recordings(listed.signal_files):
+        return {recording: frame_seconds([path]) for recording, path in paths.items()}
 
 
 def needed_step(listed: Untrimmed) -> TimeStep:

@@ -9,7 +9,7 @@ from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.files import Record
 from cocon.classifiers.timelines.intervals import covered, merged, nearest
 from cocon.evaluation.timelines.matching import NEAR_SECONDS, in_annotated_time, untouched
-from cocon.evaluation.timelines.metrics import ClassFigures, Figures
+from cocon.evaluation.timelines.metrics import ClassFigures, Figures, FrameSeconds
 from cocon.text.words import counted
 
 #: a class fails below this F1
@@ -35,7 +35,7 @@ def failures_of(
     found: Sequence[np.ndarray],
     figures: Figures,
     groups: Mapping[str, str],
-    frame: float,
+    frame: FrameSeconds,
 ) -> Iterator[Failure]:
     """The classes whose F1 is low; that of points within two frames.
 
@@ -48,11 +48,12 @@ def failures_of(
         frame: s from one frame of the videos to the next.
     """
     found = [in_annotated_time(found_F2, tested.known_K2) for found_F2 in found]
+    usual = float(np.median([*frame.values()])) if isinstance(frame, Mapping) else frame
     for number, row in enumerate(figures.classes):
         if (f1 := (row.points or row).f1) is not None and f1 < _FAILS:
             causes = (
                 *_too_few(training, number, groups),
-                *_too_short(training, number, frame),
+                *_too_short(training, number, usual),
                 *_confused(tested, found, number),
             )
             yield Failure(label=row.label, causes=causes or (_other_cause(tested, found, number, row),))

@@ -7,6 +7,7 @@ import numpy as np
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.fit import PROBE, fit
 from cocon.evaluation.timelines.held_out import HeldOut
+from cocon.evaluation.timelines.metrics import FrameSeconds
 from cocon.evaluation.timelines.prediction import Prediction, nothing, predict
 from cocon.evaluation.timelines.result import CurvePoint, measure
 
@@ -14,7 +15,7 @@ from cocon.evaluation.timelines.result import CurvePoint, measure
 _DRAWS = 5
 
 
-def learning_curve(held_out: HeldOut, of_all: Prediction, frame: float) -> Iterator[CurvePoint]:
+def learning_curve(held_out: HeldOut, of_all: Prediction, frame: FrameSeconds) -> Iterator[CurvePoint]:
     """Means over random choices of 1, 3, 9, ... training recordings, and of all; nothing with only one.
 
     ``of_all`` is the probe's prediction from all of them, and ``frame`` the seconds between two frames.

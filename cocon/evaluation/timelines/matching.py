@@ -37,10 +37,10 @@ def matched_events(
     return np.column_stack([true_F[rows], rows])
 
 
-def matched_points(true_E2: np.ndarray, found_F2: np.ndarray, seconds: float) -> np.ndarray:
+def matched_points(true_E2: np.ndarray, found_F2: np.ndarray, seconds_F: float | np.ndarray) -> np.ndarray:
     """The same of points that are at most so far apart. Taken in order, they give the most pairs."""
     pairs, number, true = [], 0, true_E2.mean(1).tolist()
-    for found, time in enumerate(found_F2.mean(1).tolist()):
+    for found, (time, seconds) in enumerate(np.broadcast(found_F2.mean(1), seconds_F)):
         while number < len(true) and true[number] < time - seconds - 1e-3:
             number += 1
         if number < len(true) and true[number] <= time + seconds + 1e-3:

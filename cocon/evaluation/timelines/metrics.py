@@ -1,6 +1,6 @@
 """Metrics of frames and of events: segmental F1 and edit score are of Lea et al. 2017, arXiv 1611.05267."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 
@@ -19,6 +19,9 @@ from cocon.evaluation.timelines.matching import (
 
 #: s between the frames that are compared
 FRAME = 0.1
+
+FrameSeconds = float | Mapping[str, float]
+"""From one frame of the videos to the next: of all recordings, or of each."""
 
 
 class PointFigures(Record):
@@ -104,7 +107,9 @@ def _sequences(events: Sequence[np.ndarray], starts_R: np.ndarray) -> list[list[
     return sequences
 
 
-def figures_of(truth: Annotated, found: Sequence[np.ndarray], scores_NC: np.ndarray, frame: float) -> Figures:
+def figures_of(
+    truth: Annotated, found: Sequence[np.ndarray], scores_NC: np.ndarray, frame: FrameSeconds
+) -> Figures:
     """Compare timelines with annotated time.
 
     Args:
@@ -147,7 +152,7 @@ def figures_of(truth: Annotated, found: Sequence[np.ndarray], scores_NC: np.ndar
                 boundary_error=float(np.median(errors)) if len(errors) else None,
                 false_alarms_per_hour=float(untouched(found_F2, true_E2, point).sum() / hours),
                 false_seconds_per_hour=3600 * float((said_N & ~shown_N).mean()),
-                points=_of_points(true_E2, found_F2, starts_R, frame) if point else None,
+                points=_of_points(true_E2, found_F2, truth, frame) if point else None,
             )
         )
     precisions = [row.frame_ap for row in rows if row.frame_ap is not None]
@@ -166,9 +171,14 @@ def figures_of(truth: Annotated, found: Sequence[np.ndarray], scores_NC: np.ndar
     )
 
 
-def _of_points(true_E2: np.ndarray, found_F2: np.ndarray, starts_R: np.ndarray, frame: float) -> PointFigures:
+def _of_points(
+    true_E2: np.ndarray, found_F2: np.ndarray, truth: Annotated, frame: FrameSeconds
+) -> PointFigures:
+    starts_R = np.array([*truth.offsets.values()])
+    frames_R = np.array([frame[name] if isinstance(frame, Mapping) else frame for name in truth.offsets])
+    frames_F = frames_R[np.searchsorted(starts_R, found_F2[:, 0] + 1e-6) - 1]
     # A found time lies between frames, and counts as the nearest one.
-    hits = len(matched_points(true_E2, found_F2, (NEAR_FRAMES + 0.5) * frame - 2e-3))
+    hits = len(matched_points(true_E2, found_F2, (NEAR_FRAMES + 0.5) * frames_F - 2e-3))
     true_R, found_R = (np.histogram(own[:, 0], np.r_[starts_R, np.inf])[0] for own in (true_E2, found_F2))
     return PointFigures(
         precision=_share(hits, len(found_F2)),

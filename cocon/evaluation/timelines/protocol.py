@@ -18,6 +18,7 @@ from cocon.datasets.own.untrimmed.events import Event
 from cocon.evaluation.timelines.failures import failures_of
 from cocon.evaluation.timelines.held_out import HeldOut
 from cocon.evaluation.timelines.learning_curve import learning_curve
+from cocon.evaluation.timelines.metrics import FrameSeconds
 from cocon.evaluation.timelines.prediction import (
     Prediction,
     cross_validate,
@@ -52,7 +53,7 @@ def train(
     framing: str,
     self_training: bool = False,
     events_first: bool = False,
-    frame: float | None = None,
+    frame: FrameSeconds | None = None,
     threads: int = 1,
 ) -> tuple[Evaluation, dict[str, StepClassifier]]:
     """Fit on all annotated time, and measure classifiers of the same kind on time that they have not seen.
@@ -122,7 +123,7 @@ class _Candidate:
         rows: Sequence[Event],
         features: Mapping[str, StepFeatures],
         self_training: bool,
-        frame: float | None,
+        frame: FrameSeconds | None,
     ) -> None:
         self.rows, self.features, self.self_training = rows, features, self_training
         self.held_out = HeldOut.of(rows, features)

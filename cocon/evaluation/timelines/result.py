@@ -12,7 +12,14 @@ from cocon.classifiers.timelines.intervals import covered, interpolated
 from cocon.errors import DatasetError
 from cocon.evaluation.timelines.failures import Failure
 from cocon.evaluation.timelines.matching import in_annotated_time, untouched
-from cocon.evaluation.timelines.metrics import Figures, always, figures_of, frames_in, most_frequent
+from cocon.evaluation.timelines.metrics import (
+    Figures,
+    FrameSeconds,
+    always,
+    figures_of,
+    frames_in,
+    most_frequent,
+)
 from cocon.evaluation.timelines.prediction import Prediction, nothing
 from cocon.files.checked import read_object, reading
 from cocon.registry.protocols import STEP
@@ -148,13 +155,13 @@ def read_evaluation(path: Path) -> Evaluation:
         return Evaluation.model_validate(read_object(path))
 
 
-def measure(data: Annotated, prediction: Prediction, frame: float) -> Figures:
+def measure(data: Annotated, prediction: Prediction, frame: FrameSeconds) -> Figures:
     """The figures of a prediction of annotated time; ``frame`` is the seconds from one frame to the next."""
     scores_NC = interpolated(frames_in(data.known_K2), prediction.curve.times_N, prediction.curve.p_NC)
     return figures_of(data, prediction.events, scores_NC, frame)
 
 
-def baseline_of(tested: Annotated, training: Annotated, frame: float) -> Baseline | None:
+def baseline_of(tested: Annotated, training: Annotated, frame: FrameSeconds) -> Baseline | None:
     """The figures of always saying what is most frequent in training; None if that is the background."""
     if (number := most_frequent(training)) is None:
         return None

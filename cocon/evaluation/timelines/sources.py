@@ -8,6 +8,7 @@ import numpy as np
 
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
+from cocon.evaluation.timelines.metrics import FrameSeconds
 from cocon.evaluation.timelines.prediction import Prediction, predict
 from cocon.evaluation.timelines.result import Source, measure
 from cocon.features.steps.components import StepFeatures
@@ -28,7 +29,7 @@ def sources_of(
     tested: Annotated,
     given: Prediction,
     without: Sequence[Prediction],
-    frame: float,
+    frame: FrameSeconds,
 ) -> Iterator[Source]:
     """Each source of the features' views.
 

@@ -72,3 +72,10 @@ def test_unknown_time_does_not_cut_a_found_event_into_right_ones() -> None:
 
 def test_classes_are_shown_in_their_natural_order() -> None:
     assert sorted(["G10", "G2", "G", "G1", "3"], key=natural) == ["3", "G", "G1", "G2", "G10"]
+
+
+def test_two_frames_are_those_of_each_recording() -> None:
+    true, found = (np.c_[at, at] for at in ([1.0, 5, 101, 105], [1.2, 5.2, 101.2, 105.03]))
+    data = truth([true], [(0, 10), (100, 110)], (0, 100))
+    figures = figures_of(data, [found], np.zeros((200, 1)), {"0": 0.1, "100": 0.02})
+    assert figures.classes[0].points.recall == 0.75
