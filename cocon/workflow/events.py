@@ -138,6 +138,8 @@ def events(project: Project, dataset: str) -> Job:
     """The classifiers of timelines, and their accuracy."""
     config, paths = project.config, project.paths
     listed = project.lists.listing(dataset).untrimmed
+    # Second observers are compared, and points are matched by the frame rate of their own recording.
+    reads_table = listed and (listed.second_opinions or any(row.start == row.end for row in listed.events))
     self_training = config.recipe_of(dataset).evaluation.self_training
     files = {view: paths.instants(dataset, view) for view in views_of_steps(config, dataset)}
     return project.job(
@@ -145,7 +147,7 @@ def events(project: Project, dataset: str) -> Job:
         f"timelines of {dataset}",
         {"table": paths.event_table(dataset), "instants": list(files.values())},
         {"version": STAGES["events"], "views": sorted(files), "evaluation": {"self_training": self_training}},
-        dataset=changed_keys(config.datasets[dataset]) if listed and listed.second_opinions else None,
+        dataset=changed_keys(config.datasets[dataset]) if reads_table else None,
         instants=[f"{view}={file}" for view, file in files.items()],
         self_training=self_training,
         seen_views=seen_training_views(project, dataset),
