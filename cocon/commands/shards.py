@@ -182,6 +182,10 @@ def _describe(shard: Shard) -> None:
     unchecked = ", frames without checksums" if shard.version == 2 else ""
     say(f"  format      version {shard.version}{unchecked}")
     say(f"  made from   {_sources(rows)}")
+    if shard.codec == "samples":
+        names = (" ".join(column).strip() for column in shard.parameters["layout"][0])
+        say(f"  samples     {size:,} bytes of {printable(', '.join(names))}")
+        return
     if (share := nobody.share(rows)) is not None:
         backend = shard.parameters.get("backend")
         say(f"  {nobody.looked_for(backend):<12}{nobody.sentence(shard.view, share, backend)}")

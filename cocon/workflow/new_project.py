@@ -96,16 +96,12 @@ def start_project(
             raise ConfigError(f"pretrained models need videos, and {videos} has only tracks or sensors")
         if not is_new:
             return []
-        check_recipe(config, recipe or OF_SIGNALS)
-        keys = {"kind": "folder", "recipe": recipe or OF_SIGNALS, "shards": 1, "untrimmed": True}
-        keys |= {"columns": Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True)}
-        keys |= {"observed": views.on_top_of({name_of_view(videos): ObservedView()})}
-        new = NewSettings(name, keys | _paths(videos, table, workdir))
-        section = FolderDataset.model_validate(keys | {"videos": videos, "table": table})
-        listing = _choose_for_signals(new, config, section)
+        new, targets = _of_signals(
+            config, name, videos, table, settings, recipe or OF_SIGNALS, columns, views
+        )
         _write(new, settings, videos, overrides, overwrite)
         tell(f"{settings}: new, with the recipe '{new.recipe}'")
-        return targets_of(name, section, listing)
+        return targets
     is_there = written.exists() and not overwrite
     if is_new:  # before anything is written, so that other options still count
         check_recipe(config, recipe or RECIPE)
@@ -214,23 +210,38 @@ def _write(
     write_text(path, new.text(folder, is_kept=not of_fit))
 
 
-def _choose_for_signals(new: NewSettings, config: Config, section: FolderDataset) -> Listing:
-    """The time step and the batches of a data set without videos."""
+def _of_signals(
+    config: Config,
+    name: str,
+    folder: Path,
+    table: Path | None,
+    settings: Path,
+    recipe: str,
+    columns: Mapping[str, Any] | None,
+    views: GivenViews,
+) -> tuple[NewSettings, list[str]]:
+    """The settings and the targets of a data set without videos."""
+    check_recipe(config, recipe)
+    keys = {"kind": "folder", "recipe": recipe, "shards": 1, "untrimmed": True}
+    keys["observed"] = views.on_top_of({name_of_view(folder): ObservedView()})
+    if named := Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True):
+        keys["columns"] = named
+    section = FolderDataset.model_validate(keys | {"videos": folder, "table": table})
     with with_own_files(section):
         if not has_times(section):
             raise ConfigError(
                 ONLY_FOR_RECORDINGS, "give --table a file with the columns video,start,end,label"
             )
+    new, listing = NewSettings(name, keys | _paths(folder, table, settings.parent)), listing_of(section)
     new.choose("The folder has no videos, so its tracks or channels are the recordings.", {})
-    listing, recipe = listing_of(section), config.recipes[new.recipe]
     assert listing.untrimmed
-    seconds, reason, _ = needed_step(listing.untrimmed)
-    if seconds < STEP and "time_step" not in recipe.evaluation.model_fields_set:
-        new.choose_for_recipe(
-            f"The time step is {seconds:.2g} s, since {reason}.", evaluation={"time_step": seconds}
-        )
-    _choose_batches(new, recipe, listing)
-    return listing
+    is_stored = settings.exists() and (settings.parent / config.results / name / "shards").exists()
+    step = kept_step(settings, name) if is_stored else needed_step(listing.untrimmed)
+    if step.seconds < STEP and "time_step" not in config.recipes[recipe].evaluation.model_fields_set:
+        reason = f"The time step is {step.seconds:.2g} s, since {step.reason}."
+        new.choose_for_recipe(reason, evaluation={"time_step": step.seconds})
+    _choose_batches(new, config.recipes[recipe], listing)
+    return new, targets_of(name, section, listing)
 
 
 def _paths(folder: Path, table: Path | None, workdir: Path) -> dict[str, str]:
