@@ -18,6 +18,8 @@ _SIZE, _SHAPE = 1.2, 1.3
 _STRETCH = 1.18
 #: a larger zoom cannot make up for the detail that a distant camera has lost
 _ZOOM = 1.7
+#: standard deviation of ``Outline.across`` of a subject that turns at all
+_TURNS = 0.15
 #: time steps between two frames from which quick classes suffer, and from which all do
 _FEW, _SPARSE = 1.5, 3.0
 #: s that show enough of any class
@@ -41,7 +43,9 @@ def about_subject(subject: Subject | None, outlines_N3: np.ndarray, zoom: float 
         return
     size, elongation, _ = np.median(outlines_N3, axis=0)
     (small, usual, large), (stout, ordinary, slender) = subject.sizes, np.exp(subject.elongations)
-    if zoom > _ZOOM or not small / _SIZE <= zoom * size <= large * _SIZE:
+    # A subject that keeps its place may seem larger because of a thing that it sits on.
+    may_be_joined = zoom < 1 and outlines_N3[:, 2].std() < _TURNS
+    if zoom > _ZOOM or may_be_joined or not small / _SIZE <= zoom * size <= large * _SIZE:
         yield f"its subject has {size / usual:.2g} times the size that it had in training: check its timeline"
     elif not stout / _SHAPE <= (ratio := np.exp(elongation)) <= slender * _SHAPE:
         yield (

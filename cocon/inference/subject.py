@@ -18,10 +18,10 @@ _SAMPLE, _FEWEST = 600, 20
 _QUANTILES = 0.05, 0.5, 0.95
 #: mean score of keypoints below which the detector has rather found furniture than a person
 _CERTAIN = 0.2
-#: outlines, and the standard deviation of their directions, that tell a stretch
-_TO_TURN, _TURNING = 150, 0.5
+#: outlines across the picture, and as many upright ones, that tell a stretch
+_EACH_WAY = 25
 #: the elongation of a rigid body varies less; that of a person says nothing about the picture
-_RIGID = 0.25
+_RIGID = 0.35
 
 
 def subject_of(shards: Mapping[str, ShardSet], clip: Clip) -> Subject | None:
@@ -72,10 +72,12 @@ def seen(outlines_N3: np.ndarray) -> np.ndarray:
 def stretch_of(outlines_N3: np.ndarray) -> float | None:
     """The logarithm of the factor by which the picture seems too wide, if a rigid subject turns in it."""
     _, elongations_N, across_N = outlines_N3.T
-    if len(across_N) < _TO_TURN or across_N.std() < _TURNING:
+    groups = across_N > 0.5, across_N < -0.5
+    if min(map(np.count_nonzero, groups)) < _EACH_WAY or elongations_N.std() > _RIGID:
         return None
-    slope = float(np.polyfit(across_N, elongations_N, 1)[0])
-    return round(slope, 4) if (elongations_N - slope * across_N).std() < _RIGID else None
+    # Postures only shorten a body, so its most slender outlines are compared.
+    lying, upright = (np.quantile(elongations_N[own_N], 0.9) for own_N in groups)
+    return round(float(lying - upright) / 1.7, 4)  # those have an `across` of about 1 and -0.7
 
 
 def _of_person(points_PJ3: np.ndarray, width: int, height: int) -> Outline:

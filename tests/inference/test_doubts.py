@@ -44,6 +44,15 @@ def test_a_new_room_matters_less_to_crops(kept: float, is_cropped: bool, warning
     assert len(list(about_scene(classifier, [chunk], is_cropped))) == warnings
 
 
+def test_a_large_subject_that_never_turns_may_sit_on_a_stone() -> None:
+    (sentence,) = about_subject(ANIMAL, turning(82, 33)[:5], 0.5)
+    assert "times the size" in sentence
+
+
+def test_a_posture_that_is_mostly_seen_in_one_direction_is_no_stretch() -> None:
+    assert not list(about_subject(ANIMAL, np.r_[turning(40, 16), turning(30, 22)[50:130]]))
+
+
 def test_a_subject_that_is_never_seen_is_named_and_a_rare_visitor_is_not() -> None:
     (sentence,) = about_subject(None, empty_N3 := np.zeros((999, 3)))
     assert sentence.startswith("no subject is seen in it")

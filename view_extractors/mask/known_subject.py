@@ -75,11 +75,10 @@ def _covered(
         return None
     body_HW = _region(like_HW > _BODY * contrast, centre)
     reach = max(size, 1.3 * body_HW.sum() ** 0.5)
-    elsewhere_S = ~moving_SHW[:, _grown(body_HW, reach / 2)].any(1)
-    if reach > _MOST_ZOOM * size or elsewhere_S.mean() > 0.5:
+    if reach > _MOST_ZOOM * size or moving_SHW[:, _grown(body_HW, reach)].any(1).mean() < 0.5:
         return None
     of_moving = [likeness(each)[where].max() for each, where in zip(samples_SHWC, moving_SHW, strict=True)]
-    areas_S = moving_SHW.sum((1, 2))
+    areas_S, elsewhere_S = moving_SHW.sum((1, 2)), ~moving_SHW[:, _grown(body_HW, reach / 2)].any(1)
     is_another = contrast < _SAME_FUR * np.median(of_moving) or (areas_S[elsewhere_S] > body_HW.sum()).any()
     if is_another and body_HW.sum() > _REMNANT * np.median(areas_S):
         return None
