@@ -169,9 +169,11 @@ class StepClassifier:
 
     def scores(self, track: Track) -> TrackScores:
         """The scores of the time steps of a track."""
-        track, is_sparse = reduced(track, self.reductions), track.frame > _SPARSE
-        is_sparse &= SPARSE_SILHOUETTE in self.projections and bool(
-            has_views(track.components, [SPARSE_SILHOUETTE]).any()
+        track = reduced(track, self.reductions)
+        is_sparse = (
+            track.frame > _SPARSE
+            and SPARSE_SILHOUETTE in self.projections
+            and has_views(track.components, [SPARSE_SILHOUETTE]).any()
         )
         own = [head for head in self.heads if (SPARSE_SILHOUETTE in head.kernel.scales) == is_sparse]
         classes, outputs = len(self.heads[0].shares_C), len(self.heads[0].regression.bias_C)

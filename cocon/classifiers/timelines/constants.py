@@ -52,8 +52,9 @@ FLOOR = 0.05
 #: Weight of that logarithm per second, and per duration of the shortest state, at least. Without the second,
 #: short events could not pay for their changes; 4 in its place loses 4 under the ceiling.
 RATE, EVIDENCE = 1.0, 1.5
-#: that weight is so many times larger with a background, so that a pause of two seconds divides two bouts
-AGAINST_BACKGROUND = 3
+#: that weight is so many times larger with a background, so that a pause of two seconds divides two bouts.
+#: So it is without a video: that adds 2 on the tracks of rats and of a mouse, and nothing on Suturing.
+SHARPER = 3
 #: nats of any change of state, and what is added to the count of each in the table
 CHANGE, UNSEEN = 1.0, 0.25
 #: nats, see ``ExclusiveClasses``; and the share of durations at either end that are exceptions

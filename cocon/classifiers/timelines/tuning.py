@@ -13,6 +13,7 @@ from cocon.classifiers.timelines.overlaps import exclusive_sets
 from cocon.classifiers.timelines.peaks import Peaks
 from cocon.classifiers.timelines.stillness import ACTIVE, EMPTY, STILL, UNVISITED, Stillness
 from cocon.features.steps.presence import MOVING
+from cocon.registry.views import view_named
 
 #: with a smaller share of background, and no pauses between bouts, the gaps are careless annotation
 _NO_BACKGROUND = 0.02
@@ -67,13 +68,14 @@ def _exclusive(data: Annotated, classes: Sequence[int]) -> ExclusiveClasses:
     # Onsets and offsets are learned only where no unknown time hides them. If most are hidden, they mislead.
     seen_R2 = holding(data.known_K2, runs_R2 + np.array([-1, 1]) * data.step) >= 0
     trust = np.clip(2 * seen_R2.sum() / max(1, seen_R2.size), 0.1, 1) ** 2
+    is_observed = all(view_named(view).is_observed for track in data.watched for view in track.components)
     return ExclusiveClasses(
         classes=tuple(classes),
         has_background=has_background,
         threshold=constants.THRESHOLD,
         floor=constants.FLOOR,
         rate=max(constants.RATE, constants.EVIDENCE / shortest)
-        * (constants.AGAINST_BACKGROUND if has_background else 1),
+        * (constants.SHARPER if has_background or is_observed else 1),
         changes=(constants.CHANGE + unusual_SS).round(3).tolist(),
         durations=ranges_S2.tolist(),
         too_short=constants.TOO_SHORT,

@@ -123,7 +123,8 @@ def sources_in_words(evaluation: Evaluation) -> list[str]:
         if source.lacking:
             recordings = counted(source.lacking, "recording")
             clauses.append(f"it is missing for {duration(source.lacking_seconds)} of {recordings}")
-        sentences += [f"{printable(source.name)}: {'; '.join(clauses)}."] * bool(clauses)
+        if clauses:
+            sentences.append(f"{printable(source.name)}: {'; '.join(clauses)}.")
     return sentences
 
 
