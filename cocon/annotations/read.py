@@ -129,9 +129,9 @@ def read_annotations(
         return None
     check_found(source, context.columns, {name for export in exports for name in export.named})
     dropped = label_tiers([export for export in exports if isinstance(export, Tiers)], context.columns)
+    _name_observers(source, exports)
     move_to_recordings(exports, layout)
     dropped += drop_predictions(exports)
-    _name_observers(source, exports)
     second_opinions = take_second_opinions(exports, context.columns.reference)
     annotations = joined(exports)
     is_table = all(export.form == TABLE for export in exports)
