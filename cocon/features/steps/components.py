@@ -48,10 +48,10 @@ class Projection(NamedTuple):
         return cls(x_ND.mean(0), scale_D, np.ascontiguousarray(axes_KD.T / length, np.float32))
 
     @classmethod
-    def keeping(cls, count: int) -> Self:
-        """Of so many standardised measures, which stay as they are: a single one may decide a class."""
-        scale_D = np.full(count, count**-0.5, np.float32)
-        return cls(np.zeros_like(scale_D), scale_D, np.zeros((0, count), np.float32))
+    def keeping(cls, weights_D: np.ndarray) -> Self:
+        """Of standardised measures, which are only weighted: a single one may decide a class."""
+        scale_D = np.asarray(weights_D / np.linalg.norm(weights_D), np.float32)
+        return cls(np.zeros_like(scale_D), scale_D, np.zeros((0, len(scale_D)), np.float32))
 
     def __call__(self, x_ND: np.ndarray) -> np.ndarray:
         """The components, float16 (N, K); features that a view has gained since the fit are passed over."""

@@ -15,6 +15,10 @@ from cocon.shards.signals import SignalShard
 from cocon.signals.sampling import Parts
 from cocon.video import Span
 
+#: Of the parts of the measures. Places should count where the labels select them, and hardly in the
+#: principal components: at full weight they cost mice in 3D 0.7 points of frame accuracy.
+_WEIGHTS = 1, 1, 0.2
+
 Layers = Sequence[np.ndarray]
 """An encoder, see :meth:`cocon.models.tcn.Tcn.arrays`; none for the view of the measures themselves."""
 
@@ -67,5 +71,5 @@ def stored_features(
         return replace(
             StepFeatures.compute(times, of_chunk, fit_on, standardise=False, may_lack=True), step=step
         )
-    projection = Projection.keeping(sum(map(len, shard.measures.means)))
+    projection = Projection.keeping(np.repeat(_WEIGHTS, [*map(len, shard.measures.means)]))
     return StepFeatures(times, {chunk: projection(of_chunk(chunk)) for chunk in times}, projection, step=step)

@@ -53,7 +53,7 @@ def test_chunks_have_each_step_once_and_measures_keep_their_size(shard: SignalSh
     features = stored_features("tracks.measures", shard, ["a@0-96", "a@96-end"], [], ())
     x_TC = np.hstack(shard.measures(SIGNAL))[:1500]
     np.testing.assert_allclose(
-        np.vstack([*features.components.values()]) * x_TC.shape[1] ** 0.5, x_TC, atol=0.01
+        np.vstack([*features.components.values()]) / features.projection.scale_D, x_TC, atol=0.01
     )
     assert features.times["a@96-end"][[0, -1]] == pytest.approx([96, 300])
 
