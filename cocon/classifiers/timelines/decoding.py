@@ -58,12 +58,13 @@ class Decoding(Record):
             shortest: a user's least duration of events that are no points, s.
         """
         found: list[list[np.ndarray]] = [[] for _ in self.stillness.stillest]
-        for track in curve.tracks():
-            scenes_N = self.stillness.scenes(track.times_N, track.presence_N)
-            for each in self.exclusive:
-                events = each.events(track, scenes_N, self.stillness, threshold, shortest or 0.0)
+        tracks = list(curve.tracks())
+        scenes = [self.stillness.scenes(track.times_N, track.presence_N) for track in tracks]
+        for each in self.exclusive:
+            for events in each.events(tracks, scenes, self.stillness, threshold, shortest or 0.0):
                 for number, events_E2 in zip(each.classes, events, strict=True):
                     found[number].append(events_E2)
+        for track, scenes_N in zip(tracks, scenes, strict=True):
             for number, peaks in self.peaks.items():
                 p_N = track.p_NC[:, number] * (scenes_N <= self.stillness.stillest[number])
                 found[number].append(peaks.events(track.times_N, p_N, threshold))

@@ -1,6 +1,7 @@
 """Classes that exclude each other are decoded together: by their scores, their order and their durations."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 
 import numpy as np
 from pydantic import Field
@@ -10,7 +11,7 @@ from cocon.classifiers.timelines.curve import Curve
 from cocon.classifiers.timelines.files import Record
 from cocon.classifiers.timelines.intervals import runs_of
 from cocon.classifiers.timelines.stillness import ACTIVE, EMPTY, STILL, Stillness
-from cocon.classifiers.timelines.viterbi import best_path
+from cocon.classifiers.timelines.viterbi import Blocks, CostOfLasting, best_paths
 
 #: nats that no path pays while there is another
 _RULED_OUT = 1e6
@@ -20,6 +21,9 @@ _DOUBT = 0.1
 _STRIDE = 4
 #: time steps whose scores are held at once
 _BATCH = 2048
+
+_Scores = Callable[[slice | np.ndarray], np.ndarray]
+"""Those of the states at some time steps of a track, (N, S)."""
 
 
 class ExclusiveClasses(Record):
@@ -38,26 +42,40 @@ class ExclusiveClasses(Record):
 
     def events(
         self,
-        track: Curve,
-        scenes_N: np.ndarray,
+        tracks: Sequence[Curve],
+        scenes: Sequence[np.ndarray],
         stillness: Stillness,
         threshold: float | None = None,
         shortest: float = 0.0,
-    ) -> list[np.ndarray]:
-        """The events of each of its classes in uninterrupted time, (E, 2) each, s.
+    ) -> Iterator[list[np.ndarray]]:
+        """The events of each of its classes, (E, 2) each, s; for one track after another.
 
         Args:
-            track: the scores of all classes.
-            scenes_N: see :mod:`cocon.classifiers.timelines.stillness`.
+            tracks: the scores of all classes in uninterrupted time.
+            scenes: of each, see :mod:`cocon.classifiers.timelines.stillness`.
             stillness: in which of them each class can be found.
             threshold: a user's: below this score there is background.
             shortest: a user's, s; the neighbours of a shorter event take its time.
         """
-        times_N = track.times_N
 
-        def scores(rows: slice | np.ndarray) -> np.ndarray:
-            return self._of_states(track.p_NC[rows][:, self.classes], scenes_N[rows], stillness, threshold)
+        def scores(number: int, rows: slice | np.ndarray) -> np.ndarray:
+            p_NK = tracks[number].p_NC[rows][:, self.classes]
+            return self._of_states(p_NK, scenes[number][rows], stillness, threshold)
 
+        divided = [
+            self._blocks(track.times_N, partial(scores, n), scenes[n], stillness)
+            for n, track in enumerate(tracks)
+        ]
+        paths = best_paths(
+            [blocks for blocks, _, _ in divided], np.array(self.changes), self._cost_of_lasting(shortest)
+        )
+        for n, (_, first_B, step) in enumerate(divided):
+            yield self._along(tracks[n], partial(scores, n), first_B, paths[n], step, shortest)
+
+    def _blocks(
+        self, times_N: np.ndarray, scores: _Scores, scenes_N: np.ndarray, stillness: Stillness
+    ) -> tuple[Blocks, np.ndarray, float]:
+        """The blocks in which a state cannot change, the first time step of each, and the longest step, s."""
         edges_M = np.r_[times_N[0], (times_N[1:] + times_N[:-1]) / 2, times_N[-1]]
         seconds_N, firsts, evidence = np.diff(edges_M), [], []
         short = np.median(self.durations, axis=0)[0]
@@ -71,21 +89,30 @@ class ExclusiveClasses(Record):
                 np.add.reduceat(self.rate * seconds_N[rows, None] * log_NS, first_B).astype(np.float32)
             )
         first_B, evidence_BS = np.concatenate(firsts), np.concatenate(evidence)
-        del evidence
-        path_B = best_path(
+        blocks = Blocks(
             edges_M[np.r_[first_B, len(times_N)]],
             evidence_BS,
             np.pad(self._counts(scenes_N[first_B], stillness), ((0, 0), (1, 0)), constant_values=True),
-            np.array(self.changes),
-            self._cost_of_lasting(shortest),
         )
-        changed_R = np.flatnonzero(np.diff(path_B)) + 1
+        return blocks, first_B, seconds_N.max()
+
+    def _along(
+        self,
+        track: Curve,
+        scores: _Scores,
+        first_B: np.ndarray,
+        path_B: np.ndarray,
+        step: float,
+        shortest: float,
+    ) -> list[np.ndarray]:
+        """The events on a path through the blocks, with their borders between the time steps."""
+        times_N, changed_R = track.times_N, np.flatnonzero(np.diff(path_B)) + 1
         steps_R, states_Q = first_B[changed_R], path_B[np.r_[0, changed_R]]
         parts_R = _crossings(scores(steps_R - 1), scores(steps_R), states_Q)
         inner_R = times_N[steps_R - 1] + parts_R * (times_N[steps_R] - times_N[steps_R - 1])
         borders = np.r_[times_N[0], inner_R, times_N[-1]]
         classes = [self.classes[state - 1] if state else None for state in states_Q]
-        borders = refined(borders, classes, track, self.reach, max(shortest + 1e-6, seconds_N.max()))
+        borders = refined(borders, classes, track, self.reach, max(shortest + 1e-6, step))
         found = (borders[runs_of(states_Q == state + 1)] for state in range(len(self.classes)))
         return [events_E2[np.diff(events_E2)[:, 0] >= max(shortest, 1e-3)] for events_E2 in found]
 
@@ -112,8 +139,8 @@ class ExclusiveClasses(Record):
         at_most_NK = rest_N[:, None] * np.minimum(enough_NK, self.has_background)
         return np.column_stack([rest_N, np.where(counts_NK, p_NK, at_most_NK)])
 
-    def _cost_of_lasting(self, shortest: float) -> Callable[[np.ndarray, np.ndarray], np.ndarray]:
-        """The argument of :func:`best_path`. The background may last for ever."""
+    def _cost_of_lasting(self, shortest: float) -> CostOfLasting:
+        """The argument of :func:`best_paths`. The background may last for ever."""
         short_S, long_S = np.log(self.durations, dtype=np.float32).T
         long_S[0], least_S = np.inf, np.r_[0, np.full(len(self.classes), shortest)]
 

@@ -2,6 +2,7 @@
 
 import tracemalloc
 from itertools import groupby, product
+from typing import Any
 
 import numpy as np
 import pytest
@@ -10,7 +11,7 @@ from cocon.classifiers.timelines.annotated import Annotated, Stretch, classes_in
 from cocon.classifiers.timelines.curve import Curve
 from cocon.classifiers.timelines.decoding import Decoding
 from cocon.classifiers.timelines.tuning import decoding_of
-from cocon.classifiers.timelines.viterbi import best_path
+from cocon.classifiers.timelines.viterbi import Blocks, best_paths
 from cocon.features.steps.presence import ABSENT, MOVING, SEEN
 from cocon.features.steps.tracks import Track
 from tests.classifiers.timelines.made_up import annotated, curve, during, rows_of
@@ -215,3 +216,17 @@ def test_boundaries_are_hardly_moved_if_unknown_time_hides_those_of_the_table() 
     table = annotated({"x": IN_TURN}, 60)
     apart = table.part([Stretch(start + 0.5, end - 0.5, 0) for start, end, _ in IN_TURN])
     assert decoding_of(apart).exclusive[0].reach < 0.1 < 1 < decoding_of(table).exclusive[0].reach
+
+
+def best_path(*arguments: Any) -> np.ndarray:
+    return best_paths([Blocks(*arguments[:3])], *arguments[3:])[0]
+
+
+def test_recordings_are_decoded_together_as_each_is_alone() -> None:
+    random = np.random.default_rng(0)
+    recordings = [
+        Blocks(random.random(count + 1).cumsum(), random.normal(size=(count, 3)), np.ones((count, 3), bool))
+        for count in (90, 1, 50, 300, 70, 50)
+    ]
+    costs = random.random((3, 3)), lambda seconds, cut: (np.log(seconds + 0.1) - 2) ** 2 * ~cut
+    np.testing.assert_equal(best_paths(recordings, *costs), [best_path(*each, *costs) for each in recordings])
