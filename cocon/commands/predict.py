@@ -123,6 +123,7 @@ def _check(args: argparse.Namespace) -> None:
         )
     check_decoding(args.threshold, args.min_duration)
     check_bins(args.bin_duration)
+    columns_of(args)  # a mistake must show before a pretrained model is loaded
     scored = args.evaluate and args.timeline
     if bool(args.table) != scored or (scored and len(args.videos) > 1):
         raise ConfigError(
