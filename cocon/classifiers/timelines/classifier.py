@@ -196,8 +196,10 @@ class StepClassifier:
             "losses": np.array(json.dumps(self.losses)),
             "step": np.array(self.step),
         }
-        for view, part in (*self.projections.items(), *self.reductions.items()):
-            arrays |= {f"{view}.{name}": array for name, array in part._asdict().items()}
+        for view, projection in self.projections.items():
+            arrays |= {f"{view}.{name}": array for name, array in projection._asdict().items()}
+        for view, reduction in self.reductions.items():
+            arrays |= {f"{view}.{name}": array for name, array in reduction._asdict().items()}
         for number, head in enumerate(self.heads):
             arrays |= {f"{number}/" * bool(number) + name: array for name, array in head.arrays().items()}
         return arrays
