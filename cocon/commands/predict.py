@@ -161,6 +161,8 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         raise ConfigError(
             "there is nothing to predict with", "give --model results/<name>/model, or classes with --labels"
         )
+    for path in args.output:  # the videos are known only once the model is open
+        check_format(path, args.timeline)
     machine = machine_of(args)
     model = Model(args.model, machine, args.batch_size) if args.model else None
     signals = bool(model and model.config.reads_signals and not args.labels)

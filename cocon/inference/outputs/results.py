@@ -146,16 +146,16 @@ class Results(Sequence[Result]):
             raise ConfigError(f"{what} needs timelines, and these are labels of whole videos")
 
 
-def check_format(path: Path, timeline: bool, videos: Sequence[Video | Result]) -> None:
+def check_format(path: Path, timeline: bool, videos: Sequence[Video | Result] | None = None) -> None:
     """Raise CoConError unless a file of this name can hold the results of these videos, and may."""
     suffix = path.suffix.lower()
     of_timelines = [*_OF_ONE_TIMELINE, _LABEL_STUDIO]
     if suffix not in (".csv", KEPT, *of_timelines * timeline):
         hint = f"use .csv or {KEPT}; for a timeline also {', '.join(of_timelines)}"
         raise ConfigError(f"{path}: unknown format", hint)
-    if suffix in _OF_ONE_TIMELINE and len(videos) != 1:
+    if suffix in _OF_ONE_TIMELINE and videos is not None and len(videos) != 1:
         raise ConfigError(f"{path} holds one video, not {len(videos)}", "write a .csv, or name one video")
-    for video in videos if suffix in (".vtt", ".eaf", _LABEL_STUDIO) else ():
+    for video in videos if videos and suffix in (".vtt", ".eaf", _LABEL_STUDIO) else ():
         footage = Footage.of(video.path)
         is_signal = any(file.path.absolute() == video.path.absolute() for file in video.signals.values())
         if is_signal and suffix == _LABEL_STUDIO:
