@@ -19,6 +19,7 @@ from cocon.losses.cocon import CoConLoss
 from cocon.machine.distributed import alone
 from cocon.machine.threads import divided_threads, parallel_networks
 from cocon.models.network import ViewNetwork
+from cocon.registry.views import view_named
 from cocon.training.collapse import likeness, terms_at_chance
 from cocon.training.log import GROUP_KNN, Row
 from cocon.training.loop import Loop, RunContext
@@ -172,7 +173,7 @@ class Trainer(Loop[Clips]):
         with self.autocast():
             outputs = self.model(inputs)
         mining = self.epoch >= self.mines_from
-        present = self.train.present(videos)
+        present = self.train.present(videos) if any(view_named(view).is_observed for view in inputs) else {}
         terms = self.loss(outputs, videos, mining=mining, keep=self.model.training, present=present)
         return {"loss": terms.total, **terms.terms}
 

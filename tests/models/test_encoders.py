@@ -36,7 +36,7 @@ def test_the_schema_knows_every_encoder() -> None:
 def test_any_number_and_size_of_frames(name: str, frames: int, pixels: int) -> None:
     size = ENCODERS[name].locations(pixels)
     assert size == math.ceil(
-        pixels / {"r2plus1d_18": 16, "keypoint_mlp": pixels, "convnet": pixels}.get(name, 32)
+        pixels / {"r2plus1d_18": 16, "keypoint_mlp": pixels, "convnet": pixels, "tcn": pixels}.get(name, 32)
     )
     assert build_encoder(1, SMALL[name])(torch.randn(2, 1, frames, pixels, pixels)).shape == (
         2,
@@ -134,7 +134,9 @@ def test_runs_under_autocast(name: str) -> None:
     assert all(torch.isfinite(q.grad).all() for q in network.parameters() if q.grad is not None)
 
 
-@pytest.mark.parametrize("name", [name for name in ENCODERS if name not in ("keypoint_mlp", "convnet")])
+@pytest.mark.parametrize(
+    "name", [name for name in ENCODERS if name not in ("keypoint_mlp", "convnet", "tcn")]
+)
 def test_no_pointwise_convolution_is_torchs(name: str) -> None:
     """Its weight gradient with stride 2 writes outside its memory: see StridedPointwise."""
     encoder = build_encoder(3, SMALL[name])
