@@ -25,7 +25,7 @@ SHOWN_BY = {
     "cocon/": "run",
     "cocon/annotations/": "run predict embed",
     "cocon/cli.py": "predict",
-    "cocon/datasets/own/ranges.py": "run predict embed",
+    "cocon/datasets/own/ranges.py": "run predict",  # embed reads no tracks, so it never advises --rate
     "cocon/datasets/public/": "data",
     "cocon/export/": "export",
     "cocon/features/clips/": "features",
