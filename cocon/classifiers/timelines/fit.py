@@ -82,7 +82,10 @@ def _reductions(data: Annotated, projections: Projections, effort: Effort) -> It
             targets_NC, weights_N = targets_of(data, times_N, data.step)
             kept, weights_S, own = drawn(data.watched, weights_N * known_N, effort.steps)
             x_SD = np.concatenate([track.components[view][rows] for track, rows in own], dtype=np.float32)
-            yield view, Reduction.fit(x_SD, targets_NC[kept], weights_S, effort.components)
+            yield (
+                view,
+                Reduction.fit(x_SD, targets_NC[kept], weights_S, effort.components, projection.scale_D),
+            )
 
 
 def _of_views(

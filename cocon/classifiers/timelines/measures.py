@@ -29,8 +29,19 @@ class Reduction(NamedTuple):
     values_SB: np.ndarray
 
     @classmethod
-    def fit(cls, x_ND: np.ndarray, targets_NC: np.ndarray, weights_N: np.ndarray, components: int) -> Self:
-        """From annotated time steps; both views get a variance of about 1."""
+    def fit(
+        cls,
+        x_ND: np.ndarray,
+        targets_NC: np.ndarray,
+        weights_N: np.ndarray,
+        components: int,
+        priors_D: np.ndarray,
+    ) -> Self:
+        """From annotated time steps; both views get a variance of about 1.
+
+        What a measure explains counts by its prior. So a place, or which animal is which, is selected only
+        where nothing more general does nearly as well.
+        """
         centred_ND = x_ND - x_ND.mean(0)
         variances_D, axes_DD = np.linalg.eigh(centred_ND.T @ centred_ND / len(x_ND))
         principal_DK = axes_DD[:, ::-1][:, :components] / max(variances_D[-components:].sum(), 0.01) ** 0.5
@@ -39,7 +50,7 @@ class Reduction(NamedTuple):
         bins_ND = np.zeros(x_ND.shape, np.uint8)
         for edge_D in quantiles_QD[1::2]:
             bins_ND += x_ND > edge_D
-        steps = _boosted(bins_ND, targets_NC, weights_N)
+        steps = _boosted(bins_ND, targets_NC, weights_N, priors_D)
         columns_S = np.array(list(steps))
         # A measure of few values leaves bins empty: a knot has the effect of the bin that it lies in.
         knots_SB, edges_SE = quantiles_QD[::2, columns_S].T, quantiles_QD[1::2, columns_S].T
@@ -67,7 +78,9 @@ def reduced(track: Track, reductions: Mapping[str, Reduction]) -> Track:
     return track._replace(components=components)
 
 
-def _boosted(bins_ND: np.ndarray, targets_NC: np.ndarray, weights_N: np.ndarray) -> dict[int, np.ndarray]:
+def _boosted(
+    bins_ND: np.ndarray, targets_NC: np.ndarray, weights_N: np.ndarray, priors_D: np.ndarray
+) -> dict[int, np.ndarray]:
     """By selected column, what each of its bins adds to the scores, (B, C)."""
     from scipy import sparse  # not at the top: a model that predicts needs no scipy
 
@@ -81,7 +94,7 @@ def _boosted(bins_ND: np.ndarray, targets_NC: np.ndarray, weights_N: np.ndarray)
     steps: dict[int, np.ndarray] = {}
     for _ in range(_ROUNDS):
         means_DBC = (members_MN @ residuals_NC).reshape(width, _BINS, -1) / totals_DB1
-        best = int((means_DBC**2 * totals_DB1).sum((1, 2)).argmax())
+        best = int(np.argmax(priors_D * (means_DBC**2 * totals_DB1).sum((1, 2))))
         residuals_NC -= _RATE * means_DBC[best, bins_ND[:, best]]
         steps[best] = steps.get(best, 0) + _RATE * means_DBC[best]
     return steps

@@ -19,7 +19,9 @@ def test_one_measure_among_hundreds_decides_brief_events() -> None:
         x_TD[:, 150], x_TD[:4] = 3 * track.components["rgb"][:, 0], np.nan
         tracks.append(track._replace(components={"tracks.measures": (x_TD / 200**0.5).astype(np.float16)}))
     others, own = replace(data, tracks=tracks).in_turn[0]
-    fitted = fit(others, {"tracks.measures": Projection.keeping(np.ones(200))}, Effort(600, 100, network=False))
+    fitted = fit(
+        others, {"tracks.measures": Projection.keeping(np.ones(200))}, Effort(600, 100, network=False)
+    )
     stored = StepClassifier.from_arrays(fitted.arrays())
     assert stored.reductions["tracks.measures"].columns_S[0] == 150
     assert predict(own, stored).events[0] == pytest.approx(own.events[0], abs=0.2)
@@ -31,12 +33,14 @@ def test_the_scale_of_a_measure_changes_where_the_class_does(is_switch: bool) ->
     targets_N1 = (x_ND[:, :1] > 0.75).astype(np.float32)
     if is_switch:
         x_ND[:, :1] = targets_N1
-    reduction = Reduction.fit(x_ND, targets_N1, np.ones(2000), 8)
+    reduction = Reduction.fit(x_ND, targets_N1, np.ones(2000), 8, np.ones(x_ND.shape[1]))
     assert np.corrcoef(reduction(x_ND)[1][:, 0], targets_N1[:, 0])[0, 1] > 0.97
 
 
 def test_measures_that_never_change_give_numbers() -> None:
     x_ND = np.ones((5, 3), np.float32)
     assert np.isfinite(
-        np.hstack(Reduction.fit(x_ND, np.eye(5, 2, dtype=np.float32), np.ones(5), 8)(x_ND))
+        np.hstack(
+            Reduction.fit(x_ND, np.eye(5, 2, dtype=np.float32), np.ones(5), 8, np.ones(x_ND.shape[1]))(x_ND)
+        )
     ).all()
