@@ -135,9 +135,8 @@ def chosen_keys(section: Dataset, choices: Choices) -> dict[str, Any]:
     if choices.views:
         if not isinstance(section, FolderDataset) or not (section.untrimmed or "untrimmed" in keys):
             raise ConfigError(ONLY_FOR_RECORDINGS)
-        if (observed := choices.views.on_top_of(section.observed)) != section.model_dump(mode="json")[
-            "observed"
-        ]:
+        observed = choices.views.on_top_of(section.observed)
+        if observed != section.model_dump(mode="json", exclude_none=True)["observed"]:
             keys["observed"] = observed
     return keys
 

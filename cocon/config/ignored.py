@@ -63,6 +63,8 @@ def _of_recipe(config: Config, name: str) -> Iterator[str]:
     for key in ("motion", "time_step"):
         if key in evaluation.model_fields_set and not of_events:
             yield f"{prefix}.evaluation.{key} is not read: none of its data sets is untrimmed"
+    if recipe.pretraining.augmentation.time_shift and not any(map(config.observed_of, datasets)):
+        yield f"{prefix}.pretraining.augmentation.time_shift is not read: it is for tracks and sensors"
     if evaluation.ensemble_views != "weighted":
         for key in ("cheapest_views", *["self_training", "keep_views"] * (not of_events)):
             if key in evaluation.model_fields_set and (key == "keep_views" or getattr(evaluation, key)):

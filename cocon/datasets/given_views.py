@@ -88,4 +88,6 @@ class GivenViews:
             is_named = not own["files"] or name in {*self.views, *self.training_views, *self.rates}
             if is_named or not (self.views or self.training_views):
                 own["rate"] = self.rate_of(name, own.get("rate"))
-        return {name: ObservedView(**own).model_dump(mode="json") for name, own in keys.items()}
+        return {
+            name: ObservedView(**own).model_dump(mode="json", exclude_none=True) for name, own in keys.items()
+        }

@@ -35,7 +35,7 @@ def here(folder: Path, model: Model, tmp_path: Path, monkeypatch: pytest.MonkeyP
     shutil.copytree(folder, "model")
     for colour, name in enumerate(["a.mp4", "b.MOV", "more/c.mp4"]):
         write_video(Path("new", name), [colour] * 12, seed=99)
-    monkeypatch.setattr("cocon.inference.views.features.Extractor", lambda machine: model.features._extractor)
+    monkeypatch.setattr("cocon.inference.views.features.Extractor", lambda *_: model.features._extractor)
     monkeypatch.setattr(Extractor, "close", lambda self: None)
 
 
