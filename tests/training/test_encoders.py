@@ -11,7 +11,7 @@ import torch
 from cocon.config.schema import Clip, Network
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import CheckpointError
-from cocon.registry.encoders import ENCODERS
+from cocon.registry.encoders import ENCODERS, TCN
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.training.initialise import initial_network
 from cocon.training.network_file import load_network, save_encoder
@@ -24,7 +24,8 @@ SHAPES: dict[str, dict[str, Any]] = {
     "keypoint_mlp": {"width": 2},
     "convnet": {"width": 2},
 }
-OTHERS = [name for name in ENCODERS if name != "resnet2d3d"]
+OF_VIDEOS = [name for name in ENCODERS if name != TCN]
+OTHERS = [name for name in OF_VIDEOS if name != "resnet2d3d"]
 
 
 def small(name: str) -> Network:
@@ -75,7 +76,7 @@ def test_stage2_refuses_another_encoder(job: Job, tmp_path: Path) -> None:
     assert "use the network settings that it was trained with" in error.value.hint
 
 
-@pytest.mark.parametrize("name", ENCODERS)
+@pytest.mark.parametrize("name", OF_VIDEOS)
 def test_a_file_has_what_its_encoder_reads_and_no_more(tmp_path: Path, name: str) -> None:
     network = small(name)
     path = tmp_path / "rgb.safetensors"

@@ -14,7 +14,7 @@ from safetensors.torch import load_file
 
 from cocon.data import loader
 from cocon.errors import CheckpointError, CoConError, ConfigError, DatasetError, ShardError
-from cocon.registry.views import VIEWS
+from cocon.registry.views import REGISTRY
 from cocon.training import probe, state, switches, trainer
 from cocon.training.devices import World, resolve_device
 from cocon.training.initialise import initial_network
@@ -90,7 +90,7 @@ def test_a_state_of_other_settings_is_not_used(job: Job, tmp_path: Path) -> None
 def test_a_state_of_another_normalisation_is_not_used(job: Job, monkeypatch: pytest.MonkeyPatch) -> None:
     interrupt(job(), 1)
     (path,) = job().state.glob("*/step_*.pt")
-    monkeypatch.setitem(VIEWS, "rgb", dataclasses.replace(VIEWS["rgb"], std=(0.5,) * 3))
+    monkeypatch.setitem(REGISTRY, "rgb", dataclasses.replace(REGISTRY["rgb"], std=(0.5,) * 3))
     with pytest.raises(CheckpointError, match=r"normalisation\.rgb\.std"):
         run(job(resume=path))
 
