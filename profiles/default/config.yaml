@@ -18,6 +18,8 @@ rerun-triggers:
   - mtime
   - params
   - input
+# the default, an integer program, can take its whole limit of 10 s to choose among a few jobs
+scheduler: greedy
 # independent jobs go on when one fails, and its log is shown
 keep-going: true
 show-failed-logs: true
