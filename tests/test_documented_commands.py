@@ -213,6 +213,7 @@ def dry_runs() -> list[str]:
 )
 def test_runs_are_planned(clone: Path, line: str) -> None:
     program, *arguments = shlex.split(line)
+    (clone / "tracks.yaml").unlink(missing_ok=True)  # the pages speak of several projects of this name
     arguments.insert(1 if program == "cocon" else 0, "--dry-run")
     done = subprocess.run([warm.folder() / program, *arguments], cwd=clone, capture_output=True)
     assert done.returncode == 0, done.stderr.decode()
