@@ -18,7 +18,7 @@ CHOICES = [{"from_name": name, "value": {"choices": ["rear"]}} for name in ("wha
 REMARKS = "".join(f"a,1,2,remark {n},rear\n" for n in range(60))
 BORIS = "Observation id,Media file,Behavior,Start (s),Stop (s)\n"
 
-#: file, content, the options before, and the number of events after; NAME stands for the column "Mine"
+#: file, content, the first options, and the events that the advice gives; NAME stands for the column "Mine"
 CASES = {
     "two labels": ("t.csv", "video,start,end,Class Name,Action\na,1,2,rear,x", "", 1),
     "no label": ("t.csv", "video,start,end,Was (genau)\na,1,2,rear", "", 1),
