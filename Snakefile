@@ -67,6 +67,8 @@ onsuccess:
     # `cocon run` says it itself, also when there was nothing to do.
     partly = workflow.touch or workflow.dag_settings.until or workflow.dag_settings.omit_from
     if "cocon" not in workflow.output_settings.log_handler_settings and not partly:
+        from cocon.commands.summary import say_results  # no plan waits for its imports
+
         say_results(CONFIG, workflow.dag_settings.targets)
 
 

@@ -6,7 +6,8 @@ Writes official tables of 240,000 clips in 400 classes and an empty file for eac
 of it in a dry run: four views, both stages of pretraining, every evaluation, the report, with the recipe and
 the number of shards of config.yaml. Each plan is a process of its own, whose wall clock, CPU time and peak
 resident memory are read at its end. Then the same with other numbers of shards. The last line is one JSON
-object; ``seconds`` is the median wall clock with the number of shards of config.yaml.
+object; ``seconds`` is the median wall clock with the number of shards of config.yaml. ``jobs_alone`` is the
+share of its CPU time that the same jobs take with 1,200 clips; most of that is Snakemake's own.
 """
 
 import argparse
@@ -131,7 +132,10 @@ def main() -> None:
                 + " ".join(f"{figure} {value}" for figure, value in curve[shards].items()),
                 flush=True,
             )
-    others = {"clips": clips, "shards": usual, "load": round(os.getloadavg()[0], 2)}
+    with tempfile.TemporaryDirectory() as name:
+        write_data_set(Path(name), 2)
+        alone = round(plan(Path(name), usual).cpu_seconds / curve[usual]["cpu_seconds"], 2)
+    others = {"jobs_alone": alone, "clips": clips, "shards": usual, "load": round(os.getloadavg()[0], 2)}
     print(json.dumps({**curve[usual], **others, "curve": curve}))
 
 

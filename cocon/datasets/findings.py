@@ -381,8 +381,9 @@ def named(examples: Iterable[str], most: int = _EXAMPLES) -> str:
 
 def without_file(videos: Sequence[Video]) -> list[Video]:
     """Those whose file is missing."""
-    there = _files_of(videos)
-    return [video for video in videos if video.id not in there and not _has_its_files(str(video.location))]
+    return [
+        video for video, inode in _inodes(videos) if inode is None and not _has_its_files(str(video.location))
+    ]
 
 
 def _has_its_files(location: str) -> bool:
@@ -392,7 +393,7 @@ def _has_its_files(location: str) -> bool:
 
 def _same_files(videos: Sequence[Video]) -> list[list[Video]]:
     """Videos that are one file under several paths, by links or as ``a/../a/b.mp4``."""
-    inodes = _files_of(videos)
+    inodes = {video.id: inode for video, inode in _inodes(videos) if inode is not None}
     several = {inode for inode, count in Counter(inodes.values()).items() if count > 1}
     suspects = [video for video in videos if inodes.get(video.id) in several]  # perhaps on two disks
     return _alike(suspects, lambda video: attrgetter("st_dev", "st_ino")(os.stat(video.location)))
@@ -406,18 +407,15 @@ def _alike(items: Iterable[T], key: Callable[[T], Hashable]) -> list[list[T]]:
     return [group for value, group in groups.items() if value and len(group) > 1]
 
 
-def _files_of(videos: Sequence[Video]) -> dict[str, int]:
-    """The inodes of those that have a file, by id.
+def _inodes(videos: Sequence[Video]) -> Iterator[tuple[Video, int | None]]:
+    """Each with the inode of its file; None if it has none.
 
     Every folder is read once: over a network that is far faster than a look at every file.
     """
     files_in = cache(_files_in)
-    found = {}
     for video in videos:
-        folder, name = os.path.split(video.location)
-        if (inode := files_in(folder or os.curdir).get(name)) is not None:
-            found[video.id] = inode
-    return found
+        folder, slash, name = str(video.location).rpartition(os.sep)  # far quicker than os.path.split
+        yield video, files_in(folder or slash or os.curdir).get(name)
 
 
 def _files_in(folder: str) -> dict[str, int]:

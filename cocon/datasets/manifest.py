@@ -78,7 +78,7 @@ class Video:
 
     def shard(self, shards: int) -> int:
         """Which of so many shards stores it. The regions of a file share theirs, and so its decoding."""
-        file, region, _ = os.path.basename(self.location).rpartition("xywh=")
+        file, region, _ = str(self.location).rpartition(os.sep)[2].rpartition("xywh=")
         return shard_of(f"{file}@{(self.span or [0])[0]:.0f}" if region else self.id, shards)
 
     def __eq__(self, other: object) -> bool:

@@ -145,11 +145,9 @@ def seen_in_pretraining(
     """
     found = {}
     for split, learned in zip(splits, pretrained_on, strict=True):
-        known = by_file(learned)
-        tested = videos_of(videos, split, TEST, labelled=True)
-        if seen := sum(
-            1 for file, own in by_file(tested).items() for _ in overlapping(own, known.get(file, ()))
-        ):
+        files = by_file(tested := videos_of(videos, split, TEST, labelled=True))
+        shared = by_file(video for video in learned if str(video.location) in files)
+        if seen := sum(1 for file, known in shared.items() for _ in overlapping(files[file], known)):
             found[split] = seen, len(tested)
     return found
 

@@ -14,7 +14,6 @@ from snakemake.exceptions import WorkflowError
 from snakemake.logging import logger
 from snakemake.settings.types import DeploymentMethod, RerunTrigger
 
-from cocon.commands.summary import say_results
 from cocon.config.compat.defaults import kept_keys
 from cocon.config.compat.releases import keep_release, release_for
 from cocon.config.ignored import notices
