@@ -80,7 +80,7 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
         *(() if getattr(settings, "observed", None) else _divided_recordings(twins)),  # ranges are no clips
     ):
         log.warning(f"data set '{name}': {finding.sentence}")
-    missing = without_file(videos)
+    missing = without_file([video for video in videos if not video.there])  # the listing saw the others
     if len(missing) > max(max_failed_fraction, known.official.may_lack) * len(videos):
         files = list(dict.fromkeys(video.location for video in missing))[:_EXAMPLES]
         examples = "\n".join(f"    {with_likely_file(Path(file))}" for file in files)

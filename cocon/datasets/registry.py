@@ -6,6 +6,7 @@ A new kind is a module with its ``SOURCE``, a line here, and a class in the sche
 from __future__ import annotations
 
 from collections import Counter
+from operator import attrgetter
 from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -28,6 +29,7 @@ SOURCES = {
 
 #: so many may be more than the videos: a short list of a large data set, to try it
 FEW_SHARDS = 100
+_ID = attrgetter("id")
 
 
 def source(kind: str) -> Source:
@@ -66,7 +68,7 @@ def listing_of(settings: Any) -> Listing:
 
     found = list_untrimmed(settings)
     lists = [*found.ranges, *found.chunks], found.chunks, [*found.stretches, *found.chunks]
-    videos, stored, pretrained = (sorted(each, key=lambda video: video.id) for each in lists)
+    videos, stored, pretrained = (sorted(each, key=_ID) for each in lists)
     return Listing(videos, stored, pretrained, found)
 
 
@@ -85,7 +87,7 @@ def list_videos(settings: Any) -> list[Video]:
         videos = source(settings.kind).list_videos(settings)
     if not videos:
         raise DatasetError("the data set has no videos", "add rows to its table, or files to its folder")
-    for video_id, count in Counter(video.id for video in videos).items():
+    for video_id, count in Counter(map(_ID, videos)).items():
         if count > 1:  # as a.mp4 and a.avi
             paths = ", ".join(str(video.path) for video in videos if video.id == video_id)
             raise DatasetError(
@@ -98,4 +100,4 @@ def list_videos(settings: Any) -> list[Video]:
         )
     if settings.evaluate_on == VALIDATION:
         videos = with_validation_tested(videos)
-    return sorted(videos, key=lambda video: video.id)
+    return sorted(videos, key=_ID)

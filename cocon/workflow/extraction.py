@@ -3,10 +3,12 @@
 import os
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
 from importlib.util import find_spec
 from typing import Any
 
 from cocon.config import merged
+from cocon.config.keys_read import Document
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema.extraction import DECODING
 from cocon.datasets.own.unlabelled import is_untrimmed
@@ -205,31 +207,40 @@ def source_of(config: Config, dataset: str, view: str) -> str:
 
 def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
     """A shard of one view; without a view, or with one of them, of the pass that gives mask and pose."""
-    config, recipe = project.config, project.config.recipe_of(dataset)
+    views, depends, options = _of_all_shards(project, dataset, view)
     inputs = {"videos": rendered(project, dataset, shard)}
-    depends: dict[str, Any]
     if view and view_named(view).is_pretrained:
-        views, inputs["model"] = [view], [project.paths.download(dataset, view)]
-        depends = {"version": {view: 1}, **_model(source_of(config, dataset, view))}
-    else:
-        views = [view] if (view,) in passes(recipe, config.views_of(dataset)) else ["mask", "pose"]
-        depends = {"version": {each: extraction_version(each, backend_of(recipe, each)) for each in views}}
+        inputs["model"] = [project.paths.download(dataset, view)]
     paths = [project.paths.among_results(dataset, each, shard) for each in views]
     return project.job(
         paths,
         f"{' and '.join(views)} of {dataset}",
         inputs,
-        {
-            **depends,
-            "extraction": recipe.extraction.in_use(map(command, views)),
-            "videos": project.lists.members(dataset, int(shard)),
-        },
+        {**depends, "videos": project.lists.members(dataset, int(shard))},
         lambda: merged(*map(said_by_shard, paths)),
-        **decoding_options(recipe),
-        max_failed_fraction=config.max_failed_fraction(dataset),
-        device=config.device,
-        settings=settings_of_extraction(config, dataset, views[-1]),
+        **options,
     )
+
+
+@lru_cache
+def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str], Document, dict[str, Any]]:
+    """What the jobs of :func:`extract` share: their views, the settings that count, and their options."""
+    config, recipe = project.config, project.config.recipe_of(dataset)
+    depends: Document
+    if view and view_named(view).is_pretrained:
+        views = [view]
+        depends = {"version": {view: 1}, **_model(source_of(config, dataset, view))}
+    else:
+        views = [view] if (view,) in passes(recipe, config.views_of(dataset)) else ["mask", "pose"]
+        depends = {"version": {each: extraction_version(each, backend_of(recipe, each)) for each in views}}
+    depends["extraction"] = recipe.extraction.in_use(map(command, views))
+    options = {
+        **decoding_options(recipe),
+        "max_failed_fraction": config.max_failed_fraction(dataset),
+        "device": config.device,
+        "settings": settings_of_extraction(config, dataset, views[-1]),
+    }
+    return views, depends, options
 
 
 def decoding_options(recipe: Recipe) -> dict[str, Any]:

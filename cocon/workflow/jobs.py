@@ -155,7 +155,7 @@ class Records:
     def path(self, result: str) -> Path:
         """The record of a result that is named from the folder of all results."""
         dataset, _, name = result.partition("/") if "/" in result else ("", "", result)
-        return self.root / dataset / FOLDER / f"{name}.json"
+        return self.root.joinpath(dataset, FOLDER, f"{name}.json")
 
     def write(self, results: Iterable[str], settings: Mapping[str, Any]) -> None:
         """Note the settings of results that exist; read-only records are skipped."""

@@ -10,6 +10,7 @@ import hashlib
 import os
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
+from operator import lt
 from pathlib import Path
 from typing import Any
 
@@ -276,7 +277,12 @@ def states_of(videos: Iterable[Video]) -> dict[str, FileState]:
 
 def members_of(videos: Iterable[Video], files: Mapping[str, FileState] | None) -> Identity:
     """Identifies the videos of a shard by their ids and, if they count, by their files."""
-    return _identity(dict.fromkeys((video.id for video in videos), ""), files)
+    return _members_named([video.id for video in videos], files)
+
+
+def _members_named(ids: Iterable[str], files: Mapping[str, FileState] | None) -> Identity:
+    ids = sorted(dict.fromkeys(ids))
+    return _identity(ids, [f"{name}\t" for name in ids], files)
 
 
 def table_of(
@@ -297,7 +303,13 @@ def table_of(
             )
         return written[key]
 
-    return _identity({v.id: f"{v.group}\t{roles(v)}\t{v.label if labels else ''}" for v in videos}, files)
+    ids, videos = _by_id(videos)
+    rows, splits, text = [], None, ""
+    for video in videos:
+        if video.splits != splits:  # most have the roles of the one before
+            splits, text = video.splits, roles(video)
+        rows.append(f"{video.id}\t{video.group}\t{text}\t{video.label if labels else ''}")
+    return _identity(ids, rows, files)
 
 
 def identity_of_table(path: Path | str, *, labels: bool, split: str = "") -> Identity:
@@ -311,7 +323,8 @@ def identity_of_table(path: Path | str, *, labels: bool, split: str = "") -> Ide
 
 def training_of(videos: Iterable[Video], files: Mapping[str, FileState] | None, split: str) -> Identity:
     """Identifies the videos that are pretrained on by their ids, groups and, if they count, files."""
-    return _identity({video.id: video.group for video in videos if role_in(video, split) == TRAIN}, files)
+    ids, trained = _by_id(video for video in videos if role_in(video, split) == TRAIN)
+    return _identity(ids, [f"{video.id}\t{video.group}" for video in trained], files)
 
 
 def identity_of_training(path: Path | str, split: str) -> Identity:
@@ -329,7 +342,7 @@ def said_by_shard(path: Path | str) -> dict[str, Any]:
         return {}
     shard = Shard(Path(path))
     files = {name: info.source for name, info in shard.videos.items()}
-    videos = _identity(dict.fromkeys(shard.videos, ""), _if_known(files))
+    videos = _members_named(shard.videos, _if_known(files))
     decoding = {key: shard.parameters.get(key, Extraction.model_fields[key].default) for key in DECODING}
     return {"extraction": decoding | {shard.view: shard.parameters}, "videos": videos}
 
@@ -339,12 +352,22 @@ def _if_known(files: Mapping[str, FileState]) -> Mapping[str, FileState] | None:
     return files if any(state.known for state in files.values()) else None
 
 
-def _identity(rows: Mapping[str, str], files: Mapping[str, FileState] | None) -> Identity:
-    """Identifies videos by what is in their rows, and by the size and time of their files."""
-    names = sorted(rows)
-    found: Identity = {"number": len(names), "rows": _digest(f"{name}\t{rows[name]}" for name in names)}
+def _by_id(videos: Iterable[Video]) -> tuple[list[str], list[Video]]:
+    """Their ids in order, each once, and the videos of these."""
+    videos = list(videos)
+    ids = [video.id for video in videos]
+    if all(map(lt, ids, ids[1:])):  # as listings are; to look up 240,000 ids takes longer than their digest
+        return ids, videos
+    named = dict(zip(ids, videos, strict=True))
+    ids = sorted(named)
+    return ids, [named[name] for name in ids]
+
+
+def _identity(ids: list[str], rows: list[str], files: Mapping[str, FileState] | None) -> Identity:
+    """Identifies videos by their rows, in the order of their ids, and by the size and time of their files."""
+    found: Identity = {"number": len(ids), "rows": _digest(rows)}
     if files is not None:
-        states = ((name, files[name]) for name in names)
+        states = ((name, files[name]) for name in ids)
         found["files"] = _digest(f"{n}\t{state.size}\t{state.modified // 10**9}" for n, state in states)
     return found
 

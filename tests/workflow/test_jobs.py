@@ -1,5 +1,6 @@
 """What jobs read, depend on and are told, without Snakemake."""
 
+import hashlib
 import json
 from pathlib import Path
 from typing import Any
@@ -10,11 +11,12 @@ from cocon.config import keys_read
 from cocon.config.ignored import moved_keys
 from cocon.config.keys_read import defaults_of, running_settings, shown_in_report
 from cocon.config.schema import Config, Recipe, RgbExtraction
+from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.errors import CoConError
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.training.pretrain import PretrainSettings
 from cocon.workflow import encoders, evaluation, extraction
-from cocon.workflow.lists import VideoLists
+from cocon.workflow.lists import VideoLists, table_of
 from cocon.workflow.project import Paths, Project
 from tests.workflow.conftest import DEMO, MINE, VIEWS, config_with, write_table, write_video
 
@@ -216,6 +218,30 @@ def test_videos_are_known_by_their_files(folder: Path) -> None:
     write_video(folder, "a", time=500_000_000)
     assert sum(old != new for old, new in zip(before, identities(), strict=True)) == 2, "a shard, the table"
     assert untracked == identities(track_videos=False)
+
+
+def test_a_video_that_is_added_or_missing_is_noticed(folder: Path) -> None:
+    def table() -> Any:
+        return VideoLists(config_with(mine={}), look=False).table("mine", labels=True)
+
+    before = table()
+    write_table(folder, ["a,x,train", "b,x,train", "c,x,test", "d,x,test", "e,x,test"])
+    assert (added := table())["number"] == before["number"] + 1
+    (folder / "videos" / "e.mp4").unlink()
+    assert table()["files"] != added["files"]
+    with pytest.raises(CoConError, match="1 of 5 videos are missing"):
+        identities()
+
+
+def test_a_table_is_known_whatever_the_order_of_its_rows() -> None:
+    """Records of finished projects hold this fingerprint."""
+    a, b, c = (
+        Video(n, "", "x", "g", {"1": role}) for n, role in zip("abc", (TRAIN, TEST, TRAIN), strict=True)
+    )
+    text = "".join(f"{video.id}\tg\t{list(video.splits.items())}\tx\n" for video in (a, b, c))
+    expected = {"number": 3, "rows": hashlib.sha256(text.encode()).hexdigest()[:16]}
+    for videos in ([a, b, c], [c, a, b], [a, b, b, c]):
+        assert table_of(videos, None, labels=True) == expected
 
 
 @pytest.mark.parametrize(

@@ -239,6 +239,13 @@ def bind_wildcards(function, **fixed):
     return of_wildcards
 
 
+def bind_view(function, **fixed):
+    """Adapt a function that says the same of all shards; it is called once for a data set and a view."""
+    bound = bind_wildcards(function, **fixed)
+    once = functools.cache(lambda pairs: bound(dict(pairs)))
+    return with_signature(lambda wildcards: once(tuple(p for p in wildcards.items() if p[0] != "shard")))
+
+
 @functools.cache
 def bind_job(function, **fixed):
     """Adapt a function that returns a job; the job is built once for its inputs, options and record."""

@@ -167,18 +167,18 @@ rule extract:
     wildcard_constraints:
         view=values.any_of([*CONFIG.views, *values.published_views(CONFIG)]),
     conda:
-        bind_wildcards(extraction.environment)
-    threads: bind_wildcards(GPUS.threads_of_extraction)
+        bind_view(extraction.environment)
+    threads: bind_view(GPUS.threads_of_extraction)
     resources:
-        **growing(mem_mb=bind_wildcards(GPUS.memory_mb_of_extraction)),
+        **growing(mem_mb=bind_view(GPUS.memory_mb_of_extraction)),
         runtime=JOBS.extract.runtime_minutes,
-        gpu=bind_wildcards(GPUS.of_extraction),
+        gpu=bind_view(GPUS.of_extraction),
     params:
         **parameters(extraction.extract),
         listing=bind_wildcards(extraction.listing),
         table=f"{RESULTS}/{{dataset}}/logs/extract/{{view}}_{{shard}}.videos.csv",
-        command=bind_wildcards(extraction.command),
-        python=bind_wildcards(extraction.python, conda=USES_CONDA),
+        command=bind_view(extraction.command),
+        python=bind_view(extraction.python, conda=USES_CONDA),
     message:
         "Extracting {wildcards.view} of {wildcards.dataset}, shard {wildcards.shard}"
     shell:
@@ -204,18 +204,18 @@ rule extract_persons:
     wildcard_constraints:
         dataset=values.any_of(values.extracting_persons_in_one_pass(CONFIG)),
     conda:
-        bind_wildcards(extraction.environment)
-    threads: bind_wildcards(GPUS.threads_of_extraction)
+        bind_view(extraction.environment)
+    threads: bind_view(GPUS.threads_of_extraction)
     resources:
-        **growing(mem_mb=bind_wildcards(GPUS.memory_mb_of_extraction)),
+        **growing(mem_mb=bind_view(GPUS.memory_mb_of_extraction)),
         runtime=JOBS.extract.runtime_minutes,
-        gpu=bind_wildcards(GPUS.of_extraction),
+        gpu=bind_view(GPUS.of_extraction),
     params:
         **parameters(extraction.extract),
         listing=bind_wildcards(extraction.listing),
         table=f"{RESULTS}/{{dataset}}/logs/extract/mask_pose_{{shard}}.videos.csv",
-        python=bind_wildcards(extraction.python, conda=USES_CONDA),
-        mask=bind_wildcards(extraction.settings_of_extraction, view="mask"),
+        python=bind_view(extraction.python, conda=USES_CONDA),
+        mask=bind_view(extraction.settings_of_extraction, view="mask"),
     message:
         "Extracting mask and pose of {wildcards.dataset} in one pass, shard {wildcards.shard}"
     shell:

@@ -120,7 +120,9 @@ def _complete_split(
 
 def has_classes(videos: Sequence[Video]) -> bool:
     """Whether the training videos have labels of two classes or more."""
-    return len({video.label for video in videos if video.label and TRAIN in video.splits.values()}) > 1
+    labels = (video.label for video in videos if video.label and TRAIN in video.splits.values())
+    first = next(labels, "")
+    return any(label != first for label in labels)
 
 
 def has_report(settings: Dataset, videos: Sequence[Video]) -> bool:
@@ -132,6 +134,8 @@ def has_report(settings: Dataset, videos: Sequence[Video]) -> bool:
 
 def why_no_accuracy(settings: Dataset, videos: Sequence[Video]) -> str:
     """Why a data set that takes any table has no accuracy of clips, and what gives one; else empty."""
+    if not takes_any_table(settings):
+        return ""
     tested = sum(bool(video.label) and TEST in video.splits.values() for video in videos)
     if is_untrimmed(settings) and not (tested and has_classes(videos)):
         return "The marked ranges are not tested as clips: that needs two classes, and ranges to test on."

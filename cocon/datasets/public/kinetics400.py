@@ -1,5 +1,6 @@
 """Kinetics-400 (Kay et al. 2017): about 240,000 clips of ten seconds; some are always missing."""
 
+import contextlib
 import filecmp
 import os
 import re
@@ -11,6 +12,7 @@ from cocon.config.schema import Kinetics400Dataset
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.datasets.published import Archive, Download, Extent, Official, Part, Source
 from cocon.errors import DatasetError
+from cocon.shards.format import UNKNOWN
 from cocon.text.tables import cell_text, check_text, open_table, read_text
 
 _ADVICE = (
@@ -66,35 +68,41 @@ def list_videos(settings: Kinetics400Dataset) -> list[Video]:
         DatasetError: when a table is missing, lacks a column or has a time that is no number, or two files
             of one name differ.
     """
-    present = _present(settings.videos)
+    present, links = _present(settings.videos)
     videos = []
     for list_name, role in ROLE_OF_LIST.items():
-        table = settings.lists / f"{list_name}.csv"
         expected, splits = settings.videos / list_name, {"1": role}
-        for line, (label, youtube_id, start, end) in _rows(table):
-            try:
-                short = f"{youtube_id}_{int(start):06d}_{int(end):06d}"
-            except ValueError:
-                short = f"{youtube_id}_{_seconds(start, table, line):06d}_{_seconds(end, table, line):06d}"
-            name = f"{short}.mp4"
-            folder = present.get(name) or f"{expected}/{label.replace(' ', '_')}"
+        for label, youtube_id, times in _rows(settings.lists / f"{list_name}.csv"):
+            name = f"{youtube_id}_{times}.mp4"
+            folder = present.get(name)
+            there = True if folder and name not in links else None
+            folder = folder or f"{expected}/{label.replace(' ', '_')}"
             place = f"{folder}/{name}"  # a string: 240,000 paths take seconds
-            videos.append(Video(f"{list_name}/{short}", place, label, youtube_id, splits))
+            video_id = f"{list_name}/{youtube_id}_{times}"
+            videos.append(Video(video_id, place, label, youtube_id, splits, UNKNOWN, there))
     return videos
 
 
-def _present(videos: Path) -> dict[str, str]:
-    """The folder of every file below a folder, by the file's name."""
+def _present(videos: Path) -> tuple[dict[str, str], set[str]]:
+    """The folder of every file below a folder, by the file's name; and the names that may lead to no file."""
     present: dict[str, str] = {}
     twins: dict[str, list[str]] = {}
-    for folder, _, names in os.walk(videos):
-        for name in names:
-            if present.setdefault(name, folder) != folder:
-                twins.setdefault(name, [present[name]]).append(folder)
+    links, below = set(), [str(videos)]
+    for folder in below:  # os.walk does not tell files from broken links
+        with contextlib.suppress(OSError), os.scandir(folder) as entries:
+            for entry in entries:
+                name = entry.name
+                if not entry.is_file(follow_symlinks=False):
+                    if os.path.isdir(entry):
+                        below += [] if entry.is_symlink() else [entry.path]
+                        continue
+                    links.add(name)
+                if present.setdefault(name, folder) != folder:
+                    twins.setdefault(name, [present[name]]).append(folder)
     for name, folders in twins.items():
         if name.endswith(".mp4"):
             present[name] = _folder_that_counts(videos, name, sorted(folders))
-    return present
+    return present, links
 
 
 def _folder_that_counts(videos: Path, name: str, folders: list[str]) -> str:
@@ -115,6 +123,8 @@ def _folder_that_counts(videos: Path, name: str, folders: list[str]) -> str:
 
 def _seconds(text: str, table: Path, line: int) -> int:
     """A time as the lists have it, or as other programs write it: 10 or 10.0."""
+    with contextlib.suppress(ValueError):
+        return int(text)
     try:
         seconds = float(text)
         if seconds.is_integer() and seconds >= 0:
@@ -127,8 +137,8 @@ def _seconds(text: str, table: Path, line: int) -> int:
     )
 
 
-def _rows(path: Path) -> Iterator[tuple[int, tuple[str, ...]]]:
-    """The line and the cells of :data:`COLUMNS`, row by row."""
+def _rows(path: Path) -> Iterator[tuple[str, str, str]]:
+    """Label, YouTube id, and start and end as in the name of a file, row by row."""
     if not path.is_file():
         raise DatasetError(
             f"the table {path} is missing",
@@ -138,15 +148,19 @@ def _rows(path: Path) -> Iterator[tuple[int, tuple[str, ...]]]:
     with open_table(path, COLUMNS) as table:
         table.need(*COLUMNS)
         cells = itemgetter(*map(table.columns.index, COLUMNS))
-        labels: dict[str, str] = {}  # each is checked once
+        # Labels and times repeat: each is checked once.
+        labels: dict[str, str] = {}
+        times: dict[tuple[str, str], str] = {}
         for line, row in table.rows(whole=True):
-            label, youtube_id, start, end = map(cell_text, cells(row))
-            if not youtube_id:
+            label, youtube_id, start, end = cells(row)
+            if not (youtube_id := cell_text(youtube_id)):
                 raise DatasetError(f"{path}, line {line}: the column youtube_id is empty", "delete the line")
             if label not in labels:
-                check_text(label, "label", f"{path}, line {line}")
-                labels[label] = " ".join(label.split())
-            yield line, (labels[label], youtube_id, start, end)
+                check_text(cell_text(label), "label", f"{path}, line {line}")
+                labels[label] = " ".join(cell_text(label).split())
+            if (span := (start, end)) not in times:
+                times[span] = "_".join(f"{_seconds(cell_text(time), path, line):06d}" for time in span)
+            yield labels[label], youtube_id, times[span]
 
 
 _DOWNLOAD = Download(_LIST_NAME, _LISTS, list_parts, is_replacement, _BYTES_PER_CLIP)

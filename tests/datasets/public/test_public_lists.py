@@ -160,6 +160,18 @@ def test_a_tenth_of_kinetics_may_be_missing(kinetics: Kinetics400Dataset) -> Non
     check_videos("k", kinetics, videos, 0.2)
 
 
+def test_a_kinetics_clip_is_missing_once_it_is_gone_or_a_broken_link(kinetics: Kinetics400Dataset) -> None:
+    first, second, *_ = [put(video.path) for video in list_videos(kinetics)]
+    target = first.rename(kinetics.lists / "elsewhere.mp4")
+    first.symlink_to(target)
+    (kinetics.videos / "loop").symlink_to(kinetics.videos)
+    check_videos("k", kinetics, list_videos(kinetics), 0)
+    for count, gone in enumerate((second, target), start=1):
+        gone.unlink()
+        with pytest.raises(DatasetError, match=f"{count} of 4 videos are missing"):
+            check_videos("k", kinetics, list_videos(kinetics), 0)
+
+
 def test_a_list_may_be_saved_again(ucf: Ucf101Dataset) -> None:
     expected = list_videos(ucf)
     for path in ucf.lists.glob("*list0?.txt"):
