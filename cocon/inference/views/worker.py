@@ -3,6 +3,7 @@
 import contextlib
 import json
 import logging
+import os
 import site
 import subprocess
 import sys
@@ -35,13 +36,17 @@ class Worker:
     """
 
     def __init__(self, python: str, scratch: Path) -> None:
+        environment = dict(os.environ) if _finds_code(python) else environment_for_others(scratch)
+        # Its matrices are small. While the cores are busy, threads of numpy wait for each other 50 times as
+        # long as they compute.
+        environment.setdefault("OPENBLAS_NUM_THREADS", "1")
         with contextlib.ExitStack() as stack:
             # Native libraries write there whatever -q says; it is shown only if the process dies.
             self._stderr = stack.enter_context(tempfile.TemporaryFile("w+", errors="replace", dir=scratch))
             try:
                 self._process = subprocess.Popen(
                     [python, "-P", "-m", "view_extractors.serve"],
-                    env=None if _finds_code(python) else environment_for_others(scratch),
+                    env=environment,
                     stdin=subprocess.PIPE,
                     stdout=subprocess.PIPE,
                     stderr=self._stderr,

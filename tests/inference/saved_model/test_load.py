@@ -6,6 +6,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,11 +15,12 @@ import pytest
 
 from cocon.datasets.inputs import videos_from
 from cocon.datasets.manifest import TEST, TRAIN
-from cocon.errors import CheckpointError, ConfigError
+from cocon.errors import CheckpointError, ConfigError, ShardError
 from cocon.evaluation.scores import ClassScores
 from cocon.files import fingerprint, read_json
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Machine
+from cocon.inference.views.worker import Worker
 from cocon.shards import ShardSet
 from cocon.video import Span
 from tests.inference.project import CLASSES, Project, cocon, write_video
@@ -128,6 +130,23 @@ def test_replicas_of_a_worker_give_the_same_frames_in_order(folder: Path, projec
                 shards["rgb"].read(video.id, range(8)), trained_on.read(video.id, range(8))
             )
         assert len(workers(model)) == 2
+
+
+@pytest.mark.parametrize(("of_user", "expected"), [({}, "1"), ({"OPENBLAS_NUM_THREADS": "3"}, "3")])
+def test_a_worker_multiplies_matrices_in_one_thread_unless_the_user_has_chosen(
+    of_user: dict[str, str], expected: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delenv("OPENBLAS_NUM_THREADS", raising=False)
+    for name, value in of_user.items():
+        monkeypatch.setenv(name, value)
+    python = tmp_path / "python"
+    python.write_text('#!/bin/sh\necho "threads: $OPENBLAS_NUM_THREADS" >&2\n')
+    python.chmod(0o700)
+    with (
+        closing(Worker(str(python), tmp_path)) as worker,
+        pytest.raises(ShardError, match=f"threads: {expected}"),
+    ):
+        worker.submit({"outputs": []}, print).result()
 
 
 def test_a_cleaner_may_remove_the_temporary_folder(model: Model, project: Project) -> None:
