@@ -7,6 +7,8 @@ import numpy as np
 INPUT, OUTPUT = "frames", "features"
 #: blocks that a thread takes at a time
 _PART = 16
+#: they move the scaling of colours to where the channels are the innermost axis, and it is many times slower
+_HARMFUL = ["TransposeOptimizer", "TransposeOptimizer_CPUExecutionProvider"]
 
 
 class OnnxEncoder:
@@ -26,7 +28,9 @@ class OnnxEncoder:
         options = onnxruntime.SessionOptions()
         options.intra_op_num_threads = 1
         options.log_severity_level = 4  # errors are raised as well
-        self._session = onnxruntime.InferenceSession(network, options, providers=["CPUExecutionProvider"])
+        self._session = onnxruntime.InferenceSession(
+            network, options, providers=["CPUExecutionProvider"], disabled_optimizers=_HARMFUL
+        )
         self._threads = threads
 
     def __call__(self, x_BKHWC: np.ndarray) -> np.ndarray:
