@@ -3,6 +3,7 @@
 All views of a clip get the same box, and it stands still during the clip, so that movement stays visible.
 """
 
+import math
 from collections.abc import Sequence
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
@@ -57,17 +58,23 @@ def box_around(keypoints: Sequence[np.ndarray], aspect: float, slack: float = 1.
     size_2, found = np.array([aspect, 1.0]), []
     for points_PJ3 in keypoints:
         if len(points_PJ3):
-            points_PJ3 = points_PJ3 * [aspect, 1, 1]
             if len(points_PJ3) > 1:
-                prominence_P = prominence(points_PJ3)
+                prominence_P = prominence(points_PJ3 * [aspect, 1, 1])
                 points_PJ3 = points_PJ3[prominence_P >= _BYSTANDER * prominence_P.max()]
             found.append(points_PJ3.reshape(-1, 3))
     if not found or len(found) < _FOUND_IN * len(keypoints):
         return Box()
-    points_N3 = np.concatenate(found)
-    certain_N2 = points_N3[points_N3[:, 2] >= np.quantile(points_N3[:, 2], 0.25), :2]
-    low_2, high_2 = np.quantile(certain_N2, [0.02, 0.98], axis=0)
+    points_N3 = np.concatenate(found) * [aspect, 1, 1]
+    certain_N2 = points_N3[points_N3[:, 2] >= _quantile(points_N3[:, 2], 0.25), :2]
+    low_2, high_2 = _quantile(certain_N2, 0.02), _quantile(certain_N2, 0.98)
     return _square(low_2, high_2, size_2, _SMALLEST * size_2.min(), slack)
+
+
+def _quantile(x_N: np.ndarray, share: float) -> np.ndarray:
+    """As ``np.quantile`` along the first axis, which takes many times as long for so few values."""
+    ordered_N, place = np.sort(x_N, axis=0), share * (len(x_N) - 1)
+    below, above = ordered_N[math.floor(place)], ordered_N[math.ceil(place)]
+    return np.asarray(below + (above - below) * (place % 1))
 
 
 def bounds(masks_THW: np.ndarray) -> np.ndarray:

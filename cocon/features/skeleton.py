@@ -72,6 +72,8 @@ def describe(keypoints: Sequence[np.ndarray], aspect: float, mirror: bool) -> np
 
 def _main_person(frames: Sequence[np.ndarray]) -> list[int]:
     """The row of one person in each frame: prominent, and with few jumps between frames (Viterbi)."""
+    if all(len(points_PJ3) == 1 for points_PJ3 in frames):
+        return [0] * len(frames)
     gains = [prominence(points_PJ3) for points_PJ3 in frames]
     gains = [gain_P / max(gain_P.max(), 1e-9) for gain_P in gains]
     total_P, origins = gains[0], []

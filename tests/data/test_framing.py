@@ -5,7 +5,7 @@ import pytest
 
 from cocon.config.schema import Clip
 from cocon.data.clips import ClipReader, read_windows
-from cocon.data.framing import Box, bounds, box_around, box_around_masks, cut_frames
+from cocon.data.framing import Box, _quantile, bounds, box_around, box_around_masks, cut_frames
 from cocon.errors import ShardError
 from cocon.shards import ShardSet, ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
@@ -34,6 +34,13 @@ def test_the_box_is_a_square_around_the_main_persons_inside_the_frame() -> None:
     pair = box_around([np.concatenate([person(0.25, 0.5), person(0.75, 0.5)])], 2)
     assert pair == pytest.approx((0.15, 0, 0.7, 1))
     assert box_around([NOBODY] * 9 + [person(0.25, 0.5)], 2) == Box()
+
+
+@pytest.mark.parametrize("count", [1, 2, 17, 221])
+def test_quantiles_are_those_of_numpy(count: int) -> None:
+    x_N2 = np.random.default_rng(0).uniform(size=(count, 2)).round(1)
+    for share in (0.02, 0.25, 0.98):
+        np.testing.assert_allclose(_quantile(x_N2, share), np.quantile(x_N2, share, axis=0), atol=1e-15)
 
 
 def test_flow_grows_with_the_zoom() -> None:

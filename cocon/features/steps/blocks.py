@@ -36,10 +36,13 @@ def cropped_blocks(
     """
     view, size = shards.view, crop_size(clip, shards.view)
     reader = ClipReader({view: shards}, clip, _CACHE_BYTES * at_once)
+
+    def cropped(numbers: np.ndarray, placing: np.ndarray | None = None) -> np.ndarray:
+        frames_FHWC, rows = reader.read(video_id, numbers.ravel(), slack=False, framed=placing)[view]
+        height, width = frames_FHWC.shape[1:3]
+        return np.asarray(centre_crop(height, width, size).of(frames_FHWC)[rows.reshape(numbers.shape)])
+
     for first in range(0, len(blocks_TK), _BATCH):
-        crops = []
-        for block_K, frames in zip(blocks_TK[first : first + _BATCH], framed[first:], strict=False):
-            frames_FHWC, rows = reader.read(video_id, block_K, slack=False, framed=frames)[view]
-            height, width = frames_FHWC.shape[1:3]
-            crops.append(centre_crop(height, width, size).of(frames_FHWC)[rows])
-        yield np.stack(crops)
+        blocks_BK = blocks_TK[first : first + _BATCH]
+        # Without a box of their own, blocks share their scaled frames.
+        yield np.stack(list(map(cropped, blocks_BK, framed[first:]))) if clip.follows else cropped(blocks_BK)

@@ -67,10 +67,10 @@ def _trunk(mask_HW: np.ndarray) -> tuple[float, ...]:
     the whole, the share of the whole that is faint, and how lopsided the whole is.
     """
     left, top, width, height = cv2.boundingRect(mask_HW)
-    mask_HW = np.pad(mask_HW[top : top + height, left : left + width], 1)
+    mask_HW = _padded(mask_HW[top : top + height, left : left + width])
     zoom = _TRUNK_SIDE / max(mask_HW.shape)
     size = [max(1, round(zoom * side)) for side in mask_HW.shape[::-1]]
-    mask_HW = np.pad(cv2.resize(mask_HW, size), 1)
+    mask_HW = _padded(cv2.resize(mask_HW, size))
     depth_HW = cv2.distanceTransform((mask_HW > 127).view(np.uint8), cv2.DIST_L2, 5)
     if not (deepest := depth_HW.max()):
         return (0,) * 8
@@ -83,6 +83,13 @@ def _trunk(mask_HW: np.ndarray) -> tuple[float, ...]:
         1 - np.count_nonzero(depth_HW) / np.count_nonzero(mask_HW > 16),
         np.log(cv2.HuMoments(cv2.moments(mask_HW / 255))[2, 0] + 1e-4),
     )
+
+
+def _padded(mask_HW: np.ndarray) -> np.ndarray:
+    """With a black pixel on every side; ``np.pad`` takes many times as long."""
+    padded_HW = np.zeros(np.add(mask_HW.shape, 2), np.uint8)
+    padded_HW[1:-1, 1:-1] = mask_HW
+    return padded_HW
 
 
 def _ellipse(mask_HW: np.ndarray) -> tuple[float, ...]:

@@ -4,9 +4,11 @@ import numpy as np
 import pytest
 
 from cocon.config.schema import Clip
+from cocon.data.framing import Box, cut_frames
 from cocon.features.skeleton import describe
 from cocon.features.steps import encode
 from cocon.shards import ShardSet
+from cocon.shards.codecs import encode_as
 from tests.shards.written import MASKS, write_shard
 
 
@@ -40,3 +42,13 @@ def test_a_time_step_is_cut_anew_only_if_its_frames_or_its_box_change(
     monkeypatch.setattr(encode, "_pictures", lambda *_: np.arange(100))
     np.testing.assert_array_equal(once, crops())
     assert counts[0] < 20 < counts[1] == 50
+
+
+def test_blocks_of_the_whole_picture_have_their_own_frames(tmp_path: Path) -> None:
+    masks_FHWC = np.random.default_rng(0).integers(256, size=(140, 12, 16, 1), dtype=np.uint8)
+    masks = [encode_as("delta", mask_HWC, 0) for mask_HWC in masks_FHWC]
+    shards = ShardSet([write_shard(tmp_path / "0.h5", "mask", "delta", {"a": masks}, fps=10)])
+    clip = Clip(frames_per_block=3, stride=1, crop={"mask": 8}, framing="whole")
+    found_TKHWC = encode.step_features("mask", shards, "a", clip, network=lambda x: x)
+    frames_TK = (np.arange(0, 140, 2)[:, None] + [-1, 0, 1]).clip(0)
+    np.testing.assert_array_equal(found_TKHWC, cut_frames(masks_FHWC, "mask", Box(), 8)[frames_TK])
