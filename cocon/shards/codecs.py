@@ -44,7 +44,7 @@ def pack_lightly() -> None:
 
 @contextlib.contextmanager
 def without_numba() -> Iterator[None]:
-    """Decode ``delta`` with numpy. That is slower, but saves numba's start where frames are read once."""
+    """Read frames with numpy. That is slower, but saves numba's start where they are read once."""
     token = _WITH_NUMBA.set(False)
     try:
         yield
@@ -210,8 +210,27 @@ def render_heatmaps(
     """
     heat_THWJ = np.zeros((len(counts_T), height, width, KEYPOINT_SHAPE[0]), np.uint8)
     if len(points_NJ3):
-        _compiled(_draw_gaussians)(points_NJ3, np.cumsum([0, *counts_T]), float(sigma), heat_THWJ)
+        draw = _compiled(_draw_gaussians) if _WITH_NUMBA.get() else _draw_with_numpy
+        draw(points_NJ3, np.cumsum([0, *counts_T]), float(sigma), heat_THWJ)
     return heat_THWJ
+
+
+def _draw_with_numpy(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, out_THWJ: np.ndarray) -> None:
+    """As :func:`_draw_gaussians`, and rounded alike."""
+    scale, (height, width) = np.float32(-0.5 / (sigma * sigma)), out_THWJ.shape[1:3]
+
+    def along(fractions_NJ: np.ndarray, size: int) -> np.ndarray:
+        distances_NSJ = np.arange(size)[:, None] - (fractions_NJ[:, None].astype(float) * size - 0.5)
+        return np.asarray(np.fmax(np.exp(scale * distances_NSJ * distances_NSJ), 0), np.float32)  # NaN is 0
+
+    peaks_NJ = np.float32(255) * np.fmax(points_NJ3[:, :, 2], 0).clip(max=1)
+    across_NWJ = along(points_NJ3[:, :, 0], width)
+    down_NHJ = peaks_NJ[:, None] * along(points_NJ3[:, :, 1], height)
+    for out_HWJ, (first, stop) in zip(out_THWJ, pairwise(first_T), strict=True):
+        for down_HJ, across_WJ in zip(down_NHJ[first:stop], across_NWJ[first:stop], strict=True):
+            np.maximum(
+                out_HWJ, (down_HJ[:, None] * across_WJ + np.float32(0.5)).astype(np.uint8), out=out_HWJ
+            )
 
 
 def _draw_gaussians(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, out_THWJ: np.ndarray) -> None:

@@ -96,3 +96,12 @@ def test_heatmaps_follow_the_specification() -> None:
             expected[frame, row, column, joint] = max(expected[frame, row, column, joint], value)
     np.testing.assert_allclose(render_heatmaps(persons, counts, height, width, sigma), expected, atol=0.51)
     assert not render_heatmaps(persons[:0], [0], height, width, sigma).any()
+
+
+def test_heatmaps_without_numba_are_the_same() -> None:
+    counts = [2, 0, 1, 3]
+    persons = np.random.default_rng(0).uniform(-0.3, 1.3, (sum(counts), 17, 3)).astype(np.float32)
+    persons[0, range(3), range(3)], persons[3, range(3), range(3)] = np.nan, np.inf
+    expected_THWJ = render_heatmaps(persons, counts, 24, 32, 1.3)
+    with codecs.without_numba():
+        np.testing.assert_array_equal(render_heatmaps(persons, counts, 24, 32, 1.3), expected_THWJ)
