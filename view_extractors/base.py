@@ -1,5 +1,6 @@
 """The interface of a backend: a network that several views can share, and an extractor per view."""
 
+import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
@@ -23,6 +24,8 @@ from cocon.video.motion import Repeats
 MAX_SIDE = 32750
 #: px; the shorter side of frames that are scaled early, once for all views
 EARLY_SIDE = 240
+#: by the id of a living frame and a size, what :func:`resize_once` has made of it
+_RESIZED: dict[tuple[int, tuple[int, int]], np.ndarray] = {}
 
 
 @dataclass(frozen=True)
@@ -302,3 +305,12 @@ def resize(picture: np.ndarray, size: tuple[int, int]) -> np.ndarray:
         return picture
     shrinks = size[0] < picture.shape[0]
     return cv2.resize(picture, size[::-1], interpolation=cv2.INTER_AREA if shrinks else cv2.INTER_LINEAR)
+
+
+def resize_once(frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """:func:`resize` of a decoded frame, which views of one size share; neither may be written to."""
+    key = id(frame), size
+    if key not in _RESIZED and frame.shape[:2] != size:
+        _RESIZED[key] = resize(frame, size)
+        weakref.finalize(frame, _RESIZED.pop, key, None)
+    return _RESIZED.get(key, frame)

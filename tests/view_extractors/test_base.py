@@ -1,8 +1,10 @@
+import weakref
+
 import numpy as np
 import pytest
 
 from cocon.video import VideoError
-from view_extractors.base import MAX_SIDE, resize, scaled_size
+from view_extractors.base import MAX_SIDE, resize, resize_once, scaled_size
 
 
 def test_sizes():
@@ -16,3 +18,15 @@ def test_sizes():
     assert resize(np.zeros((10, 20, 3), np.uint8), (5, 9)).shape == (5, 9, 3)
     checks = np.indices((8, 8)).sum(axis=0).astype(np.uint8) % 2 * 200
     assert (resize(checks, (4, 4)) == 100).all(), "shrinking averages areas"
+
+
+def test_views_share_a_resized_frame_as_long_as_the_frame_lives():
+    frame = np.random.default_rng(0).integers(256, size=(10, 20, 3), dtype=np.uint8)
+    small = resize_once(frame, (5, 9))
+    np.testing.assert_array_equal(small, resize(frame, (5, 9)))
+    assert resize_once(frame, (5, 9)) is small
+    assert resize_once(frame, (4, 8)).shape == (4, 8, 3)
+    assert resize_once(frame, (10, 20)) is frame
+    kept = weakref.ref(small)
+    del frame, small
+    assert kept() is None

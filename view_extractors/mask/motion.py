@@ -11,7 +11,7 @@ from cocon.video import open_video
 from cocon.video.samples import spread_frames
 from cocon.video.source import per_file
 from cocon.video.subject import Subject
-from view_extractors.base import EARLY_SIDE, Extractor, resize, scaled_size
+from view_extractors.base import EARLY_SIDE, Extractor, resize, resize_once, scaled_size
 from view_extractors.mask.known_subject import remove_subject, zoom_to
 from view_extractors.mask.scene import Scene
 
@@ -49,7 +49,7 @@ class MotionMask(Extractor):
 
     def store(self, result: np.ndarray) -> bytes:
         """Encode the mask of an RGB frame."""
-        return self.encode(self._scene.mask(resize(result, self.stored_size))[:, :, None])
+        return self.encode(self._scene.mask(resize_once(result, self.stored_size))[:, :, None])
 
 
 @functools.lru_cache(maxsize=256)  # each region of a picture may have another size

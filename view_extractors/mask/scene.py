@@ -89,15 +89,17 @@ class Scene:
         found_N12 = cv2.calcOpticalFlowPyrLK(
             scene_HW, frame_HW, corners_N12, corners_N12.copy(), winSize=(7, 7), maxLevel=0
         )[0]
-        return bool(np.median(np.abs(found_N12 - corners_N12).max(axis=2)) < _STEADY)
+        return bool(_median(np.abs(found_N12 - corners_N12).max(axis=(1, 2))) < _STEADY)
 
     def _in_same_light(self, frame_HWC: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """:meth:`_compared` without the shake: a gain per channel undoes flicker and exposure control."""
         ratios_NC = ((self.picture_HWC[::6, ::6] + 1.0) / (frame_HWC[::6, ::6] + 1.0)).reshape(-1, 3)
-        frame_HWC = cv2.transform(frame_HWC, np.diag(np.median(ratios_NC, axis=0)))
+        frame_HWC = cv2.transform(frame_HWC, np.diag(_median(ratios_NC)))
         smooth = (cv2.GaussianBlur(each, (3, 3), 0) for each in (frame_HWC, self.picture_HWC))
         difference_HW = functools.reduce(np.maximum, cv2.split(cv2.absdiff(*smooth)))
-        level = np.clip(_NOISE * np.median(difference_HW[::4, ::4]), *_LEVELS).astype(np.uint8)
+        level = np.clip(_NOISE * _median(difference_HW[::4, ::4].astype(int).ravel()), *_LEVELS).astype(
+            np.uint8
+        )
         return frame_HWC, np.maximum(difference_HW, level) - level
 
     def _regions(self, excess_HW: np.ndarray) -> tuple[np.ndarray, list[int]]:
@@ -106,7 +108,7 @@ class Scene:
         count, regions_HW = cv2.connectedComponents(differs_HW.view(np.uint8))
         of_pixels_N = regions_HW[differs_HW]
         cells = cv2.resize(differs_HW.astype(np.float32), (8, 8), interpolation=cv2.INTER_AREA)
-        if cells.mean() > _MOVED and np.median(cells) > 0.01:
+        if cells.mean() > _MOVED and _median(cells.ravel()) > 0.01:
             return regions_HW, []
         area_R, in_text_R, strength_R = (
             np.bincount(of_pixels_N, weights, count)
@@ -136,6 +138,12 @@ class Scene:
                 if in_scene > _GHOST * in_sample and 4 * along_HW.sum() > outline_HW.sum():
                     cv2.copyTo(sample_HWC, part_HW, self.picture_HWC)
                     break
+
+
+def _median(x_N: np.ndarray) -> np.ndarray:
+    """Along the first axis; ``np.median`` takes several times as long for so few values."""
+    ordered_N = np.sort(x_N, axis=0)
+    return np.asarray((ordered_N[(len(x_N) - 1) // 2] + ordered_N[len(x_N) // 2]) / 2)
 
 
 def _grey(picture_HWC: np.ndarray) -> np.ndarray:

@@ -3,7 +3,7 @@
 import numpy as np
 
 from cocon.config.schema import RgbExtraction
-from view_extractors.base import EARLY_SIDE, Extractor, resize
+from view_extractors.base import EARLY_SIDE, Extractor, resize_once
 
 
 class Rgb(Extractor):
@@ -24,4 +24,4 @@ class Rgb(Extractor):
 
     def store(self, result: np.ndarray) -> bytes:
         """Scale and encode a frame."""
-        return self.encode(resize(result, self.stored_size))
+        return self.encode(resize_once(result, self.stored_size))
