@@ -12,7 +12,7 @@ from collections.abc import Callable, Generator, Mapping, Sequence
 from concurrent.futures import FIRST_EXCEPTION, Future, wait
 from dataclasses import asdict, dataclass, field
 from functools import partial
-from itertools import groupby, islice
+from itertools import chain, groupby, islice
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -41,6 +41,8 @@ _Key = tuple[str, bool]
 _BATCH_BYTES = 32 << 20
 #: of a worker, at most; each takes some hundred MB
 _REPLICAS = 4
+#: chunks of a recording that is so short that the survey of its scene may decode all of it
+_FEW_CHUNKS = 4
 
 
 @dataclass(frozen=True)
@@ -74,9 +76,10 @@ class Machine:
 
 
 class _Batch(NamedTuple):
-    """A started batch: the folder for ``<view>/00000.h5``, the replica of the workers, and their results."""
+    """A started batch: the folder for ``<view>/00000.h5``, its size, its replica, and its results."""
 
     folder: Path
+    videos: int
     replica: int
     futures: list[Future[None]]
 
@@ -122,7 +125,8 @@ class Extractor:
         Args:
             videos: with different ids.
             parameters: the views to extract.
-            at_once: videos in a batch, at most; but the regions of one stay together.
+            at_once: videos in a batch, at most; but the regions of one stay together, and side by side so
+                may the chunks of a short recording.
             meanwhile: called once, while the first batch is extracted.
             side_by_side: on a CPU, let replicas of the workers share the batches and the threads. One
                 process decodes one video at a time, which leaves cores idle if the views are cheap.
@@ -144,22 +148,28 @@ class Extractor:
         has_pretrained = any(view_named(view).is_pretrained for view in parameters)
         if side_by_side and smaller[1:] and not has_pretrained and not self.machine.on_gpu:
             parts, replicas = smaller, min(self._threads, len(smaller), _REPLICAS)
+            if replicas > 1 and parameters.get("mask", {}).get("backend") == "motion":
+                parts = _short_ones_joined(parts, replicas)
         waiting, groups, threads = enumerate(parts), self._groups(parameters), self._threads // replicas
+        if replicas > 1 and not self.machine.threads:
+            threads = max(threads, 2)  # the replica with the last batch takes over a core that is free
         started: list[_Batch] = []
         progress = Progress(len(videos), groups, self.machine.quiet)
 
         def start(batches: int) -> None:
             for number, part in islice(waiting, batches):
-                idlest = min(range(replicas), key=[each.replica for each in started if each.running].count)
+                queued = [each.replica for each in started if each.running for _ in range(each.videos)]
+                idlest = min(range(replicas), key=queued.count)
                 listeners = {key: partial(progress.update, key, number) for key in groups}
                 started.append(self._start(part, parameters, settings, listeners, idlest, threads))
 
         try:
             for part in parts:
                 if not started:
-                    start(2 * replicas - 1)  # batches differ in length, and are taken in order
+                    # Batches differ in length and are taken in order, so each replica has one in reserve.
+                    start(2 * replicas if replicas > 1 else 1)
                     meanwhile()
-                folder, _, futures = started[0]
+                folder, *_, futures = started[0]
                 for future in wait(futures, return_when=FIRST_EXCEPTION).done:
                     future.result()
                 start(1)
@@ -216,7 +226,7 @@ class Extractor:
                 "subject": self._subject,
             }
             futures.append(self._worker(key, replica, self._folder).submit(request, listeners[key]))
-        return _Batch(folder, replica, futures)
+        return _Batch(folder, len(videos), replica, futures)
 
     def _worker(self, key: _Key, replica: int, scratch: Path) -> Worker:
         if (key, replica) in self._workers and not self._workers[key, replica].alive:
@@ -238,6 +248,21 @@ def _in_batches(videos: Sequence[Video], at_once: int) -> list[list[Video]]:
         batches[-1] += [video, *regions]
         size += 0 if video.span else FileState.of(video.path).size
     return batches
+
+
+def _short_ones_joined(batches: Sequence[list[Video]], replicas: int) -> list[list[Video]]:
+    """One batch for the chunks of a short file, as long as later ones keep the other replicas busy.
+
+    For the mask of motion, every replica that gets a chunk surveys the whole file.
+    """
+    joined: list[list[Video]] = []
+    later = len(batches)
+    for _, of_file in groupby(batches, lambda batch: batch[0].path):
+        own = list(of_file)
+        later -= len(own)
+        is_short = len(own) <= _FEW_CHUNKS and later >= len(own) * (replicas - 1)
+        joined += [list(chain.from_iterable(own))] if is_short else own
+    return joined
 
 
 def _end(workers: Mapping[Any, Worker], folder: Path, process: int) -> None:

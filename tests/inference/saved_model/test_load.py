@@ -132,6 +132,19 @@ def test_replicas_of_a_worker_give_the_same_frames_in_order(folder: Path, projec
         assert len(workers(model)) == 2
 
 
+@pytest.mark.parametrize(("limit", "each"), [(2, 1), (None, 2)])
+def test_replicas_can_use_each_others_cores_unless_the_threads_are_limited(
+    limit: int | None, each: int, folder: Path, project: Project, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    asked, submit = [], Worker.submit
+    monkeypatch.setattr("cocon.inference.views.extraction.available_cores", lambda: 2)
+    monkeypatch.setattr(Worker, "submit", lambda *given: asked.append(given[1]["threads"]) or submit(*given))
+    with Model(folder, Machine("cpu", limit)) as model:
+        whole = model.config.clip.model_copy(update={"framing": "whole"})
+        list(model.features.extracted(project.videos[:2], ["rgb"], 2, whole))
+    assert asked == [each, each]
+
+
 @pytest.mark.parametrize(("of_user", "expected"), [({}, "1"), ({"OPENBLAS_NUM_THREADS": "3"}, "3")])
 def test_a_worker_multiplies_matrices_in_one_thread_unless_the_user_has_chosen(
     of_user: dict[str, str], expected: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -3,7 +3,7 @@ import pytest
 
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.untrimmed.chunks import chunks_of
-from cocon.inference.views.extraction import _in_batches
+from cocon.inference.views.extraction import _in_batches, _short_ones_joined
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, resumed_chunks
 from cocon.video import Span
 
@@ -21,3 +21,24 @@ def test_the_regions_of_a_chunk_are_computed_together_and_given_in_order(tmp_pat
     found = resumed_chunks(chunks, compute, KeptChunks(tmp_path, "job") if keep else None)
     assert [each.reason for each in found] == [chunk.id for own in chunks for chunk in own]
     assert batches == ["left@0-48 right@0-48", "left@48-end right@48-end", "b@0-48", "b@48-end"]
+
+
+@pytest.mark.parametrize(
+    ("chunks", "replicas", "sizes"),
+    [
+        ([3, 2, 2], 2, [3, 2, 1, 1]),
+        ([3, 2, 2], 3, [1, 1, 1, 1, 1, 1, 1]),
+        ([5, 1, 6], 2, [1] * 12),
+        ([3], 2, [1, 1, 1]),
+    ],
+)
+def test_a_short_recording_stays_with_one_replica_while_the_others_have_work(chunks, replicas, sizes):
+    videos = [Video(str(number), f"{number}.mp4", "", "", {}) for number in range(len(chunks))]
+    every = [
+        chunk
+        for video, own in zip(videos, chunks, strict=True)
+        for chunk in chunks_of(video, Span(0, 48 * own))
+    ]
+    batches = _short_ones_joined([[chunk] for chunk in every], replicas)
+    assert list(map(len, batches)) == sizes
+    assert [chunk for batch in batches for chunk in batch] == every
