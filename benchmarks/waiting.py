@@ -8,11 +8,13 @@ The last line is one JSON object, with wall-clock seconds of whole commands on a
 round   `cocon run` after the last row of the CSV table is deleted or restored, over the first run; a median,
         and not with --model
 short   the timeline of 5 s of a recording, over `import torch`; medians
-long    the duration of the first ten recordings, over the time for their timelines
+long    the duration of the first ten recordings, over the time for their timelines; with the CPU seconds of
+        all processes, which tell how many cores were busy
 """
 
 import argparse
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -65,8 +67,10 @@ def short(model: Path, recording: Path, repeats: int, folder: Path) -> dict[str,
 
 
 def long(model: Path, recordings: Sequence[Path]) -> dict[str, float]:
-    seconds, played = timelines(model, recordings), sum(map(duration, recordings))
-    return {"seconds": seconds, "played": played, "ratio": played / seconds}
+    before, seconds, after = os.times(), timelines(model, recordings), os.times()
+    cpu = after.children_user + after.children_system - before.children_user - before.children_system
+    played = sum(map(duration, recordings))
+    return {"seconds": seconds, "cpu_seconds": cpu, "played": played, "ratio": played / seconds}
 
 
 def main(arguments: Sequence[str] | None = None) -> None:

@@ -14,5 +14,6 @@ def test_the_ratios_of_a_finished_model(tmp_path: Path, capsys: pytest.CaptureFi
     main([str(project / "new"), "--model", str(project / "results" / "rec"), "--repeats", "1"])
     rows = json.loads(capsys.readouterr().out.splitlines()[-1])
     assert list(rows) == ["short", "long"]
+    assert list(rows["long"]) == ["seconds", "cpu_seconds", "played", "ratio"]
     played = duration(project / "new" / "day.mp4")
     assert rows["long"]["ratio"] * rows["long"]["seconds"] == pytest.approx(played, rel=0.05)
