@@ -41,7 +41,7 @@ METHODS = ("cocon", "measures_alone", "forest")
 
 
 def rolling(track: Track) -> np.ndarray:
-    x_TC = np.nan_to_num(track.joined(list(track.components)).astype(np.float32))
+    x_TC = np.nan_to_num(np.hstack([*track.components.values()], dtype=np.float32))
     return np.hstack([uniform_filter1d(x_TC, steps, axis=0) for steps in MEANS])
 
 

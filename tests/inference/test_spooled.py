@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from cocon.classifiers.compat.classifier import former_tracks
-from cocon.classifiers.timelines import constants
+from cocon.classifiers.compat.network import read_head
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.fit import Effort, fit
 from cocon.features.steps.components import Projection
@@ -19,14 +19,16 @@ from tests.classifiers.timelines.made_up import annotated
 
 @pytest.fixture(scope="module")
 def classifier() -> StepClassifier:
-    """Its heads have a network, are centred, and pool two and three time steps."""
+    """Its heads are centred, and pool three and four time steps; one has the network of earlier releases."""
     data = annotated({name: [(at, at + 4, "a") for at in range(1, 140, 7)] for name in "xyz"}, 145)
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(constants, "NETWORK_STEPS", (20, 20))
-        fitted = fit(data, {"rgb": Projection(np.zeros(8), np.ones(8), np.eye(8))}, Effort(300, 40, True, 8))
-    (head,) = fitted.heads
-    assert (bool(head.network), head.inputs) == (True, (8, 2, 301))
-    return replace(fitted, heads=[head, replace(head, inputs=head.inputs._replace(pooled=3))])
+    fitted = fit(data, {"rgb": Projection(np.zeros(8), np.ones(8), np.eye(8))}, Effort(300, 40, 8))
+    shapes = {"input": (4, 16, 1), "dilated": (6, 4, 4, 3), "mixing": (6, 4, 4, 1), "output": (1, 4, 1)}
+    shapes |= {f"{name}_bias": shape[:-2] for name, shape in shapes.items()}
+    random, (short, long) = np.random.default_rng(0), fitted.heads
+    network = {f"network.{name}": random.normal(0, 0.3, shape) for name, shape in shapes.items()}
+    former = read_head(short.arrays() | network | {"pooled": np.array(3)})
+    assert (former.reach, long.inputs) == (300 + 63, (8, 4, 151))
+    return replace(fitted, heads=[former, long])
 
 
 def chunks(count: int, frames: int, width: int = 8) -> Iterator[Chunk]:

@@ -13,7 +13,6 @@ from cocon.classifiers.timelines.curve import TrackScores
 from cocon.classifiers.timelines.decoding import Decoder, Decoding
 from cocon.classifiers.timelines.intervals import interpolated
 from cocon.classifiers.timelines.measures import Reduction, reduced
-from cocon.classifiers.timelines.network import TemporalNetwork
 from cocon.classifiers.timelines.ridge import Kernel, Regression
 from cocon.compat.names import in_module
 from cocon.features.steps.components import Projection
@@ -53,25 +52,21 @@ class Head:
     """Scores time steps of one length, by some views.
 
     Attributes:
-        inputs: of the regression and of the network.
+        inputs: of the regression.
         kernel: on the contexts of the views.
         regression: on that; its outputs are the classes, then their onsets, then their offsets.
-        network: where there is one, a class's score is the mean of its own and that of the regression.
         shares_C: its weight in the score of each class.
     """
 
     inputs: Inputs
     kernel: Kernel
     regression: Regression
-    network: TemporalNetwork | None
     shares_C: np.ndarray
 
     @property
     def reach(self) -> int:
         """Its own, pooled, time steps to either side that count."""
-        return self.inputs.centred // 2 + max(
-            self.kernel.windows.reach, self.network.reach if self.network else 0
-        )
+        return self.inputs.centred // 2 + self.kernel.windows.reach
 
     def __call__(self, track: Track) -> np.ndarray:
         """The scores of a track, a column for each output of the regression."""
@@ -84,13 +79,8 @@ class Head:
         return interpolated(track.times_T, own.times_T, p_TO) if self.inputs.pooled > 1 else p_TO
 
     def _scores(self, track: Track, rows: np.ndarray) -> np.ndarray:
-        views = list(self.kernel.scales)
-        contexts = {view: context(track.components[view], rows, self.kernel.windows) for view in views}
-        p_BO = self.regression(self.kernel(contexts))
-        if self.network:
-            p_BC = p_BO[:, : len(self.shares_C)]
-            p_BC[:] = (p_BC + self.network(track.joined(views))[rows]) / 2
-        return p_BO
+        contexts = {view: context(z_TK, rows, self.kernel.windows) for view, z_TK in track.components.items()}
+        return self.regression(self.kernel(contexts))
 
     def arrays(self) -> dict[str, np.ndarray]:
         """All that :meth:`from_arrays` needs, by name."""
@@ -101,7 +91,6 @@ class Head:
             "landmarks": self.kernel.landmarks_MD,
             **{f"{view}.parts": scales_P for view, scales_P in self.kernel.scales.items()},
             **self.regression._asdict(),
-            **(self.network.arrays() if self.network else {}),
         }
 
     @classmethod
@@ -115,7 +104,6 @@ class Head:
             Inputs(*(int(arrays[name]) for name in Inputs._fields)),
             Kernel(scales, arrays["landmarks"], kernel["gamma"], Windows(*map(tuple, kernel["windows"]))),
             Regression(*(arrays[name] for name in Regression._fields)),
-            TemporalNetwork.from_arrays(arrays),
             arrays["shares"],
         )
 
@@ -205,8 +193,16 @@ class StepClassifier:
         return arrays
 
     @classmethod
-    def from_arrays(cls, arrays: Mapping[str, np.ndarray], decoding: Decoder | None = None) -> Self:
-        """The inverse of :meth:`arrays`; raises KeyError if one is missing. ``decoding`` replaces theirs."""
+    def from_arrays(
+        cls,
+        arrays: Mapping[str, np.ndarray],
+        decoding: Decoder | None = None,
+        head: Callable[[Mapping[str, np.ndarray]], Head] = Head.from_arrays,
+    ) -> Self:
+        """The inverse of :meth:`arrays`; raises KeyError if one is missing.
+
+        The other arguments serve files of earlier releases: they replace the decoding, and read a head.
+        """
         views = [name.removesuffix(".axes_DK") for name in arrays if name.endswith(".axes_DK")]
         of_heads: dict[str, dict[str, np.ndarray]] = defaultdict(dict)
         for key, array in arrays.items():
@@ -214,7 +210,7 @@ class StepClassifier:
             of_heads[number][name] = array
         return cls(
             {view: Projection(*(arrays[f"{view}.{name}"] for name in Projection._fields)) for view in views},
-            [Head.from_arrays(own) for own in of_heads.values()],
+            [head(own) for own in of_heads.values()],
             decoding or Decoding.model_validate_json(str(arrays["decoding"])),
             json.loads(str(arrays["familiar"])),
             float(arrays["step"]),

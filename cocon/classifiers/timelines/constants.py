@@ -1,8 +1,7 @@
 """The tuning constants of the classifier of timelines, with their reasons and where they were tried.
 
-They count only while fitting: a classifier stores all that its predictions depend on. Those with a gain
-or a loss were compared on folds of JIGSAWS Suturing, GolfDB, the ceiling camera, UR Fall's training takes and
-the rendered animal. Gains are points of F1@0.5; on the last three, a few events make several points.
+They count only while fitting: a classifier stores all that its predictions depend on. Gains and losses are
+points of F1@0.5 on folds of the sets of docs/results.md, which also says what each part adds.
 """
 
 #: of every random draw: the same table gives the same model
@@ -12,39 +11,24 @@ SEED = 0
 #: Of the Gaussian kernel, for rows of variance 1, and of the regression, for weights of mean 1. Half that
 #: gamma loses 4 on UR Fall, and a penalty of 3 loses 9; with one of 0.1, points are found twice.
 GAMMA, PENALTY = 0.4, 0.5
-#: Time steps that are pooled into one where all events last seconds: in the head of all views, and in that of
-#: the invariant ones. The longer context adds 1 point of frame accuracy on Suturing, and 4 under the ceiling.
-SLOW_STRIDES = 2, 4
+#: There is a regression for each of these numbers of time steps that are pooled into one. The longer context
+#: tells gestures apart, and lying from sleeping.
+POOLED = 1, 4
+#: Of the kernel of all but the first, which sees most detail. Half as many lose 2 under the ceiling camera.
+FURTHER_LANDMARKS = 512
 #: s; standard deviation of the target around a point event, unless the next one is close
 AROUND_POINT = 0.05
-#: the same around the onset and the offset of other events, in the time steps of a head
+#: the same around the onset and the offset of other events, in time steps
 AROUND_BOUNDARY = 1.5
-#: The least share that is worth a head of the invariant views, and the largest. Suturing and golf give them
-#: none; the animal and the ceiling camera need them.
-INVARIANT = 0.35, 0.8
+#: with so many events, equal shares of the regressions count as much as their held-out errors
+EQUAL_SHARES = 20
 #: weight of the heads of one source of views, beside 1 for those of all sources; not tuned
 ONE_SOURCE = 0.2
-
-# ---- Temporal network. It adds about 1 to the regression on golf, and less on Suturing.
-NETWORK_WIDTH = 32
-#: windows of a batch, and their time steps; the network has the layers to span one
-NETWORK_BATCH, NETWORK_WINDOW = 8, 128
-#: passes over the annotated time, and the fewest and the most steps of AdamW
-NETWORK_EPOCHS, NETWORK_STEPS = 32, (150, 400)
-NETWORK_RATE, NETWORK_DECAY = 1e-2, 0.05
-#: of channels, and of whole views: the network must not lean on one
-NETWORK_DROPOUT, VIEW_DROPOUT = 0.15, 0.5
-#: windows are played up to so many times faster or slower: people differ in pace
-NETWORK_SPEED = 1.4
-#: it needs stretches of so many time steps, and so many events: two recordings of Suturing have them
-NETWORK_CONTEXT, NETWORK_EVENTS = 100, 40
-#: then the components also come less their mean over so many steps, two minutes of usual ones. On Suturing
-#: that adds 1.7 to the regression, and one or five minutes do the same.
+#: Those on all views also read the components less their mean over so many steps, two minutes of usual ones.
+#: One or five minutes do the same, and a model of recordings of seconds still holds on long ones.
 CENTRED = 601
 
 # ---- Decoding.
-#: of the Gaussian filter, in time steps
-SMOOTHING = 0.4
 #: against the background; 0.3 loses 2 to 9
 THRESHOLD = 0.5
 #: added to a score before its logarithm is taken: no score is sure
@@ -53,19 +37,18 @@ FLOOR = 0.05
 #: short events could not pay for their changes; 4 in its place loses 4 under the ceiling.
 RATE, EVIDENCE = 1.0, 1.5
 #: that weight is so many times larger with a background, so that a pause of two seconds divides two bouts.
-#: So it is without a video: that adds 2 on the tracks of rats and of a mouse, and nothing on Suturing.
+#: So it is without a video: that adds 2 on the tracks of rats and of a mouse, and loses 2 on Suturing.
 SHARPER = 3
 #: nats of any change of state, and what is added to the count of each in the table
 CHANGE, UNSEEN = 1.0, 0.25
 #: nats, see ``ExclusiveClasses``; and the share of durations at either end that are exceptions
 TOO_SHORT, TOO_LONG, EXCEPTIONS = 2.0, 3.0, 0.1
-#: time steps by which a decoded boundary may be off, as a standard deviation. Refining adds 4 points of
-#: correct events on golf, and 1.7 of frame accuracy on Suturing; 3 or 14 steps do the same.
+#: time steps by which a decoded boundary may be off, as a standard deviation; 3 or 14 do the same
 BOUNDARY_REACH = 8
 #: the least peak that is a point event; and the least time to the next, as a share of that in the table
 PEAK, APART = 0.3, 0.6
 
-# ---- Self-training. As a whole it adds 2.6 points on Suturing with three annotated recordings; not tuned.
+# ---- Self-training. Not tuned.
 #: mean score above which a found event is learned; the time of other found events stays unknown
 SURE = 0.7
 #: score that no class reaches in time that is learned as background

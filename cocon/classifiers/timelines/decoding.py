@@ -35,7 +35,7 @@ class Decoder(Protocol):
 class Decoding(Record):
     """What :mod:`cocon.classifiers.timelines.tuning` has learned from a table."""
 
-    smoothing: float = Field(ge=0, description="standard deviation of the Gaussian filter, in time steps")
+    smoothing: float = Field(0, ge=0, description="time steps of a Gaussian filter, in models of 0.8.0")
     exclusive: tuple[ExclusiveClasses, ...] = Field(description="classes of different ones overlap freely")
     peaks: dict[int, Peaks] = Field(description="of the classes of point events, by their numbers")
     stillness: Stillness

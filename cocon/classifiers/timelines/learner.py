@@ -4,13 +4,17 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+import numpy as np
+
+from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.classifier import StepClassifier
-from cocon.classifiers.timelines.fit import Effort, fit, with_familiar
+from cocon.classifiers.timelines.classifier import StepClassifier, explained
+from cocon.classifiers.timelines.fit import Effort, fit
 from cocon.classifiers.timelines.self_training import pseudo_labelled
 from cocon.datasets.own.untrimmed.events import Event
 from cocon.features.steps.components import StepFeatures
 from cocon.features.steps.tracks import Track
+from cocon.registry.views import PHOTOGRAPH, WHOLE
 
 
 class Learner(NamedTuple):
@@ -41,4 +45,12 @@ class Learner(NamedTuple):
     def _fit(self, rows: Sequence[Event]) -> StepClassifier:
         data = Annotated.of(rows, self.tracks, self.table.classes, step=self.table.step)
         projections = {view: each.projection for view, each in self.features.items()}
-        return fit(replace(data, points=self.table.points), projections, self.effort, self.table)
+        return fit(replace(data, points=self.table.points), projections, self.effort)
+
+
+def with_familiar(classifier: StepClassifier, features: Mapping[str, StepFeatures]) -> StepClassifier:
+    """The classifier, which now tells recordings that are unlike these."""
+    scenes = [view for view in classifier.projections if view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH])]
+    kept = {view: [explained([z_TK]) for z_TK in features[view].components.values()] for view in scenes}
+    least = {view: constants.FAMILIAR * float(np.quantile(own, 0.1)) for view, own in kept.items()}
+    return replace(classifier, familiar=least)

@@ -1,22 +1,70 @@
 """What the classifier learns at each time step, and a sample of the steps."""
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import numpy as np
 
 from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.intervals import covered, holding, merged, nearest, spacing
-from cocon.classifiers.timelines.ridge import Sample
-from cocon.features.steps.tracks import Track, context
+from cocon.features.steps.sources import has_views
+from cocon.features.steps.tracks import Track
+
+#: parts of a sample that are held out in turn, if it lies in one fold
+_PARTS = 3
 
 
-def targets_of(data: Annotated, times_N: np.ndarray, step: float) -> tuple[np.ndarray, np.ndarray]:
-    """The targets of time steps that are ``step`` seconds apart, (N, C), and their weights, (N,).
+class Sample(NamedTuple):
+    """N annotated time steps.
+
+    Attributes:
+        rows: the tracks that have any, with their rows.
+        targets_NC: see :func:`targets_of`.
+        boundaries_NB: see :func:`boundary_targets`.
+        weights_N: in a regression.
+        folds_N: that they lie in.
+        coverage: the share of the annotated time that they were drawn from.
+    """
+
+    rows: Sequence[tuple[Track, np.ndarray]]
+    targets_NC: np.ndarray
+    boundaries_NB: np.ndarray
+    weights_N: np.ndarray
+    folds_N: np.ndarray
+    coverage: float
+
+
+def sample_of(data: Annotated, views: Sequence[str], size: int) -> Sample | None:
+    """About ``size`` of the annotated time steps that have these views, of rare classes first; if any has."""
+    times_L = np.concatenate([track.times_T for track in data.watched])
+    targets_LC, weights_L = targets_of(data, times_L)
+    seen_L = np.concatenate([has_views(track.components, views) for track in data.watched])
+    if not len(known_K := np.flatnonzero(weights_L * seen_L)):
+        return None
+    likely_K = _inclusion(weights_L[known_K], size)
+    kept_K = np.random.RandomState(constants.SEED).random_sample(len(known_K)) < likely_K
+    kept_N, starts = known_K[kept_K], np.cumsum([0, *(len(track.times_T) for track in data.watched[:-1])])
+    own = zip(data.watched, starts, np.split(kept_N, np.searchsorted(kept_N, starts[1:])), strict=True)
+    stretches_S3 = np.array(data.stretches)
+    folds_N = stretches_S3[holding(stretches_S3[:, :2], times_L[kept_N] + 1e-6), 2]
+    return Sample(
+        [(track, rows - start) for track, start, rows in own if len(rows)],
+        targets_LC[kept_N],
+        boundary_targets(data, times_L[kept_N]),
+        weights_L[kept_N] / likely_K[kept_K],
+        folds_N if np.ptp(folds_N) else np.arange(len(kept_N)) * _PARTS // len(kept_N),
+        len(known_K) / np.count_nonzero(weights_L),
+    )
+
+
+def targets_of(data: Annotated, times_N: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """The targets of time steps, (N, C), and their weights, (N,).
 
     A target is the share of the step that a class covers; around a point it is a Gaussian. A class weighs the
     root of its rarity, and within it an event the root of its shortness. Unknown time weighs 0.
     """
+    step = data.step
     around_N2 = times_N[:, None] + np.array([-0.5, 0.5]) * step
     known_N, watched_N = holding(data.known_K2, times_N + 1e-6) >= 0, covered(data.known_K2, around_N2)
     targets_NC, weights_N = np.zeros((len(times_N), len(data.classes)), np.float32), np.zeros(len(times_N))
@@ -38,7 +86,7 @@ def targets_of(data: Annotated, times_N: np.ndarray, step: float) -> tuple[np.nd
     return targets_NC, weights_N
 
 
-def boundary_targets(data: Annotated, times_N: np.ndarray, step: float) -> np.ndarray:
+def boundary_targets(data: Annotated, times_N: np.ndarray) -> np.ndarray:
     """Gaussians around the onsets of each class, and then around the offsets, (N, 2 C); points have neither.
 
     Where unknown time cuts an event off, it has no boundary.
@@ -48,43 +96,12 @@ def boundary_targets(data: Annotated, times_N: np.ndarray, step: float) -> np.nd
         seen_E2 = holding(data.known_K2, events_E2 + np.array([-1, 1]) * data.step) >= 0
         for side in () if data.points[number] else (0, 1):
             away_N = nearest(events_E2[seen_E2[:, side], side], times_N)
-            targets_N2C[:, side, number] = _gaussian(away_N, constants.AROUND_BOUNDARY * step)
+            targets_N2C[:, side, number] = _gaussian(away_N, constants.AROUND_BOUNDARY * data.step)
     return targets_N2C.reshape(len(times_N), -1)
 
 
 def _gaussian(away_N: np.ndarray, deviation: float) -> np.ndarray:
     return np.asarray(np.exp(-0.5 * (away_N / deviation).clip(0, 9) ** 2))
-
-
-def drawn(
-    tracks: Sequence[Track], weights_N: np.ndarray, size: int
-) -> tuple[np.ndarray, np.ndarray, list[tuple[Track, np.ndarray]]]:
-    """About ``size`` of the tracks' annotated time steps at most, of rare classes first.
-
-    Returns:
-        Their rows among all steps, their weights as a sample, and the tracks that have any with their rows.
-    """
-    known_L = np.flatnonzero(weights_N)
-    likely_L = _inclusion(weights_N[known_L], size)
-    kept_L = np.random.RandomState(constants.SEED).random_sample(len(known_L)) < likely_L
-    kept, starts = known_L[kept_L], np.cumsum([0, *(len(track.times_T) for track in tracks[:-1])])
-    own = zip(tracks, starts, np.split(kept, np.searchsorted(kept, starts[1:])), strict=True)
-    return (
-        kept,
-        weights_N[kept] / likely_L[kept_L],
-        [(t, rows - start) for t, start, rows in own if len(rows)],
-    )
-
-
-def sample_of(tracks: Sequence[Track], targets_NC: np.ndarray, weights_N: np.ndarray, size: int) -> Sample:
-    """The time steps that are :func:`drawn`, with their contexts."""
-    kept, weights_S, own = drawn(tracks, weights_N, size)
-    contexts = {
-        view: np.concatenate([context(track.components[view], rows) for track, rows in own])
-        for view in tracks[0].components
-    }
-    times_N = np.concatenate([track.times_T for track in tracks])
-    return Sample(contexts, targets_NC[kept], weights_S, times_N[kept])
 
 
 def _inclusion(weights_N: np.ndarray, size: int) -> np.ndarray:

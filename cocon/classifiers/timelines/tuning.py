@@ -30,7 +30,6 @@ def decoding_of(data: Annotated) -> Decoding:
     lasting = {c: events_E2 for c, events_E2 in enumerate(data.events) if not data.points[c]}
     exclusive = [_exclusive(data, own) for own in exclusive_sets(lasting, np.diff(data.known_K2).sum())]
     return Decoding(
-        smoothing=constants.SMOOTHING,
         exclusive=tuple(exclusive),
         peaks={
             c: Peaks(threshold=constants.PEAK, apart=min(_ONE_POINT, constants.APART * spacing(events_E2)))

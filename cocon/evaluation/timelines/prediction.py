@@ -34,11 +34,9 @@ def nothing(data: Annotated) -> Prediction:
     return Prediction(Curve.of(scores, 0), [np.zeros((0, 2))] * len(data.classes))
 
 
-def fit_fold(
-    data: Annotated, others: Annotated, projections: Projections, effort: Effort
-) -> StepClassifier | None:
-    """The classifier of the other folds of ``data``; None if they have no time step."""
-    return fit(others, projections, effort, data) if others.watched else None
+def fit_fold(others: Annotated, projections: Projections, effort: Effort) -> StepClassifier | None:
+    """The classifier of the other folds; None if they have no time step."""
+    return fit(others, projections, effort) if others.watched else None
 
 
 def joined(data: Annotated, folds: Sequence[Prediction]) -> Prediction:
@@ -54,9 +52,7 @@ def joined(data: Annotated, folds: Sequence[Prediction]) -> Prediction:
 
 def cross_validate(data: Annotated, projections: Projections, effort: Effort) -> Prediction:
     """Predict each fold from the others."""
-    return joined(
-        data, [predict(own, fit_fold(data, others, projections, effort)) for others, own in data.in_turn]
-    )
+    return joined(data, [predict(own, fit_fold(others, projections, effort)) for others, own in data.in_turn])
 
 
 def _cut(prediction: Prediction, span_12: np.ndarray) -> Prediction:

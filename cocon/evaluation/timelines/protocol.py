@@ -89,7 +89,7 @@ def train(
     (model, self_labelled), (compared, fast, curve), *parts = _side_by_side(tasks, threads)
     prediction, *without = (joined(tested, folds) for folds in zip(*parts, strict=True))
     groups = {row.recording: row.group for row in rows}
-    delivered = full.described(model, self_labelled, prediction, costs)
+    delivered = full.described(self_labelled, prediction, costs)
     evaluation = Evaluation(
         classes=training.classes,
         held_out="test" if held_out.has_test else training.held_out,
@@ -145,7 +145,7 @@ class _Candidate:
         classifier = (
             self.learner(effort).learn(held_out.training_rows)[0]
             if held_out.has_test
-            else fit_fold(held_out.training, others, held_out.projections, effort)
+            else fit_fold(others, held_out.projections, effort)
         )
         absent = [[], *sources] if len(sources) > 1 else [[]]
         return [predict_without(own, classifier, views) for views in absent]
@@ -157,7 +157,6 @@ class _Candidate:
 
     def described(
         self,
-        classifier: StepClassifier,
         self_labelled: float,
         prediction: Prediction,
         costs: Mapping[Views, float],
@@ -167,7 +166,6 @@ class _Candidate:
             cost=costs[tuple(self.features)],
             figures=measure(self.held_out.tested, prediction, self.frame),
             self_labelled=self_labelled,
-            temporal_network=any(head.network for head in classifier.heads),
         )
 
 
@@ -188,7 +186,7 @@ def _by_probes(
         cheap = in_views(views)
         classifier, self_labelled = cheap.learner(PROBE).learn(full.rows)
         prediction = cheap.test(PROBE)[0] if has_test else cheap.probed
-        fast = classifier, cheap.described(classifier, self_labelled, prediction, costs)
+        fast = classifier, cheap.described(self_labelled, prediction, costs)
     of_all = full.held_out.predicted(PROBE) if has_test else full.probed
     curve = tuple(learning_curve(full.held_out, of_all, full.frame))
     return tuple(sorted(compared, key=lambda each: each.cost)), fast, curve

@@ -67,7 +67,7 @@ class Classifier(Record):
     cost: float
     figures: Figures
     self_labelled: float
-    temporal_network: bool = False
+    temporal_network: bool = False  # true only in files of 0.7.0 and 0.8.0
 
 
 class Source(Record):

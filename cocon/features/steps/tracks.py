@@ -153,10 +153,6 @@ class Track(NamedTuple):
             components[view] = np.hstack([z_TK, z_TK - means_TK], dtype=np.float16)
         return self._replace(components=components)
 
-    def joined(self, views: Sequence[str]) -> np.ndarray:
-        """The components of some views side by side, (T, D)."""
-        return np.hstack([self.components[view] for view in views])
-
 
 def between_rows(z_TK: np.ndarray, places_N: np.ndarray) -> np.ndarray:
     """The rows at fractional indices, by linear interpolation; (N, K), of the same type."""

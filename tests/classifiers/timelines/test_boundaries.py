@@ -14,7 +14,7 @@ def with_boundaries(
     true: list[tuple[float, float]], scored: list[tuple[float, float]], height: float = 1
 ) -> Curve:
     data = annotated({"x": [(*span, "a") for span in true]}, 30)
-    boundaries_T21 = height * boundary_targets(data, TIMES_T, 0.2)[..., None]
+    boundaries_T21 = height * boundary_targets(data, TIMES_T)[..., None]
     return Curve.of(
         [TrackScores(0, 30, TIMES_T, 1.0 * during(30, *scored)[:, None], None, boundaries_T21)], 0
     )
@@ -36,5 +36,5 @@ def test_no_event_becomes_shorter_than_the_user_allows() -> None:
 
 def test_points_and_the_ends_of_a_recording_are_no_boundaries() -> None:
     data = annotated({"x": [(0, 4, "a"), (9, 9, "b"), (20, 30, "a")]}, 30)
-    peaks = [TIMES_T[p_T > 0.99].tolist() for p_T in boundary_targets(data, TIMES_T, 0.2).T]
+    peaks = [TIMES_T[p_T > 0.99].tolist() for p_T in boundary_targets(data, TIMES_T).T]
     assert peaks == [[20], [], [4], []]

@@ -6,7 +6,8 @@ import pytest
 from cocon.classifiers.timelines import classifier, constants, ridge
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
-from cocon.classifiers.timelines.fit import Effort, fit, has_long_context, with_familiar
+from cocon.classifiers.timelines.fit import Effort, fit
+from cocon.classifiers.timelines.learner import with_familiar
 from cocon.evaluation.timelines.prediction import predict
 from cocon.evaluation.timelines.result import measure
 from cocon.features.steps.components import Projection, StepFeatures
@@ -32,37 +33,29 @@ def cued() -> Annotated:
 
 @pytest.fixture(scope="module")
 def fitted(cued: Annotated) -> StepClassifier:
-    with pytest.MonkeyPatch.context() as patch:
-        for name, value in {"STEPS": (200, 200), "WIDTH": 24, "DROPOUT": 0.05}.items():
-            patch.setattr(constants, f"NETWORK_{name}", value)
-        return fit(cued.in_turn[0][0], PROJECTIONS, Effort(600, 150, network=True))
+    return fit(cued.in_turn[0][0], PROJECTIONS, Effort(600, 150, 16))
 
 
-def test_the_temporal_network_learns_what_lies_beyond_the_kernels_context(
-    cued: Annotated, fitted: StepClassifier
+def test_the_long_context_gets_the_classes_that_need_it(
+    cued: Annotated, fitted: StepClassifier, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     others, own = cued.in_turn[0]
-    without = fit(others, PROJECTIONS, Effort(600, 150, network=False))
+    monkeypatch.setattr(constants, "POOLED", (1,))
+    without = fit(others, PROJECTIONS, Effort(600, 150, 16))
     alone, joined = (measure(own, predict(own, each), 0.2).f1[-1] for each in (without, fitted))
     assert alone < 0.9
     assert joined == 1
+    short, long = fitted.heads
+    assert (short.shares_C > long.shares_C).tolist() == [True, True, False, False], "cues, and responses"
 
 
-@pytest.mark.parametrize(("seconds", "pause", "pooled"), [(4, 3, 2), (6, 1, 1), (1, 6, 1)])
-def test_time_steps_are_pooled_only_if_events_and_pauses_are_long(
-    seconds: int, pause: int, pooled: int
-) -> None:
+@pytest.mark.parametrize(("seconds", "pause"), [(4, 3), (6, 1), (1, 6)])
+def test_pooling_blurs_neither_short_events_nor_short_pauses(seconds: int, pause: int) -> None:
     marked = [(at, at + seconds, "a") for at in range(1, 140, seconds + pause)]
     data = annotated(dict.fromkeys("xyz", marked), 145)
     others, own = data.in_turn[0]
-    fitted = fit(others, PROJECTIONS, Effort(600, 100, network=False), data)
-    assert fitted.heads[0].inputs.pooled == pooled
+    fitted = fit(others, PROJECTIONS, Effort(600, 100, 16))
     assert predict(own, fitted).events[0] == pytest.approx(own.events[0], abs=0.3)
-
-
-def test_short_takes_get_no_network() -> None:
-    assert not has_long_context(annotated({str(n): [(1, 2, "a"), (3, 4, "b")] for n in range(60)}, 6), 0.2)
-    assert not has_long_context(annotated({"x": [(1, 2, "a")]}, 600), 0.2)
 
 
 def test_a_long_track_is_scored_in_parts_with_the_same_result(
@@ -73,27 +66,27 @@ def test_a_long_track_is_scored_in_parts_with_the_same_result(
     np.testing.assert_allclose(fitted.scores(cued.tracks[0]).p_TC, whole_TC, atol=1e-5)
 
 
-def test_the_classifier_of_a_fold_has_the_parts_of_the_model(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(constants, "NETWORK_STEPS", (20, 20))
-    table = annotated({name: [(at, at + 2, "a") for at in range(1, 120, 4)] for name in "xy"}, 120)
-    others = table.in_turn[0][0]
-    assert not has_long_context(others, 0.2)
-    (head,) = fit(others, PROJECTIONS, Effort(200, 20, network=True), table).heads
-    assert (head.network is not None, head.inputs.centred > 0) == (True, True)
+def test_a_row_more_or_less_hardly_changes_the_shares() -> None:
+    shares = []
+    for stop in (150, 154, 158):
+        table = annotated({"x": [(at, at + 2, "a") for at in range(1, stop, 4)]}, 160)
+        shares.append([head.shares_C[0] for head in fit(table, PROJECTIONS, Effort(800, 100, 16)).heads])
+    assert np.ptp(shares, axis=0).max() < 0.05
 
 
-def test_invariant_views_get_a_head_where_the_others_change_with_the_room() -> None:
+def test_invariant_views_count_most_where_the_others_change_with_the_room() -> None:
     data = annotated({name: [(at, at + 3, "ab"[at % 2]) for at in range(0, 60, 5)] for name in "wxyz"}, 60)
     projections = dict.fromkeys(("rgb", "motion"), PROJECTIONS["rgb"])
-    for steady, turned, heads in (("motion", "rgb", 2), ("rgb", "motion", 1)):
+    for steady, turned in (("motion", "rgb"), ("rgb", "motion")):
         tracks = [
             track._replace(
                 components={steady: (z_TK := track.components["rgb"]), turned: np.roll(z_TK, room, 1)}
             )
             for room, track in enumerate(data.tracks)
         ]
-        fitted = fit(replace(data, tracks=tracks), projections, Effort(600, 100, network=False))
-        assert len(fitted.heads) == heads
+        fitted = fit(replace(data, tracks=tracks), projections, Effort(600, 100, 16))
+        share_C = sum(head.shares_C for head in fitted.heads if list(head.kernel.scales) == ["motion"])
+        assert np.all(share_C > 0.6 if steady == "motion" else share_C < 0.3)
         assert sum(head.shares_C for head in fitted.heads) == pytest.approx([1, 1])
 
 
@@ -101,9 +94,7 @@ def test_only_a_recording_of_few_frames_is_scored_by_the_sparse_silhouette() -> 
     data, views = annotated({"x": [(3, 8, "a"), (15, 21, "a")]}, 30), ("silhouette", "silhouette_sparse")
     z_TK = data.tracks[0].components["rgb"]
     track = data.tracks[0]._replace(components=dict.fromkeys(views, z_TK))
-    fitted = fit(
-        replace(data, tracks=[track]), dict.fromkeys(views, PROJECTIONS["rgb"]), Effort(150, 50, False)
-    )
+    fitted = fit(replace(data, tracks=[track]), dict.fromkeys(views, PROJECTIONS["rgb"]), Effort(150, 50, 16))
     stored = StepClassifier.from_arrays(fitted.arrays())
     for apart, (read, unread) in ((0.05, views), (1 / 3, views[::-1])):
         frames = Track(apart * np.arange(150), apart * 150, {read: z_TK, unread: np.nan * z_TK})

@@ -19,9 +19,7 @@ def test_one_measure_among_hundreds_decides_brief_events() -> None:
         x_TD[:, 150], x_TD[:4] = 3 * track.components["rgb"][:, 0], np.nan
         tracks.append(track._replace(components={"tracks.measures": (x_TD / 200**0.5).astype(np.float16)}))
     others, own = replace(data, tracks=tracks).in_turn[0]
-    fitted = fit(
-        others, {"tracks.measures": Projection.keeping(np.ones(200))}, Effort(600, 100, network=False)
-    )
+    fitted = fit(others, {"tracks.measures": Projection.keeping(np.ones(200))}, Effort(600, 100, 16))
     stored = StepClassifier.from_arrays(fitted.arrays())
     assert stored.reductions["tracks.measures"].columns_S[0] == 150
     assert predict(own, stored).events[0] == pytest.approx(own.events[0], abs=0.2)

@@ -58,8 +58,8 @@ def made_up(
 def small(monkeypatch: pytest.MonkeyPatch) -> None:
     """Fewer instants than the recordings have, as of many hours."""
     for module, name in ((protocol, "FULL"), (protocol, "PROBE"), (probe, "PROBE")):
-        monkeypatch.setattr(module, name, Effort(900, 300, network=False))
-    monkeypatch.setattr(learning_curve, "PROBE", Effort(300, 100, network=False))
+        monkeypatch.setattr(module, name, Effort(900, 300, 16))
+    monkeypatch.setattr(learning_curve, "PROBE", Effort(300, 100, 16))
 
 
 def f1_of(evaluation: Evaluation) -> dict[str, float | None]:

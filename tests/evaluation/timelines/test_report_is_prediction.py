@@ -7,7 +7,6 @@ import numpy as np
 import pytest
 
 from cocon.annotations import NONE
-from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.annotated import classes_in
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
@@ -26,7 +25,7 @@ SECONDS = 80
 #: the time step, and what happens in every 20 s
 KINDS = {
     "in turn": (0.2, [(0, 7, "a"), (7, 12, "b"), (12, 20, "c")]),
-    "with the network": (0.2, [(at, at + 2.5, "abc"[n % 3]) for n, at in enumerate(np.arange(8) * 2.5)]),
+    "in quick turns": (0.2, [(at, at + 2.5, "abc"[n % 3]) for n, at in enumerate(np.arange(8) * 2.5)]),
     "quick": (0.04, [(5, 5.12, "a"), (5.12, 5.5, "b"), (9, 15, "c")]),
     "still": (0.2, [(3, 11, "freeze"), (14, 17, "rear")]),
     "overlapping": (0.2, [(2, 9, "a"), (6, 13, "b"), (8, 17, "c")]),
@@ -41,10 +40,7 @@ KINDS = {
 def test_the_report_is_the_prediction(kind: str, monkeypatch: pytest.MonkeyPatch) -> None:
     step, pattern = KINDS[kind]
     for name in ("FULL", "PROBE"):
-        monkeypatch.setattr(
-            protocol, name, Effort(600, 120, network=(name, kind) == ("FULL", "with the network"))
-        )
-    monkeypatch.setattr(constants, "NETWORK_STEPS", (30, 30))
+        monkeypatch.setattr(protocol, name, Effort(600, 120, 16))
     monkeypatch.setattr(protocol, "learning_curve", lambda *_: ())
     monkeypatch.setattr(timeline_metrics, "frame_seconds", lambda _: step)
     marked = [(at + start, at + end, label) for at in range(0, SECONDS, 20) for start, end, label in pattern]
@@ -69,7 +65,6 @@ def test_the_report_is_the_prediction(kind: str, monkeypatch: pytest.MonkeyPatch
     assert report.delivered.figures.f1[-1] > 0.9
     assert report.delivered.figures.f1[-1] == 1 or kind == "bursts"
     assert ("border on unknown time" in caveat(report)) == (kind == "unknown gaps")
-    assert report.delivered.temporal_network == (kind == "with the network")
     as_fold = protocol.train(rows, instants, "whole")[0].timelines[-1]
     assert np.array(as_fold.found) == pytest.approx(np.array(report.timelines[0].found), abs=step / 2)
     models, path = protocol.train(learned, instants, "whole")[1], Path("z.mp4").resolve()
