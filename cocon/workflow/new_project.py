@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -25,17 +26,14 @@ from cocon.files.hub import check_available
 from cocon.machine.gpu import find_gpus
 from cocon.registry.protocols import STEP
 from cocon.text.words import counted
+from cocon.workflow.compat.choices import former_choice
 from cocon.workflow.new_settings import NewSettings
 from cocon.workflow.observed import OF_SIGNALS, holds_signals, name_of_view
 from cocon.workflow.recipe_choice import (
-    CROPPED,
-    OF_RECORDINGS,
     PUBLISHED_MODELS,
     RECIPE,
-    recipe_of_recordings,
-    share_of_subject,
+    choice_for,
     shows_recordings,
-    use_of_mask,
     usual_models,
     why_not_to_choose,
 )
@@ -138,29 +136,19 @@ def start_project(
         tell(finding)
         new.choose(f"{finding}.", {})
 
-    step, mask = TimeStep(STEP, ""), None
+    is_stored = settings.exists() and (results / "shards").exists()
+    step = TimeStep(STEP, "")
     if listing.untrimmed and is_chosen("time_step", results):
-        is_stored = settings.exists() and (results / "shards").exists()
         step = kept_step(settings, name) if is_stored else needed_step(listing.untrimmed)
-    if recipe:
-        why_recipe = "You have named the recipe."
-    elif not listing.untrimmed or not is_chosen("recipe", results):
-        recipe, why_recipe = RECIPE, "This is the usual recipe, for up to some hundred clips."
-    elif why_recipe := why_not_to_choose(config):
-        recipe = RECIPE
-        log.warning(why_recipe)
+    look = partial(subjects_in, config, name, RECIPE, listing.stored, tell_and_note, download)
+    if fixed := _fixed_recipe(config, recipe, bool(listing.untrimmed) and is_chosen("recipe", results)):
+        new.choose_for_dataset(fixed[1], recipe=fixed[0])
+    elif is_chosen("crops", results):
+        new.choose(*choice_for(config, name, listing.stored, subjects or look()))
     else:
-        if step.only_quick and not subjects and not is_chosen("distant_persons", results):
-            subjects = "other"
-        subjects = subjects or subjects_in(
-            config, name, RECIPE, listing.stored, tell_and_note, download, step.only_quick
-        )
-        share = share_of_subject(listing.stored)
-        recipe, why_recipe = recipe_of_recordings(share, persons=subjects == "persons")
-        if subjects == "other" and "mask" in config.views and is_chosen("mask", results):
-            mask = use_of_mask(share, step)
-            recipe = OF_RECORDINGS if mask else recipe
-    new.choose_for_dataset(why_recipe, recipe=recipe)
+        stored = settings if is_stored else None
+        new.choose(*former_choice(config, name, listing, results, stored, step.seconds, subjects, look))
+    recipe = new.recipe
     kept = recipe_as_of(release_of(results), config, recipe, [first_file(workdir)])
     config = config.model_copy(update={"recipes": config.recipes | {recipe: kept}})
 
@@ -171,23 +159,10 @@ def start_project(
         new.choose_for_recipe(f"The time step is {step.seconds:.2g} s, since {step.reason}.", **finer)
         kept = Recipe.model_validate(merged(kept.model_dump(by_alias=True, exclude_unset=True), finer))
     _choose_batches(new, kept, listing)
-    if (subjects or is_chosen("subjects", results)) and (
-        without_persons := settings_of_subjects(
-            config,
-            name,
-            recipe,
-            listing.stored,
-            tell_and_note,
-            subjects=subjects,
-            download=download,
-            mask=mask,
-        )
-    ):
-        new.choose("Without persons there is no pose, and what moves is the subject.", without_persons)
-        if recipe == CROPPED and is_chosen("mask", results):
-            new.choose_for_recipe(
-                "Statistics of the motion stand in for the skeleton.", evaluation={"motion": True}
-            )
+    if fixed and (subjects or is_chosen("subjects", results)):
+        given = config, name, recipe, listing.stored, tell_and_note
+        if without_persons := settings_of_subjects(*given, subjects=subjects, download=download):
+            new.choose("Without persons there is no pose, and what moves is the subject.", without_persons)
     _write(new, settings, folder, overrides, overwrite)
     pretrained = f" and the pretrained models {', '.join(models)}" if models else ""
     tell(f"{settings}: new, with the recipe '{recipe}'{pretrained}")
@@ -200,6 +175,18 @@ def targets_of(name: str, section: FolderDataset, listing: Listing) -> list[str]
         *[f"eval_{name}"] * (listing.has_events or has_report(section, listing.videos)),
         f"model_{name}",
     ]
+
+
+def _fixed_recipe(config: Config, named: str | None, of_recordings: bool) -> tuple[str, str] | None:
+    """The recipe and its reason, unless recordings are looked at for it."""
+    if named:
+        return named, "You have named the recipe."
+    if not of_recordings:
+        return RECIPE, "This is the usual recipe, for up to some hundred clips."
+    if reason := why_not_to_choose(config):
+        log.warning(reason)
+        return RECIPE, reason
+    return None
 
 
 def _write(

@@ -1,4 +1,4 @@
-"""The recipe and the pretrained models of a new project, where the user names none."""
+"""The recipe, the views and the pretrained models of a new project, where the user names none."""
 
 import contextlib
 import statistics
@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from cocon.config import PROGRAM
+from cocon.config import PROGRAM, merged
 from cocon.config.keys_read import defaults_of
 from cocon.config.load import load_config
 from cocon.config.schema import Columns, Config, FolderDataset
@@ -17,15 +17,13 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.own.untrimmed.chunks import extent_of
 from cocon.datasets.own.untrimmed.recording import length
 from cocon.datasets.own.untrimmed.rows import has_times
-from cocon.datasets.own.untrimmed.time_step import TimeStep
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
-from cocon.registry.protocols import STEP
 from cocon.video import VideoError
 from cocon.video.samples import spread_frames
-from cocon.workflow.subjects import MaskUse
+from cocon.workflow.subjects import Subjects, keys_of_crops
 
-RECIPE, OF_RECORDINGS, CROPPED = "small", "recordings", "recordings_cropped"
+RECIPE, OF_RECORDINGS = "small", "recordings"
 PUBLISHED_MODELS = ("xclip", "dinov2")
 #: s of the usual video, and the videos that tell
 _LONGEST_CLIP, _MEASURED = 30, 20
@@ -38,6 +36,11 @@ _CONTRAST = 25
 _SMALL, _SMALL_PERSONS = 0.02, 0.2
 #: below this share, what moves is taken for a body, whose outline shows its posture
 _ONE_BODY = 0.125
+#: px of a crop around the subject
+_CROP = 48
+
+Choice = tuple[str, dict[str, Any]]
+"""A reason in whole sentences, and the settings that follow from it."""
 
 
 def shows_recordings(section: FolderDataset) -> bool:
@@ -74,35 +77,48 @@ def why_not_to_choose(config: Config) -> str:
     A user who has changed ``small`` means it to be used.
     """
     outcome = f"These recordings get the recipe '{RECIPE}', which is made for clips,"
-    if lacking := {OF_RECORDINGS, CROPPED} - config.recipes.keys():
-        return f"{outcome} since your config.yaml has no recipe '{min(lacking)}'."
+    if OF_RECORDINGS not in config.recipes:
+        return f"{outcome} since your config.yaml has no recipe '{OF_RECORDINGS}'."
     own, shipped = (
         defaults_of(each.recipes[RECIPE]) for each in (config, load_config(PROGRAM / "config.yaml"))
     )
     if changed := [key for key in own | shipped if own.get(key) != shipped.get(key)]:
         return (
             f"{outcome} since you have changed its {', '.join(changed)}. For one that is made for "
-            f"recordings, delete the new settings and name the recipe '{OF_RECORDINGS}' or '{CROPPED}'."
+            f"recordings, delete the new settings and name the recipe '{OF_RECORDINGS}'."
         )
     return ""
 
 
-def recipe_of_recordings(share: float, persons: bool) -> tuple[str, str]:
-    """The recipe that sees the whole picture or, for a small subject, that which crops; and why."""
-    limit = _SMALL_PERSONS if persons else _SMALL
+def choice_for(config: Config, name: str, videos: Sequence[Video], subjects: Subjects | None) -> Choice:
+    """The recipe of recordings, their views, and whether these are cropped.
+
+    Keypoints find persons, whose masks add nothing to timelines; the mask of what moves finds other subjects.
+    """
+    usual, is_other = config.recipes[OF_RECORDINGS], subjects == "other"
+    follows, limit = ("mask", _SMALL) if is_other else ("pose", _SMALL_PERSONS)
+    share, mask = share_of_subject(videos), usual.extraction.mask
+    if is_other:
+        has_mask = mask.backend == "motion" or 0 < share < _ONE_BODY
+    else:
+        has_mask = "backend" in mask.model_fields_set
+    unused = {"pose": is_other, "mask": not has_mask}
+    views = [view for view in config.views if not unused.get(view)] or list(config.views)
+    keys: dict[str, Any] = {"extraction": {"mask": {"backend": "motion"}}} if is_other and has_mask else {}
     found = (
         f"What moves covers {share:.1%} of the picture" if share else "Nothing moves in the sampled frames"
     )
-    if 0 < share < limit:
-        return CROPPED, f"{found}, less than {limit:.0%}, so the encoders see a crop around it."
-    return OF_RECORDINGS, f"{found}, so the encoders see the whole picture."
-
-
-def use_of_mask(share: float, step: TimeStep) -> MaskUse | None:
-    """What the mask of a subject that is no person does in the recipe that sees the whole picture."""
-    if 0 < share < _SMALL:  # its encoders of single frames tell quick events apart, at a fraction of the cost
-        return "crops" if step.seconds < STEP else None
-    return "silhouette" if 0 < share < _ONE_BODY and not step.only_quick else None
+    reason = f"{found}, so the encoders see the whole picture."
+    if 0 < share < limit and follows in views:
+        reason = f"{found}, less than {limit:.0%}, so the encoders see a crop around it."
+        cropped = ("rgb", "flow", "mask") if is_other else ("rgb", "flow")
+        keys = merged(keys, keys_of_crops(usual, videos, cropped))
+        keys["clip"] = {"framing": "mask" if is_other else "persons", "crop": dict.fromkeys(cropped, _CROP)}
+        if not is_other:  # beside the skeleton, it loses 6 points of F1 on folds of UR Fall
+            keys["evaluation"] = {"motion": False}
+    recipes = {"recipes": {OF_RECORDINGS: keys}} if keys else {}
+    reason += " Without persons there is no pose." * is_other
+    return reason, {"datasets": {name: {"recipe": OF_RECORDINGS, "views": views}}, **recipes}
 
 
 def share_of_subject(videos: Sequence[Video]) -> float:

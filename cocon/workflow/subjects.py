@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Literal
 
+from cocon.config import merged
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.manifest import Video
 from cocon.errors import AssetError, CoConError
@@ -22,14 +23,9 @@ from cocon.video import VideoError, is_video, open_video
 log = logging.getLogger(__name__)
 
 Subjects = Literal["persons", "other"]
-MaskUse = Literal["silhouette", "crops"]
 
 #: stored px of the shorter side: an animal of a twentieth of the picture's width then has a dozen
 _SHORT_SIDE = 192
-#: px of a crop around it, in a recipe that has none of its own
-_CROP = 48
-#: per cent of the picture's height from which persons fill it; GolfDB's players have 54
-_NEAR = 33
 #: videos whose size is looked up, and in which persons are looked for
 _SIZED, _SEARCHED = 5, 48
 
@@ -43,7 +39,6 @@ def settings_of_subjects(
     *,
     subjects: Subjects | None = None,
     download: bool = True,
-    mask: MaskUse | None = None,
 ) -> dict[str, Any]:
     """What a new data set's settings need on top if no persons are found in it; else nothing.
 
@@ -57,20 +52,24 @@ def settings_of_subjects(
         tell: is given one line: what the videos show, and how to overrule it.
         subjects: what the user says that they show; None: a few frames tell, in some seconds.
         download: whether the person detector may be fetched. Without it, persons are assumed.
-        mask: what the mask of what moves is for, in a recipe that sees the whole picture and needs none.
     """
-    usual = config.recipes[recipe]
     subjects = subjects or subjects_in(config, name, recipe, videos, tell, download)
-    views = [view for view in config.views if view != "pose"]
-    if subjects != "other" or not views:
+    return without_persons(config, name, recipe, videos) if subjects == "other" else {}
+
+
+def without_persons(config: Config, name: str, recipe: str, videos: Sequence[Video]) -> dict[str, Any]:
+    """The settings of a data set whose subject is what moves; see :func:`settings_of_subjects`."""
+    usual = config.recipes[recipe]
+    if not (views := [view for view in config.views if view != "pose"]):
         return {}
-    if usual.clip.framing == "whole" and usual.extraction.mask.backend != "motion" and not mask:
+    if usual.clip.framing == "whole" and usual.extraction.mask.backend != "motion":
         # Nothing is cropped, and flow shows what moves.
         return {"datasets": {name: {"views": [view for view in views if view != "mask"] or views}}}
-    return {
-        "datasets": {name: {"views": views}},
-        "recipes": {recipe: _following_motion(usual, videos, mask == "crops")},
-    }
+    following: dict[str, Any] = {"extraction": {"mask": {"backend": "motion"}}}
+    if usual.clip.framing == "persons":
+        following = merged(following, keys_of_crops(usual, videos, views=("rgb", "flow", "mask")))
+        following["clip"] = {"framing": "mask"}
+    return {"datasets": {name: {"views": views}}, "recipes": {recipe: following}}
 
 
 def subjects_in(
@@ -80,12 +79,8 @@ def subjects_in(
     videos: Sequence[Video],
     tell: Callable[[str], object],
     download: bool,
-    only_quick: bool = False,
 ) -> Subjects | None:
-    """What a few frames show; None if that changes nothing. Arguments as of :func:`settings_of_subjects`.
-
-    With ``only_quick`` events the detector would run on every frame, so only distant persons get it.
-    """
+    """What a few frames show; None if that changes nothing. Arguments as of :func:`settings_of_subjects`."""
     mask, pose = config.recipes[recipe].extraction.mask, config.recipes[recipe].extraction.pose
     if mask.backend == "motion":
         return "other"
@@ -94,24 +89,18 @@ def subjects_in(
     searched = _spread(videos, _SEARCHED)
     if not any(is_video(video.path) for video in searched):  # the run reports that
         return None
-    subjects, finding = _found_in(searched, config, download, only_quick)
+    subjects, finding = _found_in(searched, config, download)
     opposite = "other" if subjects == "persons" else "persons"
     tell(f"{finding}. To choose otherwise, delete {name}.yaml and add --subjects {opposite}")
     return subjects
 
 
-def _following_motion(recipe: Recipe, videos: Sequence[Video], crops: bool) -> dict[str, Any]:
-    """The changes of a recipe: masks by motion and, if it crops a subject, crops by these masks."""
-    if recipe.clip.framing != "persons" and not crops:
-        return {"extraction": {"mask": {"backend": "motion"}}}
+def keys_of_crops(recipe: Recipe, videos: Sequence[Video], views: Sequence[str]) -> dict[str, Any]:
+    """The changes of a recipe that store some views large enough to crop a small subject out of them."""
     side = max(recipe.extraction.rgb.short_side, min(_SHORT_SIDE, _short_side(videos)))
-    extraction = {
-        "rgb": {"short_side": side},
-        "flow": {"short_side": side, "compute_short_side": side},
-        "mask": {"backend": "motion", "short_side": side},
-    }
-    sizes = {"crop": dict.fromkeys(extraction, _CROP)} if crops else {}
-    return {"extraction": extraction, "clip": {"framing": "mask", **sizes}}
+    extraction = {view: {"short_side": side} for view in views}
+    extraction["flow"]["compute_short_side"] = side
+    return {"extraction": extraction}
 
 
 def _short_side(videos: Sequence[Video]) -> int:
@@ -123,20 +112,14 @@ def _short_side(videos: Sequence[Video]) -> int:
     return statistics.median_high(sides or [_SHORT_SIDE])
 
 
-def _found_in(
-    videos: Sequence[Video], config: Config, download: bool, only_quick: bool
-) -> tuple[Subjects, str]:
+def _found_in(videos: Sequence[Video], config: Config, download: bool) -> tuple[Subjects, str]:
     """The subjects, and the evidence in words."""
     try:
         found = _look_at(videos, config, download)
     except CoConError as error:
-        if only_quick:
-            return "other", f"What moves is taken for the subject, unchecked: {error.message}"
         return "persons", f"The videos are taken to show persons, unchecked: {error.message}"
     frames = f"{found['frames']} sampled frames"
     counted = f"in {found['convincing']} of {frames}"
-    if found["persons"] and only_quick and found["height"] >= _NEAR:
-        return "other", "The persons fill the picture, which shows their quick events without the detector"
     if found["persons"]:
         return "persons", f"The videos show persons (clearly {counted})"
     # It also misses persons who are very small, or seen from above.

@@ -41,10 +41,7 @@ def kept_step(settings: Path, name: str) -> TimeStep:
     keys = flat(read_file(settings, str(settings))[0] or {})
     recipe = f"recipes.{keys.get(f'datasets.{name}.recipe')}"
     seconds = float(keys.get(f"{recipe}.evaluation.time_step", STEP))
-    views = {*keys.get(f"datasets.{name}.views", ["pose"])}
-    is_cropped = keys.get(f"{recipe}.clip.framing") == "mask"
-    only_quick = seconds < STEP and (is_cropped or not {"mask", "pose"} & views)
-    return TimeStep(seconds, "the stored frames have it", only_quick)
+    return TimeStep(seconds, "the stored frames have it")
 
 
 def keys_of_step(recipe: Recipe, seconds: float) -> dict[str, Any]:

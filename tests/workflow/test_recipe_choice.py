@@ -8,20 +8,23 @@ import yaml
 
 from benchmarks.video_files import write
 from cocon.config import PROGRAM, flat, merged
+from cocon.config.compat.defaults import recipe_as_of
 from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config, load_settings
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.workflow.new_project import start_project
 from cocon.workflow.recipe_choice import PUBLISHED_MODELS, usual_models
 
+SLOW, QUICK = "a.mp4,0.2,2,turn\n", "".join(f"a.mp4,{at},{at},hit\n" for at in (0.5, 1, 2))
 
-def recorded(folder: Path, side: int) -> tuple[Path, Path]:
+
+def recorded(folder: Path, side: int, milliseconds: int = 1000) -> tuple[Path, Path]:
     """A square of ``side`` px crosses a picture of 96 x 96 px; the folder and its table of events."""
     frames = np.full((60, 96, 96, 3), 90, np.uint8)
     for number, frame in enumerate(frames):
         frame[30 : 30 + side, number : number + side] = 240
     (folder / "videos").mkdir()
-    write(folder / "videos" / "a.mp4", list(frames), times=range(0, 60_000, 1000))
+    write(folder / "videos" / "a.mp4", list(frames), times=range(0, 60 * milliseconds, milliseconds))
     (folder / "events.csv").write_text("video,start,end,label\na.mp4,5,9,turn\n")
     return folder / "videos", folder / "events.csv"
 
@@ -30,7 +33,7 @@ def recorded(folder: Path, side: int) -> tuple[Path, Path]:
     ("side", "changed", "recipe", "views"),
     [
         (30, {}, "recordings", ["rgb", "flow"]),
-        (6, {}, "recordings_cropped", ["rgb", "flow", "mask"]),
+        (6, {}, "recordings", ["rgb", "flow", "mask"]),
         (30, {"recipes": {"small": {"clip": {"stride": 2}}}}, "small", ["rgb", "flow", "mask"]),
     ],
 )
@@ -75,6 +78,44 @@ def test_a_repeated_fit_chooses_as_its_release_did(tmp_path: Path, release: str,
     )
     section = yaml.safe_load(settings.read_text())["datasets"]["x"]
     assert (section["recipe"], section.get("untrimmed"), len(section["published_models"])) == chosen
+
+
+@pytest.mark.parametrize(
+    ("release", "subjects", "side", "table", "chosen"),
+    [
+        ("0.9.0", "persons", 6, SLOW, ("recordings", "pose", "persons", False)),
+        ("0.9.0", "persons", 50, SLOW, ("recordings", "pose", "whole", True)),
+        ("0.9.0", None, 20, QUICK, ("recordings", "pose", "persons", True)),
+        ("0.9.0", "other", 6, SLOW, ("recordings", "mask", "mask", True)),
+        ("0.9.0", "other", 20, QUICK, ("recordings", "mask", "whole", True)),
+        ("0.8.0", "persons", 6, SLOW, ("recordings_cropped", "mask pose", "persons", False)),
+        ("0.8.0", "persons", 50, SLOW, ("recordings", "mask pose", "whole", True)),
+        ("0.8.0", None, 20, QUICK, ("recordings", "", "whole", True)),
+        ("0.8.0", "other", 6, SLOW, ("recordings_cropped", "mask", "mask", True)),
+        ("0.8.0", "other", 6, QUICK, ("recordings", "mask", "mask", True)),
+        ("0.8.0", "other", 20, SLOW, ("recordings", "mask", "whole", True)),
+        ("0.7.0", "other", 6, QUICK, ("recordings_cropped", "mask", "mask", False)),
+        ("0.7.0", "other", 20, SLOW, ("recordings", "", "whole", False)),
+    ],
+)
+def test_the_subject_alone_chooses_the_views_but_in_projects_of_earlier_releases(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, release, subjects, side, table, chosen
+) -> None:
+    """The recipe, the views beside rgb and flow, the framing, and whether motion is a view."""
+    found = {"frames": 4, "convincing": 4, "persons": True}
+    monkeypatch.setattr("cocon.workflow.subjects._look_at", lambda *_: found)
+    (videos, events), settings = recorded(tmp_path, side, milliseconds=40), tmp_path / "x.yaml"
+    events.write_text(f"video,start,end,label\n{table}")
+    keep_release(tmp_path / "results" / "x", release)
+    monkeypatch.chdir(tmp_path)
+    options = {"table": events, "subjects": subjects, "overwrite": True}
+    for _ in range(2):  # the second time with stored frames
+        start_project(load_settings(), "x", videos, settings, print, **options)
+        config = load_config(PROGRAM / "config.yaml", settings)
+        name, views = config.datasets["x"].recipe, " ".join(config.views_of("x")[2:])
+        recipe = recipe_as_of(release, config, name, [PROGRAM / "config.yaml", settings])
+        assert (name, views, recipe.clip.framing, recipe.evaluation.motion) == chosen
+        Path("results/x/shards").mkdir(exist_ok=True)
 
 
 def test_pretrained_models_are_the_default_of_clips_alone(tmp_path: Path) -> None:

@@ -64,7 +64,7 @@ def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     [
         (30, "other", "whole", "convnet"),
         (6, "other", "mask", "convnet"),
-        (6, "persons", "persons", "resnet2d3d"),
+        (6, "persons", "persons", "convnet"),
     ],
 )
 def test_a_new_project_of_points_stores_every_frame(
@@ -111,25 +111,3 @@ def test_a_second_fit_keeps_the_step_of_the_stored_frames(tables: tuple[str, str
         Path("results/rec/shards").mkdir(parents=True, exist_ok=True)
         keep_release(Path("results/rec"))
     assert recipes[0] == recipes[1]
-
-
-@pytest.mark.parametrize(
-    ("release", "table", "height", "has_pose"),
-    [
-        ("0.9.0", "quick.csv", 17, True),
-        ("0.9.0", "quick.csv", 70, False),
-        ("0.9.0", "slow.csv", 70, True),
-        ("0.8.0", "quick.csv", 17, False),
-    ],
-)
-def test_distant_persons_get_their_views_however_quick_the_events(
-    release: str, table: str, height: int, has_pose: bool, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    found = {"frames": 4, "convincing": 4, "persons": True, "height": height}
-    monkeypatch.setattr("cocon.workflow.subjects._look_at", lambda *_: found)
-    recorded(6)
-    keep_release(Path("results/rec"), release)
-    start_project(
-        load_config(CONFIG), "rec", Path("rec"), Path("rec.yaml"), print, table=Path(table), overwrite=True
-    )
-    assert ("pose" in load_config(CONFIG, Path("rec.yaml")).views_of("rec")) == has_pose

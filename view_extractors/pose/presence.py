@@ -47,17 +47,17 @@ def agreement(first_J3: np.ndarray, second_PJ3: np.ndarray) -> float:
 
 
 class TwoLooks:
-    """Gives an RGB frame the :func:`agreement` of its best person, and their share of its height."""
+    """Gives an RGB frame the :func:`agreement` of its best person."""
 
     def __init__(self) -> None:
         self._far = MoveNet(MovenetParameters(persons=1), Resources(device="cpu"))
         self._near = MoveNet(MovenetParameters(frame_long_side=192), Resources(device="cpu"))
 
-    def __call__(self, frame: np.ndarray) -> tuple[float, float]:
+    def __call__(self, frame: np.ndarray) -> float:
         """Run the network once, and again if it finds somebody."""
         found = self._far.infer([frame])[0]
         if not len(found.boxes_P4):
-            return 0.0, 0.0
+            return 0.0
         square_4 = squares_around(found.boxes_P4, _MARGIN)[0]
         close_up = np.ascontiguousarray(cut_out(frame, square_4)[:, ::-1])
         again = self._near.infer([close_up])[0]
@@ -66,28 +66,22 @@ class TwoLooks:
         side, px = square_4[2] - square_4[0], len(close_up)
         first_J3 = (found.keypoints_PJ3[0] - [*square_4[:2], 0]) / [side, side, 1]
         second_PJ3 = (again.keypoints_PJ3[:, VIEWS["pose"].mirrored] - [px, 0, 0]) / [-px, px, 1]
-        return agreement(first_J3, second_PJ3), float(np.ptp(found.boxes_P4[0, 1::2])) / len(frame)
+        return agreement(first_J3, second_PJ3)
 
 
 def look_at(ranges: Sequence[Range]) -> dict[str, int]:
     """Look at frames from all over some videos, until enough of them show a person.
 
     Returns:
-        ``frames`` that were looked at, how many of them are ``convincing``, the verdict ``persons``,
-        and the usual ``height`` of these in per cent of the picture's.
+        ``frames`` that were looked at, how many of them are ``convincing``, and the verdict ``persons``.
     """
-    look, frames, heights = TwoLooks(), 0, []
-    for score, height in map(look, _frames(ranges)):
+    frames = convincing = 0
+    for score in map(TwoLooks(), _frames(ranges)):
         frames += 1
-        heights += [height] * (score >= CONVINCING)
-        if len(heights) == _ENOUGH:
+        convincing += score >= CONVINCING
+        if convincing == _ENOUGH:
             break
-    return {
-        "frames": frames,
-        "convincing": len(heights),
-        "persons": len(heights) * _FRAMES >= _ENOUGH * frames,
-        "height": round(100 * float(np.median(heights or 0))),
-    }
+    return {"frames": frames, "convincing": convincing, "persons": convincing * _FRAMES >= _ENOUGH * frames}
 
 
 def _frames(ranges: Sequence[Range]) -> Iterator[np.ndarray]:

@@ -23,7 +23,7 @@ _CHOSEN_SINCE = {
     "published_models": "0.7.0",
     "mask": "0.8.0",
     "time_step": "0.8.0",
-    "distant_persons": "0.9.0",
+    "crops": "0.9.0",
 }
 
 

@@ -19,8 +19,6 @@ from cocon.signals.recordings import signal_at
 from cocon.video import VideoError
 from cocon.video.source import frames_from
 
-#: s; a class whose events usually last so long is one of seconds, and needs seconds of context
-SLOW = 1.5
 #: time steps that a short event or pause should have; a class's lower quartile counts as short
 _STEPS = 2.5
 #: s; the step of point events, where the frames allow it
@@ -32,11 +30,10 @@ _FILES, _FRAMES = 5, 24
 
 
 class TimeStep(NamedTuple):
-    """Its seconds, the reason for them, and whether every class is quick."""
+    """Its seconds, and the reason for them."""
 
     seconds: float
     reason: str
-    only_quick: bool = False
 
 
 def time_step_of(events: Sequence[Event], frame: float) -> TimeStep:
@@ -53,8 +50,7 @@ def time_step_of(events: Sequence[Event], frame: float) -> TimeStep:
         return TimeStep(STEP, "no class is too quick for it")
     if seconds > 0.75 * STEP:
         return TimeStep(STEP, f"the videos have only {1 / frame:.3g} frames/s, although {reason}")
-    only_quick = all(statistics.median(e.end - e.start for e in own) < SLOW for own in of_class.values())
-    return TimeStep(max(round(seconds, 8), 0.001), reason, only_quick)
+    return TimeStep(max(round(seconds, 8), 0.001), reason)
 
 
 def _needs(events: Sequence[Event], pauses: set[tuple[str, float, float]]) -> Iterator[tuple[float, str]]:
