@@ -138,6 +138,7 @@ recipes:
       relations: {neighbours: 3, shared: 2}
 
   # ---- For long recordings of a fixed camera, on two cores: small encoders see the whole picture, and keep where things are.
+  # For a small subject, `cocon run` adds crops.
   # Command:   cocon run recordings/ --table events.csv
   # Expected:  see docs/results.md
   recordings:
@@ -188,7 +189,7 @@ recipes:
       motion: true
       self_training: true
 
-  # ---- For long recordings of persons or of a small animal, which are cropped: the encoders of `small`.
+  # ---- For long recordings, if you name it: the encoders of `small`, on crops around the subject.
   recordings_cropped:
     <<: *small
     extraction: {<<: *small_extraction, fill_gaps: true}

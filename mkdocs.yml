@@ -38,7 +38,7 @@ nav:
           - Extraction: extraction.md
           - Backends: backends.md
           - Pretrained models: published_models.md
-          - Pretraining: method.md
+          - The method: method.md
           - Evaluation: evaluation.md
           - Timelines: events.md
           - Active learning: few_labels.md

@@ -96,7 +96,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--recipe",
         metavar="NAME",
         help="for a new folder of videos: small, for up to some hundred clips on a laptop (the default); "
-        "recordings or recordings_cropped, for long ones (the size of the subject chooses); large, for a "
+        "recordings, for long ones (their default), or recordings_cropped; large, for a "
         "thousand or more on a GPU; r18_128, the paper's",
     )
     parser.add_argument(
