@@ -187,7 +187,6 @@ recipes:
       protocols: [segmentation]
       skeleton: true
       motion: true
-      self_training: true
 
   # ---- For long recordings, if you name it: the encoders of `small`, on crops around the subject.
   recordings_cropped:
@@ -197,7 +196,6 @@ recipes:
       pretrainings: [random, cmc_sync]
       protocols: [segmentation]
       skeleton: true
-      self_training: true
 
   # ---- For keypoint tracks or sensors without videos: posture and movement are contrasted, a little apart in time.
   # Command:   cocon run tracks/ --table events.csv --rate 30
@@ -218,7 +216,6 @@ recipes:
     evaluation:
       pretrainings: [random, cmc]
       protocols: [segmentation]
-      self_training: true
 
   # ---- Contrast between views, at the paper's size of network and frames, for a thousand videos or more.
   # Command:   cocon run eval_<name> of your own data set, with `recipe: large`

@@ -5,13 +5,13 @@
 RESULTS is ``results/<name>`` of a finished project of recordings. Only its stored features and its training
 rows are read. A part that a project cannot use gets no row. ``all`` and the parts of the decoding are of the
 model's classifier. What needs a new fit is compared by probes on both sides, unless you give ``--full``.
-Self-training is measured with three annotated recordings in each fold. The last line is one JSON object.
+The last line is one JSON object.
 """
 
 import argparse
 import json
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
 from pathlib import Path
 from typing import Any
@@ -24,7 +24,6 @@ from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.decoding import Decoding
 from cocon.classifiers.timelines.fit import FULL, PROBE, Effort
-from cocon.classifiers.timelines.learner import Learner
 from cocon.classifiers.timelines.stillness import UNVISITED
 from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.datasets.manifest import TEST
@@ -38,7 +37,6 @@ from cocon.registry.views import PHOTOGRAPH, SPARSE_SILHOUETTE
 from cocon.text.terminal import aligned
 
 MEASURES = "frame accuracy", "F1@0.5", "frame F1"
-_ANNOTATED = 3
 
 
 def _with(data: Annotated, **values: Any) -> Decoding:
@@ -102,20 +100,6 @@ class Folds:
         return 100 * np.array([figures.frame_accuracy, figures.f1[-1], figures.frame_f1 or 0])
 
 
-def of_self_training(held_out: HeldOut, features: Mapping[str, StepFeatures], effort: Effort) -> np.ndarray:
-    """The gain where all but a few recordings of the other folds are unknown time."""
-
-    def learn(others: Annotated, self_training: bool) -> StepClassifier:
-        names = sorted({others.recording_at(stretch.start) for stretch in others.stretches})
-        chosen = np.random.default_rng(constants.SEED).permutation(names)[:_ANNOTATED]
-        rows = [row for row in held_out.training_rows if row.recording in chosen]
-        tracks = {name: held_out.tracks[name] for name in names}
-        return Learner(features, tracks, held_out.training, effort, rows * self_training).learn(rows)[0]
-
-    with_it, without = (Folds(held_out, partial(learn, self_training=on)).figures for on in (True, False))
-    return np.asarray(with_it - without)
-
-
 def gains(
     results: Path, is_wanted: Callable[[str], bool], effort: Effort
 ) -> Iterator[tuple[str, np.ndarray]]:
@@ -134,8 +118,6 @@ def gains(
             with patch.object(*OF_FITTING[name]):
                 without = Folds.fitted(held_out, effort)
             yield name, complete(effort).figures - without.figures
-    if is_wanted("self-training") and len(held_out.training.offsets) > 2 * _ANNOTATED:
-        yield "self-training", of_self_training(held_out, features, effort)
     for view in filter(is_wanted, features):
         if others := {name: own for name, own in features.items() if name != view}:
             yield view, complete(effort).figures - Folds.fitted(HeldOut.of(rows, others), effort).figures

@@ -461,8 +461,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # is best on folds of the training videos; weighted: all, with weights learned on such folds [all, best or
       # weighted]
       ensemble_views: all
-      # the classifier also learns from what has no label: that of timelines from time that is not annotated, and that
-      # of clips, with ensemble_views: weighted, from training videos
+      # with ensemble_views: weighted, the classifier of clips also learns from unlabelled videos
       self_training: false
       # with ensemble_views: weighted, the model gets a second classifier for cocon predict --fast, of cheap views that
       # do nearly as well as all on folds of the training videos

@@ -1,6 +1,7 @@
 """Fit the classifier of timelines on annotated recordings, and measure it on held-out time."""
 
 import argparse
+import logging
 from pathlib import Path
 
 from cocon.commands.ensemble import parse_inputs
@@ -17,6 +18,8 @@ from cocon.registry.protocols import STEP
 from cocon.text.terminal import say
 from cocon.workflow.time_step import frames_of
 
+log = logging.getLogger(__name__)
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
@@ -24,7 +27,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--table", type=Path, required=True, help="the annotated time, from `cocon index --events`")
     add("--instants", nargs="+", required=True, metavar="VIEW=FILE", help="files of `cocon instants`")
     add("--framing", default="centre", help="clip.framing of the encoders: what crops follow has a cost")
-    add("--self-training", action="store_true", help="also learn from unknown time, as the model labels it")
+    add("--self-training", action="store_true", help=argparse.SUPPRESS)
     add("--events-first", action="store_true", help="only a part is stored, and events were preferred")
     add(
         "--frame-rate",
@@ -39,6 +42,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the classifiers and their evaluation, and print that."""
+    if args.self_training:
+        log.warning("--self-training is not read: it does not improve timelines")
     features = {
         view: StepFeatures.read(file) for view, file in parse_inputs(args.instants, "--instants").items()
     }
@@ -48,7 +53,7 @@ def run(args: argparse.Namespace) -> None:
     listed = listing_of(section).untrimmed if section else None
     frames = {row.recording: frame or STEP for row in rows} | frames_of(listed) if listed else frame
     evaluation, classifiers = train(
-        rows, features, args.framing, args.self_training, args.events_first, frames, max(1, args.threads)
+        rows, features, args.framing, args.events_first, frames, max(1, args.threads)
     )
     evaluation = evaluation.model_copy(update={"seen_views": tuple(args.seen_views)})
     if section:

@@ -122,7 +122,6 @@ MODULES = {
     "cocon.events.instants": "cocon.features.steps.components",
     "cocon.events.intervals": "cocon.classifiers.timelines.intervals",
     "cocon.events.metrics": "cocon.evaluation.timelines.metrics",
-    "cocon.events.self_training": "cocon.classifiers.timelines.self_training",
     "cocon.events.silhouette": "cocon.features.steps.silhouette",
     "cocon.events.summary": "cocon.evaluation.timelines.summary",
     "cocon.events.tracks": "cocon.features.steps.tracks",

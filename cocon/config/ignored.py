@@ -66,7 +66,7 @@ def _of_recipe(config: Config, name: str) -> Iterator[str]:
     if recipe.pretraining.augmentation.time_shift and not any(map(config.observed_of, datasets)):
         yield f"{prefix}.pretraining.augmentation.time_shift is not read: it is for tracks and sensors"
     if evaluation.ensemble_views != "weighted":
-        for key in ("cheapest_views", *["self_training", "keep_views"] * (not of_events)):
+        for key in ("cheapest_views", "self_training", *["keep_views"] * (not of_events)):
             if key in evaluation.model_fields_set and (key == "keep_views" or getattr(evaluation, key)):
                 yield f"{prefix}.evaluation.{key} is not read: ensemble_views is {evaluation.ensemble_views}"
     used = set(evaluation.protocols)

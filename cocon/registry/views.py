@@ -184,7 +184,7 @@ REGISTRY: dict[str, View] = {
             sparse=True,
             content="heatmaps",
         ),
-        # The same encoders on the whole picture, which needs no person detector.
+        # The same encoders on the whole picture, in projects up to 0.8.0.
         View("rgb_whole", content="photograph", source="rgb", is_cropped=False),
         View("flow_whole", content="vectors", source="flow", is_cropped=False),
         # Statistics of the keypoints; of the mask; of the mask at three frames per second; of the flow.

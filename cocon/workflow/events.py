@@ -15,11 +15,11 @@ from cocon.registry.views import (
     MOTION,
     SILHOUETTE,
     SPARSE_SILHOUETTE,
-    WHOLE,
     shards_of,
     view_named,
 )
 from cocon.versions import STAGES, version_of
+from cocon.workflow.compat.choices import former_whole_views
 from cocon.workflow.evaluated import joined_views
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.lists import as_text
@@ -43,7 +43,7 @@ def views_of_steps(config: Config, dataset: str) -> dict[str, str]:
     views += [SILHOUETTE] * (recipe.clip.follows == "mask" or of_motion)
     views += [SPARSE_SILHOUETTE] * (recipe.clip.follows == "mask" and recipe.evaluation.time_step <= STEP / 2)
     views += [name for name in (MOTION, DIFFERENCES) if recipe.evaluation.motion and shards_of(name) in views]
-    whole = {name: view for view, name in WHOLE.items() if view in views and recipe.clip.follows == "pose"}
+    whole = former_whole_views(config, dataset, views)
     return {view: view for view in (*views, *config.observed_views_of(dataset))} | whole
 
 
@@ -140,16 +140,14 @@ def events(project: Project, dataset: str) -> Job:
     listed = project.lists.listing(dataset).untrimmed
     # Second observers are compared, and points are matched by the frame rate of their own recording.
     reads_table = listed and (listed.second_opinions or any(row.start == row.end for row in listed.events))
-    self_training = config.recipe_of(dataset).evaluation.self_training
     files = {view: paths.instants(dataset, view) for view in views_of_steps(config, dataset)}
     return project.job(
         paths.events(dataset),
         f"timelines of {dataset}",
         {"table": paths.event_table(dataset), "instants": list(files.values())},
-        {"version": STAGES["events"], "views": sorted(files), "evaluation": {"self_training": self_training}},
+        {"version": STAGES["events"], "views": sorted(files)},
         dataset=changed_keys(config.datasets[dataset]) if reads_table else None,
         instants=[f"{view}={file}" for view, file in files.items()],
-        self_training=self_training,
         seen_views=seen_training_views(project, dataset),
         events_first=bool(listed and listed.seconds[1] < _WHOLE * listed.seconds[0]),
         framing=config.recipe_of(dataset).clip.framing,

@@ -75,7 +75,8 @@ def test_marked_ranges_get_features_not_the_stored_chunks() -> None:
         load_config(CONFIG),
         [CONFIG],
     )
-    project = Project(load_config(CONFIG, Path("recordings.yaml")))
+    Path("more.yaml").write_text("recipes: {recordings: {evaluation: {self_training: true}}}")
+    project = Project(load_config(CONFIG, Path("recordings.yaml"), Path("more.yaml")))
     assert project.config.recipe_of("recordings").evaluation.self_training
     assert "--manifest" in features(project, "recordings", "", "random", "rgb").options
 

@@ -12,6 +12,7 @@ from cocon.config.compat.defaults import recipe_as_of
 from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config, load_settings
 from cocon.config.under_snakemake import as_snakemake_reads
+from cocon.workflow.events import views_of_steps
 from cocon.workflow.new_project import start_project
 from cocon.workflow.recipe_choice import PUBLISHED_MODELS, usual_models
 
@@ -115,6 +116,8 @@ def test_the_subject_alone_chooses_the_views_but_in_projects_of_earlier_releases
         name, views = config.datasets["x"].recipe, " ".join(config.views_of("x")[2:])
         recipe = recipe_as_of(release, config, name, [PROGRAM / "config.yaml", settings])
         assert (name, views, recipe.clip.framing, recipe.evaluation.motion) == chosen
+        has_whole = release == "0.8.0" and recipe.clip.framing == "persons"
+        assert ("rgb_whole" in views_of_steps(config, "x")) == has_whole
         Path("results/x/shards").mkdir(exist_ok=True)
 
 

@@ -9,7 +9,7 @@ from pydantic import Field
 from cocon.classifiers.compat.transitions import RULED_OUT, Transitions
 from cocon.classifiers.timelines.curve import NEVER, Curve
 from cocon.classifiers.timelines.files import Record
-from cocon.classifiers.timelines.intervals import holding, merged, positive, runs_of
+from cocon.classifiers.timelines.intervals import holding, merged, runs_of
 from cocon.features.steps.presence import ABSENT
 
 #: s; rival events with less between them follow each other at once
@@ -56,7 +56,7 @@ class FormerDecoding(Record):
         p_N, rival_N = curve.p_NC[:, number], curve.p_NC[:, self.rivals(number)].max(1, initial=NEVER)
         found = []
         for threshold in thresholds:
-            above_E2 = positive(curve.times_N, p_N - np.maximum(rival_N, threshold))
+            above_E2 = _positive(curve.times_N, p_N - np.maximum(rival_N, threshold))
             events_E2 = merged(above_E2, self.pauses[number])
             if self.points[number]:
                 spans = [curve.between(*event) for event in events_E2]
@@ -131,3 +131,10 @@ def _let_meet(first_E2: np.ndarray, second_F2: np.ndarray) -> None:
         if last is not None and event[0] < last[1] + _TOUCH:
             last[1] = event[0] = (last[1] + event[0]) / 2
         last = event
+
+
+def _positive(times_T: np.ndarray, values_T: np.ndarray) -> np.ndarray:
+    """When a curve is above 0. It is linear between its points, and not above 0 at the first and the last."""
+    before = np.flatnonzero(np.diff(values_T > 0))
+    part = values_T[before] / (values_T[before] - values_T[before + 1])
+    return np.reshape(times_T[before] + part * (times_T[before + 1] - times_T[before]), (-1, 2))

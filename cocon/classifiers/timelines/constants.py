@@ -48,16 +48,6 @@ BOUNDARY_REACH = 8
 #: the least peak that is a point event; and the least time to the next, as a share of that in the table
 PEAK, APART = 0.3, 0.6
 
-# ---- Self-training. Not tuned.
-#: mean score above which a found event is learned; the time of other found events stays unknown
-SURE = 0.7
-#: score that no class reaches in time that is learned as background
-QUIET = 0.3
-#: unknown time that is labelled, at most, as a multiple of the annotated: people's labels keep their weight
-MOST_SELF_LABELLED = 3
-#: and at least: less is the gaps between rows, and not worth a second fit
-LEAST_SELF_LABELLED = 0.25
-
 # ---- Still scenes. Definitions, not tuned.
 #: s without motion. A table without background has pauses within its events.
 STILL_SECONDS, STILL_SECONDS_WITHOUT_BACKGROUND = 2.0, 10.0

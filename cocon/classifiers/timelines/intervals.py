@@ -60,13 +60,6 @@ def interpolated(times_N: np.ndarray, times_M: np.ndarray, p_MC: np.ndarray) -> 
     return np.stack([np.interp(times_N, times_M, p_M) for p_M in p_MC.T], axis=1)
 
 
-def positive(times_T: np.ndarray, values_T: np.ndarray) -> np.ndarray:
-    """When a curve is above 0. It is linear between its points, and not above 0 at the first and the last."""
-    before = np.flatnonzero(np.diff(values_T > 0))
-    part = values_T[before] / (values_T[before] - values_T[before + 1])
-    return np.reshape(times_T[before] + part * (times_T[before + 1] - times_T[before]), (-1, 2))
-
-
 def runs_of(flags_N: np.ndarray) -> np.ndarray:
     """The first index and the stop of each run of true flags, (R, 2)."""
     return np.flatnonzero(np.diff(np.r_[False, flags_N, False])).reshape(-1, 2)

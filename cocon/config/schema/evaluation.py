@@ -29,10 +29,7 @@ CHOICE_OF_VIEWS = (
     "views in the ensemble of protocols that read features; all: with the weights of ensemble; best: the "
     "subset that is best on folds of the training videos; weighted: all, with weights learned on such folds"
 )
-SELF_TRAINING = (
-    "the classifier also learns from what has no label: that of timelines from time that is not annotated, "
-    "and that of clips, with ensemble_views: weighted, from training videos"
-)
+SELF_TRAINING = "with ensemble_views: weighted, the classifier of clips also learns from unlabelled videos"
 CHEAPEST_VIEWS = (
     "with ensemble_views: weighted, the model gets a second classifier for `cocon predict --fast`, of cheap "
     "views that do nearly as well as all on folds of the training videos"

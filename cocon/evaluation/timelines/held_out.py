@@ -26,15 +26,13 @@ class HeldOut(NamedTuple):
     """The two sides of a table of events, in some views.
 
     Attributes:
-        training_rows: without the time that shares its context with a test row.
-        training: these rows, in folds.
+        training: the rows to learn from, in folds, without the time that shares its context with a test row.
         tested: the test rows; without an event among them, ``training`` itself.
         shared_recordings: the number of recordings that have rows on both sides.
         tracks: of all recordings.
         projections: of the views.
     """
 
-    training_rows: list[Event]
     training: Annotated
     tested: Annotated
     shared_recordings: int
@@ -66,7 +64,7 @@ class HeldOut(NamedTuple):
         if not (training.watched and tested.watched):
             raise DatasetError("no annotated time could be decoded", "see `cocon shards show --status`")
         projections = {view: each.projection for view, each in features.items()}
-        return cls(own, training, tested, len(shared), tracks, projections)
+        return cls(training, tested, len(shared), tracks, projections)
 
     @property
     def has_test(self) -> bool:

@@ -9,10 +9,11 @@ from typing import Any
 import numpy as np
 
 from cocon.classifiers.costs import cost_of, followed, view_sets
+from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVALUATION, EVENTS, FAST_EVENTS
 from cocon.classifiers.timelines.fit import FULL, PROBE, Effort
-from cocon.classifiers.timelines.learner import Learner
+from cocon.classifiers.timelines.learner import learn
 from cocon.classifiers.view_choice import fast_views
 from cocon.datasets.own.untrimmed.events import Event
 from cocon.evaluation.timelines.failures import failures_of
@@ -51,7 +52,6 @@ def train(
     rows: Sequence[Event],
     features: Mapping[str, StepFeatures],
     framing: str,
-    self_training: bool = False,
     events_first: bool = False,
     frame: FrameSeconds | None = None,
     threads: int = 1,
@@ -65,8 +65,6 @@ def train(
         rows: all annotated time.
         features: by view.
         framing: of the clip; what crops follow is extracted as well.
-        self_training: whether classifiers also learn from unknown time. Those of the folds never do: it
-            would be labelled with what they are tested on.
         events_first: whether only a part of the recordings is stored, and chunks with events were preferred.
         frame: s from one frame of the videos to the next; by default the time step.
         threads: classifiers that are fitted at once; no result depends on it.
@@ -77,19 +75,19 @@ def train(
     Raises:
         DatasetError: there is no event to learn from.
     """
-    full = _Candidate(rows, features, self_training, frame)
+    full = _Candidate(rows, features, frame)
     held_out, seconds, costs = full.held_out, full.frame, _view_sets(list(features), framing)
     training, tested = held_out.training, held_out.tested
     # The longest tasks come first, so that the workers end together.
     tasks: list[Callable[[], Any]] = [
-        partial(full.learner(FULL).learn, rows),
+        partial(full.learn, FULL),
         partial(_by_probes, full, costs),
     ]
     tasks += [partial(full.test, FULL, fold) for fold in range(tested.folds)]
-    (model, self_labelled), (compared, fast, curve), *parts = _side_by_side(tasks, threads)
+    model, (compared, fast, curve), *parts = _side_by_side(tasks, threads)
     prediction, *without = (joined(tested, folds) for folds in zip(*parts, strict=True))
     groups = {row.recording: row.group for row in rows}
-    delivered = full.described(self_labelled, prediction, costs)
+    delivered = full.described(prediction, costs)
     evaluation = Evaluation(
         classes=training.classes,
         held_out="test" if held_out.has_test else training.held_out,
@@ -122,31 +120,28 @@ class _Candidate:
         self,
         rows: Sequence[Event],
         features: Mapping[str, StepFeatures],
-        self_training: bool,
         frame: FrameSeconds | None,
     ) -> None:
-        self.rows, self.features, self.self_training = rows, features, self_training
+        self.rows, self.features = rows, features
         self.held_out = HeldOut.of(rows, features)
         self.frame = frame or self.held_out.training.step
 
     def in_views(self, views: Views) -> "_Candidate":
         if views == tuple(self.features):
             return self
-        return _Candidate(self.rows, {v: self.features[v] for v in views}, self.self_training, self.frame)
+        return _Candidate(self.rows, {v: self.features[v] for v in views}, self.frame)
 
-    def learner(self, effort: Effort) -> Learner:
-        known = self.rows if self.self_training else ()
-        return Learner(self.features, self.held_out.tracks, self.held_out.training, effort, known)
+    def learn(self, effort: Effort) -> StepClassifier:
+        """From all rows, those of the test included."""
+        training = self.held_out.training
+        data = Annotated.of(self.rows, self.held_out.tracks, training.classes, step=training.step)
+        return learn(replace(data, points=training.points), self.features, effort)
 
     def test(self, effort: Effort, fold: int = 0) -> list[Prediction]:
         """Timelines of the test rows or of a fold: with all views, and without each of several sources."""
         held_out, sources = self.held_out, by_source(self.features).values()
         others, own = held_out.pairs()[fold]
-        classifier = (
-            self.learner(effort).learn(held_out.training_rows)[0]
-            if held_out.has_test
-            else fit_fold(others, held_out.projections, effort)
-        )
+        classifier = fit_fold(others, held_out.projections, effort)
         absent = [[], *sources] if len(sources) > 1 else [[]]
         return [predict_without(own, classifier, views) for views in absent]
 
@@ -157,7 +152,6 @@ class _Candidate:
 
     def described(
         self,
-        self_labelled: float,
         prediction: Prediction,
         costs: Mapping[Views, float],
     ) -> Classifier:
@@ -165,7 +159,6 @@ class _Candidate:
             views=tuple(self.features),
             cost=costs[tuple(self.features)],
             figures=measure(self.held_out.tested, prediction, self.frame),
-            self_labelled=self_labelled,
         )
 
 
@@ -184,9 +177,8 @@ def _by_probes(
 
     if views := fast_views(costs, tuple(full.features), score):
         cheap = in_views(views)
-        classifier, self_labelled = cheap.learner(PROBE).learn(full.rows)
         prediction = cheap.test(PROBE)[0] if has_test else cheap.probed
-        fast = classifier, cheap.described(self_labelled, prediction, costs)
+        fast = cheap.learn(PROBE), cheap.described(prediction, costs)
     of_all = full.held_out.predicted(PROBE) if has_test else full.probed
     curve = tuple(learning_curve(full.held_out, of_all, full.frame))
     return tuple(sorted(compared, key=lambda each: each.cost)), fast, curve

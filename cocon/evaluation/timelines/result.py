@@ -61,13 +61,14 @@ class ViewSet(Record):
 
 
 class Classifier(Record):
-    """A delivered classifier, its figures on held-out time, and the seconds that it has labelled itself."""
+    """A classifier of the model, and its figures on held-out time."""
 
     views: tuple[str, ...]
     cost: float
     figures: Figures
-    self_labelled: float
-    temporal_network: bool = False  # true only in files of 0.7.0 and 0.8.0
+    # Only in files up to 0.8.0: the seconds that it has labelled itself, and whether it has a network.
+    self_labelled: float = 0.0
+    temporal_network: bool = False
 
 
 class Source(Record):

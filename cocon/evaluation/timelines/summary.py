@@ -66,7 +66,7 @@ def caveat(evaluation: Evaluation) -> str:
 
 
 def self_training_in_words(evaluation: Evaluation) -> str:
-    """How much time the model has labelled for itself; empty if none."""
+    """How much time a model of an earlier release has labelled for itself; empty if none."""
     if not (seconds := evaluation.delivered.self_labelled):
         return ""
     folds = "" if evaluation.held_out == "test" else "; the classifiers of the folds have not"

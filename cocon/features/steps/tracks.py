@@ -89,11 +89,6 @@ class Track(NamedTuple):
     presence_T: np.ndarray | None = None
     frame: float = 0.0
 
-    def rows_of(self, start: float, end: float) -> slice:
-        """Its steps between two times, s; at least one."""
-        first, stop = np.searchsorted(self.times_T, [start - 1e-6, end - 1e-6]).tolist()
-        return slice(min(first, max(stop, 1) - 1), max(stop, 1))
-
     @property
     def presence(self) -> np.ndarray:
         """At each step, int8 (T,)."""

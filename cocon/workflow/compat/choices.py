@@ -1,4 +1,4 @@
-"""What 0.7.0 and 0.8.0 chose for recordings: settings that are written anew must not extract them again."""
+"""What 0.7.0 and 0.8.0 chose for recordings: their projects must not be computed again."""
 
 import statistics
 from collections import defaultdict
@@ -6,13 +6,14 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from cocon.config import flat, merged
-from cocon.config.compat.releases import is_chosen
+from cocon.config.compat.releases import is_chosen, number, release_for
 from cocon.config.reading import read_file
 from cocon.config.schema import Config
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.untrimmed.events import NONE, Event
 from cocon.datasets.registry import Listing
 from cocon.registry.protocols import STEP
+from cocon.registry.views import WHOLE
 from cocon.workflow.recipe_choice import OF_RECORDINGS, Choice, choice_for, share_of_subject
 from cocon.workflow.subjects import Subjects, without_persons
 
@@ -58,6 +59,13 @@ def former_choice(
         settings = merged(settings, {"recipes": {recipe: {"evaluation": {"motion": True}}}})
     reason = "The release that began this project has chosen so."
     return reason, merged({"datasets": {name: {"recipe": recipe}}}, settings)
+
+
+def former_whole_views(config: Config, dataset: str, views: Sequence[str]) -> dict[str, str]:
+    """The views of the whole picture that stood beside crops of persons, each with that of its encoder."""
+    if config.recipe_of(dataset).clip.follows != "pose" or number(release_for(config, dataset)) > (0, 8, 0):
+        return {}
+    return {name: view for view, name in WHOLE.items() if view in views}
 
 
 def _was_only_quick(events: Sequence[Event], stored: Path | None, name: str) -> bool:

@@ -3,7 +3,7 @@ from itertools import product
 import numpy as np
 import pytest
 
-from cocon.classifiers.compat.decoding import FormerDecoding
+from cocon.classifiers.compat.decoding import FormerDecoding, _positive
 from cocon.classifiers.compat.transitions import Transitions
 from cocon.classifiers.timelines.curve import Curve, TrackScores
 
@@ -42,3 +42,7 @@ def test_in_models_of_0_6_0_classes_that_never_overlap_exclude_each_other() -> N
     assert (first[0, 0], first[0, 1], second[0, 1]) == pytest.approx((0, second[0, 0], 4))
     both = FormerDecoding(**keys, points=(False, False), overlaps=((0, 1),)).events(scores)
     assert both[1][0] == pytest.approx((0.9, 4))
+
+
+def test_boundaries_lie_between_the_points_of_a_curve() -> None:
+    assert _positive(np.arange(5.0), np.array([-1, 3, -1, 1, -1.0])).tolist() == [[0.25, 1.75], [2.5, 3.5]]

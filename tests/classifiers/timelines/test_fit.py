@@ -7,7 +7,7 @@ from cocon.classifiers.timelines import classifier, constants, ridge
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.fit import Effort, fit
-from cocon.classifiers.timelines.learner import with_familiar
+from cocon.classifiers.timelines.learner import learn
 from cocon.evaluation.timelines.prediction import predict
 from cocon.evaluation.timelines.result import measure
 from cocon.features.steps.components import Projection, StepFeatures
@@ -114,12 +114,10 @@ def test_a_stored_classifier_depends_on_no_constant(
     np.testing.assert_allclose(np.concatenate(after.events), np.concatenate(before.events), atol=1e-3)
 
 
-def test_features_that_the_components_do_not_keep_are_unfamiliar(
-    cued: Annotated, fitted: StepClassifier
-) -> None:
+def test_features_that_the_components_do_not_keep_are_unfamiliar(cued: Annotated) -> None:
     known = cued.tracks[0]
     instants = {"rgb": StepFeatures({}, {"v": known.components["rgb"]}, PROJECTIONS["rgb"])}
-    stored = StepClassifier.from_arrays(with_familiar(fitted, instants).arrays())
+    stored = StepClassifier.from_arrays(learn(cued, instants, Effort(200, 20, 16)).arrays())
     strange = known._replace(components={"rgb": known.components["rgb"] / 2})
     assert (stored.unfamiliar_views([known]), stored.unfamiliar_views([strange])) == ([], ["rgb"])
 

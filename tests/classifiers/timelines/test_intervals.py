@@ -2,7 +2,7 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cocon.classifiers.timelines.intervals import best_overlaps, covered, holding, merged, positive
+from cocon.classifiers.timelines.intervals import best_overlaps, covered, holding, merged
 
 SECONDS = np.arange(60) + 0.5
 intervals = st.lists(st.tuples(st.integers(0, 45), st.integers(1, 12)), max_size=8).map(
@@ -22,7 +22,3 @@ def test_against_counting_seconds(first: np.ndarray, second: np.ndarray) -> None
     assert np.array_equal(covered(one, second), (shown(second) & shown(first).any(0)).sum(1))
     iou_FE = (shown(other)[:, None] & shown(one)).sum(2) / (shown(other)[:, None] | shown(one)).sum(2)
     assert np.allclose(best_overlaps(one, other)[1], iou_FE.max(1, initial=0))
-
-
-def test_boundaries_lie_between_the_points_of_a_curve() -> None:
-    assert positive(np.arange(5.0), np.array([-1, 3, -1, 1, -1.0])).tolist() == [[0.25, 1.75], [2.5, 3.5]]

@@ -11,7 +11,6 @@ from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.curve import Curve
 from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.classifiers.timelines.fit import Effort
-from cocon.classifiers.timelines.self_training import pseudo_labelled
 from cocon.datasets.own.untrimmed.events import Event
 from cocon.datasets.own.untrimmed.unmarked import gaps
 from cocon.evaluation.metrics import Task
@@ -136,7 +135,7 @@ def test_test_rows_beside_training_rows_get_a_gap_and_a_caveat() -> None:
     rows, instants = made_up("ab")
     rows = [row._replace(split="test") if row.recording == "b" and row.start >= 85 else row for row in rows]
     held_out = HeldOut.of(rows, instants)
-    assert max(row.end for row in held_out.training_rows if row.recording == "b") == pytest.approx(82.03)
+    assert held_out.training.known_K2[-1, 1] - held_out.training.offsets["b"] == pytest.approx(82.03)
     said = caveat(train(rows, instants, framing="whole", events_first=True)[0])
     assert "Test rows share 1 recording with training rows" in said
     assert "on whole recordings the precision will be lower" in said
@@ -179,14 +178,3 @@ def test_a_model_has_all_views_and_cost_chooses_only_the_fast_ones() -> None:
 
 def test_there_is_no_fast_classifier_that_loses_much() -> None:
     assert list(train(*made_up("abc", noise={"rgb": 30, "flow": 0.15}), "whole")[1]) == [EVENTS]
-
-
-def test_self_training_labels_unknown_time_and_never_a_test_recording() -> None:
-    rows, instants = made_up("abcd", tested="d")
-    rows = [row for row in rows if row.recording in "ab" or (row.recording == "d" and row.end < 50)]
-    evaluation, classifiers = train(rows, instants, framing="whole", self_training=True)
-    assert 100 < evaluation.delivered.self_labelled < 140
-    guessed = pseudo_labelled(rows, recordings_in(instants), classifiers[EVENTS], CLASSES)
-    assert {row.recording for row in guessed} == {"c"}
-    groomed = [row[1:3] for row in guessed if row.label == "groom" and row.end < 40]
-    assert groomed == [pytest.approx((5.03, 13.11), abs=0.25)]

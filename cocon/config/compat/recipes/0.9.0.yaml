@@ -108,7 +108,6 @@ recordings:
   evaluation:
     pretrainings: [random, cmc]
     protocols: [segmentation]
-    self_training: true
     skeleton: true
     motion: true
 recordings_cropped:
@@ -164,7 +163,6 @@ recordings_cropped:
   evaluation:
     pretrainings: [random, cmc_sync]
     protocols: [segmentation]
-    self_training: true
     skeleton: true
 signals:
   clip: {blocks: 4, frames_per_block: 1, stride: 5, predicted_blocks: 2, framing: whole}
@@ -182,7 +180,6 @@ signals:
   evaluation:
     pretrainings: [random, cmc]
     protocols: [segmentation]
-    self_training: true
 large:
   extraction:
     as_displayed: true
