@@ -165,7 +165,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # keypoint tracks or sensors of untrimmed recordings, as --view sets them: {gyro: {files: gyro, rate: 50,
     # training_only: false}} [for any name: files, rate, training_only]
     observed: {}
-    max_hours: 10  # hours that are extracted, at most: half a sample, then chunks with events [number > 0]
+    max_hours: 10  # largest number of hours that are extracted: half a sample, then chunks with events [number > 0]
     columns:  # how the table is read, where its names are unusual; --column sets it
       video: ''  # the column with the video
       # the columns, tiers or Label Studio's tags with the labels; tier: the names of ELAN's tiers are the labels [list,

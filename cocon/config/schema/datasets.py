@@ -325,7 +325,7 @@ class FolderDataset(_Dataset):
     max_hours: float = Field(
         10,
         gt=0,
-        description="hours that are extracted, at most: half a sample, then chunks with events",
+        description="largest number of hours that are extracted: half a sample, then chunks with events",
     )
     budget_by_rows: bool = Field(
         False,
