@@ -156,7 +156,9 @@ def test_only_commands_that_use_an_environment_name_one(repository: Path):
         for text in re.split(r"^ *(?:rule|checkpoint)(?: \w+)?:$", path.read_text(), flags=re.M)[1:]:
             if "shell:" not in text:
                 continue
-            expected = ["bind_wildcards(extraction.environment)"] if "python=bind_wildcards(" in text else []
+            expected = [
+                f"{bind}(extraction.environment)" for bind in re.findall(r"python=(bind_\w+)\(", text)
+            ]
             assert re.findall(r"^ *conda:\n *(.+)$", text, re.M) == expected, text
             rules += 1
     assert rules > 20
