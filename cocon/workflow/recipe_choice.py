@@ -100,8 +100,8 @@ def choice_for(config: Config, name: str, videos: Sequence[Video], subjects: Sub
     share, mask = share_of_subject(videos), usual.extraction.mask
     if is_other:
         has_mask = mask.backend == "motion" or 0 < share < _ONE_BODY
-    else:
-        has_mask = "backend" in mask.model_fields_set
+    else:  # the user has asked for it
+        has_mask = "backend" in mask.model_fields_set or "pose" not in config.views
     unused = {"pose": is_other, "mask": not has_mask}
     views = [view for view in config.views if not unused.get(view)] or list(config.views)
     keys: dict[str, Any] = {"extraction": {"mask": {"backend": "motion"}}} if is_other and has_mask else {}

@@ -121,6 +121,13 @@ def test_the_subject_alone_chooses_the_views_but_in_projects_of_earlier_releases
         Path("results/x/shards").mkdir(exist_ok=True)
 
 
+def test_persons_keep_their_mask_where_it_is_chosen_in_the_place_of_pose(tmp_path: Path) -> None:
+    (videos, table), settings = recorded(tmp_path, 50), tmp_path / "x.yaml"
+    config = load_settings().model_copy(update={"views": ["rgb", "mask"]})
+    start_project(config, "x", videos, settings, print, table=table, subjects="persons")
+    assert yaml.safe_load(settings.read_text())["datasets"]["x"]["views"] == ["rgb", "mask"]
+
+
 def test_pretrained_models_are_the_default_of_clips_alone(tmp_path: Path) -> None:
     videos, table = recorded(tmp_path, 30)
     assert usual_models(videos, table) == usual_models(videos, None) == ()
