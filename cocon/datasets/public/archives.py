@@ -2,10 +2,10 @@
 
 import lzma
 import os
+import shutil
 import stat
 import struct
 import tarfile
-import tempfile
 import zipfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator
@@ -85,14 +85,13 @@ def check_reader(name: str) -> None:
         ) from error
 
 
-def unpack(archive: Path, take: Callable[[Member], bool]) -> int:
+def unpack(archive: Path, take: Callable[[Member], bool], scratch: Path) -> int:
     """Offer the members of an archive, and of the archives in it, to be written.
-
-    Inner archives are copied out one at a time and removed again.
 
     Args:
         archive: zip, tar or rar.
         take: says whether a member is wanted, and may write it, to a path that is not made from its name.
+        scratch: a folder into which inner archives are copied, one at a time. It is removed afterwards.
 
     Returns:
         How many wanted members the archive has.
@@ -101,7 +100,7 @@ def unpack(archive: Path, take: Callable[[Member], bool]) -> int:
         DatasetError: the archive is damaged, or this kind of archive cannot be read here.
     """
     try:
-        return _unpack(archive, take)
+        return _unpack(archive, take, scratch)
     except _DAMAGED as error:
         if no_room(error):
             raise DatasetError(
@@ -113,6 +112,8 @@ def unpack(archive: Path, take: Callable[[Member], bool]) -> int:
             "if it is damaged, delete it and download it again; otherwise unpack it with another tool, "
             "and give the folder to `cocon data get NAME --from FOLDER`",
         ) from error
+    finally:
+        shutil.rmtree(scratch, ignore_errors=True)
 
 
 def read_members(archive: Path) -> Iterator[Member]:
@@ -130,7 +131,7 @@ def read_members(archive: Path) -> Iterator[Member]:
     return _read_zip(archive) if zipfile.is_zipfile(archive) else _read_tar(archive)
 
 
-def _unpack(archive: Path, take: Callable[[Member], bool], depth: int = 0) -> int:
+def _unpack(archive: Path, take: Callable[[Member], bool], scratch: Path, depth: int = 0) -> int:
     if depth > _DEEPEST:
         raise ValueError(f"there are more than {_DEEPEST} nested archives")
     count = 0
@@ -138,10 +139,9 @@ def _unpack(archive: Path, take: Callable[[Member], bool], depth: int = 0) -> in
         if take(member):
             count += 1
         elif is_archive(member.name.name):
-            with tempfile.TemporaryDirectory(dir=archive.parent, prefix=".inner-") as scratch:
-                # Its name is ours: nothing of the member's becomes a path.
-                member.write(Path(scratch) / "archive")
-                count += _unpack(Path(scratch) / "archive", take, depth + 1)
+            inner = scratch / str(depth)  # its name is ours: nothing of the member's becomes a path
+            member.write(inner)
+            count += _unpack(inner, take, scratch, depth + 1)
     return count
 
 

@@ -30,6 +30,8 @@ log = logging.getLogger(__name__)
 _BLOCK = 1 << 20
 #: lies among the archives from the start of a download to its end
 _UNFINISHED = ".unfinished"
+#: lies among them too, with the archives that are inside others: the user's folders are only read
+_INNER = ".inner"
 Place = Callable[[str], Path | None]
 """From the name of a file, without any folder, to where it belongs; None if it is not needed."""
 
@@ -63,7 +65,7 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
         with file_lock(store / ".lock", blocking=False):
             (store / _UNFINISHED).touch()
             if own:
-                receipts = _take_own(settings, known.download, own)
+                receipts = _take_own(settings, known.download, store, own)
             else:
                 receipts = _take_published(settings, known.download, store, keep)
     except BlockingIOError:
@@ -110,7 +112,7 @@ def _is_whole(settings: Any) -> bool:
 
 def _take_published(settings: Any, published: Download, store: Path, keep: bool) -> list[dict[str, Any]]:
     """Lists first: they decide what is wanted of the archives."""
-    lists = _Taking(_list_place(settings, published))
+    lists = _Taking(store, _list_place(settings, published))
     receipts = _receive_all(published.lists, store, settings.lists, lists, keep)
     if published.bytes_per_video:
         known = source(settings.kind)
@@ -118,7 +120,7 @@ def _take_published(settings: Any, published: Download, store: Path, keep: bool)
         to_get = sum(not video.path.is_file() for video in listed) - known.official.may_lack * len(listed)
         _need_room(settings.videos, int(to_get * published.bytes_per_video), known.title)
     parts = published.parts(lambda archive: _obtain((archive,), store)[0])
-    videos = _Taking(_video_place(settings), published.is_replacement)
+    videos = _Taking(store, _video_place(settings), published.is_replacement)
     begun = any(any(store.glob(f"{archive.name}*")) for part in parts for archive in part)
     if begun or not _is_whole(settings):  # else the videos are the user's, and only their lists were missing
         receipts += _receive_all(parts, store, settings.videos, videos, keep)
@@ -127,12 +129,12 @@ def _take_published(settings: Any, published: Download, store: Path, keep: bool)
     return receipts
 
 
-def _take_own(settings: Any, published: Download, paths: Sequence[Path]) -> list[dict[str, Any]]:
+def _take_own(settings: Any, published: Download, store: Path, paths: Sequence[Path]) -> list[dict[str, Any]]:
     # What a file is follows from its path below what was given, and the name of that.
     files = {file: file.relative_to(path.parent) for path in paths for file in _files(path)}
     taken = dict.fromkeys(sorted(files), 0)
     for wanted in (partial(_list_place, published=published), _video_place):
-        taking = _Taking(wanted(settings), published.is_replacement)
+        taking = _Taking(store, wanted(settings), published.is_replacement)
         # First what lies in its place, archives last: whatever is taken can then be compared with.
         for file in sorted(taken, key=lambda file: (is_archive(file.name), taking.is_elsewhere(file))):
             taken[file] += taking.take(file, files[file])
@@ -152,7 +154,9 @@ def _files(path: Path) -> Iterator[Path]:
     if path.is_file():
         yield path
     elif path.is_dir():
-        yield from (file for file in path.rglob("*") if file.is_file())
+        # Unlike rglob, it bears that another job removes a folder meanwhile.
+        found = (Path(folder, name) for folder, _, names in os.walk(path) for name in names)
+        yield from filter(Path.is_file, found)
     else:
         raise DatasetError(f"there is no {path}", "pass archives, or folders with archives or videos")
 
@@ -255,6 +259,7 @@ class _Taking:
     they differ, and no replacement comes for them, both are named by :attr:`conflicts`.
 
     Args:
+        store: the folder of the data set's archives, whose lock is held.
         place: decides by a file's name.
         is_replacement: decides by the path of a file, or by those of an archive and of its member.
 
@@ -262,7 +267,10 @@ class _Taking:
         conflicts: by their place, pairs of files that differ, where it is unknown which one is intact.
     """
 
-    def __init__(self, place: Place, is_replacement: Callable[[PurePath], bool] = lambda path: False) -> None:
+    def __init__(
+        self, store: Path, place: Place, is_replacement: Callable[[PurePath], bool] = lambda path: False
+    ) -> None:
+        self._scratch = store / _INNER
         self._place = place
         self._is_replacement = is_replacement
         self._taken: dict[Path, tuple[bool, str, bool]] = {}
@@ -287,7 +295,9 @@ class _Taking:
             known_as: the part of its path that identifies the file.
         """
         if is_archive(path.name):
-            return unpack(path, partial(self._offer, path, known_as))
+            return unpack(path, partial(self._offer, path, known_as), self._scratch)
+        if self._place(path.name) is None:  # it may be another job's, and gone by now
+            return 0
         member = Member(PurePosixPath(path.name), path.stat().st_size, _blocks(path))
         return int(self._offer(path, known_as, member))
 

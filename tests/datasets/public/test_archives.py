@@ -32,7 +32,7 @@ def unpacked(folder: Path, content: bytes, name: str = "archive") -> int:
             member.write(folder / "out" / member.name.name)
         return wanted
 
-    return unpack(put(folder / name, content), take)
+    return unpack(put(folder / name, content), take, folder / "scratch")
 
 
 @pytest.mark.parametrize("kind", ["rar", "zip", "tar", "tar.gz"])

@@ -177,6 +177,28 @@ def test_a_folder_of_the_users_own(tmp_path: Path) -> None:
     assert contents(settings.videos) == HMDB_VIDEOS
 
 
+def test_a_folder_of_the_users_own_is_only_read_and_may_change_meanwhile(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Two data sets may come from one folder at once, and it may be read-only."""
+    own, settings = tmp_path / "own", public("hmdb51", tmp_path / "data")
+    for name, content in zip(("a.rar", "b.rar"), hmdb51_archives(HMDB_VIDEOS, HMDB_LISTS), strict=True):
+        put(own / name, content)
+    passing = put(own / "c.crdownload", b"")
+    left_by_a_killed_run = put(settings.videos.parent / "archives" / ".inner" / ".1.unpacking", b"")
+    write, seen = module.Member.write, set()
+
+    def watched(member: module.Member, target: Path) -> None:
+        passing.unlink(missing_ok=True)
+        write(member, target)
+        seen.update(path.name for path in own.iterdir())
+
+    monkeypatch.setattr(module.Member, "write", watched)
+    assert get(settings, own=[own])["videos"] == 6
+    assert seen == {"a.rar", "b.rar"}
+    assert not left_by_a_killed_run.parent.exists()
+
+
 @pytest.mark.parametrize("lacking", ["nothing", "first server", "libarchive"])
 def test_ucf101_is_a_rar_or_else_the_flat_zip_of_a_mirror(
     server: FileServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, lacking: str
