@@ -23,7 +23,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.registry import list_videos
 from cocon.evaluation.summary import means_over_splits, read_summary
 from cocon.files import write_csv
-from cocon.workflow.subjects import settings_of_subjects
+from cocon.workflow.recipe_choice import without_persons
 
 _SECONDS = 3
 _EVENTS = {
@@ -65,7 +65,7 @@ def settings(section: dict[str, Any]) -> dict[str, dict[str, Any]]:
     config, videos = load_config(PROGRAM / "config.yaml"), list_videos(FolderDataset(**section))
     changes = {
         "whole": {"datasets": {"whole": {"views": ["rgb", "flow"]}}},
-        "mask": settings_of_subjects(config, "mask", "small", videos, print, subjects="other"),
+        "mask": without_persons(config, "mask", "small", videos)[1],
     }
     return {
         name: merged({"datasets": {name: section}, "recipes": {"small": _SHORT}}, change)

@@ -1,6 +1,5 @@
 """Starts a project, for ``cocon run FOLDER`` and for ``fit``: its table, its settings and its targets."""
 
-import logging
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
@@ -18,7 +17,6 @@ from cocon.datasets.own.folder_table import table_from_folder, table_from_videos
 from cocon.datasets.own.unlabelled import has_report
 from cocon.datasets.own.untrimmed.observed import with_own_files
 from cocon.datasets.own.untrimmed.rows import has_times
-from cocon.datasets.own.untrimmed.time_step import TimeStep
 from cocon.datasets.registry import Listing, listing_of
 from cocon.errors import ConfigError
 from cocon.files import write_text
@@ -33,14 +31,12 @@ from cocon.workflow.recipe_choice import (
     PUBLISHED_MODELS,
     RECIPE,
     choice_for,
-    shows_recordings,
-    usual_models,
-    why_not_to_choose,
+    sign_of_recordings,
+    why_clips,
+    without_persons,
 )
-from cocon.workflow.subjects import Subjects, settings_of_subjects, subjects_in
-from cocon.workflow.time_step import kept_step, keys_of_step, needed_step
-
-log = logging.getLogger(__name__)
+from cocon.workflow.subjects import Subjects, share_of_subject, subjects_in
+from cocon.workflow.time_step import keys_of_step, step_for
 
 
 def start_project(
@@ -88,85 +84,74 @@ def start_project(
     """
     workdir, written = settings.parent, settings.with_suffix(".csv")
     results, is_new = workdir / config.results / name, overwrite or not settings.exists()
-    views = views or GivenViews()
-    if isinstance(videos, Path) and holds_signals(videos, table, views):
-        if published_models:
-            raise ConfigError(f"pretrained models need videos, and {videos} has only tracks or sensors")
-        if not is_new:
-            return []
-        new, targets = _of_signals(
-            config, name, videos, table, settings, recipe or OF_SIGNALS, columns, views
-        )
-        _write(new, settings, videos, overrides, overwrite)
-        tell(f"{settings}: new, with the recipe '{new.recipe}'")
-        return targets
-    is_there = written.exists() and not overwrite
-    if is_new:  # before anything is written, so that other options still count
-        check_recipe(config, recipe or RECIPE)
-        models, why_models = published_models or (), "You have named the pretrained models."
-        if published_models is None:
-            known = table or (written if is_there else None)
-            models, why_models = _models(videos, known, columns, results, overwrite)
-        check_available(models if download and not overwrite and not views else ())
     folder, found = (videos, None) if isinstance(videos, Path) else table_from_videos(videos)
-    named = Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True)
-    if not table and not is_there:
+    views = views or GivenViews()
+    of_signals = not found and holds_signals(folder, table, views)
+    if of_signals and published_models:
+        raise ConfigError(f"pretrained models need videos, and {folder} has only tracks or sensors")
+    own_table, table = bool(table), table if table or of_signals else written
+    lacks_table = not (own_table or of_signals) and (overwrite or not written.exists())
+    keys = {"kind": "folder", "recipe": recipe or (OF_SIGNALS if of_signals else RECIPE), "shards": 1}
+    if named := Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True):
+        keys["columns"] = named
+    new, models = NewSettings(name, keys, folder, table, workdir), published_models or ()
+    if is_new:  # before anything is written, so that other options still count
+        if new.recipe not in config.recipes:
+            raise ConfigError(f"there is no recipe '{new.recipe}'", f"there are: {', '.join(config.recipes)}")
+        if of_signals:
+            _choose_signals(new, views)
+        else:
+            # Beside given videos there may be others that must not be learned from.
+            whole_folder = not found and is_chosen("use_unlabelled", results)
+            _choose_listing(new, views, None if lacks_table else table, own_table, whole_folder)
+            reason, models = _models(published_models, new.section.untrimmed, results, overwrite)
+            new.choose_for_dataset(reason, published_models=list(models))
+        check_available(models if download and not overwrite else ())
+    if lacks_table:
         found = found or table_from_folder(folder, by_content=True)
         found.write(written)
         tell(found.describe(written))
     if not is_new:
         return []
 
-    keys = {"kind": "folder", "recipe": recipe or RECIPE, "shards": 1}
-    read = {"columns": named} if named else {}
-    new = NewSettings(name, {**keys, **_paths(folder, table or written, workdir), **read})
-    section = FolderDataset.model_validate({**keys, "videos": folder, "table": table or written, **read})
-    # Beside given videos there may be others that must not be learned from.
-    whole_folder = isinstance(videos, Path) and is_chosen("use_unlabelled", results)
-    section = _choose_listing(new, section, own_table=bool(table), whole_folder=whole_folder)
-    if views:
-        if not section.untrimmed:
-            raise ConfigError(ONLY_FOR_RECORDINGS)
-        observed = views.on_top_of({})
-        new.choose_for_dataset("You have given these tracks or sensors.", observed=observed)
-        section = FolderDataset.model_validate(section.model_dump() | {"observed": observed})
-    listing = listing_of(section)
-
     def tell_and_note(finding: str) -> None:
         tell(finding)
         new.choose(f"{finding}.", {})
 
-    is_stored = settings.exists() and (results / "shards").exists()
-    step = TimeStep(STEP, "")
-    if listing.untrimmed and is_chosen("time_step", results):
-        step = kept_step(settings, name) if is_stored else needed_step(listing.untrimmed)
-    look = partial(subjects_in, config, name, RECIPE, listing.stored, tell_and_note, download)
-    if fixed := _fixed_recipe(config, recipe, bool(listing.untrimmed) and is_chosen("recipe", results)):
-        new.choose_for_dataset(fixed[1], recipe=fixed[0])
-    elif is_chosen("crops", results):
-        new.choose(*choice_for(config, name, listing.stored, subjects or look()))
-    else:
-        stored = settings if is_stored else None
-        new.choose(*former_choice(config, name, listing, results, stored, step.seconds, subjects, look))
-    recipe = new.recipe
-    kept = recipe_as_of(release_of(results), config, recipe, [first_file(workdir)])
-    config = config.model_copy(update={"recipes": config.recipes | {recipe: kept}})
-
-    _choose_models(new, config, models, why_models)
-    _choose_shards(new, listing)
+    listing = listing_of(new.section)
+    stored = settings if settings.exists() and (results / "shards").exists() else None
+    step = step_for(listing.untrimmed if is_chosen("time_step", results) else None, stored, name)
+    look = partial(subjects_in, name=name, videos=listing.stored, tell=tell_and_note, download=download)
+    if not of_signals:
+        if reason := "You have named the recipe." if recipe else why_clips(config, listing, results):
+            new.choose_for_dataset(reason, recipe=new.recipe)
+            kept = recipe_as_of(release_of(results), config, new.recipe, [first_file(workdir)])
+            config = config.model_copy(update={"recipes": config.recipes | {new.recipe: kept}})
+            if (subjects or (is_chosen("subjects", results) and look(config, new.recipe))) == "other":
+                new.choose(*without_persons(config, name, new.recipe, listing.stored))
+        elif is_chosen("crops", results):
+            subjects = subjects or look(config, RECIPE)
+            new.choose(*choice_for(config, name, listing.stored, subjects, share_of_subject(listing.stored)))
+        else:
+            former = config, name, listing, results, stored, step.seconds, subjects
+            new.choose(*former_choice(*former, partial(look, config, RECIPE)))
+        _choose_shards(new, listing)
+    if models and config.device != "cpu" and find_gpus().cards:
+        reason = "This machine has a GPU, and in int8 the pretrained models would run on the CPU."
+        new.choose_for_recipe(reason, extraction={"published": {"precision": "float32"}})
+    kept = recipe_as_of(release_of(results), config, new.recipe, [first_file(workdir)])
     if step.seconds < STEP and "time_step" not in kept.evaluation.model_fields_set:
-        finer = keys_of_step(kept, step.seconds)
+        finer = keys_of_step(None if of_signals else kept, step.seconds)
         new.choose_for_recipe(f"The time step is {step.seconds:.2g} s, since {step.reason}.", **finer)
         kept = Recipe.model_validate(merged(kept.model_dump(by_alias=True, exclude_unset=True), finer))
     _choose_batches(new, kept, listing)
-    if fixed and (subjects or is_chosen("subjects", results)):
-        given = config, name, recipe, listing.stored, tell_and_note
-        if without_persons := settings_of_subjects(*given, subjects=subjects, download=download):
-            new.choose("Without persons there is no pose, and what moves is the subject.", without_persons)
-    _write(new, settings, folder, overrides, overwrite)
+    targets, recipe = targets_of(name, new.section, listing), new.recipe
+    if overrides:
+        new.choose("These come from the call of `fit`.", overrides)
+    write_text(settings, new.text(is_kept=not overwrite))
     pretrained = f" and the pretrained models {', '.join(models)}" if models else ""
     tell(f"{settings}: new, with the recipe '{recipe}'{pretrained}")
-    return targets_of(name, section, listing)
+    return targets
 
 
 def targets_of(name: str, section: FolderDataset, listing: Listing) -> list[str]:
@@ -177,111 +162,46 @@ def targets_of(name: str, section: FolderDataset, listing: Listing) -> list[str]
     ]
 
 
-def _fixed_recipe(config: Config, named: str | None, of_recordings: bool) -> tuple[str, str] | None:
-    """The recipe and its reason, unless recordings are looked at for it."""
-    if named:
-        return named, "You have named the recipe."
-    if not of_recordings:
-        return RECIPE, "This is the usual recipe, for up to some hundred clips."
-    if reason := why_not_to_choose(config):
-        log.warning(reason)
-        return RECIPE, reason
-    return None
-
-
-def _write(
-    new: NewSettings, path: Path, folder: Path, overrides: Mapping[str, Any] | None, of_fit: bool
-) -> None:
-    if overrides:
-        new.choose("These come from the call of `fit`.", overrides)
-    write_text(path, new.text(folder, is_kept=not of_fit))
-
-
-def _of_signals(
-    config: Config,
-    name: str,
-    folder: Path,
-    table: Path | None,
-    settings: Path,
-    recipe: str,
-    columns: Mapping[str, Any] | None,
-    views: GivenViews,
-) -> tuple[NewSettings, list[str]]:
-    """The settings and the targets of a data set without videos."""
-    check_recipe(config, recipe)
-    keys = {"kind": "folder", "recipe": recipe, "shards": 1, "untrimmed": True}
-    keys["observed"] = views.on_top_of({name_of_view(folder): ObservedView()})
-    if named := Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True):
-        keys["columns"] = named
-    section = FolderDataset.model_validate(keys | {"videos": folder, "table": table})
-    with with_own_files(section):
-        if not has_times(section):
-            raise ConfigError(
-                ONLY_FOR_RECORDINGS, "give --table a file with the columns video,start,end,label"
-            )
-    new, listing = NewSettings(name, keys | _paths(folder, table, settings.parent)), listing_of(section)
-    new.choose("The folder has no videos, so its tracks or channels are the recordings.", {})
-    assert listing.untrimmed
-    is_stored = settings.exists() and (settings.parent / config.results / name / "shards").exists()
-    step = kept_step(settings, name) if is_stored else needed_step(listing.untrimmed)
-    if step.seconds < STEP and "time_step" not in config.recipes[recipe].evaluation.model_fields_set:
-        reason = f"The time step is {step.seconds:.2g} s, since {step.reason}."
-        new.choose_for_recipe(reason, evaluation={"time_step": step.seconds})
-    _choose_batches(new, config.recipes[recipe], listing)
-    return new, targets_of(name, section, listing)
-
-
-def _paths(folder: Path, table: Path | None, workdir: Path) -> dict[str, str]:
-    """The keys ``videos`` and ``table``, as the workflow finds them from its folder."""
-    if workdir != Path():
-        folder = folder.absolute()
-        table = table and (Path(table.name) if table.parent == workdir else table.absolute())
-    return {"videos": str(folder)} | ({"table": str(table)} if table else {})
-
-
-def _models(
-    videos: Path | Sequence[Video],
-    table: Path | None,
-    columns: Mapping[str, Any] | None,
-    results: Path,
-    overwrite: bool,
-) -> tuple[Sequence[str], str]:
-    """The pretrained models where the user names none, and why."""
-    if results.exists() and not overwrite:  # their settings were deleted
-        return (), "Results that exist get no further views unasked."
-    if (
-        isinstance(videos, Path)
-        and is_chosen("published_models", results)
-        and not usual_models(videos, table, columns)
-    ):
-        return (), "Pretrained models do not improve the timelines of recordings."
-    return PUBLISHED_MODELS, "Pretrained models, as further views, improve the labels of clips."
+def _choose_signals(new: NewSettings, views: GivenViews) -> None:
+    reason = "The folder has no videos, so its tracks or channels are the recordings."
+    observed = views.on_top_of({name_of_view(new.folder): ObservedView()})
+    new.choose_for_dataset(reason, untrimmed=True, observed=observed)
+    with with_own_files(new.section):
+        if has_times(new.section):
+            return
+    raise ConfigError(ONLY_FOR_RECORDINGS, "give --table a file with the columns video,start,end,label")
 
 
 def _choose_listing(
-    new: NewSettings, section: FolderDataset, *, own_table: bool, whole_folder: bool
-) -> FolderDataset:
-    """Which videos are used, and whether as clips or as recordings; returns the section with these keys."""
-    reasons = {}
+    new: NewSettings, views: GivenViews, table: Path | None, own_table: bool, whole_folder: bool
+) -> None:
+    """Which videos are used, and whether as clips or as recordings; by the table, if there is one yet."""
+    if whole_folder and (sign := sign_of_recordings(new.section.model_copy(update={"table": table}))):
+        new.choose_for_dataset(f"The videos are stored whole, as recordings, since {sign}.", untrimmed=True)
+        if views:
+            new.choose_for_dataset("You have given these tracks or sensors.", observed=views.on_top_of({}))
+        return
+    if views:
+        raise ConfigError(ONLY_FOR_RECORDINGS)
     if own_table:
-        reasons["auto_split"] = "If your table has no column split, a quarter of its groups is tested."
+        reason = "If your table has no column split, a quarter of its groups is tested."
+        new.choose_for_dataset(reason, auto_split=True)
     if whole_folder:
-        reasons["use_unlabelled"] = (
-            "Videos of the folder that the table lacks are learned from, without a label."
-        )
-        if shows_recordings(section.model_copy(update=dict.fromkeys(reasons, True))):
-            sign = "the table has times" if has_times(section) else "they are long and have no labels"
-            reasons = {"untrimmed": f"The videos are stored whole, as recordings, since {sign}."}
-    for key, reason in reasons.items():
-        new.choose_for_dataset(reason, **{key: True})
-    return section.model_copy(update=dict.fromkeys(reasons, True))
+        reason = "Videos of the folder that the table lacks are learned from, without a label."
+        new.choose_for_dataset(reason, use_unlabelled=True)
 
 
-def _choose_models(new: NewSettings, config: Config, models: Sequence[str], reason: str) -> None:
-    new.choose_for_dataset(reason, published_models=list(models))
-    if models and config.device != "cpu" and find_gpus().cards:
-        reason = "This machine has a GPU, and in int8 the pretrained models would run on the CPU."
-        new.choose_for_recipe(reason, extraction={"published": {"precision": "float32"}})
+def _models(
+    named: Sequence[str] | None, of_recordings: bool, results: Path, overwrite: bool
+) -> tuple[str, Sequence[str]]:
+    """A reason, and the pretrained models."""
+    if named is not None:
+        return "You have named the pretrained models.", named
+    if results.exists() and not overwrite:  # their settings were deleted
+        return "Results that exist get no further views unasked.", ()
+    if of_recordings and is_chosen("published_models", results):
+        return "Pretrained models do not improve the timelines of recordings.", ()
+    return "Pretrained models, as further views, improve the labels of clips.", PUBLISHED_MODELS
 
 
 def _choose_shards(new: NewSettings, listing: Listing) -> None:
@@ -304,9 +224,3 @@ def _choose_batches(new: NewSettings, recipe: Recipe, listing: Listing) -> None:
     if smaller := {stage: {"batch_size": training} for stage, size in batches.items() if size > training > 0}:
         what = "chunks" if listing.untrimmed else "videos"
         new.choose_for_recipe(f"The {what} to pretrain on do not fill a larger batch.", pretraining=smaller)
-
-
-def check_recipe(config: Config, recipe: str) -> None:
-    """Raise a ConfigError unless the configuration has a recipe of this name."""
-    if recipe not in config.recipes:
-        raise ConfigError(f"there is no recipe '{recipe}'", f"there are: {', '.join(config.recipes)}")

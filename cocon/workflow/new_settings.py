@@ -10,6 +10,7 @@ from typing import Any
 import yaml
 
 from cocon.config import flat, merged
+from cocon.config.schema import FolderDataset
 from cocon.text.terminal import printable
 
 _WIDTH = 100
@@ -21,12 +22,27 @@ class NewSettings:
     Args:
         name: of its data set.
         section: the keys of that data set that need no reason; ``recipe`` is one.
+        folder: of its videos.
+        table: of them, if they have one.
+        workdir: where the workflow runs, which the paths in the file start from.
     """
 
-    def __init__(self, name: str, section: Mapping[str, Any]) -> None:
-        self.name = name
-        self._document: dict[str, Any] = {"datasets": {name: dict(section)}}
+    def __init__(
+        self, name: str, section: Mapping[str, Any], folder: Path, table: Path | None, workdir: Path
+    ) -> None:
+        self.name, self.folder, self._table = name, folder, table
+        if workdir != Path():
+            folder = folder.absolute()
+            table = table and (Path(table.name) if table.parent == workdir else table.absolute())
+        paths = {"videos": str(folder)} | ({"table": str(table)} if table else {})
+        self._document: dict[str, Any] = {"datasets": {name: {**section, **paths}}}
         self._reasons: list[tuple[str, dict[str, Any]]] = []
+
+    @property
+    def section(self) -> FolderDataset:
+        """The data set as chosen so far, with the paths as they were given."""
+        paths = {"videos": self.folder, "table": self._table}
+        return FolderDataset.model_validate(self._document["datasets"][self.name] | paths)
 
     @property
     def recipe(self) -> str:
@@ -46,15 +62,10 @@ class NewSettings:
         """The same for keys of its recipe, once that is chosen: ``clip={"stride": 2}``."""
         self.choose(reason, {"recipes": {self.recipe: sections}})
 
-    def text(self, folder: Path, *, is_kept: bool) -> str:
-        """The file: reasons, keys and an example.
-
-        Args:
-            folder: of the videos.
-            is_kept: whether later runs read the file, and do not write it anew.
-        """
+    def text(self, *, is_kept: bool) -> str:
+        """The file: reasons, keys and an example. If it ``is_kept``, later runs do not write it anew."""
         head = (
-            f"Settings for `cocon run {folder}`, yours to change. They override config.yaml, and "
+            f"Settings for `cocon run {self.folder}`, yours to change. They override config.yaml, and "
             "--configfile and --config override them. The last line, without its #, is an example."
             if is_kept
             else "Settings of `fit`, which writes them anew each time; its `settings` change them."

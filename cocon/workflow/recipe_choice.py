@@ -1,103 +1,88 @@
-"""The recipe, the views and the pretrained models of a new project, where the user names none."""
+"""Whether a new project has clips or recordings, and the views and crops that suit its subject."""
 
-import contextlib
+import logging
 import statistics
-from collections.abc import Mapping, Sequence
-from functools import partial
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-import numpy as np
-
 from cocon.config import PROGRAM, merged
+from cocon.config.compat.releases import is_chosen
 from cocon.config.keys_read import defaults_of
 from cocon.config.load import load_config
-from cocon.config.schema import Columns, Config, FolderDataset
+from cocon.config.schema import Config, FolderDataset, Recipe
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.untrimmed.chunks import extent_of
 from cocon.datasets.own.untrimmed.recording import length
 from cocon.datasets.own.untrimmed.rows import has_times
-from cocon.datasets.registry import list_videos
+from cocon.datasets.registry import Listing, list_videos
 from cocon.errors import DatasetError
-from cocon.video import VideoError
-from cocon.video.samples import spread_frames
-from cocon.workflow.subjects import Subjects, keys_of_crops
+from cocon.workflow.subjects import Subjects, short_side
+
+log = logging.getLogger(__name__)
 
 RECIPE, OF_RECORDINGS = "small", "recordings"
 PUBLISHED_MODELS = ("xclip", "dinov2")
 #: s of the usual video, and the videos that tell
 _LONGEST_CLIP, _MEASURED = 30, 20
-#: files, and frames of each, in which the subject is measured; the side of these frames, px
-_FILES, _FRAMES, _SIDE = 7, 12, 64
-#: grey levels by which the subject differs from the median picture
-_CONTRAST = 25
 #: share of the picture below which a subject is cropped. Of 64 x 64 px it would have 9 x 9, or less. Persons
 #: have fine limbs and change rooms: on folds of UR Fall, at 0.06, crops give an F1 of 0.89 against 0.80.
 _SMALL, _SMALL_PERSONS = 0.02, 0.2
 #: below this share, what moves is taken for a body, whose outline shows its posture
 _ONE_BODY = 0.125
-#: px of a crop around the subject
-_CROP = 48
+#: px of a crop, and of the shorter side of its frame: an animal of a twentieth of the width then has a dozen
+_CROP, _SHORT_SIDE = 48, 192
 
 Choice = tuple[str, dict[str, Any]]
 """A reason in whole sentences, and the settings that follow from it."""
 
 
-def shows_recordings(section: FolderDataset) -> bool:
-    """Whether the table has times, or the videos have no labels and are too long to be clips."""
+def sign_of_recordings(section: FolderDataset) -> str:
+    """Why the videos of a folder are no clips, as a clause; empty if they are."""
     if has_times(section):
-        return True
-    videos = list_videos(section)
+        return "the table has times"
+    try:
+        videos = list_videos(section.model_copy(update={"use_unlabelled": True, "auto_split": True}))
+    except DatasetError:  # their listing reports it
+        return ""
     if any(video.label for video in videos):
-        return False
-    some = videos[:: -(-len(videos) // _MEASURED)]
-    return statistics.median(length(extent_of(video.path)) for video in some) > _LONGEST_CLIP
+        return ""
+    seconds = [length(extent_of(video.path)) for video in videos[:: -(-len(videos) // _MEASURED)]]
+    return "they are long and have no labels" * (statistics.median(seconds) > _LONGEST_CLIP)
 
 
-def usual_models(folder: Path, table: Path | None, columns: Mapping[str, Any] | None = None) -> Sequence[str]:
-    """The pretrained models of a new project: none for recordings, whose timelines they do not improve."""
-    section = FolderDataset(
-        kind="folder",
-        recipe=RECIPE,
-        shards=1,
-        videos=folder,
-        table=table,
-        use_unlabelled=True,
-        columns=Columns().changed_by(columns),
-    )
-    with contextlib.suppress(DatasetError):  # the start of the project reports it
-        if shows_recordings(section):
-            return ()
-    return PUBLISHED_MODELS
-
-
-def why_not_to_choose(config: Config) -> str:
-    """Why recordings get no recipe of their own, and what to do about it; empty if they do.
-
-    A user who has changed ``small`` means it to be used.
-    """
-    outcome = f"These recordings get the recipe '{RECIPE}', which is made for clips,"
-    if OF_RECORDINGS not in config.recipes:
-        return f"{outcome} since your config.yaml has no recipe '{OF_RECORDINGS}'."
+def why_clips(config: Config, listing: Listing, results: Path) -> str:
+    """Why a project gets the recipe of clips, if it does. Who has changed that means it to be used."""
+    if not (listing.untrimmed and is_chosen("recipe", results)):
+        return "This is the usual recipe, for up to some hundred clips."
     own, shipped = (
         defaults_of(each.recipes[RECIPE]) for each in (config, load_config(PROGRAM / "config.yaml"))
     )
-    if changed := [key for key in own | shipped if own.get(key) != shipped.get(key)]:
-        return (
-            f"{outcome} since you have changed its {', '.join(changed)}. For one that is made for "
-            f"recordings, delete the new settings and name the recipe '{OF_RECORDINGS}'."
+    if OF_RECORDINGS not in config.recipes:
+        cause = f"your config.yaml has no recipe '{OF_RECORDINGS}'"
+    elif changed := [key for key in own | shipped if own.get(key) != shipped.get(key)]:
+        cause = (
+            f"you have changed its {', '.join(changed)}. For one that is made for recordings, delete the new "
+            f"settings and name the recipe '{OF_RECORDINGS}'"
         )
-    return ""
+    else:
+        return ""
+    log.warning(
+        reason := f"These recordings get the recipe '{RECIPE}', which is made for clips, since {cause}."
+    )
+    return reason
 
 
-def choice_for(config: Config, name: str, videos: Sequence[Video], subjects: Subjects | None) -> Choice:
-    """The recipe of recordings, their views, and whether these are cropped.
+def choice_for(
+    config: Config, name: str, videos: Sequence[Video], subjects: Subjects | None, share: float
+) -> Choice:
+    """The views of recordings, and their crops if the subject covers a small ``share`` of the picture.
 
     Keypoints find persons, whose masks add nothing to timelines; the mask of what moves finds other subjects.
     """
     usual, is_other = config.recipes[OF_RECORDINGS], subjects == "other"
     follows, limit = ("mask", _SMALL) if is_other else ("pose", _SMALL_PERSONS)
-    share, mask = share_of_subject(videos), usual.extraction.mask
+    mask = usual.extraction.mask
     if is_other:
         has_mask = mask.backend == "motion" or 0 < share < _ONE_BODY
     else:  # the user has asked for it
@@ -112,7 +97,7 @@ def choice_for(config: Config, name: str, videos: Sequence[Video], subjects: Sub
     if 0 < share < limit and follows in views:
         reason = f"{found}, less than {limit:.0%}, so the encoders see a crop around it."
         cropped = ("rgb", "flow", "mask") if is_other else ("rgb", "flow")
-        keys = merged(keys, keys_of_crops(usual, videos, cropped))
+        keys = merged(keys, _keys_of_crops(usual, videos, cropped))
         keys["clip"] = {"framing": "mask" if is_other else "persons", "crop": dict.fromkeys(cropped, _CROP)}
         if not is_other:  # beside the skeleton, it loses 6 points of F1 on folds of UR Fall
             keys["evaluation"] = {"motion": False}
@@ -121,16 +106,24 @@ def choice_for(config: Config, name: str, videos: Sequence[Video], subjects: Sub
     return reason, {"datasets": {name: {"recipe": OF_RECORDINGS, "views": views}}, **recipes}
 
 
-def share_of_subject(videos: Sequence[Video]) -> float:
-    """The usual share of the picture that differs from its file's median picture, where any does; else 0."""
-    import cv2
+def without_persons(config: Config, name: str, recipe: str, videos: Sequence[Video]) -> Choice:
+    """The views and crops of a given recipe if the subject is what moves."""
+    reason, usual = "Without persons there is no pose, and what moves is the subject.", config.recipes[recipe]
+    if not (views := [view for view in config.views if view != "pose"]):
+        return reason, {}
+    if usual.clip.framing == "whole" and usual.extraction.mask.backend != "motion":
+        # Nothing is cropped, and flow shows what moves.
+        return reason, {"datasets": {name: {"views": [view for view in views if view != "mask"] or views}}}
+    keys: dict[str, Any] = {"extraction": {"mask": {"backend": "motion"}}}
+    if usual.clip.framing == "persons":
+        keys = merged(keys, _keys_of_crops(usual, videos, ("rgb", "flow", "mask")))
+        keys["clip"] = {"framing": "mask"}
+    return reason, {"datasets": {name: {"views": views}}, "recipes": {recipe: keys}}
 
-    paths, shares = list(dict.fromkeys(video.path for video in videos)), []
-    shrink = partial(cv2.resize, dsize=(_SIDE, _SIDE), interpolation=cv2.INTER_AREA)
-    for path in paths[:: -(-len(paths) // _FILES)]:
-        with contextlib.suppress(VideoError):  # the extraction reports it
-            grey_THW = np.mean(spread_frames(path, _FRAMES, shrink), axis=3)
-            differences_THW = grey_THW - np.median(grey_THW, axis=0)
-            differences_THW -= np.median(differences_THW, axis=(1, 2), keepdims=True)  # of the light
-            shares += (np.abs(differences_THW) > _CONTRAST).mean((1, 2)).tolist()
-    return float(np.quantile([share for share in shares if share] or 0, 0.75))
+
+def _keys_of_crops(recipe: Recipe, videos: Sequence[Video], views: Sequence[str]) -> dict[str, Any]:
+    """The changes of a recipe that store some views large enough to crop a small subject out of them."""
+    side = max(recipe.extraction.rgb.short_side, min(_SHORT_SIDE, short_side(videos)))
+    extraction = {view: {"short_side": side} for view in views}
+    extraction["flow"]["compute_short_side"] = side
+    return {"extraction": extraction}

@@ -1,4 +1,4 @@
-"""Whether the videos of a new project show persons, and the settings that follow if they do not."""
+"""Whether the videos of a new project show persons, and how large their subject is."""
 
 import contextlib
 import json
@@ -9,78 +9,50 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
+from functools import partial
 from pathlib import Path
-from typing import Any, Literal
+from typing import Literal
 
-from cocon.config import merged
-from cocon.config.schema import Config, Recipe
+import numpy as np
+
+from cocon.config.schema import Config
 from cocon.datasets.manifest import Video
 from cocon.errors import AssetError, CoConError
 from cocon.files import assets
 from cocon.machine.host import environment_for_others
 from cocon.video import VideoError, is_video, open_video
+from cocon.video.samples import spread_frames
 
 log = logging.getLogger(__name__)
 
 Subjects = Literal["persons", "other"]
 
-#: stored px of the shorter side: an animal of a twentieth of the picture's width then has a dozen
-_SHORT_SIDE = 192
 #: videos whose size is looked up, and in which persons are looked for
 _SIZED, _SEARCHED = 5, 48
-
-
-def settings_of_subjects(
-    config: Config,
-    name: str,
-    recipe: str,
-    videos: Sequence[Video],
-    tell: Callable[[str], object],
-    *,
-    subjects: Subjects | None = None,
-    download: bool = True,
-) -> dict[str, Any]:
-    """What a new data set's settings need on top if no persons are found in it; else nothing.
-
-    Nothing is looked at where the configuration has decided: by its views, or by naming a backend.
-
-    Args:
-        config: the program's configuration, with the user's.
-        name: of the data set.
-        recipe: its name.
-        videos: of the data set.
-        tell: is given one line: what the videos show, and how to overrule it.
-        subjects: what the user says that they show; None: a few frames tell, in some seconds.
-        download: whether the person detector may be fetched. Without it, persons are assumed.
-    """
-    subjects = subjects or subjects_in(config, name, recipe, videos, tell, download)
-    return without_persons(config, name, recipe, videos) if subjects == "other" else {}
-
-
-def without_persons(config: Config, name: str, recipe: str, videos: Sequence[Video]) -> dict[str, Any]:
-    """The settings of a data set whose subject is what moves; see :func:`settings_of_subjects`."""
-    usual = config.recipes[recipe]
-    if not (views := [view for view in config.views if view != "pose"]):
-        return {}
-    if usual.clip.framing == "whole" and usual.extraction.mask.backend != "motion":
-        # Nothing is cropped, and flow shows what moves.
-        return {"datasets": {name: {"views": [view for view in views if view != "mask"] or views}}}
-    following: dict[str, Any] = {"extraction": {"mask": {"backend": "motion"}}}
-    if usual.clip.framing == "persons":
-        following = merged(following, keys_of_crops(usual, videos, views=("rgb", "flow", "mask")))
-        following["clip"] = {"framing": "mask"}
-    return {"datasets": {name: {"views": views}}, "recipes": {recipe: following}}
+#: files, and frames of each, in which the subject is measured; the side of these frames, px
+_FILES, _FRAMES, _SIDE = 7, 12, 64
+#: grey levels by which the subject differs from the median picture
+_CONTRAST = 25
 
 
 def subjects_in(
     config: Config,
-    name: str,
     recipe: str,
+    name: str,
     videos: Sequence[Video],
     tell: Callable[[str], object],
-    download: bool,
+    download: bool = True,
 ) -> Subjects | None:
-    """What a few frames show; None if that changes nothing. Arguments as of :func:`settings_of_subjects`."""
+    """What a few frames show, in some seconds; None if the views or a named backend have decided.
+
+    Args:
+        config: the program's configuration, with the user's.
+        recipe: its name.
+        name: of the data set.
+        videos: of the data set.
+        tell: is given one line: what the videos show, and how to overrule it.
+        download: whether the person detector may be fetched. Without it, persons are assumed.
+    """
     mask, pose = config.recipes[recipe].extraction.mask, config.recipes[recipe].extraction.pose
     if mask.backend == "motion":
         return "other"
@@ -95,21 +67,28 @@ def subjects_in(
     return subjects
 
 
-def keys_of_crops(recipe: Recipe, videos: Sequence[Video], views: Sequence[str]) -> dict[str, Any]:
-    """The changes of a recipe that store some views large enough to crop a small subject out of them."""
-    side = max(recipe.extraction.rgb.short_side, min(_SHORT_SIDE, _short_side(videos)))
-    extraction = {view: {"short_side": side} for view in views}
-    extraction["flow"]["compute_short_side"] = side
-    return {"extraction": extraction}
+def share_of_subject(videos: Sequence[Video]) -> float:
+    """The usual share of the picture that differs from its file's median picture, where any does; else 0."""
+    import cv2
+
+    paths, shares = list(dict.fromkeys(video.path for video in videos)), []
+    shrink = partial(cv2.resize, dsize=(_SIDE, _SIDE), interpolation=cv2.INTER_AREA)
+    for path in paths[:: -(-len(paths) // _FILES)]:
+        with contextlib.suppress(VideoError):  # the extraction reports it
+            grey_THW = np.mean(spread_frames(path, _FRAMES, shrink), axis=3)
+            differences_THW = grey_THW - np.median(grey_THW, axis=0)
+            differences_THW -= np.median(differences_THW, axis=(1, 2), keepdims=True)  # of the light
+            shares += (np.abs(differences_THW) > _CONTRAST).mean((1, 2)).tolist()
+    return float(np.quantile([share for share in shares if share] or 0, 0.75))
 
 
-def _short_side(videos: Sequence[Video]) -> int:
-    """The usual shorter side of the frames, px."""
-    sides: list[int] = []
+def short_side(videos: Sequence[Video]) -> float:
+    """The usual shorter side of the frames, px; infinite if none can be read."""
+    sides: list[float] = []
     for video in _spread(videos, _SIZED):
         with contextlib.suppress(VideoError), open_video(video.path) as reader:
             sides.append(min(next(iter(reader)).shape[:2]))
-    return statistics.median_high(sides or [_SHORT_SIDE])
+    return statistics.median_high(sides or [math.inf])
 
 
 def _found_in(videos: Sequence[Video], config: Config, download: bool) -> tuple[Subjects, str]:

@@ -36,16 +36,19 @@ def needed_step(listed: Untrimmed) -> TimeStep:
     return time_step_of([event for event in listed.events if event.split == TRAIN], frame_of(listed))
 
 
-def kept_step(settings: Path, name: str) -> TimeStep:
-    """The step in settings that are about to be written anew: another one would repeat the extraction."""
-    keys = flat(read_file(settings, str(settings))[0] or {})
+def step_for(listed: Untrimmed | None, stored: Path | None, name: str) -> TimeStep:
+    """That of a new project. Frames that are ``stored`` with these settings keep theirs."""
+    if not (listed and stored):
+        return needed_step(listed) if listed else TimeStep(STEP, "")
+    keys = flat(read_file(stored, str(stored))[0] or {})
     recipe = f"recipes.{keys.get(f'datasets.{name}.recipe')}"
-    seconds = float(keys.get(f"{recipe}.evaluation.time_step", STEP))
-    return TimeStep(seconds, "the stored frames have it")
+    return TimeStep(float(keys.get(f"{recipe}.evaluation.time_step", STEP)), "the stored frames have it")
 
 
-def keys_of_step(recipe: Recipe, seconds: float) -> dict[str, Any]:
-    """The changes of a recipe for a finer step: a stored frame for each, and the flow between two."""
+def keys_of_step(recipe: Recipe | None, seconds: float) -> dict[str, Any]:
+    """The changes for a finer step; in a recipe of videos, a frame for each, and the flow between two."""
+    if not recipe:
+        return {"evaluation": {"time_step": seconds}}
     keys: dict[str, Any] = {"evaluation": {"time_step": seconds, "motion": True}}
     rate, flow, clip = math.ceil(1000 / seconds - 0.01) / 1000, recipe.extraction.flow, recipe.clip
     if not 0 < recipe.extraction.fps < rate:

@@ -14,7 +14,7 @@ from cocon.config.load import load_config, load_settings
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.workflow.events import views_of_steps
 from cocon.workflow.new_project import start_project
-from cocon.workflow.recipe_choice import PUBLISHED_MODELS, usual_models
+from cocon.workflow.recipe_choice import PUBLISHED_MODELS
 
 SLOW, QUICK = "a.mp4,0.2,2,turn\n", "".join(f"a.mp4,{at},{at},hit\n" for at in (0.5, 1, 2))
 
@@ -130,6 +130,14 @@ def test_persons_keep_their_mask_where_it_is_chosen_in_the_place_of_pose(tmp_pat
 
 def test_pretrained_models_are_the_default_of_clips_alone(tmp_path: Path) -> None:
     videos, table = recorded(tmp_path, 30)
-    assert usual_models(videos, table) == usual_models(videos, None) == ()
+
+    def models(name: str, table: Path | None) -> tuple[str, ...]:
+        settings = tmp_path / f"{name}.yaml"
+        start_project(
+            load_settings(), "x", videos, settings, print, table=table, subjects="other", download=False
+        )
+        return tuple(yaml.safe_load(settings.read_text())["datasets"]["x"]["published_models"])
+
+    assert models("with_times", table) == models("long", None) == ()
     table.write_text("video,label\na.mp4,turn\n")
-    assert usual_models(videos, table) == PUBLISHED_MODELS
+    assert models("clips", table) == PUBLISHED_MODELS

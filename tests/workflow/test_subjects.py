@@ -16,7 +16,8 @@ from cocon.errors import AssetError
 from cocon.files import assets
 from cocon.workflow.new_project import start_project
 from cocon.workflow.project import Paths
-from cocon.workflow.subjects import settings_of_subjects
+from cocon.workflow.recipe_choice import without_persons
+from cocon.workflow.subjects import subjects_in
 from view_extractors.pose.presence import CONVINCING, agreement
 
 
@@ -26,11 +27,12 @@ def configured(**overrides: Any) -> Config:
 
 
 def decided(
-    paths: list[Path], config: Config | None = None, **options: Any
+    paths: list[Path], config: Config | None = None, download: bool = True
 ) -> tuple[dict[str, Any], list[str]]:
     """The settings, and what is said."""
     videos, said = [Video(path.stem, path, "", "", {}) for path in paths], list[str]()
-    return settings_of_subjects(config or configured(), "x", "small", videos, said.append, **options), said
+    subjects = subjects_in(config := config or configured(), "small", "x", videos, said.append, download)
+    return without_persons(config, "x", "small", videos)[1] if subjects == "other" else {}, said
 
 
 @pytest.fixture(scope="module")
@@ -85,15 +87,20 @@ def test_a_detector_that_does_not_run_is_no_error(animal: Path) -> None:
     assert "unchecked: the person detector does not run" in line
 
 
-def test_nothing_is_looked_at_where_the_user_has_decided(animal: Path, offline: list[str]) -> None:
+def test_nothing_is_looked_at_where_the_user_has_decided(
+    animal: Path, offline: list[str], tmp_path: Path
+) -> None:
     def with_mask(backend: str) -> Config:
         return configured(recipes={"small": {"extraction": {"mask": {"backend": backend}}}})
 
     assert decided([animal], configured(views=["rgb", "flow"])) == ({}, [])
-    assert decided([animal], subjects="persons") == decided([animal], with_mask("selfie")) == ({}, [])
-    other = decided([animal], subjects="other")
-    assert other == decided([animal], with_mask("motion"))
-    assert other[0]["recipes"]["small"]["clip"] == {"framing": "mask"}
+    assert decided([animal], with_mask("selfie")) == ({}, [])
+    settings, said = decided([animal], with_mask("motion"))
+    assert (settings["recipes"]["small"]["clip"], said) == ({"framing": "mask"}, [])
+    for subjects in ("persons", "other"):
+        file = tmp_path / f"{subjects}.yaml"
+        start_project(configured(), "x", animal.parent, file, print, published_models=(), subjects=subjects)
+        assert ("framing: mask" in file.read_text()) == (subjects == "other")
     assert offline == []
 
 

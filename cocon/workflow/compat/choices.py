@@ -14,8 +14,8 @@ from cocon.datasets.own.untrimmed.events import NONE, Event
 from cocon.datasets.registry import Listing
 from cocon.registry.protocols import STEP
 from cocon.registry.views import WHOLE
-from cocon.workflow.recipe_choice import OF_RECORDINGS, Choice, choice_for, share_of_subject
-from cocon.workflow.subjects import Subjects, without_persons
+from cocon.workflow.recipe_choice import OF_RECORDINGS, Choice, choice_for, without_persons
+from cocon.workflow.subjects import Subjects, share_of_subject
 
 _CROPPED = "recordings_cropped"
 #: share of the picture below which a subject was cropped, and persons were
@@ -49,12 +49,13 @@ def former_choice(
     assert listing.untrimmed
     only_quick = step < STEP and _was_only_quick(listing.untrimmed.events, stored, name)
     subjects, has_masks = subjects or ("other" if only_quick else look()), is_chosen("mask", results)
-    is_small = 0 < share_of_subject(listing.stored) < (_SMALL_PERSONS if subjects == "persons" else _SMALL)
+    share = share_of_subject(listing.stored)
+    is_small = 0 < share < (_SMALL_PERSONS if subjects == "persons" else _SMALL)
     may_have_mask = subjects == "other" and has_masks and "mask" in config.views
     if may_have_mask and (step < STEP if is_small else not only_quick):
-        return choice_for(config, name, listing.stored, subjects)
+        return choice_for(config, name, listing.stored, subjects, share)
     recipe = _CROPPED if is_small else OF_RECORDINGS
-    settings = without_persons(config, name, recipe, listing.stored) if subjects == "other" else {}
+    settings = without_persons(config, name, recipe, listing.stored)[1] if subjects == "other" else {}
     if settings and is_small and has_masks:
         settings = merged(settings, {"recipes": {recipe: {"evaluation": {"motion": True}}}})
     reason = "The release that began this project has chosen so."
