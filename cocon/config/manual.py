@@ -29,7 +29,7 @@ _ENTRIES = {
 }
 #: so many keys that a section has in common with another are worth a line of their own
 _MANY = 3
-_COMPARED = ("small", "recordings", "recordings_cropped", "large")
+_COMPARED = ("small", "recordings", "recordings_cropped", "signals", "large")
 _TITLES = ("Top level", "Jobs", "Data sets", "Recipes", "Ablations")
 
 _HEAD_OF_FILE = """\
