@@ -21,9 +21,9 @@ would write them. ``visits.csv`` says when the nose is at an object, for 0.4 s o
 not show the objects, so only the tracks can tell.
 """
 
+import argparse
 import csv
 import math
-import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -382,5 +382,7 @@ def _paint(picture: np.ndarray, animal: _Animal, fur: np.ndarray, length: float)
 
 
 if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description="Render three recordings of an animal, and its tracks.")
+    parser.add_argument("folder", type=Path)
     for write in (write_recordings, write_tracks):
-        write(Path(sys.argv[1]), recordings=3, seconds=300, fps=20)
+        write(parser.parse_args().folder, recordings=3, seconds=300, fps=20)
