@@ -23,7 +23,7 @@ from cocon.classifiers.timelines import constants, fit, ridge
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.decoding import Decoding
-from cocon.classifiers.timelines.fit import FULL, PROBE, Effort
+from cocon.classifiers.timelines.fit import FULL, PROBE, Effort, readers_of
 from cocon.classifiers.timelines.stillness import UNVISITED
 from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.datasets.manifest import TEST
@@ -64,13 +64,14 @@ OF_DECODING: dict[str, Callable[[Annotated], Decoding]] = {
     "stillness": _without_stillness,
 }
 #: what turns each part of the regressions off
-OF_FITTING: dict[str, tuple[Any, str, Any]] = {
-    "invariant": (fit, "invariant_views", lambda _: []),
-    "pooling": (constants, "POOLED", (1,)),
-    "stacking": (constants, "EQUAL_SHARES", 1e9),
-    "centring": (constants, "CENTRED", 0),
-    "k-means": (ridge, "_centres", lambda _x, _weights, first_MD: first_MD),
-    "sources": (constants, "ONE_SOURCE", 1e-6),
+OF_FITTING: dict[str, tuple[Any, dict[str, Any]]] = {
+    "alone": (fit, {"readers_of": lambda views: [own for own in readers_of(views) if own.prior == 1]}),
+    "invariant": (fit, {"invariant_views": lambda _: []}),
+    "pooling": (constants, {"POOLED": 1, "POOLED_ALONE": 1}),
+    "stacking": (constants, {"PRIOR_EVENTS": 1e9}),
+    "centring": (constants, {"CENTRED": 0}),
+    "k-means": (ridge, {"_centres": lambda _x, _weights, first_MD: first_MD}),
+    "sources": (constants, {"ONE_SOURCE": 1e-6}),
 }
 
 
@@ -115,7 +116,8 @@ def gains(
         yield name, complete(FULL).figures - complete(FULL).with_decoding(OF_DECODING[name])
     for name in filter(is_wanted, OF_FITTING):
         if name != "sources" or len(by_source(features)) > 1:
-            with patch.object(*OF_FITTING[name]):
+            module, values = OF_FITTING[name]
+            with patch.multiple(module, **values):
                 without = Folds.fitted(held_out, effort)
             yield name, complete(effort).figures - without.figures
     for view in filter(is_wanted, features):

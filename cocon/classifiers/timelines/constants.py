@@ -11,21 +11,21 @@ SEED = 0
 #: Of the Gaussian kernel, for rows of variance 1, and of the regression, for weights of mean 1. Half that
 #: gamma loses 4 on UR Fall, and a penalty of 3 loses 9; with one of 0.1, points are found twice.
 GAMMA, PENALTY = 0.4, 0.5
-#: There is a regression for each of these numbers of time steps that are pooled into one. The longer context
-#: tells gestures apart, and lying from sleeping.
-POOLED = 1, 4
+#: Time steps that are pooled into one: for the longest context, which tells lying from sleeping, and in the
+#: regression on each view alone. Four in the place of these two lose 0.5 on thirds of Suturing.
+POOLED, POOLED_ALONE = 4, 2
 #: Of the kernel of all but the first, which sees most detail. Half as many lose 2 under the ceiling camera.
 FURTHER_LANDMARKS = 512
 #: s; standard deviation of the target around a point event, unless the next one is close
 AROUND_POINT = 0.05
 #: the same around the onset and the offset of other events, in time steps
 AROUND_BOUNDARY = 1.5
-#: with so many events, equal shares of the regressions count as much as their held-out errors
-EQUAL_SHARES = 20
+#: with so many events, the prior shares of the regressions count as much as their held-out errors
+PRIOR_EVENTS = 10
 #: weight of the heads of one source of views, beside 1 for those of all sources; not tuned
 ONE_SOURCE = 0.2
-#: Those on all views also read the components less their mean over so many steps, two minutes of usual ones.
-#: One or five minutes do the same, and a model of recordings of seconds still holds on long ones.
+#: Unless their views are invariant, they also read the components less their mean over so many steps, two
+#: minutes of usual ones. One or five do the same, and a model of recordings of seconds holds on long ones.
 CENTRED = 601
 
 # ---- Decoding.

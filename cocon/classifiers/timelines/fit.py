@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import product
 from typing import NamedTuple
 
 import numpy as np
@@ -30,7 +29,7 @@ class Effort(NamedTuple):
     Attributes:
         steps: time steps of a regression, at most.
         landmarks: of its kernel, at most; see ``constants.FURTHER_LANDMARKS``.
-        components: of each view, in a regression on all views.
+        components: of each view, unless all of a regression are invariant.
     """
 
     steps: int
@@ -62,6 +61,28 @@ def fit(data: Annotated, projections: Projections, effort: Effort) -> StepClassi
     return StepClassifier(projections, heads, decoding, {}, data.step, reductions=reductions)
 
 
+class Reader(NamedTuple):
+    """What one regression reads, and its weight unless held-out errors say otherwise."""
+
+    views: Sequence[str]
+    pooled: int
+    prior: float
+
+
+def readers_of(views: Sequence[str]) -> list[Reader]:
+    """One of all these views, one of each alone, and two of the invariant ones, or else a second of all.
+
+    With few recordings, a kernel on all views tells the recordings apart, and single views generalise better.
+    """
+    invariant = invariant_views(views) or views
+    readers = [Reader(views, 1, 1), Reader(invariant, constants.POOLED, 1)]
+    if len(invariant) < len(views):
+        readers.append(Reader(invariant, 1, 1))
+    if len(views) > 1:
+        readers += [Reader([view], constants.POOLED_ALONE, 1 / len(views)) for view in views]
+    return readers
+
+
 def invariant_views(views: Sequence[str]) -> list[str]:
     """Those that know neither place nor direction, and so mean the same in every room."""
     return [view for view in views if view in (MOTION, SILHOUETTE, SKELETON) or view.endswith(SELECTED)]
@@ -77,22 +98,17 @@ def _reductions(data: Annotated, projections: Projections, effort: Effort) -> It
 
 
 def _heads(data: Annotated, views: Sequence[str], effort: Effort, weight: float = 1.0) -> list[Head]:
-    """Regressions on all of these views and on the invariant ones, each with a short and a long context.
-
-    Together they weigh less the less of the annotated time has these views.
-    """
+    """The regressions on these views. Together they weigh less the less of the annotated time has these."""
     if not (sample := sample_of(data, views, effort.steps)):
         return []
-    kinds = [(views, effort.components, constants.CENTRED)]
-    if 0 < len(invariant := invariant_views(views)) < len(views):
-        kinds.append((invariant, COMPONENTS, 0))
-    fitted: list[tuple[Head, np.ndarray]] = []
-    for (own, components, centred), pooled in product(kinds, constants.POOLED):
-        inputs = Inputs(components, pooled, centred and centred // pooled | 1)
-        landmarks = min(effort.landmarks, constants.FURTHER_LANDMARKS) if fitted else effort.landmarks
-        fitted.append(_head(sample, own, inputs, landmarks))
+    readers, most = readers_of(views), min(effort.landmarks, constants.FURTHER_LANDMARKS)
+    fitted = [
+        _head(sample, reader, effort.components, most if number else effort.landmarks)
+        for number, reader in enumerate(readers)
+    ]
     errors_HNC = np.array([held_out_NC - sample.targets_NC for _, held_out_NC in fitted])
-    shares_HC = stacked(errors_HNC, sample.weights_N, sum(map(len, data.events)))
+    priors_H = np.array([reader.prior for reader in readers])
+    shares_HC = stacked(errors_HNC, sample.weights_N, priors_H, sum(map(len, data.events)))
     return [
         replace(head, shares_C=weight * sample.coverage**2 * shares_C)
         for (head, _), shares_C in zip(fitted, shares_HC, strict=True)
@@ -100,8 +116,12 @@ def _heads(data: Annotated, views: Sequence[str], effort: Effort, weight: float 
     ]
 
 
-def _head(sample: Sample, views: Sequence[str], inputs: Inputs, landmarks: int) -> tuple[Head, np.ndarray]:
+def _head(sample: Sample, reader: Reader, components: int, landmarks: int) -> tuple[Head, np.ndarray]:
     """One regression, and the scores of the sample's classes by those that have not seen their folds."""
+    views, pooled, _ = reader
+    inputs = Inputs(components, pooled, constants.CENTRED and constants.CENTRED // pooled | 1)
+    if len(invariant_views(views)) == len(views):  # nothing of the room needs cancelling
+        inputs = Inputs(COMPONENTS, pooled, 0)
     parts: dict[str, list[np.ndarray]] = {view: [] for view in views}
     for track, rows in sample.rows:
         for view, z_TK in inputs.of(track, views).with_centred(inputs.centred).components.items():

@@ -40,7 +40,7 @@ def test_the_long_context_gets_the_classes_that_need_it(
     cued: Annotated, fitted: StepClassifier, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     others, own = cued.in_turn[0]
-    monkeypatch.setattr(constants, "POOLED", (1,))
+    monkeypatch.setattr(constants, "POOLED", 1)
     without = fit(others, PROJECTIONS, Effort(600, 150, 16))
     alone, joined = (measure(own, predict(own, each), 0.2).f1[-1] for each in (without, fitted))
     assert alone < 0.9
@@ -88,6 +88,21 @@ def test_invariant_views_count_most_where_the_others_change_with_the_room() -> N
         share_C = sum(head.shares_C for head in fitted.heads if list(head.kernel.scales) == ["motion"])
         assert np.all(share_C > 0.6 if steady == "motion" else share_C < 0.3)
         assert sum(head.shares_C for head in fitted.heads) == pytest.approx([1, 1])
+
+
+def test_a_view_that_generalises_counts_alone_beside_one_that_changes_with_the_room() -> None:
+    data = annotated({name: [(at, at + 3, "ab"[at % 2]) for at in range(0, 60, 5)] for name in "wxyz"}, 60)
+    tracks = [
+        track._replace(components={"flow": (z_TK := track.components["rgb"]), "rgb": np.roll(z_TK, room, 1)})
+        for room, track in enumerate(data.tracks)
+    ]
+    projections = dict.fromkeys(("rgb", "flow"), PROJECTIONS["rgb"])
+    fitted = fit(replace(data, tracks=tracks), projections, Effort(600, 100, 16))
+    alone = {
+        view: head.shares_C for head in fitted.heads for view in head.kernel.scales if head.inputs.pooled == 2
+    }
+    assert np.all(alone["flow"] > 2 * alone.get("rgb", 0))
+    assert np.all(alone["flow"] > 0.3), "its prior share is a sixth"
 
 
 def test_only_a_recording_of_few_frames_is_scored_by_the_sparse_silhouette() -> None:
