@@ -28,7 +28,8 @@ _LONGEST_CLIP, _MEASURED = 30, 20
 #: share of the picture below which a subject is cropped. Of 64 x 64 px it would have 9 x 9, or less. Persons
 #: have fine limbs and change rooms: on folds of UR Fall, at 0.06, crops give an F1 of 0.89 against 0.80.
 _SMALL, _SMALL_PERSONS = 0.02, 0.2
-#: below this share, what moves is taken for a body, whose outline shows its posture
+#: below this share, what moves is taken for a body, whose outline shows its posture. On Suturing, at 0.17, a
+#: mask costs time and adds nothing.
 _ONE_BODY = 0.125
 #: px of a crop, and of the shorter side of its frame: an animal of a twentieth of the width then has a dozen
 _CROP, _SHORT_SIDE = 48, 192
