@@ -384,5 +384,6 @@ def _paint(picture: np.ndarray, animal: _Animal, fur: np.ndarray, length: float)
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description="Render three recordings of an animal, and its tracks.")
     parser.add_argument("folder", type=Path)
+    args = parser.parse_args()
     for write in (write_recordings, write_tracks):
-        write(parser.parse_args().folder, recordings=3, seconds=300, fps=20)
+        write(args.folder, recordings=3, seconds=300, fps=20)

@@ -12,7 +12,7 @@ SEED = 0
 #: gamma loses 4 on UR Fall, and a penalty of 3 loses 9; with one of 0.1, points are found twice.
 GAMMA, PENALTY = 0.4, 0.5
 #: Time steps that are pooled into one: for the longest context, which tells lying from sleeping, and in the
-#: regression on each view alone. Four in the place of these two lose 0.5 on thirds of Suturing.
+#: regression on each view alone. Pooling four there loses 0.5 on thirds of Suturing.
 POOLED, POOLED_ALONE = 4, 2
 #: Of the kernel of all but the first, which sees most detail. Half as many lose 2 under the ceiling camera.
 FURTHER_LANDMARKS = 512
