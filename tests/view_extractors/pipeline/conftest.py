@@ -1,6 +1,7 @@
-"""A network without weights and its two views; videos that cannot be decoded."""
+"""A network without weights and its two views; videos that cannot be decoded; a clock that tests set."""
 
 import threading
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -56,6 +57,26 @@ def all_views(folder, side=24, mask_side=None):
     rgb, mask = Rgb(RgbExtraction(short_side=side)), MeanMask(MaskExtraction(short_side=mask_side or side))
     extractors = [rgb, Tvl1OpenCv(flow), mask, MeanPose(PoseExtraction(short_side=side))]
     return [Output(extractor, folder / f"{extractor.view}.h5") for extractor in extractors]
+
+
+@pytest.fixture
+def takes(monkeypatch):
+    """``takes(seconds, owner, name)`` lets each call of a method take so long. No other time passes."""
+    spent = []
+    clock = SimpleNamespace(perf_counter=lambda: sum(spent), monotonic=lambda: sum(spent))
+    for module in ("estimate", "progress", "stages"):
+        monkeypatch.setattr(f"view_extractors.pipeline.{module}.time", clock)
+
+    def slow_down(seconds, owner, name):
+        method = getattr(owner, name)
+
+        def slow(*given, **named):
+            spent.append(seconds)
+            return method(*given, **named)
+
+        monkeypatch.setattr(owner, name, slow)
+
+    return slow_down
 
 
 @pytest.fixture

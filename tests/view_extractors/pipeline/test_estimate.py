@@ -1,5 +1,4 @@
 import json
-import time
 from concurrent.futures import Future
 
 import numpy as np
@@ -8,9 +7,10 @@ import pytest
 from cocon.config.schema import MaskExtraction, PoseExtraction, RgbExtraction
 from cocon.shards.codecs import encode
 from cocon.video import decode
-from tests.view_extractors.pipeline.conftest import MeanMask, MeanPose
+from tests.view_extractors.pipeline.conftest import Mean, MeanMask, MeanPose
 from view_extractors.base import Pending, Resources, resize, scaled_size
 from view_extractors.cli import main
+from view_extractors.pipeline import estimate as module
 from view_extractors.pipeline.estimate import Cost, measure, published, write_sample
 from view_extractors.rgb.decode import Rgb
 
@@ -36,7 +36,6 @@ class LateMask(TenBytes):
         return []
 
     def finish(self):
-        time.sleep(0.001 * len(self.frames))
         return self.frames
 
 
@@ -59,7 +58,7 @@ class PendingMask(LateMask):
 
 @pytest.fixture(autouse=True)
 def no_patience(monkeypatch):
-    monkeypatch.setattr("view_extractors.pipeline.estimate._PATIENCE", 0.05)
+    monkeypatch.setattr(module, "_PATIENCE", 0.05)
 
 
 @pytest.fixture
@@ -81,7 +80,13 @@ def test_hours_are_frames_times_cost():
     assert gpu.seconds(cores=1, gpus=20) == pytest.approx(0.005), "decoding and writing take longest"
 
 
-def test_bytes_and_shared_networks(video):
+def test_bytes_and_shared_networks(video, monkeypatch, takes):
+    """The video has twelve frames, and so three batches."""
+    monkeypatch.setattr(module, "_PATIENCE", 100)
+    takes(6, module, "instants_for")
+    takes(8, Mean, "infer")
+    takes(1, MeanPose, "process")
+    takes(3, Rgb, "store")
     extractor = Rgb(RgbExtraction(short_side=16))
     extractors = [extractor, TenBytes(MaskExtraction()), MeanPose(PoseExtraction())]
     rgb, mask, pose = measure(extractors, [video], Resources(), batch_size=4)
@@ -91,27 +96,28 @@ def test_bytes_and_shared_networks(video):
     assert mask.bytes == 10
     assert pose.bytes == 2 * 17 * 3 * 2
     assert (rgb.shares, mask.shares, pose.shares) == ("", "", "mask")
-    assert pose.decode == 0 < mask.decode == rgb.decode
-    assert rgb.write > 0
-    assert mask.inference > pose.inference
+    stages = [(cost.decode, cost.inference, cost.write) for cost in (rgb, mask, pose)]
+    assert stages == [(0.5, 0, 3), (0.5, 2, 0), (0, 0.25, 0)]
 
 
 @pytest.mark.parametrize("late", [LateMask, PendingMask])
-@pytest.mark.parametrize("patience", [0, 10])
-def test_work_at_the_end_of_a_video_counts(video, monkeypatch, late, patience):
-    monkeypatch.setattr("view_extractors.pipeline.estimate._PATIENCE", patience)
+@pytest.mark.parametrize(("patience", "frames"), [(-1, 4), (100, 12)])
+def test_work_at_the_end_of_a_video_counts(video, monkeypatch, takes, late, patience, frames):
+    takes(6, LateMask, "finish")
+    monkeypatch.setattr(module, "_PATIENCE", patience)
     (mask,) = measure([late(MaskExtraction())], [video], Resources(), batch_size=4)
     assert mask.bytes == 10
-    assert mask.inference >= 0.001
+    assert mask.inference == 6 / frames
 
 
-def test_published_data_set_on_other_cores(capsys):
+def test_published_data_set_on_other_cores(capsys, takes):
+    takes(1 / 512, Rgb, "store")
     one, many = (estimate(capsys, "rgb", "--dataset", "hmdb51", *SMALL, "--cores", n) for n in (1, 1000))
     assert (one["videos"], one["frames"]) == (published()["hmdb51"].videos, published()["hmdb51"].frames)
-    assert one["hours"] == one["views"]["rgb"]["hours"] > 100 * many["hours"] > 0
+    assert one["hours"] == one["views"]["rgb"]["hours"] == pytest.approx(1000 * many["hours"])
     rgb = one["views"]["rgb"]
     assert rgb["gigabytes"] == pytest.approx(rgb["bytes"] * 630_000 / 1e9)
-    assert rgb["hours"] == pytest.approx((rgb["decode"] + rgb["inference"] + rgb["write"]) * 630_000 / 3600)
+    assert rgb["hours"] == pytest.approx(630_000 / 512 / 3600)
     assert any("320x240 px" in line for line in one["assumed"])
 
 

@@ -200,11 +200,13 @@ def test_interruption_keeps_finished_videos_and_nothing_of_the_begun_one(tmp_pat
     assert (tmp_path / "x.h5").read_bytes() == (tmp_path / "whole" / "x.h5").read_bytes()
 
 
-def test_summary_tells_how_the_time_was_divided(tmp_path, videos):
-    summary = watch(videos, tmp_path, lambda batch: threading.Event().wait(0.05))
-    assert summary.frames == 31
-    assert set(summary.busy) == {"decode", "inference", "write"}
-    assert 0.25 < summary.busy["inference"] < sum(summary.busy.values()) <= summary.seconds
+def test_summary_tells_how_the_time_was_divided(tmp_path, videos, takes):
+    takes(0.5, Rgb, "survey")  # of four videos
+    takes(10, Rgb, "process")  # of five batches
+    takes(1, Rgb, "store")
+    summary = watch(videos, tmp_path, batch_size=16)
+    assert (summary.frames, summary.seconds) == (31, 83)
+    assert summary.busy == {"decode": 2, "inference": 50, "write": 31}
     assert summary.bottleneck == "inference"
 
 
