@@ -52,10 +52,27 @@ def pytest_configure(config: pytest.Config) -> None:
     os.environ["COCON_PRELOAD"] = "0"  # workflows use the server below, and start none of their own
     # Default weights come from their wheels: tests ask no other server.
     os.environ["COCON_PACKAGE_INDEX_ONLY"] = "1"
+    if config.pluginmanager.has_plugin("hypothesispytest"):  # conda's environments lack it
+        _repeatable_examples()
     if sys.platform == "linux" and not hasattr(config, "workerinput"):
         stack = contextlib.ExitStack()
         os.environ[warm.FOLDER] = str(stack.enter_context(warm.programs(REPOSITORY)))
         config.add_cleanup(stack.close)
+
+
+def _repeatable_examples() -> None:
+    """Hypothesis draws the same examples in every run, and a busy machine fails none."""
+    from hypothesis import HealthCheck, settings
+
+    untimed = settings(deadline=None, suppress_health_check=list(HealthCheck))
+    settings.register_profile("repeatable", untimed, derandomize=True, database=None, max_examples=50)
+    settings.load_profile("repeatable")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup() -> None:
+    """Random weights and inputs depend neither on the run nor on the tests before."""
+    torch.default_generator.manual_seed(0)
 
 
 @pytest.hookimpl(wrapper=True)

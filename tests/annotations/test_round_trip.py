@@ -6,7 +6,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from cocon.annotations import NONE
@@ -91,7 +91,6 @@ def recordings(tmp_path_factory, four_seconds):
     return folder
 
 
-@settings(derandomize=True, deadline=None, database=None, max_examples=40)
 @given(timelines(), st.booleans())
 def test_timelines_come_back_the_same_alone_and_mixed(recordings, drawn, submitted):
     classes, found = drawn

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from hypothesis.extra.numpy import arrays
 
@@ -59,7 +59,6 @@ def write(path: Path, codec: Any, videos: Videos) -> list[str]:
     return pending
 
 
-@settings(derandomize=True, database=None, max_examples=40, deadline=None, suppress_health_check=HealthCheck)
 @given(shards())
 def test_frames_and_times_come_back_also_when_they_are_taken_over(drawn: tuple[str, Videos]) -> None:
     codec, videos = drawn

@@ -9,7 +9,7 @@ from pathlib import Path
 import av
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from PIL import Image
 
@@ -30,7 +30,6 @@ from cocon.video import (
 )
 
 FILES = Path(__file__).parent / "files"
-seeded = settings(derandomize=True, deadline=None, database=None, max_examples=40)
 
 
 def read(path, span=None):
@@ -112,7 +111,6 @@ class Shown:
         return frame.pts / 25
 
 
-@seeded
 @given(st.lists(st.sampled_from([1, 1, 1, 2, 3, 50]), max_size=20), st.integers(1, 40), st.integers(0, 30))
 def test_instants_are_the_first_frame_of_each_period(gaps, fps, reference_fps):
     slots = list(itertools.accumulate(gaps, initial=0))

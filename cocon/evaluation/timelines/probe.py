@@ -1,7 +1,6 @@
 """The protocol ``segmentation``: compares features by the frame accuracy of a quick classifier of timelines.
 
-The probe is the model's kernel ridge regression and decoding on fewer time steps, without the temporal
-network.
+The probe is the model's classifier with fewer time steps, landmarks and components.
 """
 
 from collections.abc import Mapping, Sequence

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from benchmarks.video_files import write
@@ -24,7 +24,6 @@ from cocon.text.times import parse_time
 from cocon.video import Span
 from tests.datasets.cases import dataset, put, refusal, section, zipped
 
-seeded = settings(derandomize=True, deadline=None, database=None, max_examples=50)
 SPANS = st.lists(st.tuples(st.integers(0, 30), st.integers(1, 9)), max_size=6)
 
 
@@ -33,7 +32,6 @@ def video(path: Path, seed: int = 0, frames: int = 50) -> None:
     write(path, list(np.random.default_rng(seed).integers(0, 256, (frames, 32, 32, 3), np.uint8)), "mpeg4")
 
 
-@seeded
 @given(st.integers(0, 10**8))
 def test_every_form_of_a_time_gives_its_seconds(ms: int) -> None:
     minutes, rest = ms // 60_000, f"{ms % 60_000 / 1000:06.3f}"
@@ -41,7 +39,6 @@ def test_every_form_of_a_time_gives_its_seconds(ms: int) -> None:
         assert parse_time(text) == parse_time(text.replace(".", ",")) == pytest.approx(ms / 1000)
 
 
-@seeded
 @given(SPANS, SPANS)
 def test_overlaps_are_those_of_all_pairs(first: list, second: list) -> None:
     a, b = (
@@ -52,7 +49,6 @@ def test_overlaps_are_those_of_all_pairs(first: list, second: list) -> None:
     assert {one.id for one, _ in overlapping(a, b)} == expected
 
 
-@seeded
 @given(st.text("'=+-@1a."))
 def test_an_escaped_cell_reads_back(text: str) -> None:
     assert not spreadsheet_cell(text).startswith(("=", "+", "@"))
