@@ -17,6 +17,7 @@ from cocon.datasets.own.folder_table import table_from_folder, table_from_videos
 from cocon.datasets.own.unlabelled import has_report
 from cocon.datasets.own.untrimmed.observed import with_own_files
 from cocon.datasets.own.untrimmed.rows import has_times
+from cocon.datasets.own.untrimmed.time_step import TimeStep
 from cocon.datasets.registry import Listing, listing_of
 from cocon.errors import ConfigError
 from cocon.files import write_text
@@ -122,11 +123,13 @@ def start_project(
     stored = settings if settings.exists() and (results / "shards").exists() else None
     step = step_for(listing.untrimmed if is_chosen("time_step", results) else None, stored, name)
     look = partial(subjects_in, name=name, videos=listing.stored, tell=tell_and_note, download=download)
+    as_begun = partial(recipe_as_of, release_of(results), config, files=[first_file(workdir)])
     if not of_signals:
         if reason := "You have named the recipe." if recipe else why_clips(config, listing, results):
             new.choose_for_dataset(reason, recipe=new.recipe)
-            kept = recipe_as_of(release_of(results), config, new.recipe, [first_file(workdir)])
-            config = config.model_copy(update={"recipes": config.recipes | {new.recipe: kept}})
+            config = config.model_copy(
+                update={"recipes": config.recipes | {new.recipe: as_begun(new.recipe)}}
+            )
             if (subjects or (is_chosen("subjects", results) and look(config, new.recipe))) == "other":
                 new.choose(*without_persons(config, name, new.recipe, listing.stored))
         elif is_chosen("crops", results):
@@ -139,12 +142,7 @@ def start_project(
     if models and config.device != "cpu" and find_gpus().cards:
         reason = "This machine has a GPU, and in int8 the pretrained models would run on the CPU."
         new.choose_for_recipe(reason, extraction={"published": {"precision": "float32"}})
-    kept = recipe_as_of(release_of(results), config, new.recipe, [first_file(workdir)])
-    if step.seconds < STEP and "time_step" not in kept.evaluation.model_fields_set:
-        finer = keys_of_step(None if of_signals else kept, step.seconds)
-        new.choose_for_recipe(f"The time step is {step.seconds:.2g} s, since {step.reason}.", **finer)
-        kept = Recipe.model_validate(merged(kept.model_dump(by_alias=True, exclude_unset=True), finer))
-    _choose_batches(new, kept, listing)
+    _choose_batches(new, _choose_step(new, as_begun(new.recipe), step, of_signals), listing)
     targets, recipe = targets_of(name, new.section, listing), new.recipe
     if overrides:
         new.choose("These come from the call of `fit`.", overrides)
@@ -216,6 +214,15 @@ def _choose_shards(new: NewSettings, listing: Listing) -> None:
     else:
         shards, amount = max(-(-rows // 200), min(8, rows // 30)), counted(rows, "video")
     new.choose_for_dataset(f"A shard is the work of one core, and this number suits {amount}.", shards=shards)
+
+
+def _choose_step(new: NewSettings, recipe: Recipe, step: TimeStep, of_signals: bool) -> Recipe:
+    """A finer time step, unless the recipe names its own; returns the recipe with it."""
+    if step.seconds >= STEP or "time_step" in recipe.evaluation.model_fields_set:
+        return recipe
+    keys = {"evaluation": {"time_step": step.seconds}} if of_signals else keys_of_step(recipe, step.seconds)
+    new.choose_for_recipe(f"The time step is {step.seconds:.2g} s, since {step.reason}.", **keys)
+    return Recipe.model_validate(merged(recipe.model_dump(by_alias=True, exclude_unset=True), keys))
 
 
 def _choose_batches(new: NewSettings, recipe: Recipe, listing: Listing) -> None:

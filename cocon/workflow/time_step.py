@@ -45,10 +45,8 @@ def step_for(listed: Untrimmed | None, stored: Path | None, name: str) -> TimeSt
     return TimeStep(float(keys.get(f"{recipe}.evaluation.time_step", STEP)), "the stored frames have it")
 
 
-def keys_of_step(recipe: Recipe | None, seconds: float) -> dict[str, Any]:
-    """The changes for a finer step; in a recipe of videos, a frame for each, and the flow between two."""
-    if not recipe:
-        return {"evaluation": {"time_step": seconds}}
+def keys_of_step(recipe: Recipe, seconds: float) -> dict[str, Any]:
+    """The changes of a recipe of videos for a finer step: a frame for each, and the flow between two."""
     keys: dict[str, Any] = {"evaluation": {"time_step": seconds, "motion": True}}
     rate, flow, clip = math.ceil(1000 / seconds - 0.01) / 1000, recipe.extraction.flow, recipe.clip
     if not 0 < recipe.extraction.fps < rate:
