@@ -30,7 +30,7 @@ def product(task: Task, name: str) -> Row:
         rate = _rate(task, lambda: torch.mm(a, b, out=out), 3 if name == "fp32" else _TOGETHER)
     finally:
         torch.backends.cuda.matmul.allow_tf32 = before
-    return {"rate": round(rate * 2 * side**3 / 1e12, 3), "unit": "TFLOP/s", "side": side}
+    return {"rate": _rounded(rate * 2 * side**3 / 1e12), "unit": "TFLOP/s", "side": side}
 
 
 def copy(task: Task) -> Row:
@@ -38,7 +38,7 @@ def copy(task: Task) -> Row:
     size = 1 << (16 if task.quick else 30)
     here, there = (torch.zeros(size, dtype=torch.uint8, device=task.place) for _ in range(2))
     rate = _rate(task, lambda: there.copy_(here), _TOGETHER)
-    return {"rate": round(rate * 2 * size / 1e9, 2), "unit": "GB/s"}
+    return {"rate": _rounded(rate * 2 * size / 1e9), "unit": "GB/s"}
 
 
 def upload(task: Task) -> Row:
@@ -47,7 +47,7 @@ def upload(task: Task) -> Row:
     host = torch.zeros(size, dtype=torch.uint8, pin_memory=task.place.type == "cuda")
     there = torch.empty(size, dtype=torch.uint8, device=task.place)
     rate = _rate(task, lambda: there.copy_(host, non_blocking=True), _TOGETHER)
-    return {"rate": round(rate * size / 1e9, 2), "unit": "GB/s"}
+    return {"rate": _rounded(rate * size / 1e9), "unit": "GB/s"}
 
 
 def _rate(task: Task, call: object, together: int) -> float:
@@ -60,3 +60,8 @@ def _rate(task: Task, call: object, together: int) -> float:
 
     synchronise(task.place)
     return together * calls_per_second(several, task.place, task.seconds(0.5))
+
+
+def _rounded(peak: float) -> float:
+    """To four digits, and so never to 0: other rates are divided by it."""
+    return float(f"{peak:.4g}")
