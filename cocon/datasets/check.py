@@ -33,7 +33,14 @@ from cocon.datasets.own.recordings import small_frames
 from cocon.datasets.progress import READING, in_processes, progress_of
 from cocon.datasets.splits import evaluated_splits
 from cocon.errors import DatasetError
-from cocon.files import atomic_path, file_lock, fingerprint, prepare_for_spreadsheets, sha256_of
+from cocon.files import (
+    atomic_path,
+    file_lock,
+    fingerprint,
+    full_disk_named,
+    prepare_for_spreadsheets,
+    sha256_of,
+)
 from cocon.shards.format import FileState
 from cocon.text.terminal import printable, say
 from cocon.video import Footage, Span, VideoError, open_video
@@ -188,8 +195,9 @@ def facts_of_all(videos: Sequence[Video], memory: Path, processes: int) -> dict[
         for name, facts in progress_of(read, len(videos), len(videos), READING):
             found[name] = facts
             if keys[name] and keys[name] not in known:
-                handle.write("\n" + json.dumps({"key": keys[name]} | asdict(facts)))
-                handle.flush()
+                with full_disk_named(memory):
+                    handle.write("\n" + json.dumps({"key": keys[name]} | asdict(facts)))
+                    handle.flush()
     return found
 
 

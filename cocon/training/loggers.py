@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from cocon.errors import ConfigError
+from cocon.files import full_disk_named
 from cocon.installation import failed_import, how_to_install
 from cocon.training.log import Row, write_log
 
@@ -69,8 +70,9 @@ def _tensorboard(run: Run, first_step: int, stack: ExitStack) -> Send:
 
     def send(values: dict[str, float], step: int) -> None:
         points = [Summary.Value(tag=tag, simple_value=value) for tag, value in values.items()]
-        write(step=step, summary=Summary(value=points))
-        records.flush()
+        with full_disk_named(folder / name):
+            write(step=step, summary=Summary(value=points))
+            records.flush()
 
     write(file_version=_FORMAT)
     if first_step:

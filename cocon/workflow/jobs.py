@@ -23,6 +23,7 @@ from cocon.config import merged
 from cocon.config.compat.defaults import unrecorded
 from cocon.config.compat.releases import release_of
 from cocon.config.keys_read import Document, differences
+from cocon.files import full_disk_named
 
 FOLDER = "made"
 #: seconds: a record may be younger than its job's end by so much, on slow file systems and other clocks
@@ -184,7 +185,8 @@ def read(path: Path) -> dict[str, Any]:
 def write_record(path: Path, record: Mapping[str, Any], time: float) -> None:
     """Write a record with the time of what it is about."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(json.dumps(record, sort_keys=True, ensure_ascii=False) + "\n", encoding="utf-8")
+    with full_disk_named(path):
+        path.write_text(json.dumps(record, sort_keys=True, ensure_ascii=False) + "\n", encoding="utf-8")
     os.utime(path, (time, time))
 
 

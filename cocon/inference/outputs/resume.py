@@ -13,7 +13,7 @@ from zipfile import BadZipFile
 import numpy as np
 
 from cocon.datasets.manifest import Video
-from cocon.files import fingerprint, write_text
+from cocon.files import fingerprint, full_disk_named, write_text
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.scores_file import from_arrays, to_arrays
 from cocon.shards.format import FileState
@@ -48,8 +48,9 @@ def resumed(
             for video, result in zip(pending, compute(pending), strict=True):
                 done[keys[video.id]] = result
                 if result.usable:  # a video that could not be read is tried again
-                    file.write(_line(keys[video.id], result))
-                    file.flush()
+                    with full_disk_named(journal):
+                        file.write(_line(keys[video.id], result))
+                        file.flush()
     finally:
         if journal.exists() and not journal.stat().st_size:
             journal.unlink()

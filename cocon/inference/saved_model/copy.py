@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Self
 
+from cocon.files import full_disk_named
 from cocon.inference.saved_model.config import CARD, NAME, read_config
 from cocon.inference.saved_model.load import Model
 from cocon.inference.saved_model.onnx_files import INDEX, verified_onnx
@@ -55,7 +56,8 @@ class ModelCopy:
         folder = Path(tempfile.mkdtemp(prefix="cocon-model-"))
         weakref.finalize(self, _remove, folder, os.getpid())
         for name, content in self.files.items():
-            (folder / name).write_bytes(content)
+            with full_disk_named(folder / name):
+                (folder / name).write_bytes(content)
         self._model = Model(folder, machine)
         return self._model
 
