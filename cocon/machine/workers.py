@@ -17,6 +17,8 @@ from cocon.text import messages
 
 log = logging.getLogger(__name__)
 
+#: s to wait for a pool whose workers were terminated; one may have left half of a result
+_PATIENCE = 10
 #: in a forked worker, what it can be asked to run
 _tasks: list[Callable[[], Any]] = []
 
@@ -59,9 +61,12 @@ def _pool(
         try:
             yield pool
         except BaseException:
+            manager = pool._executor_manager_thread  # after this shutdown, the pool does not wait for it
             pool.shutdown(wait=False, cancel_futures=True)
             for worker in multiprocessing.active_children():
                 worker.terminate()
+            if manager:  # it closes a pipe that Python writes to at its exit
+                manager.join(_PATIENCE)
             raise
 
 

@@ -2,13 +2,14 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
-from cocon.machine.workers import results_of
+from cocon.machine.workers import results_of, worker_pool
 from tests.machine.test_process_group import assert_they_end
 
 ROOT = Path(__file__).parents[2]
@@ -83,6 +84,15 @@ def test_the_fault_of_a_fork_is_one_sentence(fault: str, told: str) -> None:
     code += f"def task(): {fault}\nsys.exit(run(lambda: results_of([task, task], 2), 'test'))"
     done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True)
     assert (done.returncode, done.stderr.startswith(f"test: {told}")) == (2, True), done.stderr
+
+
+def test_no_thread_of_an_interrupted_pool_is_left() -> None:
+    """One that ends while the interpreter exits may leave a traceback below the last message."""
+    before = set(threading.enumerate())
+    with pytest.raises(KeyboardInterrupt), worker_pool(1) as pool:  # noqa: PT012
+        pool.submit(time.sleep, 60)
+        raise KeyboardInterrupt
+    assert not [thread for thread in set(threading.enumerate()) - before if not thread.daemon]
 
 
 def test_a_process_with_threads_is_not_forked() -> None:
