@@ -19,6 +19,8 @@ log = logging.getLogger(__name__)
 
 #: s to wait for a pool whose workers were terminated; one may have left half of a result
 _PATIENCE = 10
+#: blocked in a fork until it has replaced the handlers of its parent
+_SIGNALS = signal.SIGINT, signal.SIGTERM
 #: in a forked worker, what it can be asked to run
 _tasks: list[Callable[[], Any]] = []
 
@@ -43,7 +45,12 @@ def results_of(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:
         return [task() for task in tasks]
     if sys.platform == "linux" and threading.active_count() == 1:
         with _pool(min(workers, len(tasks)), "fork", tasks) as pool:
-            return list(pool.map(_run_task, range(len(tasks))))
+            before = signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
+            try:
+                futures = [pool.submit(_run_task, number) for number in range(len(tasks))]
+            finally:
+                signal.pthread_sigmask(signal.SIG_SETMASK, before)
+            return [future.result() for future in futures]
     with ThreadPoolExecutor(workers) as threads:
         return list(threads.map(operator.call, tasks))
 
@@ -73,7 +80,9 @@ def _pool(
 def _begin(level: int, tasks: Sequence[Callable[[], Any]]) -> None:
     """Ignore Ctrl-C, which the parent handles; exit with the parent, even if it is killed."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    signal.signal(signal.SIGTERM, signal.SIG_DFL)  # a fork has the handler of its parent
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    if tasks:  # a fork
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)
     _tasks[:] = tasks
     parent = multiprocessing.parent_process()
     assert parent is not None

@@ -86,6 +86,16 @@ def test_the_fault_of_a_fork_is_one_sentence(fault: str, told: str) -> None:
     assert (done.returncode, done.stderr.startswith(f"test: {told}")) == (2, True), done.stderr
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="the workers are threads")
+@pytest.mark.parametrize(("name", "told"), [("SIGINT", ""), ("SIGTERM", "test: a worker process has died")])
+def test_a_new_fork_does_not_handle_signals_as_its_parent_does(name: str, told: str) -> None:
+    code = SLEEPERS.partition("def ")[0] + "import signal\n"
+    code += f"os.register_at_fork(after_in_child=lambda: signal.raise_signal(signal.{name}))\n"
+    code += "sys.exit(run(lambda: results_of([int] * 8, 2), 'test'))"
+    done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True)
+    assert done.stderr.partition(",")[0] == told
+
+
 def test_no_thread_of_an_interrupted_pool_is_left() -> None:
     """One that ends while the interpreter exits may leave a traceback below the last message."""
     before = set(threading.enumerate())
