@@ -68,7 +68,7 @@ def _pool(
         try:
             yield pool
         except BaseException:
-            manager = pool._executor_manager_thread  # after this shutdown, the pool does not wait for it
+            manager: Any = pool._executor_manager_thread  # after this shutdown, the pool does not wait for it
             pool.shutdown(wait=False, cancel_futures=True)
             for worker in multiprocessing.active_children():
                 worker.terminate()
