@@ -35,7 +35,8 @@ EXIT_STATUS = """exit status:
   141  the reader of the output has closed the pipe (`| head`)
   143  stopped by SIGTERM
 """
-_SIGNALS = (signal.SIGINT, signal.SIGTERM)
+#: those that stop a command
+SIGNALS = (signal.SIGINT, signal.SIGTERM)
 _HINTS = {
     errno.ENOSPC: "free some space, or write to another disk, and run it again",
     errno.EDQUOT: "free some of your quota, or write to another disk, and run it again",
@@ -159,7 +160,7 @@ def _signals_stop() -> Iterator[None]:
 
     previous = {}
     if threading.current_thread() is threading.main_thread():
-        heard = [number for number in _SIGNALS if signal.getsignal(number) is not signal.SIG_IGN]
+        heard = [number for number in SIGNALS if signal.getsignal(number) is not signal.SIG_IGN]
         previous = {number: signal.signal(number, stop) for number in heard}
     try:
         yield

@@ -13,14 +13,13 @@ from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from multiprocessing.connection import wait
 from typing import Any
 
+from cocon.machine.exit_status import SIGNALS
 from cocon.text import messages
 
 log = logging.getLogger(__name__)
 
 #: s to wait for a pool whose workers were terminated; one may have left half of a result
 _PATIENCE = 10
-#: blocked in a fork until it has replaced the handlers of its parent
-_SIGNALS = signal.SIGINT, signal.SIGTERM
 #: in a forked worker, what it can be asked to run
 _tasks: list[Callable[[], Any]] = []
 
@@ -45,7 +44,8 @@ def results_of(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:
         return [task() for task in tasks]
     if sys.platform == "linux" and threading.active_count() == 1:
         with _pool(min(workers, len(tasks)), "fork", tasks) as pool:
-            before = signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
+            # Blocked in a fork until it has replaced the handlers of its parent.
+            before = signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
             try:
                 futures = [pool.submit(_run_task, number) for number in range(len(tasks))]
             finally:
@@ -82,7 +82,7 @@ def _begin(level: int, tasks: Sequence[Callable[[], Any]]) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     if tasks:  # a fork
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, SIGNALS)
     _tasks[:] = tasks
     parent = multiprocessing.parent_process()
     assert parent is not None

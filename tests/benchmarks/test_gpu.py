@@ -66,14 +66,13 @@ def test_all_rows_on_a_cpu(monkeypatch, capsys):
     *table, last = capsys.readouterr().out.splitlines()
     found = json.loads(last)
     assert not [text for text in table if "failed" in text]
-    for name in ("tvl1 40x40 fast", "step check", "features check"):
-        assert found[f"{name}: agrees"], name
     for name in (
-        "card bf16: TFLOP/s", "card copy: GB/s", "tvl1 64x48 exact: pairs/s", "step 4: clips/s",
-        "step 2 amp off: clips/s", "step 4 from shards: clips/s", "features rgb: windows/s",
-        "extraction flow exact: inference_ms", "step 4 graph: clips/s", "step 2 graph: gain", "step 4: share",
+        "card bf16: TFLOP/s", "card copy: GB/s", "tvl1 64x48 exact: pairs/s", "tvl1 40x40 fast: agrees",
+        "step check: agrees", "step 4: clips/s", "step 4: share", "step 2 amp off: clips/s",
+        "step 4 from shards: clips/s", "features check: agrees", "features rgb: windows/s",
+        "extraction flow exact: inference_ms", "step 4 graph: clips/s", "step 2 graph: gain",
     ):  # fmt: skip
-        assert isinstance(found[name], float), name  # on a busy machine, a rate may round to 0
+        assert found[name], name
 
 
 def test_a_part_runs_in_a_process_and_its_failure_is_a_row(monkeypatch):
