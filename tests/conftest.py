@@ -64,7 +64,7 @@ def _repeatable_examples() -> None:
     """Hypothesis draws the same examples in every run, and a busy machine fails none."""
     from hypothesis import HealthCheck, settings
 
-    untimed = settings(deadline=None, suppress_health_check=list(HealthCheck))
+    untimed = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
     settings.register_profile("repeatable", untimed, derandomize=True, database=None, max_examples=50)
     settings.load_profile("repeatable")
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from hypothesis import given
+from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from hypothesis.extra.numpy import arrays
 
@@ -59,6 +59,7 @@ def write(path: Path, codec: Any, videos: Videos) -> list[str]:
     return pending
 
 
+@settings(suppress_health_check=HealthCheck)
 @given(shards())
 def test_frames_and_times_come_back_also_when_they_are_taken_over(drawn: tuple[str, Videos]) -> None:
     codec, videos = drawn

@@ -1,5 +1,5 @@
 import numpy as np
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cocon.classifiers.timelines.intervals import best_overlaps, covered, holding, merged
@@ -14,6 +14,7 @@ def shown(intervals_E2: np.ndarray) -> np.ndarray:
     return ((intervals_E2[:, :1] < SECONDS) & (intervals_E2[:, 1:] > SECONDS)).reshape(-1, 60)
 
 
+@settings(max_examples=100)
 @given(intervals, intervals)
 def test_against_counting_seconds(first: np.ndarray, second: np.ndarray) -> None:
     one, other = merged(first), merged(second)

@@ -111,13 +111,16 @@ def test_work_at_the_end_of_a_video_counts(video, monkeypatch, takes, late, pati
 
 
 def test_published_data_set_on_other_cores(capsys, takes):
+    takes(1, module, "instants_for")
+    takes(1 / 1024, Rgb, "process")
     takes(1 / 512, Rgb, "store")
     one, many = (estimate(capsys, "rgb", "--dataset", "hmdb51", *SMALL, "--cores", n) for n in (1, 1000))
     assert (one["videos"], one["frames"]) == (published()["hmdb51"].videos, published()["hmdb51"].frames)
     assert one["hours"] == one["views"]["rgb"]["hours"] == pytest.approx(1000 * many["hours"])
     rgb = one["views"]["rgb"]
     assert rgb["gigabytes"] == pytest.approx(rgb["bytes"] * 630_000 / 1e9)
-    assert rgb["hours"] == pytest.approx(630_000 / 512 / 3600)
+    assert (rgb["decode"], rgb["inference"], rgb["write"]) == (1 / 120, 1 / 4096, 1 / 512)
+    assert rgb["hours"] == pytest.approx((rgb["decode"] + rgb["inference"] + rgb["write"]) * 630_000 / 3600)
     assert any("320x240 px" in line for line in one["assumed"])
 
 
