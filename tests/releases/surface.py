@@ -21,7 +21,9 @@ import yaml
 
 import cocon.cli
 import view_extractors.cli
-from cocon.config.compat.defaults import RECIPES
+from cocon.config import flat
+from cocon.config.compat.defaults import RECIPES, frozen_recipes
+from cocon.config.compat.releases import number
 from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.versions import __version__
@@ -103,10 +105,26 @@ def shipped_recipes() -> dict[str, Any]:
 
 
 def freeze(release: str, recipes: Mapping[str, Any]) -> None:
-    """Write the recipes of a release."""
-    head = f"# The recipes as they apply to a project of {release}. Written by tests/releases/surface.py.\n"
-    text = yaml.safe_dump(recipes, sort_keys=False, default_flow_style=None, width=100)
-    (RECIPES / f"{release}.yaml").write_text(head + text)
+    """Write how the recipes of a release differ from those of the release before it."""
+    earlier_releases = [file.stem for file in RECIPES.glob("*.yaml") if number(file.stem) < number(release)]
+    previous_release = max(earlier_releases, key=number)
+    previous_recipes = frozen_recipes(previous_release)
+    changed = {}
+    removed = {}
+    for name, recipe in recipes.items():
+        values = flat(recipe)
+        previous = previous_recipes.get(name, {})
+        new_values = {key: value for key, value in values.items() if (key, value) not in previous.items()}
+        if new_values or name not in previous_recipes:
+            changed[name] = new_values
+        removed_keys = [key for key in previous if key not in values]
+        if removed_keys:
+            removed[name] = removed_keys
+    header = (
+        f"# How the recipes differ from those of {previous_release}. Written by tests/releases/surface.py.\n"
+    )
+    text = yaml.safe_dump({"changed": changed, "removed": removed}, sort_keys=False)
+    (RECIPES / f"{release}.yaml").write_text(header + text)
 
 
 def record() -> None:

@@ -1,5 +1,6 @@
 """What was ever offered still works, by its name or by a former name."""
 
+import hashlib
 import json
 from typing import Any
 
@@ -60,6 +61,26 @@ def test_the_recipes_of_today_are_recorded() -> None:
     assert load_config(PROGRAM / "config.yaml").release == __version__
     today = {name: flat(recipe) for name, recipe in shipped_recipes().items()}
     assert frozen_recipes(__version__) == today, "run python -m tests.releases.surface"
+
+
+@pytest.mark.parametrize(
+    ("release", "checksum"),
+    [
+        ("0.1.0", "e02e12603a95"),
+        ("0.2.0", "e02e12603a95"),
+        ("0.3.0", "3ebc9c70d81b"),
+        ("0.4.0", "6808e9378c87"),
+        ("0.5.0", "f00cd6e8651c"),
+        ("0.6.0", "ed88b3b85704"),
+        ("0.7.0", "5cf2f0bac947"),
+        ("0.8.0", "211162fee338"),
+        ("0.9.0", "899fe2623540"),
+    ],
+)
+def test_released_recipes_never_change(release: str, checksum: str) -> None:
+    """They are stored as differences, so an edit of one file would also change all later releases."""
+    text = json.dumps(frozen_recipes(release), sort_keys=True)
+    assert hashlib.sha256(text.encode()).hexdigest().startswith(checksum)
 
 
 def test_rules(offered: dict[str, Any], today: dict[str, Any]) -> None:

@@ -113,10 +113,21 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
 
 @functools.cache
 def frozen_recipes(release: str) -> dict[str, Values]:
-    """The recipes of ``config.yaml`` in a release, by name; none of a release that is still to come."""
+    """Return the recipes of a release's ``config.yaml`` by name, or none for a future release.
+
+    Each file in ``recipes/`` holds the differences from the release before it: the values that are new or
+    ``changed``, and the dotted keys that were ``removed``. The first file has all values.
+    """
+    recipes: dict[str, Values] = {}
     for file in sorted(RECIPES.glob("*.yaml"), key=lambda file: number(file.stem)):
+        differences = yaml.safe_load(file.read_bytes())
+        for name, changed in differences["changed"].items():
+            recipes.setdefault(name, {}).update(flat(changed))
+        for name, removed_keys in differences["removed"].items():
+            for key in removed_keys:
+                del recipes[name][key]
         if number(file.stem) >= number(release):
-            return {name: flat(recipe) for name, recipe in yaml.safe_load(file.read_bytes()).items()}
+            return recipes
     return {}
 
 

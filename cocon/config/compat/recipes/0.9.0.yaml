@@ -1,256 +1,39 @@
-# The recipes as they apply to a project of 0.9.0. Written by tests/releases/surface.py.
-small:
-  extraction:
-    brighten: true
-    as_displayed: true
-    skip_unchanged: true
-    scale_early: true
-    fps: 10.0
-    rgb: {short_side: 96, codec: jpeg, jpeg_quality: 92}
-    flow:
-      short_side: 96
-      compute_short_side: 120
-      bound: 8.0
-      reference_fps: 30.0
-      tvl1: {preset: fast}
-    mask:
-      short_side: 72
-      selfie:
-        movenet: {follow: true}
-    pose:
-      short_side: 36
-      sigma: 1.0
-      movenet: {follow: true}
-    published: {halve_short: true}
-  clip:
-    blocks: 8
-    frames_per_block: 3
-    stride: 1
-    predicted_blocks: 3
-    crop: {rgb: 44, flow: 44, mask: 32, pose: 32}
-    framing: persons
-    pooling: temporal
-  network:
-    layers: [1, 1, 1, 1]
-    width: 16
-    features: 128
-    dropout: 0.1
-    keypoint_encoder: true
-    views:
-      rgb: {width: 24}
-  pretraining:
-    warmup_steps: 40
-    stage1: {steps: 100, batch_size: 8, learning_rate: 0.005}
-    stage2: {steps: 350, min_epochs: 8, batch_size: 8, learning_rate: 0.005}
-    loss: {temperature: 0.07, cooperation: 1.0, earned: 20.0, queue: 160}
-    augmentation: {flow_flip: 0.5, mask_flip: 0.5, pose_flip: 0.5}
-    optimiser: muon
-    decoupled_weight_decay: true
-    schedule: cosine
-    validation_fraction: 0.0
-  evaluation:
-    retrieval: {standardise: true}
-    pretrainings: [random, cmc_sync]
-    protocols: [linear, retrieval]
-    relations: {neighbours: 3, shared: 2}
-    ensemble: {rgb: 1.0, flow: 1.0, mask: 1.0, pose: 1.0}
-    ensemble_views: weighted
-    self_training: true
-    cheapest_views: true
-    skeleton: true
-recordings:
-  extraction:
-    brighten: true
-    as_displayed: true
-    skip_unchanged: true
-    scale_early: true
-    fill_gaps: true
-    fps: 5.0
-    rgb: {short_side: 72, jpeg_quality: 85}
-    flow: {backend: dis, short_side: 72, compute_short_side: 96, bound: 12.0, reference_fps: 5.0}
-    mask:
-      short_side: 72
-      selfie:
-        movenet: {follow: true}
-      motion: {preset: fast}
-    pose:
-      short_side: 36
-      sigma: 1.0
-      movenet: {follow: true}
-  clip:
-    blocks: 4
-    frames_per_block: 1
-    stride: 5
-    predicted_blocks: 2
-    crop: {rgb: 64, flow: 64, mask: 32, pose: 32}
-    framing: whole
-  network: {encoder: convnet, width: 16, features: 64, keypoint_encoder: true}
-  pretraining:
-    warmup_steps: 40
-    stage1: {steps: 150, min_epochs: 5, batch_size: 12, learning_rate: 0.005}
-    stage2: {steps: 450, min_epochs: 15, batch_size: 12, learning_rate: 0.005}
-    loss: {temperature: 0.1, cooperation: 1.0, earned: 20.0, contrast_temperature: 0.1}
-    augmentation:
-      rgb_flip: 0.0
-      pose_flip: 0.5
-      resized_crop: [rgb, flow, mask]
-      crop_area: [0.6, 1.0]
-      grey: 0.1
-      brightness: 0.3
-      contrast: 0.3
-      saturation: 0.3
-      hue: 0.0
-      crop_candidates: 1
-    optimiser: muon
-    decoupled_weight_decay: true
-    schedule: cosine
-    validation_fraction: 0.0
-  evaluation:
-    pretrainings: [random, cmc]
-    protocols: [segmentation]
-    skeleton: true
-    motion: true
-recordings_cropped:
-  extraction:
-    brighten: true
-    as_displayed: true
-    skip_unchanged: true
-    scale_early: true
-    fill_gaps: true
-    fps: 10.0
-    rgb: {short_side: 96, codec: jpeg, jpeg_quality: 92}
-    flow:
-      short_side: 96
-      compute_short_side: 120
-      bound: 8.0
-      reference_fps: 30.0
-      tvl1: {preset: fast}
-    mask:
-      short_side: 72
-      selfie:
-        movenet: {follow: true}
-    pose:
-      short_side: 36
-      sigma: 1.0
-      movenet: {follow: true}
-    published: {halve_short: true}
-  clip:
-    blocks: 8
-    frames_per_block: 3
-    stride: 1
-    predicted_blocks: 3
-    crop: {rgb: 44, flow: 44, mask: 32, pose: 32}
-    framing: persons
-    pooling: temporal
-  network:
-    layers: [1, 1, 1, 1]
-    width: 16
-    features: 128
-    dropout: 0.1
-    keypoint_encoder: true
-    views:
-      rgb: {width: 24}
-  pretraining:
-    warmup_steps: 40
-    stage1: {steps: 100, batch_size: 8, learning_rate: 0.005}
-    stage2: {steps: 350, min_epochs: 8, batch_size: 8, learning_rate: 0.005}
-    loss: {temperature: 0.07, cooperation: 1.0, earned: 20.0, queue: 160}
-    augmentation: {flow_flip: 0.5, mask_flip: 0.5, pose_flip: 0.5}
-    optimiser: muon
-    decoupled_weight_decay: true
-    schedule: cosine
-    validation_fraction: 0.0
-  evaluation:
-    pretrainings: [random, cmc_sync]
-    protocols: [segmentation]
-    skeleton: true
-signals:
-  clip: {blocks: 4, frames_per_block: 1, stride: 5, predicted_blocks: 2, framing: whole}
-  network: {encoder: tcn, width: 16, features: 64}
-  pretraining:
-    warmup_steps: 40
-    stage1: {steps: 200, batch_size: 32, learning_rate: 0.005}
-    stage2: {steps: 600, batch_size: 32, learning_rate: 0.005}
-    loss: {temperature: 0.1, cooperation: 1.0, earned: 20.0, contrast_temperature: 0.1}
-    augmentation: {time_shift: 12}
-    optimiser: muon
-    decoupled_weight_decay: true
-    schedule: cosine
-    validation_fraction: 0.0
-  evaluation:
-    pretrainings: [random, cmc]
-    protocols: [segmentation]
-large:
-  extraction:
-    as_displayed: true
-    flow: {reference_fps: 30.0}
-  clip: {frames_per_block: 3}
-  pretraining:
-    warmup_steps: 1000
-    amp: bf16
-    channels_last_3d: true
-    stage1: {steps: 4000, batch_size: 32}
-    stage2: {steps: 20000, batch_size: 32}
-    loss: {temperature: 0.07, cooperation: 1.0}
-    schedule: cosine
-  evaluation:
-    pretrainings: [random, cmc]
-    finetune_pretrainings: [random, cmc]
-    ensemble_views: weighted
-    self_training: true
-    cheapest_views: true
-    skeleton: true
-demo:
-  extraction:
-    fps: 5.0
-    rgb: {short_side: 96, codec: jpeg, jpeg_quality: 92}
-    flow:
-      short_side: 96
-      compute_short_side: 120
-      bound: 8.0
-      reference_fps: 30.0
-      tvl1: {preset: fast}
-    mask:
-      short_side: 72
-      selfie:
-        movenet: {frame_long_side: 192}
-    pose:
-      short_side: 36
-      sigma: 1.0
-      movenet: {frame_long_side: 192}
-  clip:
-    blocks: 4
-    frames_per_block: 3
-    stride: 1
-    predicted_blocks: 3
-    crop: {rgb: 44, flow: 44, mask: 32, pose: 32}
-    framing: persons
-    pooling: temporal
-  network:
-    layers: [1, 1, 1, 1]
-    width: 16
-    features: 128
-    dropout: 0.1
-    keypoint_encoder: true
-    views:
-      rgb: {width: 24}
-  pretraining:
-    warmup_steps: 40
-    stage1: {steps: 100, batch_size: 8, learning_rate: 0.005}
-    stage2: {steps: 200, min_epochs: 8, batch_size: 8, learning_rate: 0.005}
-    loss: {temperature: 0.07, cooperation: 1.0, earned: 20.0, queue: 160}
-    augmentation: {flow_flip: 0.5, mask_flip: 0.5, pose_flip: 0.5}
-    optimiser: muon
-    decoupled_weight_decay: true
-    schedule: cosine
-    validation_fraction: 0.0
-  evaluation:
-    retrieval: {standardise: true}
-    pretrainings: [random, cmc_sync]
-    protocols: [linear, retrieval]
-    relations: {neighbours: 3, shared: 2}
-    ensemble: {rgb: 1.0, flow: 1.0, mask: 1.0, pose: 1.0}
-    ensemble_views: weighted
-    self_training: true
-    cheapest_views: false
-    skeleton: true
+# How the recipes differ from those of 0.8.0. Written by tests/releases/surface.py.
+changed:
+  recordings:
+    extraction.mask.motion.preset: fast
+  signals:
+    clip.blocks: 4
+    clip.frames_per_block: 1
+    clip.stride: 5
+    clip.predicted_blocks: 2
+    clip.framing: whole
+    network.encoder: tcn
+    network.width: 16
+    network.features: 64
+    pretraining.warmup_steps: 40
+    pretraining.stage1.steps: 200
+    pretraining.stage1.batch_size: 32
+    pretraining.stage1.learning_rate: 0.005
+    pretraining.stage2.steps: 600
+    pretraining.stage2.batch_size: 32
+    pretraining.stage2.learning_rate: 0.005
+    pretraining.loss.temperature: 0.1
+    pretraining.loss.cooperation: 1.0
+    pretraining.loss.earned: 20.0
+    pretraining.loss.contrast_temperature: 0.1
+    pretraining.augmentation.time_shift: 12
+    pretraining.optimiser: muon
+    pretraining.decoupled_weight_decay: true
+    pretraining.schedule: cosine
+    pretraining.validation_fraction: 0.0
+    evaluation.pretrainings:
+    - random
+    - cmc
+    evaluation.protocols:
+    - segmentation
+removed:
+  recordings:
+  - evaluation.self_training
+  recordings_cropped:
+  - evaluation.self_training
