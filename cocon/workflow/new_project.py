@@ -1,6 +1,8 @@
 """Starts a project, for ``cocon run FOLDER`` and for ``fit``: its table, its settings and its targets."""
 
+import math
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -57,177 +59,308 @@ def start_project(
     download: bool = True,
     views: GivenViews | None = None,
 ) -> list[str]:
-    """Write the table of some videos, split by content, and the settings of a data set of them.
+    """Write the settings of a new data set and, unless the user has one, the table of its videos.
 
     Args:
-        config: the program's configuration, with the overrides.
-        name: of the data set.
-        videos: their folder, whose folders are the classes; or the videos with their labels and groups.
-        settings: the YAML file to write. The workflow runs in its folder; the table gets its name, as CSV.
-        tell: is given each sentence on what was found and written.
-        table: the user's table of the folder; then none is written.
-        columns: the keys of ``columns`` for that table.
-        recipe: its name; None: the one that suits the videos.
-        published_models: that are further views; None: those that suit the videos.
-        overrides: of the configuration, to be written into the settings.
-        overwrite: write the files even if they are there; otherwise only those that are missing.
-        subjects: what the videos show; None: a few frames tell.
-        download: whether networks may be fetched, or looked up.
-        views: tracks and sensors. A folder without videos may hold such files itself.
+        config: the program's configuration, including ``overrides``.
+        name: the name of the data set.
+        videos: a folder, whose subfolders are the classes, or the videos with their labels and groups.
+        settings: the YAML file to write. The workflow runs in its folder, and a written table gets the same
+            name with the suffix ``.csv``.
+        tell: is called with each sentence on what was found and written.
+        table: the user's own table; if it is given, no table is written.
+        columns: how that table is read, as the keys of a data set's ``columns``.
+        recipe: the name of the recipe; None chooses one that suits the videos.
+        published_models: pretrained models to add as frozen views; None chooses those that suit the videos.
+        overrides: changes of the configuration, which are written into the settings.
+        overwrite: whether existing files are replaced. Otherwise only missing ones are written.
+        subjects: what the videos show; None decides by a few frames.
+        download: whether networks may be downloaded or looked up online.
+        views: tracks and sensors beside the videos. A folder without videos may hold such files itself.
 
     Returns:
-        The targets to make, see :func:`targets_of`; none if the settings were there, and so decide.
+        The targets to make (see :func:`targets_of`), or an empty list if existing settings were kept.
 
     Raises:
         DatasetError: there are no videos, or the user's table cannot be used.
         ConfigError: there is no such recipe.
-        AssetError: a pretrained model of settings that are kept is neither cached nor reachable.
+        AssetError: a pretrained model is neither cached nor reachable.
     """
-    workdir, written = settings.parent, settings.with_suffix(".csv")
-    results, is_new = workdir / config.results / name, overwrite or not settings.exists()
-    folder, found = (videos, None) if isinstance(videos, Path) else table_from_videos(videos)
     views = views or GivenViews()
-    of_signals = not found and holds_signals(folder, table, views)
-    if of_signals and published_models:
+    if isinstance(videos, Path):
+        folder = videos
+        generated_table = None
+        is_signals = holds_signals(folder, table, views)
+    else:
+        folder, generated_table = table_from_videos(videos)
+        is_signals = False
+    if is_signals and published_models:
         raise ConfigError(f"pretrained models need videos, and {folder} has only tracks or sensors")
-    own_table, table = bool(table), table if table or of_signals else written
-    lacks_table = not (own_table or of_signals) and (overwrite or not written.exists())
-    keys = {"kind": "folder", "recipe": recipe or (OF_SIGNALS if of_signals else RECIPE), "shards": 1}
-    if named := Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True):
-        keys["columns"] = named
-    new, models = NewSettings(name, keys, folder, table, workdir), published_models or ()
-    if is_new:  # before anything is written, so that other options still count
-        if new.recipe not in config.recipes:
-            raise ConfigError(f"there is no recipe '{new.recipe}'", f"there are: {', '.join(config.recipes)}")
-        if of_signals:
-            _choose_signals(new, views)
+
+    generated_path = settings.with_suffix(".csv")
+    user_gave_table = table is not None
+    writes_settings = overwrite or not settings.exists()
+    writes_table = False
+    if not user_gave_table and not is_signals:
+        table = generated_path
+        writes_table = overwrite or not generated_path.exists()
+
+    new = NewSettings(name, _first_keys(recipe, columns, is_signals), folder, table, settings.parent)
+    chooser = _Chooser(config, new, settings, tell, download)
+    # These choices can fail. They come before anything is written, so that corrected options still count.
+    if writes_settings:
+        chooser.check_recipe()
+        if is_signals:
+            chooser.choose_signals(views)
         else:
-            # Beside given videos there may be others that must not be learned from.
-            whole_folder = not found and is_chosen("use_unlabelled", results)
-            _choose_listing(new, views, None if lacks_table else table, own_table, whole_folder)
-            reason, models = _models(published_models, new.section.untrimmed, results, overwrite)
-            new.choose_for_dataset(reason, published_models=list(models))
-        check_available(models if download and not overwrite else ())
-    if lacks_table:
-        found = found or table_from_folder(folder, by_content=True)
-        found.write(written)
-        tell(found.describe(written))
-    if not is_new:
+            existing_table = None if writes_table else table
+            chooser.choose_listing(views, existing_table, user_gave_table, isinstance(videos, Path))
+            chooser.choose_pretrained_models(published_models, overwrite)
+    if writes_table:
+        generated_table = generated_table or table_from_folder(folder, by_content=True)
+        generated_table.write(generated_path)
+        tell(generated_table.describe(generated_path))
+    if not writes_settings:
         return []
 
-    def tell_and_note(finding: str) -> None:
-        tell(finding)
-        new.choose(f"{finding}.", {})
-
     listing = listing_of(new.section)
-    stored = settings if settings.exists() and (results / "shards").exists() else None
-    step = step_for(listing.untrimmed if is_chosen("time_step", results) else None, stored, name)
-    look = partial(subjects_in, name=name, videos=listing.stored, tell=tell_and_note, download=download)
-    as_begun = partial(recipe_as_of, release_of(results), config, files=[first_file(workdir)])
-    if not of_signals:
-        if reason := "You have named the recipe." if recipe else why_clips(config, listing, results):
-            new.choose_for_dataset(reason, recipe=new.recipe)
-            config = config.model_copy(
-                update={"recipes": config.recipes | {new.recipe: as_begun(new.recipe)}}
-            )
-            if (subjects or (is_chosen("subjects", results) and look(config, new.recipe))) == "other":
-                new.choose(*without_persons(config, name, new.recipe, listing.stored))
-        elif is_chosen("crops", results):
-            subjects = subjects or look(config, RECIPE)
-            new.choose(*choice_for(config, name, listing.stored, subjects, share_of_subject(listing.stored)))
-        else:
-            former = config, name, listing, results, stored, step.seconds, subjects
-            new.choose(*former_choice(*former, partial(look, config, RECIPE)))
-        _choose_shards(new, listing)
-    if models and config.device != "cpu" and find_gpus().cards:
-        reason = "This machine has a GPU, and in int8 the pretrained models would run on the CPU."
-        new.choose_for_recipe(reason, extraction={"published": {"precision": "float32"}})
-    _choose_batches(new, _choose_step(new, as_begun(new.recipe), step, of_signals), listing)
-    targets, recipe = targets_of(name, new.section, listing), new.recipe
+    chooser.choose_training(listing, subjects, user_named_recipe=bool(recipe))
+    targets = targets_of(name, new.section, listing)
+    description = _describe(new)
     if overrides:
         new.choose("These come from the call of `fit`.", overrides)
     write_text(settings, new.text(is_kept=not overwrite))
-    pretrained = f" and the pretrained models {', '.join(models)}" if models else ""
-    tell(f"{settings}: new, with the recipe '{recipe}'{pretrained}")
+    tell(f"{settings}: new, with {description}")
     return targets
 
 
 def targets_of(name: str, section: FolderDataset, listing: Listing) -> list[str]:
-    """The model of a data set and, if its labels allow one, the report."""
-    return [
-        *[f"eval_{name}"] * (listing.has_events or has_report(section, listing.videos)),
-        f"model_{name}",
-    ]
+    """Return the workflow's targets for a data set: its report, if it can have one, and its model.
+
+    Args:
+        name: the name of the data set.
+        section: its settings.
+        listing: its videos and events.
+    """
+    if listing.has_events or has_report(section, listing.videos):
+        return [f"eval_{name}", f"model_{name}"]
+    return [f"model_{name}"]
 
 
-def _choose_signals(new: NewSettings, views: GivenViews) -> None:
-    reason = "The folder has no videos, so its tracks or channels are the recordings."
-    observed = views.on_top_of({name_of_view(new.folder): ObservedView()})
-    new.choose_for_dataset(reason, untrimmed=True, observed=observed)
-    with with_own_files(new.section):
-        if has_times(new.section):
+def _first_keys(recipe: str | None, columns: Mapping[str, Any] | None, is_signals: bool) -> dict[str, Any]:
+    """Return the keys that a data set needs before its videos can be listed."""
+    default_recipe = OF_SIGNALS if is_signals else RECIPE
+    keys = {"kind": "folder", "recipe": recipe or default_recipe, "shards": 1}
+    if named_columns := Columns().changed_by(columns).model_dump(mode="json", exclude_defaults=True):
+        keys["columns"] = named_columns
+    return keys
+
+
+def _describe(new: NewSettings) -> str:
+    """Return the recipe and the pretrained models in words."""
+    description = f"the recipe '{new.recipe}'"
+    if models := new.section.published_models:
+        description += f" and the pretrained models {', '.join(models)}"
+    return description
+
+
+@dataclass(frozen=True)
+class _Chooser:
+    """Makes the choices for a new project, and notes each with its reason in ``new``.
+
+    The other attributes are the arguments of :func:`start_project`.
+    """
+
+    config: Config
+    new: NewSettings
+    settings: Path
+    tell: Callable[[str], object]
+    download: bool
+
+    @property
+    def results(self) -> Path:
+        """The folder of the data set's results, which an earlier run may have left."""
+        return self.settings.parent / self.config.results / self.new.name
+
+    @property
+    def settings_of_shards(self) -> Path | None:
+        """The settings with which existing shards were extracted, or None if there are no such."""
+        if self.settings.exists() and (self.results / "shards").exists():
+            return self.settings
+        return None
+
+    def check_recipe(self) -> None:
+        """Raise ConfigError if the configuration lacks the chosen recipe."""
+        if self.new.recipe not in self.config.recipes:
+            known = ", ".join(self.config.recipes)
+            raise ConfigError(f"there is no recipe '{self.new.recipe}'", f"there are: {known}")
+
+    def choose_signals(self, views: GivenViews) -> None:
+        """Take the folder's tracks or sensor files as the recordings."""
+        new = self.new
+        reason = "The folder has no videos, so its tracks or channels are the recordings."
+        observed = views.on_top_of({name_of_view(new.folder): ObservedView()})
+        new.choose_for_dataset(reason, untrimmed=True, observed=observed)
+        with with_own_files(new.section):
+            if has_times(new.section):
+                return
+        raise ConfigError(ONLY_FOR_RECORDINGS, "give --table a file with the columns video,start,end,label")
+
+    def choose_listing(
+        self, views: GivenViews, table: Path | None, user_gave_table: bool, user_gave_folder: bool
+    ) -> None:
+        """Choose which videos are used, and whether they are clips or recordings.
+
+        Args:
+            views: tracks and sensors beside the videos.
+            table: the table of the videos, or None if it is not written yet.
+            user_gave_table: whether the table is the user's own.
+            user_gave_folder: false for a list of videos, whose folder may hold others that must not be used.
+        """
+        new = self.new
+        uses_whole_folder = user_gave_folder and is_chosen("use_unlabelled", self.results)
+        section = new.section.model_copy(update={"table": table})
+        if uses_whole_folder and (sign := sign_of_recordings(section)):
+            reason = f"The videos are stored whole, as recordings, since {sign}."
+            new.choose_for_dataset(reason, untrimmed=True)
+            if views:
+                reason = "You have given these tracks or sensors."
+                new.choose_for_dataset(reason, observed=views.on_top_of({}))
             return
-    raise ConfigError(ONLY_FOR_RECORDINGS, "give --table a file with the columns video,start,end,label")
-
-
-def _choose_listing(
-    new: NewSettings, views: GivenViews, table: Path | None, own_table: bool, whole_folder: bool
-) -> None:
-    """Which videos are used, and whether as clips or as recordings; by the table, if there is one yet."""
-    if whole_folder and (sign := sign_of_recordings(new.section.model_copy(update={"table": table}))):
-        new.choose_for_dataset(f"The videos are stored whole, as recordings, since {sign}.", untrimmed=True)
         if views:
-            new.choose_for_dataset("You have given these tracks or sensors.", observed=views.on_top_of({}))
-        return
-    if views:
-        raise ConfigError(ONLY_FOR_RECORDINGS)
-    if own_table:
-        reason = "If your table has no column split, a quarter of its groups is tested."
-        new.choose_for_dataset(reason, auto_split=True)
-    if whole_folder:
-        reason = "Videos of the folder that the table lacks are learned from, without a label."
-        new.choose_for_dataset(reason, use_unlabelled=True)
+            raise ConfigError(ONLY_FOR_RECORDINGS)
+        if user_gave_table:
+            reason = "If your table has no column split, a quarter of its groups is tested."
+            new.choose_for_dataset(reason, auto_split=True)
+        if uses_whole_folder:
+            reason = "Videos of the folder that the table lacks are learned from, without a label."
+            new.choose_for_dataset(reason, use_unlabelled=True)
 
+    def choose_pretrained_models(self, named: Sequence[str] | None, overwrite: bool) -> None:
+        """Choose the pretrained models that become frozen views, and check that they are available."""
+        models: Sequence[str] = ()
+        if named is not None:
+            reason = "You have named the pretrained models."
+            models = named
+        elif self.results.exists() and not overwrite:  # their settings were deleted
+            reason = "Results that exist get no further views unasked."
+        elif self.new.section.untrimmed and is_chosen("published_models", self.results):
+            reason = "Pretrained models do not improve the timelines of recordings."
+        else:
+            reason = "Pretrained models, as further views, improve the labels of clips."
+            models = PUBLISHED_MODELS
+        self.new.choose_for_dataset(reason, published_models=list(models))
+        if self.download and not overwrite:
+            check_available(models)
 
-def _models(
-    named: Sequence[str] | None, of_recordings: bool, results: Path, overwrite: bool
-) -> tuple[str, Sequence[str]]:
-    """A reason, and the pretrained models."""
-    if named is not None:
-        return "You have named the pretrained models.", named
-    if results.exists() and not overwrite:  # their settings were deleted
-        return "Results that exist get no further views unasked.", ()
-    if of_recordings and is_chosen("published_models", results):
-        return "Pretrained models do not improve the timelines of recordings.", ()
-    return "Pretrained models, as further views, improve the labels of clips.", PUBLISHED_MODELS
+    def choose_training(self, listing: Listing, subjects: Subjects | None, user_named_recipe: bool) -> None:
+        """Choose all that depends on the listed videos: recipe, views, shards, time step and batches.
+
+        Args:
+            listing: the videos and events of the data set.
+            subjects: what the user says that the videos show, if anything.
+            user_named_recipe: whether the recipe is the user's choice.
+        """
+        new = self.new
+        recordings = listing.untrimmed if is_chosen("time_step", self.results) else None
+        step = step_for(recordings, self.settings_of_shards, new.name)
+        if not new.section.in_place_of_videos:
+            if user_named_recipe:
+                self._keep_recipe("You have named the recipe.", listing, subjects)
+            elif reason := why_clips(self.config, listing, self.results):
+                self._keep_recipe(reason, listing, subjects)
+            else:
+                self._choose_recipe_for_recordings(listing, subjects, step)
+            _choose_shards(new, listing)
+        if new.section.published_models and self.config.device != "cpu" and find_gpus().cards:
+            reason = "This machine has a GPU, and in int8 the pretrained models would run on the CPU."
+            new.choose_for_recipe(reason, extraction={"published": {"precision": "float32"}})
+        recipe = _choose_step(new, self._recipe_as_begun(), step)
+        _choose_batches(new, recipe, listing)
+
+    def _keep_recipe(self, reason: str, listing: Listing, subjects: Subjects | None) -> None:
+        """Keep the present recipe, and adapt its views if the videos show no persons."""
+        new = self.new
+        new.choose_for_dataset(reason, recipe=new.recipe)
+        recipes = self.config.recipes | {new.recipe: self._recipe_as_begun()}
+        config = self.config.model_copy(update={"recipes": recipes})
+        if subjects is None and is_chosen("subjects", self.results):
+            subjects = self._detect_subjects(config, new.recipe, listing)
+        if subjects == "other":
+            new.choose(*without_persons(config, new.name, new.recipe, listing.stored))
+
+    def _choose_recipe_for_recordings(
+        self, listing: Listing, subjects: Subjects | None, step: TimeStep
+    ) -> None:
+        """Choose the recipe, views and crops that suit the subject of long recordings."""
+        name = self.new.name
+        detect = partial(self._detect_subjects, self.config, RECIPE, listing)
+        if is_chosen("crops", self.results):
+            subjects = subjects or detect()
+            choice = choice_for(self.config, name, listing.stored, subjects, share_of_subject(listing.stored))
+        else:
+            stored = self.settings_of_shards
+            choice = former_choice(
+                self.config, name, listing, self.results, stored, step.seconds, subjects, detect
+            )
+        self.new.choose(*choice)
+
+    def _detect_subjects(self, config: Config, recipe: str, listing: Listing) -> Subjects | None:
+        """Look for persons in a few frames. The finding is told, and noted in the settings."""
+
+        def tell_and_note(finding: str) -> None:
+            self.tell(finding)
+            self.new.choose(f"{finding}.", {})
+
+        return subjects_in(
+            config,
+            recipe,
+            name=self.new.name,
+            videos=listing.stored,
+            tell=tell_and_note,
+            download=self.download,
+        )
+
+    def _recipe_as_begun(self) -> Recipe:
+        """Return the chosen recipe with the defaults of the release that began the project."""
+        files = [first_file(self.settings.parent)]
+        return recipe_as_of(release_of(self.results), self.config, self.new.recipe, files=files)
 
 
 def _choose_shards(new: NewSettings, listing: Listing) -> None:
-    """One per 10 minutes or 200 clips; small sets get up to 8, each of 2 minutes or 30 clips at least."""
-    rows = len(listing.stored)
+    """Choose one shard per 10 minutes or 200 clips.
+
+    Small sets get up to 8, so that several cores have work, but each has at least 2 minutes or 30 clips.
+    """
+    videos = len(listing.stored)
     if listing.untrimmed:
-        minutes = listing.untrimmed.seconds[1] / 60
-        shards, amount = (
-            min(rows, round(max(1, minutes / 10, min(8, minutes / 2)))),
-            f"{minutes:,.1f} minutes",
-        )
+        _, stored_seconds = listing.untrimmed.seconds
+        minutes = stored_seconds / 60
+        shards = min(videos, round(max(1, minutes / 10, min(8, minutes / 2))))
+        amount = f"{minutes:,.1f} minutes"
     else:
-        shards, amount = max(-(-rows // 200), min(8, rows // 30)), counted(rows, "video")
+        shards = max(math.ceil(videos / 200), min(8, videos // 30))
+        amount = counted(videos, "video")
     new.choose_for_dataset(f"A shard is the work of one core, and this number suits {amount}.", shards=shards)
 
 
-def _choose_step(new: NewSettings, recipe: Recipe, step: TimeStep, of_signals: bool) -> Recipe:
-    """A finer time step, unless the recipe names its own; returns the recipe with it."""
+def _choose_step(new: NewSettings, recipe: Recipe, step: TimeStep) -> Recipe:
+    """Choose a finer time step unless the recipe names its own, and return the recipe with that step."""
     if step.seconds >= STEP or "time_step" in recipe.evaluation.model_fields_set:
         return recipe
-    keys = {"evaluation": {"time_step": step.seconds}} if of_signals else keys_of_step(recipe, step.seconds)
+    if new.section.in_place_of_videos:
+        keys = {"evaluation": {"time_step": step.seconds}}
+    else:
+        keys = keys_of_step(recipe, step.seconds)
     new.choose_for_recipe(f"The time step is {step.seconds:.2g} s, since {step.reason}.", **keys)
     return Recipe.model_validate(merged(recipe.model_dump(by_alias=True, exclude_unset=True), keys))
 
 
 def _choose_batches(new: NewSettings, recipe: Recipe, listing: Listing) -> None:
-    training = sum(TRAIN in video.splits.values() for video in listing.pretrained)
-    batches = {"stage1": recipe.pretraining.stage1.batch_size, "stage2": recipe.pretraining.stage2.batch_size}
-    if smaller := {stage: {"batch_size": training} for stage, size in batches.items() if size > training > 0}:
+    """Shrink the batches that are larger than the number of videos to pretrain on."""
+    available = sum(TRAIN in video.splits.values() for video in listing.pretrained)
+    sizes = {"stage1": recipe.pretraining.stage1.batch_size, "stage2": recipe.pretraining.stage2.batch_size}
+    smaller = {stage: {"batch_size": available} for stage, size in sizes.items() if size > available > 0}
+    if smaller:
         what = "chunks" if listing.untrimmed else "videos"
         new.choose_for_recipe(f"The {what} to pretrain on do not fill a larger batch.", pretraining=smaller)
