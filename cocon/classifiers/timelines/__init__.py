@@ -1,1 +1,1 @@
-"""The head that labels every time step of a recording, and decodes events."""
+"""The classifier that scores every time step of a recording and decodes events from the scores."""

@@ -10,34 +10,38 @@ import numpy as np
 
 from cocon.classifiers.timelines.curve import Curve
 
-#: of the scores: their peak counts, and hardly their flanks
+#: Scores are raised to this power, so that their peak counts and their flanks hardly do.
 _POWER = 3
-#: a boundary stays where it is if the scores around it are much lower than this
+#: A boundary stays where it is if the scores around it are much lower than this.
 _FAINT = 0.1
 
 
 def refined(
     borders_R: np.ndarray, classes: Sequence[int | None], track: Curve, reach: float, shortest: float
 ) -> np.ndarray:
-    """The borders of consecutive segments, (R,), s. The first and the last stay, and so does their order.
+    """Return the borders of consecutive segments, moved towards the peaks of onset and offset scores.
+
+    The first and the last border stay, and so does the order.
 
     Args:
-        borders_R: as decoded.
-        classes: of the R - 1 segments; None is the background.
-        track: with the scores of onsets and offsets.
-        reach: standard deviation of how far a border may be off, s.
+        borders_R: the decoded borders, in seconds.
+        classes: the class of each of the R - 1 segments; None is the background.
+        track: holds the scores of onsets and offsets.
+        reach: standard deviation of a decoded border's error, in seconds.
         shortest: no segment is cut to fewer seconds.
     """
     borders_R = borders_R.copy()
-    for place in range(1, len(classes)):
-        before, border, after = borders_R[place - 1 : place + 2]
+    for index in range(1, len(classes)):
+        before, border, after = borders_R[index - 1 : index + 2]
         rows = track.between(max(before, border - 2.5 * reach), min(after, border + 2.5 * reach))
-        sides = enumerate((classes[place], classes[place - 1]))
-        p_N = np.mean([track.boundaries_N2C[rows, side, c] for side, c in sides if c is not None], 0, float)
-        away_N = track.times_N[rows] - border
-        weights_N = p_N**_POWER * np.exp(-0.5 * (away_N / reach) ** 2)
-        shift = weights_N @ away_N / (weights_N.sum() + _FAINT**_POWER)
-        borders_R[place] += np.clip(
-            shift, min(0, before + shortest - border), max(0, after - shortest - border)
-        )
+        # Side 0 is the onset of the next segment, and side 1 the offset of the previous one.
+        sides = enumerate((classes[index], classes[index - 1]))
+        scores = [track.boundaries_N2C[rows, side, label] for side, label in sides if label is not None]
+        p_N = np.mean(scores, axis=0, dtype=float)
+        offsets_N = track.times_N[rows] - border
+        weights_N = p_N**_POWER * np.exp(-0.5 * (offsets_N / reach) ** 2)
+        shift = weights_N @ offsets_N / (weights_N.sum() + _FAINT**_POWER)
+        min_shift = min(0, before + shortest - border)
+        max_shift = max(0, after - shortest - border)
+        borders_R[index] += np.clip(shift, min_shift, max_shift)
     return borders_R

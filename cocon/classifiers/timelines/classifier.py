@@ -1,4 +1,9 @@
-"""The classifier of time steps, as a model stores it in ``events.npz``."""
+"""The fitted classifier of time steps, which a model stores in ``events.npz``.
+
+It is a weighted ensemble of heads, each of which is a kernel ridge regression on some of the views.
+
+Axes: T time steps, K components of a view, C classes, O outputs of a regression.
+"""
 
 import json
 import math
@@ -22,19 +27,19 @@ from cocon.registry.views import SPARSE_SILHOUETTE
 
 __getattr__ = in_module(__name__)
 
-#: time steps that are scored together: memory does not grow with a recording
+#: Time steps are scored in batches of this size, so that memory does not grow with the recording.
 _BATCH = 4096
-#: s; frames that are further apart show other motion than a fine time step does
-_SPARSE = 0.19
+#: Frames that are more seconds apart show different motion than those of a fine time step.
+_SPARSE_SECONDS = 0.19
 
 
 class Inputs(NamedTuple):
-    """What a head reads of a track.
+    """The preprocessing that a head applies to a track.
 
     Attributes:
-        components: the first so many of each view.
-        pooled: the argument of :meth:`Track.pooled`.
-        centred: the argument of :meth:`Track.with_centred`.
+        components: how many leading principal components of each view are kept.
+        pooled: how many consecutive time steps are averaged into one.
+        centred: the window of :meth:`Track.with_centred`, in pooled time steps; 0 turns centring off.
     """
 
     components: int
@@ -42,20 +47,24 @@ class Inputs(NamedTuple):
     centred: int
 
     def of(self, track: Track, views: Iterable[str]) -> Track:
-        """The track in some views; it is not yet centred, which would double its size."""
+        """Return these views of the track, truncated and pooled.
+
+        Centring is left to the caller, because it doubles the size.
+        """
         components = {view: track.components[view][:, : self.components] for view in views}
         return track._replace(components=components).filled().pooled(self.pooled)
 
 
 @dataclass(frozen=True)
 class Head:
-    """Scores time steps of one length, by some views.
+    """One regression of the ensemble, which scores time steps from some views at one temporal resolution.
 
     Attributes:
-        inputs: of the regression.
-        kernel: on the contexts of the views.
-        regression: on that; its outputs are the classes, then their onsets, then their offsets.
-        shares_C: its weight in the score of each class.
+        inputs: how the track is preprocessed.
+        kernel: compares the context of a time step with landmarks from the training.
+        regression: maps these similarities to scores: first the classes, then their onsets, then their
+            offsets.
+        shares_C: the weight of this head in the score of each class.
     """
 
     inputs: Inputs
@@ -65,25 +74,27 @@ class Head:
 
     @property
     def reach(self) -> int:
-        """Its own, pooled, time steps to either side that count."""
+        """The number of pooled time steps to either side that a score depends on."""
         return self.inputs.centred // 2 + self.kernel.windows.reach
 
     def __call__(self, track: Track) -> np.ndarray:
-        """The scores of a track, a column for each output of the regression."""
-        own, centred = self.inputs.of(track, self.kernel.scales), self.inputs.centred
-        p_TO = np.empty((len(own.times_T), len(self.regression.bias_C)), np.float32)
+        """Return the scores of every time step of a track, (T, O)."""
+        pooled = self.inputs.of(track, self.kernel.scales)
+        centred = self.inputs.centred
+        p_TO = np.empty((len(pooled.times_T), len(self.regression.bias_C)), np.float32)
         for first in range(0, len(p_TO), _BATCH):
-            begin, stop = max(0, first - self.reach), min(first + _BATCH, len(p_TO))
-            part = own.part(slice(begin, stop + self.reach)).with_centred(centred)
+            begin = max(0, first - self.reach)
+            stop = min(first + _BATCH, len(p_TO))
+            part = pooled.part(slice(begin, stop + self.reach)).with_centred(centred)
             p_TO[first:stop] = self._scores(part, np.arange(first, stop) - begin)
-        return interpolated(track.times_T, own.times_T, p_TO) if self.inputs.pooled > 1 else p_TO
+        return interpolated(track.times_T, pooled.times_T, p_TO) if self.inputs.pooled > 1 else p_TO
 
     def _scores(self, track: Track, rows: np.ndarray) -> np.ndarray:
         contexts = {view: context(z_TK, rows, self.kernel.windows) for view, z_TK in track.components.items()}
         return self.regression(self.kernel(contexts))
 
     def arrays(self) -> dict[str, np.ndarray]:
-        """All that :meth:`from_arrays` needs, by name."""
+        """Return the named arrays that :meth:`from_arrays` restores the head from."""
         return {
             "kernel": np.array(json.dumps({"gamma": self.kernel.gamma, "windows": self.kernel.windows})),
             **{name: np.array(value) for name, value in self.inputs._asdict().items()},
@@ -95,11 +106,11 @@ class Head:
 
     @classmethod
     def from_arrays(cls, arrays: Mapping[str, np.ndarray]) -> Self:
-        """The inverse of :meth:`arrays`."""
-        kernel, scales = (
-            json.loads(str(arrays["kernel"])),
-            {key.removesuffix(".parts"): array for key, array in arrays.items() if key.endswith(".parts")},
-        )
+        """Restore a head from the result of :meth:`arrays`."""
+        kernel = json.loads(str(arrays["kernel"]))
+        scales = {
+            key.removesuffix(".parts"): array for key, array in arrays.items() if key.endswith(".parts")
+        }
         return cls(
             Inputs(*(int(arrays[name]) for name in Inputs._fields)),
             Kernel(scales, arrays["landmarks"], kernel["gamma"], Windows(*map(tuple, kernel["windows"]))),
@@ -110,18 +121,19 @@ class Head:
 
 @dataclass(frozen=True)
 class StepClassifier:
-    """All that turns the features of a recording into events, for the folds as for a prediction.
+    """Turns the features of a recording into scores and events, in cross-validation and in prediction.
 
     Attributes:
-        projections: of the views that it needs.
-        heads: a time step has the weighted mean of the scores of those whose views are there.
-            Those of the sparse silhouette take their place in a recording of five frames per second or fewer.
-        decoding: of its scores.
-        familiar: by view, the least :func:`explained` of a recording that is like those of the training.
-        step: s from one time step to the next.
-        sampling: from chunks to tracks of that step.
-        losses: by source, a clause on how much worse the held-out timelines were without it.
-        reductions: of the views whose projection keeps all measures.
+        projections: the PCA of each view that is needed.
+        heads: the score of a time step is the weighted mean over the heads whose views are present. At five
+            frames per second or fewer, the heads of the sparse silhouette replace the others.
+        decoding: turns scores into events.
+        familiar: for each view, the value of :func:`explained` below which a recording is out of
+            distribution.
+        step: seconds from one time step to the next.
+        sampling: joins the chunks of a recording into tracks with that step.
+        losses: for each source of views, a clause that says how much worse cross-validation was without it.
+        reductions: the dimensionality reductions of the views whose projection keeps all measures.
     """
 
     projections: Mapping[str, Projection]
@@ -135,7 +147,7 @@ class StepClassifier:
 
     @property
     def margin(self) -> int:
-        """Time steps to either side that a score depends on, at most."""
+        """An upper bound of the time steps to either side that a score depends on."""
         return WINDOWS.reach + max((head.reach + 2) * head.inputs.pooled for head in self.heads)
 
     @property
@@ -144,40 +156,52 @@ class StepClassifier:
         return math.lcm(*(head.inputs.pooled for head in self.heads))
 
     def tracks(self, chunks: Sequence[Chunk]) -> list[Track]:
-        """The time steps of a recording."""
+        """Join the chunks of a recording into tracks at this classifier's time step."""
         return self.sampling(chunks, self.step)
 
     def unfamiliar_views(self, chunks: Iterable[Chunk]) -> list[str]:
-        """Those in which a recording is unlike anything in the training; it reads the chunks for each."""
+        """Return the views in which a recording is out of distribution.
+
+        ``chunks`` is iterated once per view.
+        """
         return [
             view
-            for view, least in self.familiar.items()
-            if explained(chunk.components[view] for chunk in chunks) < least
+            for view, threshold in self.familiar.items()
+            if explained(chunk.components[view] for chunk in chunks) < threshold
         ]
 
     def scores(self, track: Track) -> TrackScores:
-        """The scores of the time steps of a track."""
+        """Return the scores of the classes and of their boundaries at every time step of a track."""
         track = reduced(track, self.reductions)
         is_sparse = (
-            track.frame > _SPARSE
+            track.frame > _SPARSE_SECONDS
             and SPARSE_SILHOUETTE in self.projections
             and has_views(track.components, [SPARSE_SILHOUETTE]).any()
         )
-        own = [head for head in self.heads if (SPARSE_SILHOUETTE in head.kernel.scales) == is_sparse]
-        classes, outputs = len(self.heads[0].shares_C), len(self.heads[0].regression.bias_C)
-        p_TO, total_TO = np.zeros((2, len(track.times_T), outputs), np.float32)
-        for head in own or self.heads:
-            if (there_T := has_views(track.components, head.kernel.scales)).any():
-                shares_TO = np.outer(there_T, np.resize(head.shares_C, outputs))
+        suitable_heads = [
+            head for head in self.heads if (SPARSE_SILHOUETTE in head.kernel.scales) == is_sparse
+        ]
+        class_count = len(self.heads[0].shares_C)
+        output_count = len(self.heads[0].regression.bias_C)
+
+        p_TO, total_shares_TO = np.zeros((2, len(track.times_T), output_count), np.float32)
+        for head in suitable_heads or self.heads:
+            is_present_T = has_views(track.components, head.kernel.scales)
+            if is_present_T.any():
+                shares_TO = np.outer(is_present_T, np.resize(head.shares_C, output_count))
                 p_TO += shares_TO * head(track)
-                total_TO += shares_TO
-        p_TC, others_TB = np.hsplit(np.divide(p_TO, total_TO, p_TO, where=total_TO > 0), [classes])
-        boundaries_T2C = others_TB.astype(np.float16).reshape(len(p_TC), 2, -1) if others_TB.size else None
+                total_shares_TO += shares_TO
+        np.divide(p_TO, total_shares_TO, out=p_TO, where=total_shares_TO > 0)
+
+        p_TC, boundaries_TB = np.hsplit(p_TO, [class_count])
+        boundaries_T2C = None
+        if boundaries_TB.size:
+            boundaries_T2C = boundaries_TB.astype(np.float16).reshape(len(p_TC), 2, -1)
         start = float(track.times_T[0])
         return TrackScores(start, track.end, track.times_T, p_TC.copy(), track.presence, boundaries_T2C)
 
     def arrays(self) -> dict[str, np.ndarray]:
-        """All that :meth:`from_arrays` needs, by name."""
+        """Return the named arrays that :meth:`from_arrays` restores the classifier from."""
         arrays = {
             "decoding": np.array(self.decoding.model_dump_json()),
             "familiar": np.array(json.dumps(self.familiar)),
@@ -189,7 +213,8 @@ class StepClassifier:
         for view, reduction in self.reductions.items():
             arrays |= {f"{view}.{name}": array for name, array in reduction._asdict().items()}
         for number, head in enumerate(self.heads):
-            arrays |= {f"{number}/" * bool(number) + name: array for name, array in head.arrays().items()}
+            prefix = f"{number}/" if number else ""
+            arrays |= {prefix + name: array for name, array in head.arrays().items()}
         return arrays
 
     @classmethod
@@ -199,18 +224,24 @@ class StepClassifier:
         decoding: Decoder | None = None,
         head: Callable[[Mapping[str, np.ndarray]], Head] = Head.from_arrays,
     ) -> Self:
-        """The inverse of :meth:`arrays`; raises KeyError if one is missing.
+        """Restore a classifier from its arrays.
 
-        The other arguments serve files of earlier releases: they replace the decoding, and read a head.
+        Args:
+            arrays: the result of :meth:`arrays`.
+            decoding: replaces the stored decoding, for files of earlier releases.
+            head: restores one head; files of earlier releases need another function.
+
+        Raises:
+            KeyError: an array is missing.
         """
         views = [name.removesuffix(".axes_DK") for name in arrays if name.endswith(".axes_DK")]
-        of_heads: dict[str, dict[str, np.ndarray]] = defaultdict(dict)
+        arrays_by_head: dict[str, dict[str, np.ndarray]] = defaultdict(dict)
         for key, array in arrays.items():
             number, _, name = key.rpartition("/")
-            of_heads[number][name] = array
+            arrays_by_head[number][name] = array
         return cls(
             {view: Projection(*(arrays[f"{view}.{name}"] for name in Projection._fields)) for view in views},
-            [head(own) for own in of_heads.values()],
+            [head(head_arrays) for head_arrays in arrays_by_head.values()],
             decoding or Decoding.model_validate_json(str(arrays["decoding"])),
             json.loads(str(arrays["familiar"])),
             float(arrays["step"]),
@@ -224,9 +255,10 @@ class StepClassifier:
 
 
 def explained(components: Iterable[np.ndarray]) -> float:
-    """How much of a view's features its principal components usually keep; about 1 in the training.
+    """Return the median squared length of a view's principal components, or NaN if the view is absent.
 
-    They must be those of frames: between two, they are shorter.
+    It is about 1 on the training data, and lower where the PCA explains less. The components must be those of
+    real frames, because interpolated ones are shorter.
     """
     squares = [np.square(z_TK, dtype=np.float32).sum(1) for z_TK in components]
     squares_N = np.concatenate(squares)

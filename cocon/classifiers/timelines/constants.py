@@ -4,63 +4,84 @@ They count only while fitting: a classifier stores all that its predictions depe
 points of F1@0.5 on folds of the sets of docs/results.md, which also says what each part adds.
 """
 
-#: of every random draw: the same table gives the same model
+#: Seed of every random draw, so that the same table gives the same model.
 SEED = 0
 
 # ---- Kernel ridge regression.
-#: Of the Gaussian kernel, for rows of variance 1, and of the regression, for weights of mean 1. Half that
-#: gamma loses 4 on UR Fall, and a penalty of 3 loses 9; with one of 0.1, points are found twice.
-GAMMA, PENALTY = 0.4, 0.5
-#: Time steps that are pooled into one: for the longest context, which tells lying from sleeping, and in the
-#: regression on each view alone. Pooling four there loses 0.5 on thirds of Suturing.
-POOLED, POOLED_ALONE = 4, 2
-#: Of the kernel of all but the first, which sees most detail. Half as many lose 2 under the ceiling camera.
+#: The kernel is exp(-GAMMA * squared distance), for rows of variance 1. Half of it loses 4 points on UR Fall.
+GAMMA = 0.4
+#: Ridge penalty, for sample weights of mean 1. With 3, UR Fall loses 9 points; with 0.1, point events are
+#: detected twice.
+PENALTY = 0.5
+#: Time steps averaged into one for the regression with the longest context, which tells lying from sleeping.
+POOLED = 4
+#: Time steps averaged into one for the regressions on single views. Four lose 0.5 on thirds of Suturing.
+POOLED_ALONE = 2
+#: Nyström landmarks of all regressions but the first. Half as many lose 2 points on FIR.
 FURTHER_LANDMARKS = 512
-#: s; standard deviation of the target around a point event, unless the next one is close
+#: Standard deviation of the Gaussian target around a point event, in seconds, unless the next one is close.
 AROUND_POINT = 0.05
-#: the same around the onset and the offset of other events, in time steps
+#: Standard deviation of the Gaussian targets around onsets and offsets, in time steps.
 AROUND_BOUNDARY = 1.5
-#: with so many events, the prior shares of the regressions count as much as their held-out errors
+#: With this many events, the prior weights of the regressions count as much as their held-out errors.
 PRIOR_EVENTS = 10
-#: weight of the heads of one source of views, beside 1 for those of all sources; not tuned
+#: Weight of the heads that read a single source of views; those that read all sources weigh 1. Not tuned.
 ONE_SOURCE = 0.2
-#: Unless their views are invariant, they also read the components less their mean over so many steps, two
-#: minutes of usual ones. One or five do the same, and a model of recordings of seconds holds on long ones.
+#: Heads whose views depend on the room also read the components minus their moving average over this many
+#: time steps, usually two minutes. One or five minutes do as well, and a model that was trained on recordings
+#: of seconds still works on long ones.
 CENTRED = 601
 
 # ---- Decoding.
-#: against the background; 0.3 loses 2 to 9
+#: The score that a class needs to beat the background. With 0.3, the sets lose 2 to 9 points.
 THRESHOLD = 0.5
-#: added to a score before its logarithm is taken: no score is sure
+#: Added to a score before its logarithm is taken, because no score is certain.
 FLOOR = 0.05
-#: Weight of that logarithm per second, and per duration of the shortest state, at least. Without the second,
-#: short events could not pay for their changes; 4 in its place loses 4 under the ceiling.
-RATE, EVIDENCE = 1.0, 1.5
-#: that weight is so many times larger with a background, so that a pause of two seconds divides two bouts.
-#: So it is without a video: that adds 2 on the tracks of rats and of a mouse, and loses 2 on Suturing.
+#: Minimum weight of the log score per second.
+RATE = 1.0
+#: Minimum weight of the log score over the duration of the shortest state. Without it, the evidence of a
+#: short event could not outweigh the cost of two transitions. With 4, FIR loses 4 points.
+EVIDENCE = 1.5
+#: Multiplies that weight if there is a background, so that a pause of two seconds divides two bouts. It also
+#: applies without a video, which gains 2 points on the tracks of rats and a mouse, and loses 2 on Suturing.
 SHARPER = 3
-#: nats of any change of state, and what is added to the count of each in the table
-CHANGE, UNSEEN = 1.0, 0.25
-#: nats, see ``ExclusiveClasses``; and the share of durations at either end that are exceptions
-TOO_SHORT, TOO_LONG, EXCEPTIONS = 2.0, 3.0, 0.1
-#: time steps by which a decoded boundary may be off, as a standard deviation; 3 or 14 do the same
+#: Base cost of any transition between states, in nats.
+CHANGE = 1.0
+#: Pseudocount that is added to the count of each transition in the table.
+UNSEEN = 0.25
+#: Cost of an unusually short event, in nats per squared logarithm of the factor by which it is too short.
+TOO_SHORT = 2.0
+#: Cost of an event that lasts far longer than usual, in nats.
+TOO_LONG = 3.0
+#: This fraction of the shortest durations, and of the longest, lies outside the usual range.
+EXCEPTIONS = 0.1
+#: Standard deviation of a decoded boundary's error, in time steps. Values of 3 and 14 do as well.
 BOUNDARY_REACH = 8
-#: the least peak that is a point event; and the least time to the next, as a share of that in the table
-PEAK, APART = 0.3, 0.6
+#: Minimum score of a peak that becomes a point event.
+PEAK = 0.3
+#: Minimum time between two detected point events, as a fraction of their spacing in the table.
+APART = 0.6
 
-# ---- Still scenes. Definitions, not tuned.
-#: s without motion. A table without background has pauses within its events.
-STILL_SECONDS, STILL_SECONDS_WITHOUT_BACKGROUND = 2.0, 10.0
-#: s; a single changed frame, such as the tick of a clock, is stored as half a second of changes
+# ---- Still scenes. These are definitions, and were not tuned.
+#: A scene is still after this many seconds without motion.
+STILL_SECONDS = 2.0
+#: Replaces STILL_SECONDS for a table without background, whose events contain pauses.
+STILL_SECONDS_WITHOUT_BACKGROUND = 10.0
+#: Motion of fewer seconds leaves a scene still. A single changed frame, such as the tick of a clock, is
+#: stored as half a second of changes.
 FLICKER = 0.7
-#: score with which a class goes on in an empty scene if the table hardly shows it end: a person whom the
-#: detector has lost looks less like lying than before
+#: The score that an event needs to continue into an empty scene, if the table rarely shows its class end.
+#: It is low because a person whom the detector has lost looks less like lying than before.
 GOING_ON = 0.2
-#: the same if the table shows it end, and never in an empty scene: even a sure score bridges only seconds
+#: Replaces GOING_ON for a class that is seen to end and never occurs in an empty scene. It exceeds 1, so
+#: even a certain score bridges only seconds.
 NOT_GOING_ON = 1.1
-#: a class is found in still scenes, and in empty ones, if so large a share of its time lies in them
-SOMETIMES_STILL, OFTEN_EMPTY = 0.05, 0.4
+#: A class is detected in still scenes if more than this fraction of its annotated time is still.
+SOMETIMES_STILL = 0.05
+#: A class is detected in empty scenes if at least this fraction of its annotated time is empty.
+OFTEN_EMPTY = 0.4
 
-# ---- A recording is unlike the training if the components of rgb keep less than this share of what they kept
-#: there, in all but a tenth of the chunks: a model of many scenes, as that of golf, expects new ones.
+# ---- Out-of-distribution recordings.
+#: A recording is unfamiliar if the PCA of rgb explains less than this fraction of the 10th percentile of the
+#: training chunks. With that percentile, a model of many scenes, such as that of golf, accepts new ones.
 FAMILIAR = 0.8

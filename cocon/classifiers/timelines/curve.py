@@ -1,4 +1,4 @@
-"""The scores of time steps, and the smooth curve through them that is decoded."""
+"""The class scores of a track's time steps, and the joined curve of scores that decoders read."""
 
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple, Self
@@ -8,15 +8,20 @@ import numpy as np
 from cocon.classifiers.timelines.intervals import runs_of
 from cocon.features.steps.presence import MOVING
 
-#: a score below all others, between the tracks of a curve
+#: A score below all real ones, which separates the tracks in a curve.
 NEVER = -1.0
 
 
 class TrackScores(NamedTuple):
-    """The scores ``p_TC`` of the time steps at ``times_T`` of a track from ``start`` to ``end``, s.
+    """The scores of C classes at the T time steps of one track, an uninterrupted part of a recording.
 
-    For ``presence_T`` see :mod:`cocon.features.steps.presence`; None: something always moves.
-    ``boundaries_T2C`` are the scores of each class's onset and offset, float16; None: there are none.
+    Attributes:
+        start: when the track starts, in seconds.
+        end: when it ends, in seconds.
+        times_T: the time of each step, in seconds.
+        p_TC: the scores, between 0 and 1.
+        presence_T: a code of :mod:`cocon.features.steps.presence`; None means that something always moves.
+        boundaries_T2C: the scores of each class's onset and offset, float16, if the classifier has them.
     """
 
     start: float
@@ -27,15 +32,20 @@ class TrackScores(NamedTuple):
     boundaries_T2C: np.ndarray | None = None
 
     def part(self, rows: slice) -> "TrackScores":
-        """Those of some consecutive steps."""
+        """Return the scores of a slice of the time steps."""
         times_T = self.times_T[rows]
         end = float(self.times_T[rows.stop]) if rows.stop < len(self.times_T) else self.end
-        others = (None if each is None else each[rows] for each in (self.presence_T, self.boundaries_T2C))
-        return TrackScores(float(times_T[0]), end, times_T, self.p_TC[rows], *others)
+        presence_T = None if self.presence_T is None else self.presence_T[rows]
+        boundaries_T2C = None if self.boundaries_T2C is None else self.boundaries_T2C[rows]
+        return TrackScores(float(times_T[0]), end, times_T, self.p_TC[rows], presence_T, boundaries_T2C)
 
 
 class Curve(NamedTuple):
-    """Smoothed scores, float32 (N, C), and the other arrays of :class:`TrackScores`; from :meth:`of`."""
+    """The arrays of several :class:`TrackScores`, concatenated, with smoothed float32 scores.
+
+    Each track gains two points at its start and two at its end. The inner one repeats the nearest scores, and
+    the outer one has the score ``NEVER``.
+    """
 
     times_N: np.ndarray
     p_NC: np.ndarray
@@ -46,31 +56,38 @@ class Curve(NamedTuple):
     def of(cls, tracks: Sequence[TrackScores], smoothing: float) -> Self:
         """Smooth tracks that follow each other with a Gaussian of ``smoothing`` steps, and join them."""
         times: list[np.ndarray] = []
-        scores, presences, boundaries = [], [], []
+        scores = []
+        presences = []
+        boundaries = []
         for start, end, times_T, p_TC, presence_T, boundaries_T2C in tracks:
-            p_TC, never_1C = smoothed(p_TC, smoothing), np.full((1, p_TC.shape[1]), NEVER, np.float32)
+            p_TC = smoothed(p_TC, smoothing)
+            separator_1C = np.full((1, p_TC.shape[1]), NEVER, np.float32)
             times += [np.full(2, start), times_T, np.full(2, end)]
-            scores += [never_1C, p_TC[:1], p_TC, p_TC[-1:], never_1C]
-            presence_T = np.full(len(p_TC), MOVING, np.int8) if presence_T is None else presence_T
+            scores += [separator_1C, p_TC[:1], p_TC, p_TC[-1:], separator_1C]
+            if presence_T is None:
+                presence_T = np.full(len(p_TC), MOVING, np.int8)
             presences.append(np.pad(presence_T, 2, "edge"))
             if boundaries_T2C is None:
                 boundaries_T2C = np.zeros((len(p_TC), 2, p_TC.shape[1]), np.float16)
-            none_22C = np.zeros((2, *boundaries_T2C.shape[1:]), np.float16)
-            boundaries += [none_22C, boundaries_T2C, none_22C]
+            padding_22C = np.zeros((2, *boundaries_T2C.shape[1:]), np.float16)
+            boundaries += [padding_22C, boundaries_T2C, padding_22C]
         return cls(*map(np.concatenate, (times, scores, presences, boundaries)))
 
     def tracks(self) -> Iterator["Curve"]:
-        """Its uninterrupted parts; the first and the last time of each are its start and its end."""
+        """Yield the curve of each track, whose first and last times are the track's start and end."""
         for first, stop in runs_of(self.p_NC[:, 0] > NEVER):
             yield Curve(*(values[first:stop] for values in self))
 
     def between(self, start: float, end: float) -> slice:
-        """Its points in a time; at least one."""
+        """Return the slice of the points between two times, or the previous point if there are none."""
         first, stop = np.searchsorted(self.times_N, [start - 1e-9, end + 1e-9])
         return slice(min(first, stop - 1), stop)
 
     def mean(self, start: float, end: float) -> np.ndarray:
-        """The mean scores of a time, (C,), between 0 and 1; of a point, the highest beside it."""
+        """Return the mean scores between two times, (C,), from 0 to 1.
+
+        A point event between two time steps gets the higher of their scores.
+        """
         rows = self.between(start, end)
         if start == end and rows.stop and self.times_N[rows.start] < start - 1e-9:
             return np.asarray(self.p_NC[rows.start : rows.stop + 1].max(0).clip(0))
@@ -79,7 +96,10 @@ class Curve(NamedTuple):
 
 
 def smoothed(p_TC: np.ndarray, steps: float) -> np.ndarray:
-    """Filtered along time by a Gaussian of this standard deviation, float32; the ends are continued."""
+    """Filter the scores along time with a Gaussian whose standard deviation is ``steps``.
+
+    The first and last score are repeated as padding. The result is float32.
+    """
     reach = int(np.ceil(3 * steps))
     weights_W = np.exp(-0.5 * (np.arange(-reach, reach + 1) / max(steps, 1e-3)) ** 2)
     columns = (

@@ -1,4 +1,4 @@
-"""From the scores of time steps to events."""
+"""Decodes events with a start and an end from the scores of time steps."""
 
 from typing import Protocol
 
@@ -13,59 +13,63 @@ from cocon.classifiers.timelines.stillness import Stillness
 
 
 class Decoder(Protocol):
-    """What a stored classifier and stored scores have: a :class:`Decoding`, or that of an earlier release."""
+    """The interface that :class:`Decoding` shares with the decodings of earlier releases."""
 
     @property
     def smoothing(self) -> float:
-        """The argument of :meth:`Curve.of`."""
+        """The standard deviation, in time steps, with which :meth:`Curve.of` should smooth the scores."""
 
     @property
     def thresholds(self) -> tuple[float, ...]:
-        """See :attr:`Decoding.thresholds`."""
+        """The score that each class needs to beat the background."""
 
     def events(
         self, curve: Curve, threshold: float | None = None, shortest: float | None = None
     ) -> list[np.ndarray]:
-        """See :meth:`Decoding.events`."""
+        """Return the events of every class, as :meth:`Decoding.events` does."""
 
     def model_dump_json(self) -> str:
-        """As it is stored."""
+        """Return the JSON that the decoder is stored as."""
 
 
 class Decoding(Record):
-    """What :mod:`cocon.classifiers.timelines.tuning` has learned from a table."""
+    """The decoder, with the parameters that :mod:`cocon.classifiers.timelines.tuning` learns from a table."""
 
     smoothing: float = Field(0, ge=0, description="time steps of a Gaussian filter, in models of 0.8.0")
-    exclusive: tuple[ExclusiveClasses, ...] = Field(description="classes of different ones overlap freely")
-    peaks: dict[int, Peaks] = Field(description="of the classes of point events, by their numbers")
+    exclusive: tuple[ExclusiveClasses, ...] = Field(description="sets of mutually exclusive classes")
+    peaks: dict[int, Peaks] = Field(description="the detector of each class of point events, by class index")
     stillness: Stillness
 
     @property
     def thresholds(self) -> tuple[float, ...]:
-        """The score that each class needs against the background; 0 where there is none."""
-        values = {c: each.threshold * each.has_background for each in self.exclusive for c in each.classes}
+        """The score that each class needs to beat the background; 0 if it has no background."""
+        values = {}
+        for class_set in self.exclusive:
+            for number in class_set.classes:
+                values[number] = class_set.threshold if class_set.has_background else 0.0
         values |= {number: peaks.threshold for number, peaks in self.peaks.items()}
         return tuple(values[number] for number in range(len(values)))
 
     def events(
         self, curve: Curve, threshold: float | None = None, shortest: float | None = None
     ) -> list[np.ndarray]:
-        """The events of every class, (E, 2) each, s.
+        """Return the starts and ends of each class's events, (E, 2), in seconds.
 
         Args:
             curve: the scores.
-            threshold: a user's, for all classes; below it there is background even if the table had none.
-            shortest: a user's least duration of events that are no points, s.
+            threshold: overrides the threshold of all classes. Lower scores are background, even if the
+                training table had none.
+            shortest: the minimum duration in seconds, which does not apply to point events.
         """
-        found: list[list[np.ndarray]] = [[] for _ in self.stillness.stillest]
+        events_by_class: list[list[np.ndarray]] = [[] for _ in self.stillness.stillest]
         tracks = list(curve.tracks())
         scenes = [self.stillness.scenes(track.times_N, track.presence_N) for track in tracks]
-        for each in self.exclusive:
-            for events in each.events(tracks, scenes, self.stillness, threshold, shortest or 0.0):
-                for number, events_E2 in zip(each.classes, events, strict=True):
-                    found[number].append(events_E2)
+        for class_set in self.exclusive:
+            for events in class_set.events(tracks, scenes, self.stillness, threshold, shortest or 0.0):
+                for number, events_E2 in zip(class_set.classes, events, strict=True):
+                    events_by_class[number].append(events_E2)
         for track, scenes_N in zip(tracks, scenes, strict=True):
             for number, peaks in self.peaks.items():
                 p_N = track.p_NC[:, number] * (scenes_N <= self.stillness.stillest[number])
-                found[number].append(peaks.events(track.times_N, p_N, threshold))
-        return [np.concatenate(parts) for parts in found]
+                events_by_class[number].append(peaks.events(track.times_N, p_N, threshold))
+        return [np.concatenate(parts) for parts in events_by_class]

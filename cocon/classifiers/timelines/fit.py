@@ -1,4 +1,4 @@
-"""Fits the classifier of time steps: a few regressions, their shares, and the decoding."""
+"""Fits the classifier of time steps: an ensemble of regressions (heads), their weights, and the decoding."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -24,12 +24,12 @@ Projections = Mapping[str, Projection]
 
 
 class Effort(NamedTuple):
-    """How much is fitted.
+    """The size limits of a fit.
 
     Attributes:
-        steps: time steps of a regression, at most.
-        landmarks: of its kernel, at most; see ``constants.FURTHER_LANDMARKS``.
-        components: of each view, unless all of a regression are invariant.
+        steps: the maximum number of time steps that a regression is fitted on.
+        landmarks: the maximum number of Nyström landmarks; see also ``constants.FURTHER_LANDMARKS``.
+        components: principal components per view. A regression on invariant views alone reads all of them.
     """
 
     steps: int
@@ -37,32 +37,46 @@ class Effort(NamedTuple):
     components: int
 
 
-#: of a model; and of a probe, by which features are compared in a second. The fast classifier is a probe.
-FULL, PROBE = Effort(10_000, 1536, 24), Effort(4000, 256, 16)
+#: The limits for a saved model.
+FULL = Effort(steps=10_000, landmarks=1536, components=24)
+#: The limits for a probe, which compares features within a second, and for the fast classifier.
+PROBE = Effort(steps=4000, landmarks=256, components=16)
 
 
 def fit(data: Annotated, projections: Projections, effort: Effort) -> StepClassifier:
-    """A classifier from all of ``data``, whose views have these projections.
+    """Fit a classifier on all annotated time.
+
+    Args:
+        data: the features and the true events.
+        projections: the projection that produced the components of each view.
+        effort: the size limits.
 
     Raises:
         DatasetError: no annotated time step has all views of a source.
     """
-    decoding, reductions = decoding_of(data), dict(_reductions(data, projections, effort))
+    decoding = decoding_of(data)
+    reductions = dict(_fit_reductions(data, projections, effort))
     sources = by_source(view for view in data.watched[0].components if view != SPARSE_SILHOUETTE)
-    sets = [[*own, *(view + SELECTED for view in own if view in reductions)] for own in sources.values()]
+    view_sets = []
+    for views in sources.values():
+        selected_views = [view + SELECTED for view in views if view in reductions]
+        view_sets.append(views + selected_views)
     data = replace(data, tracks=[reduced(track, reductions) for track in data.watched])
-    heads = _heads(data, [view for views in sets for view in views], effort)
-    for views in sets if len(sets) > 1 else ():  # for recordings that lack a source
-        heads += _heads(data, views, effort, constants.ONE_SOURCE)
+
+    heads = _fit_heads(data, [view for views in view_sets for view in views], effort)
+    if len(view_sets) > 1:
+        # Heads on a single source serve recordings that lack the others.
+        for views in view_sets:
+            heads += _fit_heads(data, views, effort, constants.ONE_SOURCE)
     if SPARSE_SILHOUETTE in projections:
-        heads += _heads(data, [SPARSE_SILHOUETTE], effort._replace(components=COMPONENTS))
+        heads += _fit_heads(data, [SPARSE_SILHOUETTE], effort._replace(components=COMPONENTS))
     if not heads:
         raise DatasetError("no annotated time step has a whole view", "see `cocon shards show --status`")
     return StepClassifier(projections, heads, decoding, {}, data.step, reductions=reductions)
 
 
 class Reader(NamedTuple):
-    """What one regression reads, and its weight unless held-out errors say otherwise."""
+    """The plan of one regression: its views, the time steps it averages into one, and its prior weight."""
 
     views: Sequence[str]
     pooled: int
@@ -70,9 +84,11 @@ class Reader(NamedTuple):
 
 
 def readers_of(views: Sequence[str]) -> list[Reader]:
-    """One of all these views, one of each alone, and two of the invariant ones, or else a second of all.
+    """Plan the regressions of an ensemble on these views.
 
-    With few recordings, a kernel on all views tells the recordings apart, and single views generalise better.
+    One reads all views, one reads each view alone, and two read the invariant views, at a fine and a coarse
+    resolution. Without invariant views, the coarse one reads all views. Single views are included because
+    with few recordings they generalise better: a kernel on all views learns to tell the recordings apart.
     """
     invariant = invariant_views(views) or views
     readers = [Reader(views, 1, 1), Reader(invariant, constants.POOLED, 1)]
@@ -84,26 +100,36 @@ def readers_of(views: Sequence[str]) -> list[Reader]:
 
 
 def invariant_views(views: Sequence[str]) -> list[str]:
-    """Those that know neither place nor direction, and so mean the same in every room."""
+    """Return the views that depend on neither place nor direction, and so mean the same in every room."""
     return [view for view in views if view in (MOTION, SILHOUETTE, SKELETON) or view.endswith(SELECTED)]
 
 
-def _reductions(data: Annotated, projections: Projections, effort: Effort) -> Iterator[tuple[str, Reduction]]:
-    """Of the views of measures that the annotated time has."""
+def _fit_reductions(
+    data: Annotated, projections: Projections, effort: Effort
+) -> Iterator[tuple[str, Reduction]]:
+    """Yield a reduction for each view that has no PCA yet and is present in the annotated time."""
     for view, projection in projections.items():
-        if not len(projection.axes_DK) and (sample := sample_of(data, [view], effort.steps)):
-            x_ND = np.concatenate([own.components[view][rows] for own, rows in sample.rows], dtype=np.float32)
-            labelled = x_ND, sample.targets_NC, sample.weights_N
-            yield view, Reduction.fit(*labelled, effort.components, projection.scale_D)
+        if len(projection.axes_DK):
+            continue
+        sample = sample_of(data, [view], effort.steps)
+        if sample is None:
+            continue
+        x_ND = np.concatenate([track.components[view][rows] for track, rows in sample.rows], dtype=np.float32)
+        reduction = Reduction.fit(
+            x_ND, sample.targets_NC, sample.weights_N, effort.components, projection.scale_D
+        )
+        yield view, reduction
 
 
-def _heads(data: Annotated, views: Sequence[str], effort: Effort, weight: float = 1.0) -> list[Head]:
-    """The regressions on these views. Together they weigh less the less of the annotated time has these."""
-    if not (sample := sample_of(data, views, effort.steps)):
+def _fit_heads(data: Annotated, views: Sequence[str], effort: Effort, weight: float = 1.0) -> list[Head]:
+    """Fit and weight the regressions on these views; they weigh less if the views are often absent."""
+    sample = sample_of(data, views, effort.steps)
+    if sample is None:
         return []
-    readers, most = readers_of(views), min(effort.landmarks, constants.FURTHER_LANDMARKS)
+    readers = readers_of(views)
+    further_landmarks = min(effort.landmarks, constants.FURTHER_LANDMARKS)
     fitted = [
-        _head(sample, reader, effort.components, most if number else effort.landmarks)
+        _fit_head(sample, reader, effort.components, further_landmarks if number else effort.landmarks)
         for number, reader in enumerate(readers)
     ]
     errors_HNC = np.array([held_out_NC - sample.targets_NC for _, held_out_NC in fitted])
@@ -116,18 +142,21 @@ def _heads(data: Annotated, views: Sequence[str], effort: Effort, weight: float 
     ]
 
 
-def _head(sample: Sample, reader: Reader, components: int, landmarks: int) -> tuple[Head, np.ndarray]:
-    """One regression, and the scores of the sample's classes by those that have not seen their folds."""
+def _fit_head(sample: Sample, reader: Reader, components: int, landmarks: int) -> tuple[Head, np.ndarray]:
+    """Fit one regression, and return it with its cross-validated class scores of the sample, (N, C)."""
     views, pooled, _ = reader
-    inputs = Inputs(components, pooled, constants.CENTRED and constants.CENTRED // pooled | 1)
-    if len(invariant_views(views)) == len(views):  # nothing of the room needs cancelling
-        inputs = Inputs(COMPONENTS, pooled, 0)
+    if len(invariant_views(views)) == len(views):  # centring has no effect of the room to remove
+        inputs = Inputs(COMPONENTS, pooled, centred=0)
+    else:
+        odd_window = (constants.CENTRED // pooled) | 1 if constants.CENTRED else 0
+        inputs = Inputs(components, pooled, centred=odd_window)
     parts: dict[str, list[np.ndarray]] = {view: [] for view in views}
     for track, rows in sample.rows:
         for view, z_TK in inputs.of(track, views).with_centred(inputs.centred).components.items():
             parts[view].append(context(z_TK, rows // inputs.pooled))
     contexts = {view: np.concatenate(parts.pop(view)) for view in views}
     kernel = Kernel.fit(contexts, sample.weights_N, landmarks)
-    targets_NO, classes = np.hstack([sample.targets_NC, sample.boundaries_NB]), sample.targets_NC.shape[1]
+    targets_NO = np.hstack([sample.targets_NC, sample.boundaries_NB])
+    class_count = sample.targets_NC.shape[1]
     regression, p_NO = Regression.fit(kernel, kernel(contexts), targets_NO, sample.weights_N, sample.folds_N)
-    return Head(inputs, kernel, regression, np.ones(classes, np.float32)), p_NO[:, :classes]
+    return Head(inputs, kernel, regression, np.ones(class_count, np.float32)), p_NO[:, :class_count]

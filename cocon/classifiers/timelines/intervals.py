@@ -1,10 +1,14 @@
-"""Sets of times as arrays (E, 2) of start and end, s, in order and without overlap."""
+"""Operations on sets of time intervals.
+
+A set is an array (E, 2) of starts and ends in seconds, sorted and without overlap. A point event is an
+interval whose start equals its end.
+"""
 
 import numpy as np
 
 
 def merged(intervals_E2: np.ndarray, gap: float = 1e-6) -> np.ndarray:
-    """The union of any intervals; those that are at most ``gap`` apart become one."""
+    """Return the union of arbitrary intervals as a set, joining those at most ``gap`` seconds apart."""
     intervals_E2 = np.reshape(intervals_E2, (-1, 2)).astype(float)
     starts_E, ends_E = intervals_E2[np.argsort(intervals_E2[:, 0], kind="stable")].T
     ends_E = np.maximum.accumulate(ends_E)
@@ -13,13 +17,13 @@ def merged(intervals_E2: np.ndarray, gap: float = 1e-6) -> np.ndarray:
 
 
 def holding(intervals_E2: np.ndarray, times_T: np.ndarray) -> np.ndarray:
-    """The number of the interval that each time lies in, (T,); -1: in none."""
+    """Return the index of the interval that contains each time, (T,), or -1 if none does."""
     before_T = np.searchsorted(intervals_E2[:, 0], times_T, "right") - 1
     return np.where(times_T < np.append(intervals_E2[:, 1], -np.inf)[before_T], before_T, -1)
 
 
 def covered(intervals_E2: np.ndarray, others_N2: np.ndarray) -> np.ndarray:
-    """The seconds of each of any other intervals that lie in the set, (N,)."""
+    """Return how many seconds of each of N arbitrary intervals lie in the set, (N,)."""
     if not len(intervals_E2):
         return np.zeros(len(others_N2))
     totals = np.append(0, np.cumsum(np.diff(intervals_E2)))
@@ -28,10 +32,14 @@ def covered(intervals_E2: np.ndarray, others_N2: np.ndarray) -> np.ndarray:
 
 
 def within(events_E2: np.ndarray, known_K2: np.ndarray) -> np.ndarray:
-    """The parts of events that lie in each of the known intervals, and the points that do."""
+    """Clip events to the known intervals.
+
+    An event that spans several is split, and points inside are kept.
+    """
     starts_E, ends_E = np.reshape(events_E2, (-1, 2)).T
     first_E = np.searchsorted(known_K2[:, 1], starts_E)
     counts_E = (np.searchsorted(known_K2[:, 0], ends_E, "right") - first_E).clip(0)
+    # P counts the pairs of an event and a known interval that it touches.
     event_P = np.repeat(np.arange(len(counts_E)), counts_E)
     rank_P = np.arange(len(event_P)) - (np.cumsum(counts_E) - counts_E)[event_P]
     parts_P2 = known_K2[first_E[event_P] + rank_P].clip(starts_E[event_P, None], ends_E[event_P, None])
@@ -40,40 +48,56 @@ def within(events_E2: np.ndarray, known_K2: np.ndarray) -> np.ndarray:
 
 
 def are_points(events_E2: np.ndarray) -> bool:
-    """Whether most of these are point events."""
+    """Return whether most of the events have no duration."""
     return bool(len(events_E2) and np.median(np.diff(events_E2)) == 0)
 
 
 def spacing(points_E2: np.ndarray) -> float:
-    """The seconds between point events where they follow each other closely; infinite without two."""
-    return float(np.quantile(np.diff(points_E2[:, 0]), 0.1, method="lower")) if len(points_E2) > 1 else np.inf
+    """Return the 10th percentile of the seconds between successive points; infinity for fewer than two."""
+    if len(points_E2) < 2:
+        return np.inf
+    return float(np.quantile(np.diff(points_E2[:, 0]), 0.1, method="lower"))
 
 
 def nearest(points_E: np.ndarray, times_T: np.ndarray) -> np.ndarray:
-    """The seconds from each time to the nearest of some rising ones, (T,); infinite without any."""
-    padded, before_T = np.r_[-np.inf, points_E, np.inf], np.searchsorted(points_E, times_T)
+    """Return the seconds from each time to the nearest of the sorted points, (T,); infinity without any."""
+    padded = np.r_[-np.inf, points_E, np.inf]
+    before_T = np.searchsorted(points_E, times_T)
     return np.asarray(np.minimum(times_T - padded[before_T], padded[before_T + 1] - times_T))
 
 
 def interpolated(times_N: np.ndarray, times_M: np.ndarray, p_MC: np.ndarray) -> np.ndarray:
-    """Scores that are known at ``times_M`` at other times, (N, C); linear between, constant beyond."""
+    """Interpolate scores linearly, and return (N, C). Beyond the known times they stay constant.
+
+    Args:
+        times_N: the times at which scores are wanted.
+        times_M: the times at which they are known, ascending.
+        p_MC: the known scores.
+    """
     return np.stack([np.interp(times_N, times_M, p_M) for p_M in p_MC.T], axis=1)
 
 
 def runs_of(flags_N: np.ndarray) -> np.ndarray:
-    """The first index and the stop of each run of true flags, (R, 2)."""
+    """Return the first index and the exclusive last index of each run of true flags, (R, 2)."""
     return np.flatnonzero(np.diff(np.r_[False, flags_N, False])).reshape(-1, 2)
 
 
 def best_overlaps(true_E2: np.ndarray, found_F2: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """For each found interval the true one of the largest intersection over union (or -1), and that, (F,)."""
+    """Match each found interval to the true one with the largest intersection over union (IoU).
+
+    Returns:
+        The index of that true interval, or -1 if none overlaps, and the IoU; both (F,).
+    """
     first_F = np.searchsorted(true_E2[:, 1], found_F2[:, 0], "right")
     stop_F = np.searchsorted(true_E2[:, 0], found_F2[:, 1])
-    best_F, iou_F = np.full(len(found_F2), -1), np.zeros(len(found_F2))
+    best_F = np.full(len(found_F2), -1)
+    iou_F = np.zeros(len(found_F2))
     for step in range((stop_F - first_F).max(initial=0)):
         rows = np.flatnonzero(first_F + step < stop_F)
         pairs = np.stack([found_F2[rows], true_E2[first_F[rows] + step]])
-        inner, outer = pairs[:, :, 1].min(0) - pairs[:, :, 0].max(0), np.ptp(pairs, axis=(0, 2))
-        better = inner / outer > iou_F[rows]
-        best_F[rows[better]], iou_F[rows[better]] = first_F[rows[better]] + step, (inner / outer)[better]
+        intersection = pairs[:, :, 1].min(0) - pairs[:, :, 0].max(0)
+        union = np.ptp(pairs, axis=(0, 2))
+        better = intersection / union > iou_F[rows]
+        best_F[rows[better]] = first_F[rows[better]] + step
+        iou_F[rows[better]] = (intersection / union)[better]
     return best_F, iou_F

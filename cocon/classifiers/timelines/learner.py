@@ -14,9 +14,18 @@ from cocon.registry.views import PHOTOGRAPH, WHOLE
 
 
 def learn(data: Annotated, features: Mapping[str, StepFeatures], effort: Effort) -> StepClassifier:
-    """The classifier of annotated time, which also tells recordings that are unlike these features."""
-    classifier = fit(data, {view: own.projection for view, own in features.items()}, effort)
-    scenes = [view for view in features if view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH])]
-    kept = {view: [explained([z_TK]) for z_TK in features[view].components.values()] for view in scenes}
-    least = {view: constants.FAMILIAR * float(np.quantile(own, 0.1)) for view, own in kept.items()}
-    return replace(classifier, familiar=least)
+    """Fit a classifier, together with the thresholds by which it detects out-of-distribution recordings.
+
+    Args:
+        data: the annotated recordings.
+        features: the stored features of each view.
+        effort: the size limits of the fit.
+    """
+    projections = {view: view_features.projection for view, view_features in features.items()}
+    classifier = fit(data, projections, effort)
+    thresholds = {}
+    for view, view_features in features.items():
+        if view in (PHOTOGRAPH, WHOLE[PHOTOGRAPH]):  # only rgb shows the scene
+            explained_by_chunk = [explained([z_TK]) for z_TK in view_features.components.values()]
+            thresholds[view] = constants.FAMILIAR * float(np.quantile(explained_by_chunk, 0.1))
+    return replace(classifier, familiar=thresholds)

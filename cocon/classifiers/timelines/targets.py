@@ -1,4 +1,7 @@
-"""What the classifier learns at each time step, and a sample of the steps."""
+"""Draws a training sample of annotated time steps, with regression targets and sample weights.
+
+Axes: L all time steps, K the usable ones, N the sampled ones, C classes, E events of a class.
+"""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -11,20 +14,20 @@ from cocon.classifiers.timelines.intervals import covered, holding, merged, near
 from cocon.features.steps.sources import has_views
 from cocon.features.steps.tracks import Track
 
-#: parts of a sample that are held out in turn, if it lies in one fold
+#: A sample that lies in a single fold is cut into this many consecutive folds.
 _PARTS = 3
 
 
 class Sample(NamedTuple):
-    """N annotated time steps.
+    """A sample of N annotated time steps.
 
     Attributes:
-        rows: the tracks that have any, with their rows.
-        targets_NC: see :func:`targets_of`.
-        boundaries_NB: see :func:`boundary_targets`.
-        weights_N: in a regression.
-        folds_N: that they lie in.
-        coverage: the share of the annotated time that they were drawn from.
+        rows: each track that contributes, with the indices of its sampled steps.
+        targets_NC: the targets of the classes, from :func:`targets_of`.
+        boundaries_NB: the targets of onsets and offsets, from :func:`boundary_targets`.
+        weights_N: the sample weights.
+        folds_N: the cross-validation fold of each step.
+        coverage: the fraction of the annotated time that had the required views.
     """
 
     rows: Sequence[tuple[Track, np.ndarray]]
@@ -36,80 +39,104 @@ class Sample(NamedTuple):
 
 
 def sample_of(data: Annotated, views: Sequence[str], size: int) -> Sample | None:
-    """About ``size`` of the annotated time steps that have these views, of rare classes first; if any has."""
+    """Sample annotated time steps, favouring rare classes. Return None if no step is usable.
+
+    Args:
+        data: the annotated recordings.
+        views: a step is usable only if all of these are present.
+        size: the expected size of the sample, if there are more usable steps.
+    """
     times_L = np.concatenate([track.times_T for track in data.watched])
     targets_LC, weights_L = targets_of(data, times_L)
     seen_L = np.concatenate([has_views(track.components, views) for track in data.watched])
-    if not len(known_K := np.flatnonzero(weights_L * seen_L)):
+    usable_K = np.flatnonzero(weights_L * seen_L)
+    if not len(usable_K):
         return None
-    likely_K = _inclusion(weights_L[known_K], size)
-    kept_K = np.random.RandomState(constants.SEED).random_sample(len(known_K)) < likely_K
-    kept_N, starts = known_K[kept_K], np.cumsum([0, *(len(track.times_T) for track in data.watched[:-1])])
-    own = zip(data.watched, starts, np.split(kept_N, np.searchsorted(kept_N, starts[1:])), strict=True)
-    stretches_S3 = np.array(data.stretches)
-    folds_N = stretches_S3[holding(stretches_S3[:, :2], times_L[kept_N] + 1e-6), 2]
+    probabilities_K = _inclusion(weights_L[usable_K], size)
+    is_drawn_K = np.random.RandomState(constants.SEED).random_sample(len(usable_K)) < probabilities_K
+    drawn_N = usable_K[is_drawn_K]
+
+    track_starts = np.cumsum([0, *(len(track.times_T) for track in data.watched[:-1])])
+    drawn_by_track = np.split(drawn_N, np.searchsorted(drawn_N, track_starts[1:]))
+    rows = []
+    for track, start, drawn in zip(data.watched, track_starts, drawn_by_track, strict=True):
+        if len(drawn):
+            rows.append((track, drawn - start))
+
+    stretches_S3 = np.array(data.stretches)  # start, end and fold
+    folds_N = stretches_S3[holding(stretches_S3[:, :2], times_L[drawn_N] + 1e-6), 2]
+    if np.ptp(folds_N) == 0:
+        folds_N = np.arange(len(drawn_N)) * _PARTS // len(drawn_N)
     return Sample(
-        [(track, rows - start) for track, start, rows in own if len(rows)],
-        targets_LC[kept_N],
-        boundary_targets(data, times_L[kept_N]),
-        weights_L[kept_N] / likely_K[kept_K],
-        folds_N if np.ptp(folds_N) else np.arange(len(kept_N)) * _PARTS // len(kept_N),
-        len(known_K) / np.count_nonzero(weights_L),
+        rows=rows,
+        targets_NC=targets_LC[drawn_N],
+        boundaries_NB=boundary_targets(data, times_L[drawn_N]),
+        weights_N=weights_L[drawn_N] / probabilities_K[is_drawn_K],
+        folds_N=folds_N,
+        coverage=len(usable_K) / np.count_nonzero(weights_L),
     )
 
 
 def targets_of(data: Annotated, times_N: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """The targets of time steps, (N, C), and their weights, (N,).
+    """Return the targets of time steps, (N, C), and their sample weights, (N,).
 
-    A target is the share of the step that a class covers; around a point it is a Gaussian. A class weighs the
-    root of its rarity, and within it an event the root of its shortness. Unknown time weighs 0.
+    A target is the fraction of the step that a class covers, or a Gaussian around a point event. The weight
+    of a step is inversely proportional to the square root of its class's total time and, within the class, to
+    the square root of its event's duration. Steps that are not annotated weigh 0.
     """
     step = data.step
     around_N2 = times_N[:, None] + np.array([-0.5, 0.5]) * step
-    known_N, watched_N = holding(data.known_K2, times_N + 1e-6) >= 0, covered(data.known_K2, around_N2)
-    targets_NC, weights_N = np.zeros((len(times_N), len(data.classes)), np.float32), np.zeros(len(times_N))
+    known_N = holding(data.known_K2, times_N + 1e-6) >= 0
+    watched_N = covered(data.known_K2, around_N2)
+    targets_NC = np.zeros((len(times_N), len(data.classes)), np.float32)
+    weights_N = np.zeros(len(times_N))
     for number, events_E2 in enumerate(data.events):
         if data.points[number]:
             width = np.clip(spacing(events_E2) / 4, step / 2, max(step, constants.AROUND_POINT))
             targets_NC[:, number] = _gaussian(nearest(events_E2.mean(1), times_N), width)
             events_E2 = events_E2 + np.array([-1.5, 1.5]) * width
         else:
+            # Widen events that are shorter than a time step.
             lacking_E1 = (step - np.diff(events_E2)).clip(0)
             events_E2 = merged(events_E2 + lacking_E1 * np.array([-0.5, 0.5]))
             targets_NC[:, number] = (covered(events_E2, around_N2) / watched_N.clip(1e-6)).clip(0, 1)
         event_N = holding(events_E2, times_N)
-        if (shown := np.flatnonzero(known_N & (event_N >= 0))).size:
-            within_S = np.bincount(event_N[shown])[event_N[shown]] ** -0.5
-            weights_N[shown] = np.maximum(weights_N[shown], within_S / within_S.mean() / len(shown) ** 0.5)
+        rows_S = np.flatnonzero(known_N & (event_N >= 0))
+        if rows_S.size:
+            event_weights_S = np.bincount(event_N[rows_S])[event_N[rows_S]] ** -0.5
+            weights_S = event_weights_S / event_weights_S.mean() / len(rows_S) ** 0.5
+            weights_N[rows_S] = np.maximum(weights_N[rows_S], weights_S)
     background_N = known_N & (weights_N == 0)
     weights_N[background_N] = max(1, background_N.sum()) ** -0.5
     return targets_NC, weights_N
 
 
 def boundary_targets(data: Annotated, times_N: np.ndarray) -> np.ndarray:
-    """Gaussians around the onsets of each class, and then around the offsets, (N, 2 C); points have neither.
+    """Return Gaussian targets around each class's onsets, followed by those around its offsets, (N, 2 C).
 
-    Where unknown time cuts an event off, it has no boundary.
+    Point events have no boundaries. Nor has an event one where the annotated time cuts it off.
     """
     targets_N2C = np.zeros((len(times_N), 2, len(data.classes)), np.float32)
     for number, events_E2 in enumerate(data.events):
+        if data.points[number]:
+            continue
         seen_E2 = holding(data.known_K2, events_E2 + np.array([-1, 1]) * data.step) >= 0
-        for side in () if data.points[number] else (0, 1):
-            away_N = nearest(events_E2[seen_E2[:, side], side], times_N)
-            targets_N2C[:, side, number] = _gaussian(away_N, constants.AROUND_BOUNDARY * data.step)
+        for side in (0, 1):
+            distances_N = nearest(events_E2[seen_E2[:, side], side], times_N)
+            targets_N2C[:, side, number] = _gaussian(distances_N, constants.AROUND_BOUNDARY * data.step)
     return targets_N2C.reshape(len(times_N), -1)
 
 
-def _gaussian(away_N: np.ndarray, deviation: float) -> np.ndarray:
-    return np.asarray(np.exp(-0.5 * (away_N / deviation).clip(0, 9) ** 2))
+def _gaussian(distances_N: np.ndarray, deviation: float) -> np.ndarray:
+    return np.asarray(np.exp(-0.5 * (distances_N / deviation).clip(0, 9) ** 2))
 
 
 def _inclusion(weights_N: np.ndarray, size: int) -> np.ndarray:
-    """Probabilities in proportion to the weights, but at most 1, that add up to ``size``."""
-    likely_N = np.ones(len(weights_N))
+    """Return inclusion probabilities that are proportional to the weights, at most 1, and sum to ``size``."""
+    probabilities_N = np.ones(len(weights_N))
     if len(weights_N) > size:
         ordered_N = np.sort(weights_N)[::-1]
         # With the k heaviest certain, the factor of the others is (size - k) / their sum.
         factors = (size - np.arange(size)) / np.cumsum(ordered_N[::-1])[::-1][:size]
-        likely_N = np.minimum(1, weights_N * factors[np.argmax(factors * ordered_N[:size] <= 1)])
-    return likely_N
+        probabilities_N = np.minimum(1, weights_N * factors[np.argmax(factors * ordered_N[:size] <= 1)])
+    return probabilities_N

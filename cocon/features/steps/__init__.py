@@ -1,1 +1,1 @@
-"""One vector per time step of a recording."""
+"""Features for timelines: one vector per time step of a recording."""

@@ -1,4 +1,4 @@
-"""What the encoder of a trained view sees at a time step: a block of cropped frames."""
+"""Reads the input of a trained encoder at each time step: a block of K cropped frames."""
 
 from collections.abc import Callable, Iterator, Sequence
 
@@ -10,8 +10,8 @@ from cocon.data.reader import ClipReader
 from cocon.shards import ShardSet
 
 BlockEncoder = Callable[[np.ndarray], np.ndarray]
-"""From blocks, uint8 (B, K, H, W, C), to their features, float32 (B, D); by torch or by ONNX Runtime."""
-#: time steps in a forward pass
+"""A torch or ONNX Runtime encoder that maps blocks, uint8 (B, K, H, W, C), to features, float32 (B, D)."""
+#: The number of time steps in a forward pass.
 _BATCH = 64
 _CACHE_BYTES = 1 << 28
 
@@ -24,25 +24,28 @@ def cropped_blocks(
     framed: Sequence[np.ndarray],
     at_once: bool,
 ) -> Iterator[np.ndarray]:
-    """Batches of blocks, uint8 (B, K, H, W, C).
+    """Yield batches of centre-cropped blocks, uint8 (B, K, H, W, C).
 
     Args:
-        shards: of a trained view.
-        video_id: the video.
-        clip: framing and crops.
-        blocks_TK: the numbers of each block's frames.
-        framed: for each block, those of the frames that place its crop.
-        at_once: decode the whole video first, if it fits into memory.
+        shards: the stored frames of a trained view.
+        video_id: the video to read.
+        clip: the settings of framing and crops.
+        blocks_TK: the frame indices of each block.
+        framed: for each block, the indices of the frames in which the subject's box is measured.
+        at_once: whether to decode the whole video first, if it fits into memory.
     """
-    view, size = shards.view, crop_size(clip, shards.view)
-    reader = ClipReader({view: shards}, clip, _CACHE_BYTES * at_once)
+    view = shards.view
+    size = crop_size(clip, shards.view)
+    reader = ClipReader({view: shards}, clip, _CACHE_BYTES if at_once else 0)
 
-    def cropped(numbers: np.ndarray, placing: np.ndarray | None = None) -> np.ndarray:
-        frames_FHWC, rows = reader.read(video_id, numbers.ravel(), slack=False, framed=placing)[view]
+    def cropped(indices: np.ndarray, box_frames: np.ndarray | None = None) -> np.ndarray:
+        frames_FHWC, rows = reader.read(video_id, indices.ravel(), slack=False, framed=box_frames)[view]
         height, width = frames_FHWC.shape[1:3]
-        return np.asarray(centre_crop(height, width, size).of(frames_FHWC)[rows.reshape(numbers.shape)])
+        return np.asarray(centre_crop(height, width, size).of(frames_FHWC)[rows.reshape(indices.shape)])
 
     for first in range(0, len(blocks_TK), _BATCH):
         blocks_BK = blocks_TK[first : first + _BATCH]
-        # Without a box of their own, blocks share their scaled frames.
-        yield np.stack(list(map(cropped, blocks_BK, framed[first:]))) if clip.follows else cropped(blocks_BK)
+        if clip.follows:
+            yield np.stack(list(map(cropped, blocks_BK, framed[first:])))
+        else:  # without a box of their own, blocks share their scaled frames
+            yield cropped(blocks_BK)

@@ -1,4 +1,4 @@
-"""The differences: where the picture changes from one time step to the next, also called motion energy.
+"""Frame differences, or motion energy: where the picture changes from one time step to the next.
 
 They show what is too thin or too quick for optical flow, such as a golf club.
 """
@@ -6,14 +6,19 @@ They show what is too thin or too quick for optical flow, such as a golf club.
 import cv2
 import numpy as np
 
-#: cells along a side, and the standard deviation of their blur, in cells
-_CELLS, _BLUR = 12, 0.6
-#: levels of 255 that are the codec's noise
+#: The differences are averaged on a grid with this many cells along each side.
+_CELLS = 12
+#: Standard deviation of the grid's blur, in cells.
+_BLUR = 0.6
+#: Differences of up to this many grey levels are noise of the codec.
 _NOISE = 3
 
 
 def describe_pairs(x_B2HWC: np.ndarray) -> np.ndarray:
-    """The features of pairs of ``uint8`` RGB frames, float32 (B, 144). Stored models depend on them."""
+    """Return the grid of differences for each pair of ``uint8`` RGB frames, float32 (B, 144).
+
+    Stored models depend on these values.
+    """
     grids = []
     for first, second in x_B2HWC:
         change_HW = cv2.cvtColor(cv2.absdiff(first, second), cv2.COLOR_RGB2GRAY).astype(np.float32)

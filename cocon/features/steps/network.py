@@ -1,4 +1,4 @@
-"""The network from a block of stored frames to the features of its time step."""
+"""Applies a trained encoder to a block of stored frames, which gives the features of one time step."""
 
 import numpy as np
 import torch
@@ -11,23 +11,27 @@ from cocon.models.network import ViewNetwork, encode_blocks
 
 
 class StepNetwork(nn.Module):
-    """Mean and maximum of a block's map; of a ``convnet`` its grid of places, which is never mirrored.
+    """Pools an encoder's feature map by its mean and its maximum.
+
+    A ``convnet`` returns its spatial grid instead, and is never mirrored.
 
     Args:
-        network: on any device. Its encoder is shared, and put into evaluation mode.
-        view: that it was trained on.
-        clip: the frames of a block.
-        mirror: whether a mirrored video has the same features.
+        network: the trained network, on any device. Its encoder is shared, and put into evaluation mode.
+        view: the view that it was trained on.
+        clip: the settings of a block of frames.
+        mirror: whether to average the features of a block and of its mirror image.
     """
 
     def __init__(self, network: ViewNetwork, view: str, clip: Clip, mirror: bool) -> None:
         super().__init__()
-        self.encoder, self.view, self.mirror = network.encoder, view, mirror
+        self.encoder = network.encoder
+        self.view = view
+        self.mirror = mirror
         self.block = clip.model_copy(update={"blocks": 1})
         self.eval()
 
     def forward(self, x_u8_BKHWC: Tensor) -> Tensor:
-        """The features (B, D) of blocks of K cropped frames."""
+        """Return the features (B, D) of blocks of K cropped frames."""
         versions = [augmentation.unit_range(x_u8_BKHWC.permute(0, 1, 4, 2, 3))]
         if isinstance(self.encoder, ConvNet):
             return self.encoder.grid(self._normalised(versions[0])[:, 0])
@@ -38,7 +42,7 @@ class StepNetwork(nn.Module):
         return y_VBD.mean(0)
 
     def encode(self, x_BKHWC: np.ndarray) -> np.ndarray:
-        """The same of arrays: a :data:`~cocon.features.steps.blocks.BlockEncoder`."""
+        """Run :meth:`forward` on numpy arrays, as a :data:`~cocon.features.steps.blocks.BlockEncoder`."""
         x_u8_BKHWC = torch.from_numpy(x_BKHWC).to(next(self.parameters()).device)
         with torch.inference_mode():
             return self.forward(x_u8_BKHWC).float().cpu().numpy()

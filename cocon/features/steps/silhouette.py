@@ -1,4 +1,7 @@
-"""The silhouette: size, shape and movement of the mask, which crops around a subject hide from encoders."""
+"""Measures the size, shape and movement of a subject's mask.
+
+An encoder cannot see these, because its crop follows the subject.
+"""
 
 import cv2
 import numpy as np
@@ -6,31 +9,35 @@ import numpy as np
 from cocon.features.steps.frames import step_frames
 from cocon.shards import ShardSet
 
-#: frames that are decoded together
+#: This many frames are decoded at once.
 _BATCH = 256
-#: sizes of the subject per frame; more is a jump of the mask
+#: The highest plausible speed, in sizes of the subject per frame. Anything faster is a jump of the mask.
 _FASTEST = 2.0
-#: a shape changes to and fro, so its change grows only with this power of the time
+#: A shape changes to and fro, so its change grows only with this power of the time.
 _TO_AND_FRO = 0.3
-#: s between the frames of :func:`describe_sparsely`
+#: Seconds between the frames that :func:`describe_sparsely` measures.
 _SPARSE = 1 / 3
-#: px to which the longer side of a subject is scaled, to find its trunk
+#: To find the trunk, the subject is scaled so that its longer side has this many pixels.
 _TRUNK_SIDE = 64
 
 
 def describe_masks(shards: ShardSet, video_id: str, steps: float = 1.0) -> np.ndarray:
-    """The features of every frame of a video's masks, float32 (F, 29). Stored models depend on their order.
+    """Return the features of each frame's mask, float32 (F, 29). Stored models depend on their order.
 
     They are the logarithms of the area and of both axes, elongation, speed in sizes of the subject, its
-    turning, and how fast area and axes change; then :func:`_trunk`, and how fast that changes.
-    None depends on the place, or on left and right. Changes from
-    frame to frame are scaled to one time step, of which ``steps`` lie between two frames.
+    turning, and how fast area and axes change; then :func:`_trunk`, and how fast that changes. None depends
+    on the position, or on left and right.
+
+    Args:
+        shards: the stored masks.
+        video_id: the video.
+        steps: time steps between two frames. Changes from frame to frame are scaled to one time step.
     """
     return _described(shards, video_id, np.arange(shards.videos[video_id].frames), steps)
 
 
 def describe_sparsely(shards: ShardSet, video_id: str) -> np.ndarray:
-    """The same of three frames per second, and linear between these, whatever the frame rate."""
+    """Return the features of :func:`describe_masks`, measured three times a second and interpolated."""
     times = shards.times(video_id)
     frames = step_frames(times, _SPARSE)
     columns = _described(shards, video_id, frames, steps=2).T  # from 2 on, changes are taken to either side
@@ -38,12 +45,16 @@ def describe_sparsely(shards: ShardSet, video_id: str) -> np.ndarray:
 
 
 def _described(shards: ShardSet, video_id: str, frames: np.ndarray, steps: float) -> np.ndarray:
-    batches = (shards.read(video_id, some) for some in np.array_split(frames, 1 + len(frames) // _BATCH))
+    """Return the features of :func:`describe_masks` for the frames with these indices."""
+    batches = (shards.read(video_id, batch) for batch in np.array_split(frames, 1 + len(frames) // _BATCH))
     measured = [(_ellipse(mask_HW), _trunk(mask_HW)) for masks in batches for mask_HW in masks[..., 0]]
     ellipses_F6, trunks_F8 = map(np.array, zip(*measured, strict=True))
-    sizes_F3, centres_F2, angles_F = ellipses_F6[:, :3], ellipses_F6[:, 3:5], ellipses_F6[:, 5]
+    sizes_F3 = ellipses_F6[:, :3]
+    centres_F2 = ellipses_F6[:, 3:5]
+    angles_F = ellipses_F6[:, 5]
 
     def change(x_FD: np.ndarray, growth: float = _TO_AND_FRO) -> np.ndarray:
+        """Return the absolute change per time step, assuming that it grows with time ** ``growth``."""
         if len(x_FD) < 2:
             return np.zeros_like(x_FD)
         if steps < 2:
@@ -61,7 +72,7 @@ def _described(shards: ShardSet, video_id: str, frames: np.ndarray, steps: float
 
 
 def _trunk(mask_HW: np.ndarray) -> tuple[float, ...]:
-    """The shape without tail, limbs and shadow, which blur the ellipse of the whole.
+    """Measure the shape without tail, limbs and shadow, which distort the ellipse of the whole mask.
 
     The values are the trunk's three sizes and its elongation, its thickness, its distance from the centre of
     the whole, the share of the whole that is faint, and how lopsided the whole is.
@@ -72,9 +83,11 @@ def _trunk(mask_HW: np.ndarray) -> tuple[float, ...]:
     size = [max(1, round(zoom * side)) for side in mask_HW.shape[::-1]]
     mask_HW = _padded(cv2.resize(mask_HW, size))
     depth_HW = cv2.distanceTransform((mask_HW > 127).view(np.uint8), cv2.DIST_L2, 5)
-    if not (deepest := depth_HW.max()):
+    deepest = depth_HW.max()
+    if not deepest:
         return (0,) * 8
-    trunk, whole = _ellipse(255 * (2.5 * depth_HW / deepest - 1).clip(0, 1)), _ellipse(mask_HW)
+    trunk = _ellipse(255 * (2.5 * depth_HW / deepest - 1).clip(0, 1))
+    whole = _ellipse(mask_HW)
     return (
         *np.log1p(np.expm1(trunk[:3]) / zoom**2),
         trunk[1] - trunk[2],
@@ -86,16 +99,21 @@ def _trunk(mask_HW: np.ndarray) -> tuple[float, ...]:
 
 
 def _padded(mask_HW: np.ndarray) -> np.ndarray:
-    """With a black pixel on every side; ``np.pad`` takes many times as long."""
+    """Add a black pixel on every side. ``np.pad`` takes many times as long."""
     padded_HW = np.zeros(np.add(mask_HW.shape, 2), np.uint8)
     padded_HW[1:-1, 1:-1] = mask_HW
     return padded_HW
 
 
 def _ellipse(mask_HW: np.ndarray) -> tuple[float, ...]:
-    """log(1 + x) of the area and of the variances along both axes, px²; the centre, px; the angle."""
+    """Return six numbers that describe the ellipse with the mask's moments.
+
+    They are log(1 + x) of the area and of the variances along both axes, in px²; the x and y of the centre,
+    in px, which are NaN for an empty mask; and the angle in radians.
+    """
     moments = cv2.moments(mask_HW)
-    if not (mass := moments["m00"]):
+    mass = moments["m00"]
+    if not mass:
         return 0, 0, 0, np.nan, np.nan, 0
     spread = (moments["mu20"] + moments["mu02"]) / mass
     stretch = complex(moments["mu20"] - moments["mu02"], 2 * moments["mu11"]) / mass

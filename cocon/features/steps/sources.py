@@ -1,6 +1,7 @@
-"""Views come and go with their source: the video, or a file of tracks or of a sensor.
+"""Handles views that are absent for a part of a recording.
 
-A row of NaN in the components of a view means that it is absent at that time step.
+Views are present or absent together with their source: the video, a file of tracks or a file of a sensor. A
+row of NaN in the components of a view means that it is absent at that time step.
 """
 
 from collections.abc import Iterable, Mapping
@@ -9,29 +10,31 @@ import numpy as np
 
 from cocon.registry.views import shards_of, view_named
 
-#: the source of all views that are computed from pixels
+#: The source of all views that are computed from pixels.
 VIDEO = "video"
 
 
 def by_source(views: Iterable[str]) -> dict[str, list[str]]:
-    """Some views, by :data:`VIDEO` or by the name of their observed view."""
+    """Group views by their source, which is :data:`VIDEO` or the name of the tracks or the sensor."""
     sources: dict[str, list[str]] = {}
     for view in views:
-        sources.setdefault(shards_of(view) if view_named(view).is_observed else VIDEO, []).append(view)
+        source = shards_of(view) if view_named(view).is_observed else VIDEO
+        sources.setdefault(source, []).append(view)
     return sources
 
 
 def has_views(components: Mapping[str, np.ndarray], views: Iterable[str]) -> np.ndarray:
-    """Whether each of T time steps has all of these views, bool (T,), from the components (T, K) by view."""
+    """Return whether each time step has all of these views, bool (T,), given components (T, K) by view."""
     return np.asarray(~np.any([np.isnan(components[view][:, 0]) for view in views], axis=0))
 
 
 def filled(z_TK: np.ndarray, reach: int) -> np.ndarray:
-    """Components without NaN: the nearest row within ``reach`` steps, and beyond that their mean, 0."""
-    rows_S, rows_T = np.flatnonzero(~np.isnan(z_TK[:, 0])), np.arange(len(z_TK))
-    if len(rows_S) == len(rows_T):
+    """Replace each row of NaN by the nearest present row within ``reach`` steps, or else by the mean, 0."""
+    present_S = np.flatnonzero(~np.isnan(z_TK[:, 0]))
+    rows_T = np.arange(len(z_TK))
+    if len(present_S) == len(rows_T):
         return z_TK
-    if not len(rows_S):
+    if not len(present_S):
         return np.zeros_like(z_TK)
-    nearest_T = rows_S[np.searchsorted((rows_S[1:] + rows_S[:-1]) / 2, rows_T)]
+    nearest_T = present_S[np.searchsorted((present_S[1:] + present_S[:-1]) / 2, rows_T)]
     return np.asarray(z_TK[nearest_T] * (np.abs(nearest_T - rows_T) <= reach)[:, None])

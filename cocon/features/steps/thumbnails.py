@@ -1,6 +1,6 @@
-"""Whether a still scene shows its subject, without a detector: an animal may freeze, or leave.
+"""Tells from thumbnails, without a detector, whether a still scene shows a frozen animal or an empty cage.
 
-While something moves it is in ever other places, so the median of those pictures is the empty scene.
+A moving subject keeps changing its place, so the median of the pictures with motion shows the empty scene.
 """
 
 from collections.abc import Sequence
@@ -13,23 +13,33 @@ from cocon.features.steps.presence import ABSENT, MOVING, SEEN
 from cocon.registry.views import PHOTOGRAPH
 from cocon.shards import ShardSet
 
-#: px, at which an animal of a twentieth of the picture's width fills two; and s between two thumbnails
-SIDE, _SECONDS = 40, 1.0
-#: thumbnails with motion before and after a still one that make its empty scene, and the fewest that can
-_AROUND, _FEWEST = 90, 3
-#: grey levels of noise
+#: The side of a thumbnail in pixels. An animal of a twentieth of the picture's width fills two of them.
+SIDE = 40
+#: Seconds between two thumbnails.
+_SECONDS = 1.0
+#: The empty scene is estimated from up to this many thumbnails with motion on either side of a still one.
+_AROUND = 90
+#: With fewer thumbnails with motion, the empty scene is unknown.
+_FEWEST = 3
+#: Differences of up to this many grey levels are noise.
 _NOISE = 12
-#: a still subject stands out by this share of what it usually does while it moves, at least
+#: A still subject differs from the empty scene by at least this fraction of what a moving one usually does.
 _STANDS_OUT = 0.4
 
 
 def thumbnail_rows(times: np.ndarray) -> np.ndarray:
-    """Which of a chunk's T time steps have a thumbnail, from its T + 1 times."""
+    """Return the indices of the time steps that have a thumbnail, given a chunk's T times and its end."""
     return step_frames(times, _SECONDS)
 
 
 def thumbnails_of(shards: ShardSet, video_id: str, step: float) -> np.ndarray | None:
-    """Grey pictures of a chunk, uint8 (S, SIDE, SIDE); None of a view that shows no subject."""
+    """Return the grey thumbnails of a chunk, uint8 (S, SIDE, SIDE), or None unless the view is rgb or mask.
+
+    Args:
+        shards: one stored view.
+        video_id: the chunk.
+        step: seconds between the time steps.
+    """
     if shards.view not in (PHOTOGRAPH, "mask"):
         return None
     times = shards.times(video_id)
@@ -41,11 +51,19 @@ def thumbnails_of(shards: ShardSet, video_id: str, step: float) -> np.ndarray | 
 def with_still_subjects(
     presence_T: np.ndarray, rows_S: np.ndarray, thumbnails: Sequence[np.ndarray]
 ) -> np.ndarray:
-    """The presence of a recording, with ``SEEN`` where the thumbnails of these steps show a still subject."""
-    moving_M, presence_T = np.flatnonzero(presence_T[rows_S] == MOVING), presence_T.copy()
+    """Return a copy of the presence in which ``ABSENT`` becomes ``SEEN`` wherever a still subject is visible.
+
+    Args:
+        presence_T: the presence at each time step of a recording.
+        rows_S: the time steps that have a thumbnail.
+        thumbnails: their pictures.
+    """
+    moving_M = np.flatnonzero(presence_T[rows_S] == MOVING)
+    presence_T = presence_T.copy()
     if len(moving_M) < _FEWEST:
         return presence_T
-    for first, stop in np.flatnonzero(np.diff(np.r_[False, presence_T == ABSENT, False])).reshape(-1, 2):
+    absent_runs = np.flatnonzero(np.diff(np.r_[False, presence_T == ABSENT, False])).reshape(-1, 2)
+    for first, stop in absent_runs:
         still = np.searchsorted(rows_S, first)
         if still < len(rows_S) and rows_S[still] < stop:
             middle = int(np.searchsorted(moving_M, still))
@@ -57,15 +75,17 @@ def with_still_subjects(
 
 
 def _shows_subject(still_HW: np.ndarray, moving_MHW: np.ndarray) -> bool:
+    """Return whether a still thumbnail shows the subject, given nearby thumbnails in which it moves."""
     scene_HW = np.median(moving_MHW, axis=0).astype(np.float32)
     differences_NHW = np.concatenate([still_HW[None], moving_MHW]) - scene_HW
-    differences_NHW -= np.median(differences_NHW[:, ::3, ::3], axis=(1, 2), keepdims=True)  # of the light
+    # Remove changes of the overall brightness.
+    differences_NHW -= np.median(differences_NHW[:, ::3, ::3], axis=(1, 2), keepdims=True)
     excess_NHW = (np.abs(differences_NHW) - _NOISE).clip(0)
     if excess_NHW[0].sum() <= _STANDS_OUT * np.median(excess_NHW[1:].sum((1, 2))):
         return False
     # A subject that keeps its place is part of the median. It is in the picture that has its outline.
     outline_HW, in_still_HW, in_scene_HW = (
-        cv2.morphologyEx(each, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))
-        for each in (excess_NHW[0], still_HW, scene_HW)
+        cv2.morphologyEx(picture_HW, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))
+        for picture_HW in (excess_NHW[0], still_HW, scene_HW)
     )
     return bool((outline_HW * (in_still_HW - in_scene_HW)).sum() > 0)

@@ -1,7 +1,10 @@
-"""Uninterrupted runs of time steps, and what the classifier sees of the time around each step."""
+"""Joins the stored chunks of a recording into tracks, and describes the context of each time step.
+
+A track is an uninterrupted run of time steps. Axes: T time steps, K principal components of a view.
+"""
 
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import chain
+from itertools import chain, pairwise
 from typing import NamedTuple, Self
 
 import numpy as np
@@ -11,14 +14,21 @@ from cocon.features.steps.sources import by_source, filled, has_views
 from cocon.features.steps.thumbnails import thumbnail_rows, with_still_subjects
 from cocon.registry.views import shards_of
 
-#: time steps that are described together: memory does not grow with a recording
+#: Time steps are processed in batches of this size, so that memory does not grow with the recording.
 _BATCH = 4096
-#: a longer time between two frames, in seconds and in their usual distance, interrupts a recording
-_GAP_SECONDS, _GAP_FRAMES = 3.0, 5
+#: A gap between two frames interrupts a track if it exceeds both these seconds and this many usual gaps.
+_GAP_SECONDS = 3.0
+_GAP_FRAMES = 5
 
 
 class Windows(NamedTuple):
-    """Odd numbers of steps: averaged around a step; compared after and before it; whose deviation counts."""
+    """The lengths of the windows that make up the context of a time step, as odd numbers of steps.
+
+    Attributes:
+        means: windows centred on the step, whose mean is taken.
+        changes: the mean of such a window before the step is subtracted from that of one after it.
+        deviations: windows centred on the step, whose standard deviation is taken.
+    """
 
     means: tuple[int, ...]
     changes: tuple[int, ...]
@@ -26,22 +36,22 @@ class Windows(NamedTuple):
 
     @property
     def reach(self) -> int:
-        """Steps to either side that count."""
+        """The number of steps to either side that the context depends on."""
         return max(max(self.means) // 2, *self.changes, max(self.deviations) // 2)
 
 
-#: 0.2 to 6 s at the usual step
-WINDOWS = Windows((1, 5, 13, 31), (3, 7, 15), (7,))
+#: These span 0.2 to 6 seconds at the default time step.
+WINDOWS = Windows(means=(1, 5, 13, 31), changes=(3, 7, 15), deviations=(7,))
 
 
 class Chunk(NamedTuple):
     """The T encoded frames of a part of a recording.
 
     Attributes:
-        times: when they are shown, and last when the chunk ends, (T + 1,), s.
-        components: (T, K) by view; NaN where it is absent.
-        presence_T: see :mod:`cocon.features.steps.presence`.
-        thumbnails_SHW: see :mod:`cocon.features.steps.thumbnails`; None: the presence says all.
+        times: the timestamps of the frames followed by the end of the chunk, (T + 1,), in seconds.
+        components: (T, K) for each view, with NaN where the view is absent.
+        presence_T: whether anybody is there, as a code of :mod:`cocon.features.steps.presence`.
+        thumbnails_SHW: small pictures in which a still subject is looked for, if that is needed.
     """
 
     times: np.ndarray
@@ -57,16 +67,25 @@ class Chunk(NamedTuple):
         presences: Sequence[np.ndarray | None],
         thumbnails: Iterable[np.ndarray | None],
     ) -> Self:
-        """From what a classifier's views show, in their order. A person detector needs no thumbnails.
+        """Combine the views of a chunk.
 
-        Frames in which no source is whole are left out, like those that a camera has dropped; maybe all.
+        Frames in which no source has all of its views are dropped, so the result may be empty.
+
+        Args:
+            times: the timestamps of the frames followed by the end of the chunk.
+            components: (T, K) for each view.
+            presences: the presence according to each view, or None if it cannot tell.
+            thumbnails: the thumbnails of each view, or None. The first are used, unless the pose view has
+                already detected the people.
         """
         has_detector = "pose" in map(shards_of, components)
-        first = None if has_detector else next((own for own in thumbnails if own is not None), None)
+        thumbnails_SHW = None
+        if not has_detector:
+            thumbnails_SHW = next((pictures for pictures in thumbnails if pictures is not None), None)
         presence_T = in_any_view(presences, len(times) - 1)
         seen_T = np.any([has_views(components, views) for views in by_source(components).values()], axis=0)
         if seen_T.all():
-            return cls(times, components, presence_T, first)
+            return cls(times, components, presence_T, thumbnails_SHW)
         rows = np.flatnonzero(seen_T)
         seen = {view: z_TK[rows] for view, z_TK in components.items()}
         return cls(times[np.r_[rows, rows.max(initial=-1) + 1]], seen, presence_T[rows])
@@ -76,10 +95,10 @@ class Track(NamedTuple):
     """The steps of a recording, or of a part of it between two interruptions.
 
     Attributes:
-        times_T: when they are, s; the track begins with the first.
-        end: of the track, s.
-        components: (T, K) by view; NaN where it is absent.
-        presence_T: see :mod:`cocon.features.steps.presence`; None: something always moves.
+        times_T: the time of each step, in seconds. The track begins with the first.
+        end: when the track ends, in seconds.
+        components: (T, K) for each view, with NaN where the view is absent.
+        presence_T: a code of :mod:`cocon.features.steps.presence`; None means that something always moves.
         frame: the usual seconds between the frames that it was resampled from.
     """
 
@@ -91,18 +110,18 @@ class Track(NamedTuple):
 
     @property
     def presence(self) -> np.ndarray:
-        """At each step, int8 (T,)."""
+        """The presence at each step, int8 (T,), which is ``MOVING`` if none was given."""
         return np.full(len(self.times_T), MOVING, np.int8) if self.presence_T is None else self.presence_T
 
     def part(self, rows: slice) -> "Track":
-        """Some consecutive steps."""
+        """Return the track of a slice of the time steps."""
         end = float(self.times_T[rows.stop]) if rows.stop < len(self.times_T) else self.end
         components = {view: z_TK[rows] for view, z_TK in self.components.items()}
         presence_T = None if self.presence_T is None else self.presence_T[rows]
         return Track(self.times_T[rows], end, components, presence_T, self.frame)
 
     def resampled(self, step: float) -> "Track":
-        """With a step every so many seconds, whatever the frame rate: linear between the frames."""
+        """Return the track with one step every ``step`` seconds, interpolated linearly between frames."""
         times_N = self.times_T[0] + step * np.arange(max(1, round((self.end - self.times_T[0]) / step)))
         places_N = np.interp(times_N, self.times_T, np.arange(len(self.times_T))).round(2)
         components = {view: between_rows(z_TK, places_N) for view, z_TK in self.components.items()}
@@ -110,18 +129,17 @@ class Track(NamedTuple):
         return Track(times_N, self.end, components, self.presence[np.rint(places_N).astype(int)], frame)
 
     def without(self, views: Iterable[str]) -> "Track":
-        """As if these views were absent throughout."""
+        """Return the track with these views marked as absent throughout."""
         absent = {view: np.broadcast_to(np.float16("nan"), self.components[view].shape) for view in views}
         return self._replace(components={**self.components, **absent})
 
     def filled(self) -> "Track":
-        """With numbers where a view is absent, so that the steps beside these have a context."""
-        return self._replace(
-            components={v: filled(z_TK, WINDOWS.reach) for v, z_TK in self.components.items()}
-        )
+        """Return the track with absent rows filled in, so that the steps beside them have a context."""
+        components = {view: filled(z_TK, WINDOWS.reach) for view, z_TK in self.components.items()}
+        return self._replace(components=components)
 
     def pooled(self, steps: int) -> "Track":
-        """With the mean of every so many steps as one, and without the presence; 1: as it is."""
+        """Average every ``steps`` time steps into one, dropping the presence. With 1, nothing changes."""
         if steps == 1:
             return self
         first_N = np.arange(0, len(self.times_T), steps)
@@ -133,14 +151,16 @@ class Track(NamedTuple):
         return Track(np.add.reduceat(self.times_T, first_N) / counts_N, self.end, components)
 
     def with_centred(self, steps: int) -> Self:
-        """With twice the components: also these less their mean over an odd number of steps; 0: as it is.
+        """Return the track with twice the components: the originals, and these minus their moving average.
 
-        What is the same for minutes, as the camera's place or a person's build, cancels in the second half.
+        Whatever is constant for minutes, such as the camera's position or a person's build, cancels in the
+        second half. ``steps`` is the odd length of the window; with 0, nothing changes.
         """
         if not steps:
             return self
         rows_T = np.arange(len(self.times_T))
-        first_T, stop_T = (rows_T - steps // 2).clip(0), (rows_T + steps // 2 + 1).clip(None, len(rows_T))
+        first_T = (rows_T - steps // 2).clip(0)
+        stop_T = (rows_T + steps // 2 + 1).clip(None, len(rows_T))
         components = {}
         for view, z_TK in self.components.items():
             sums_LK = np.pad(z_TK.cumsum(0, float), ((1, 0), (0, 0)))
@@ -150,62 +170,74 @@ class Track(NamedTuple):
 
 
 def between_rows(z_TK: np.ndarray, places_N: np.ndarray) -> np.ndarray:
-    """The rows at fractional indices, by linear interpolation; (N, K), of the same type."""
-    before_N, after_N = places_N.astype(int), np.ceil(places_N).astype(int)
-    z_NK, between = np.asarray(z_TK[before_N]), np.flatnonzero(after_N > before_N)
+    """Return the rows at fractional indices, (N, K), interpolated linearly and with the same dtype."""
+    before_N = places_N.astype(int)
+    after_N = np.ceil(places_N).astype(int)
+    z_NK = np.asarray(z_TK[before_N])
+    between = np.flatnonzero(after_N > before_N)
     for rows in np.array_split(between, 1 + len(between) // _BATCH):
         z_NK[rows] += places_N[rows, None] % 1 * (z_TK[after_N[rows]] - z_NK[rows])
     return z_NK
 
 
 def tracks_of(chunks: Sequence[Chunk], step: float) -> list[Track]:
-    """The time steps of one recording, ``step`` seconds apart, from its chunks in order."""
+    """Join the ordered chunks of a recording into tracks whose time steps are ``step`` seconds apart."""
     return [track.resampled(step) for track in joined_frames(chunks, _GAP_SECONDS)]
 
 
 def joined_frames(chunks: Sequence[Chunk], gap: float) -> list[Track]:
-    """The frames of chunks as they are, divided where more than ``gap`` seconds are missing."""
-    if not (chunks := [chunk for chunk in chunks if len(chunk.presence_T)]):
+    """Join chunks into tracks without resampling, divided where over ``gap`` seconds are missing."""
+    chunks = [chunk for chunk in chunks if len(chunk.presence_T)]
+    if not chunks:
         return []
-    times, of_views, presences, thumbnails = zip(*chunks, strict=True)
-    times_T, ends_T = np.concatenate([own[:-1] for own in times]), np.concatenate([own[1:] for own in times])
-    components = {view: np.concatenate([own[view] for own in of_views]) for view in of_views[0]}
-    presence_T = np.concatenate(presences)
-    if all(own is not None for own in thumbnails):
-        starts = np.cumsum([0, *map(len, presences[:-1])])
-        rows_S = np.concatenate(
-            [start + thumbnail_rows(own) for start, own in zip(starts, times, strict=True)]
-        )
-        presence_T = with_still_subjects(presence_T, rows_S, list(chain(*thumbnails)))
-    usual = float(np.quantile(ends_T - times_T, 0.5, method="lower"))
-    longest = max(gap, _GAP_FRAMES * usual)
-    ends_T = np.where(ends_T - times_T > longest, times_T + usual, ends_T)
-    stops = np.flatnonzero(np.append(np.diff(times_T) > longest, True)) + 1
-    return [
-        Track(
-            times_T[first:stop],
-            float(ends_T[stop - 1]),
-            {v: z[first:stop] for v, z in components.items()},
-            presence_T[first:stop],
-        )
-        for first, stop in zip([0, *stops], stops, strict=False)
-    ]
+    times_T = np.concatenate([chunk.times[:-1] for chunk in chunks])
+    ends_T = np.concatenate([chunk.times[1:] for chunk in chunks])
+    components = {
+        view: np.concatenate([chunk.components[view] for chunk in chunks]) for view in chunks[0].components
+    }
+    presence_T = _joined_presence(chunks)
+
+    usual_gap = float(np.quantile(ends_T - times_T, 0.5, method="lower"))
+    max_gap = max(gap, _GAP_FRAMES * usual_gap)
+    ends_T = np.where(ends_T - times_T > max_gap, times_T + usual_gap, ends_T)
+    stops = np.flatnonzero(np.append(np.diff(times_T) > max_gap, True)) + 1
+    tracks = []
+    for first, stop in pairwise([0, *stops]):
+        rows = slice(first, stop)
+        track_components = {view: z_TK[rows] for view, z_TK in components.items()}
+        tracks.append(Track(times_T[rows], float(ends_T[stop - 1]), track_components, presence_T[rows]))
+    return tracks
+
+
+def _joined_presence(chunks: Sequence[Chunk]) -> np.ndarray:
+    """Concatenate the presence of chunks, and mark still subjects in it if all chunks have thumbnails."""
+    presence_T = np.concatenate([chunk.presence_T for chunk in chunks])
+    thumbnails = [chunk.thumbnails_SHW for chunk in chunks if chunk.thumbnails_SHW is not None]
+    if len(thumbnails) < len(chunks):
+        return presence_T
+    starts = np.cumsum([0, *(len(chunk.presence_T) for chunk in chunks[:-1])])
+    rows = [start + thumbnail_rows(chunk.times) for start, chunk in zip(starts, chunks, strict=True)]
+    return with_still_subjects(presence_T, np.concatenate(rows), list(chain(*thumbnails)))
 
 
 def context(z_TK: np.ndarray, rows: np.ndarray, windows: Windows = WINDOWS) -> np.ndarray:
-    """Means, changes and deviations of the components around B steps in order, float32 (B, P, K).
+    """Return the means, changes and deviations of the components around B time steps, float32 (B, P, K).
 
-    A track is continued by its first and last step.
+    Args:
+        z_TK: the components of a track. Its first and last row are repeated as padding.
+        rows: the indices of the B steps, ascending.
+        windows: the lengths of the P windows.
     """
     if rows[-1] - rows[0] >= _BATCH:
         return np.concatenate([context(z_TK, half, windows) for half in np.array_split(rows, 2)])
-    begin, stop = rows[0] - windows.reach, rows[-1] + windows.reach + 1
+    begin = rows[0] - windows.reach
+    stop = rows[-1] + windows.reach + 1
     z_LK = z_TK[np.arange(begin, stop).clip(0, len(z_TK) - 1)].astype(float)
     sums_LK, squares_LK = (np.pad(x_LK.cumsum(0), ((1, 0), (0, 0))) for x_LK in (z_LK, z_LK**2))
 
-    def mean(length: int, shift: int = 0, of_LK: np.ndarray = sums_LK) -> np.ndarray:
+    def mean(length: int, shift: int = 0, cumulative_LK: np.ndarray = sums_LK) -> np.ndarray:
         first_B = rows - begin + shift - length // 2
-        return np.asarray(of_LK[first_B + length] - of_LK[first_B]) / length
+        return np.asarray(cumulative_LK[first_B + length] - cumulative_LK[first_B]) / length
 
     parts = [mean(length) for length in windows.means]
     parts += [mean(length, length // 2 + 1) - mean(length, -(length // 2) - 1) for length in windows.changes]

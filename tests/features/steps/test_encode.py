@@ -39,7 +39,7 @@ def test_a_time_step_is_cut_anew_only_if_its_frames_or_its_box_change(
         return encode.step_features("mask", shards, "a", clip, network=lambda x: counts.append(len(x)) or x)
 
     once = crops()
-    monkeypatch.setattr(encode, "_pictures", lambda *_: np.arange(100))
+    monkeypatch.setattr(encode, "_picture_ids", lambda *_: np.arange(100))
     np.testing.assert_array_equal(once, crops())
     assert counts[0] < 20 < counts[1] == 50
 
