@@ -31,7 +31,7 @@ from view_extractors.pipeline import estimate
 from view_extractors.pipeline.progress import ConsoleProgress
 from view_extractors.pipeline.run import extract, files_there, from_manifest, from_names
 from view_extractors.registry import default_backend, extractor_of, section_of, to_install
-from view_extractors.scoring import comparison
+from view_extractors.scoring import check, comparison
 from view_extractors.scoring.score import score
 
 _EXAMPLES = """examples:
@@ -85,6 +85,9 @@ def _parser() -> argparse.ArgumentParser:
     comparing = add("compare", help=comparison.HELP, description=comparison.__doc__)
     comparison.add_arguments(comparing)
     _add_device(comparing.add_argument_group("machine").add_argument)
+    checking = add("check", help=check.HELP, description=check.__doc__)
+    check.add_arguments(checking)
+    _add_device(checking.add_argument_group("machine").add_argument)
     _add_score(add("score", help="score shards against the demo's ground truth"))
     return parser
 

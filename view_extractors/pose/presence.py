@@ -76,7 +76,7 @@ def look_at(ranges: Sequence[Range]) -> dict[str, int]:
         ``frames`` that were looked at, how many of them are ``convincing``, and the verdict ``persons``.
     """
     frames = convincing = 0
-    for score in map(TwoLooks(), _frames(ranges)):
+    for score in map(TwoLooks(), sample_frames(ranges)):
         frames += 1
         convincing += score >= CONVINCING
         if convincing == _ENOUGH:
@@ -84,7 +84,8 @@ def look_at(ranges: Sequence[Range]) -> dict[str, int]:
     return {"frames": frames, "convincing": convincing, "persons": convincing * _FRAMES >= _ENOUGH * frames}
 
 
-def _frames(ranges: Sequence[Range]) -> Iterator[np.ndarray]:
+def sample_frames(ranges: Sequence[Range]) -> Iterator[np.ndarray]:
+    """Yield a few dozen RGB frames, spread over the videos and their times; broken videos are skipped."""
     for number in range(_FRAMES if ranges else 0):
         path, start, end = ranges[number * len(ranges) // _FRAMES]
         # Not the very ends: somebody puts the animal in, and takes it out.

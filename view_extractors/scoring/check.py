@@ -1,0 +1,140 @@
+"""Check a backend of mask or pose against MoveNet, on a few frames that clearly show a person.
+
+Wrong weights or an incompatible version of a package give wrong results without an error. This finds them
+before a long extraction. With too few such frames, or without MoveNet, it only says that nothing was checked.
+"""
+
+import argparse
+import itertools
+import math
+import random
+import subprocess
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+from statistics import mean
+
+import cv2
+import numpy as np
+
+from cocon.errors import AssetError, CoConError
+from cocon.machine.host import environment_for_others
+from cocon.shards import Shard
+from cocon.text.terminal import say
+from view_extractors.pipeline.run import from_manifest
+from view_extractors.pose.presence import sample_frames
+from view_extractors.registry import extractor_of
+from view_extractors.scoring.agreement import Reference, find_references, mask_agreement, pose_agreement
+
+HELP = "check a backend of mask or pose against MoveNet on a few frames"
+_MIN_FRAMES = 4
+_MAX_FRAMES = 12
+#: The mean agreement that a backend needs. docs/backends.md has the figures of right and wrong backends.
+_MIN_AGREEMENT = 0.3
+_HINT = (
+    "its weights or its installation are probably wrong; choose another backend, or switch this check off "
+    "with `--config 'jobs={extract: {check_backends: false}}'`"
+)
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of ``view-extractors check``."""
+    parser.set_defaults(run=run)
+    add = parser.add_argument
+    add("view", choices=("mask", "pose"), help="the view whose backend is checked")
+    add("--manifest", type=Path, required=True, help="CSV table of videos, with the columns id and path")
+    add("--settings", default="{}", metavar="JSON", help="the view's settings, which name the backend")
+    add("--python", default=sys.executable, help="the Python that has the backend (default: this one)")
+
+
+def run(options: argparse.Namespace) -> None:
+    """Print how well the backend agrees with MoveNet, or why it was not checked.
+
+    Raises:
+        CoConError: the backend fails, or disagrees with MoveNet.
+    """
+    backend = extractor_of(options.view, options.settings).backend
+    subject = f"the {options.view}s of {backend}"
+    try:
+        references = _choose_references(options.manifest)
+    except AssetError as error:
+        say(f"{subject} were not checked, because MoveNet is not available: {error.message}")
+        return
+    if len(references) < _MIN_FRAMES:
+        say(f"{subject} were not checked, because too few frames clearly show a person")
+        return
+    agreement = require_agreement(options.view, backend, references, _extract(references, options))
+    say(f"{subject} agree with MoveNet on {len(references)} frames (agreement {agreement:.2f})")
+
+
+def require_agreement(
+    view: str, backend: str, references: Sequence[Reference], results: Sequence[np.ndarray]
+) -> float:
+    """Return the mean agreement of a backend's results with MoveNet.
+
+    Args:
+        view: ``mask`` or ``pose``.
+        backend: the backend's name, for the error.
+        references: the frames with MoveNet's persons.
+        results: for each frame, a mask (H, W) with values from 0 to 1, or keypoints (P, 17, 3).
+
+    Raises:
+        CoConError: the agreement is too low, or is higher with x and y exchanged.
+    """
+    if view == "mask":
+        agreement = mean(map(mask_agreement, references, results))
+        exchanged = mean(map(mask_agreement, references, [mask_HW.T for mask_HW in results]))
+    else:
+        agreement = mean(map(pose_agreement, references, results))
+        exchanged = mean(map(pose_agreement, references, [pose[..., [1, 0, 2]] for pose in results]))
+    fault = f"the {view}s of {backend} disagree with MoveNet on {len(references)} frames that show a person"
+    # A transposed mask still covers much of a person in the middle, so the threshold alone would miss it.
+    if exchanged > max(agreement, _MIN_AGREEMENT):
+        raise CoConError(f"{fault}: x and y seem to be exchanged", _HINT)
+    if agreement < _MIN_AGREEMENT:
+        raise CoConError(f"{fault} (agreement {agreement:z.2f}, where {_MIN_AGREEMENT} is needed)", _HINT)
+    return agreement
+
+
+def _choose_references(manifest: Path) -> list[Reference]:
+    """Return up to ``_MAX_FRAMES`` frames with a person, from all over the videos of a manifest."""
+    ranges = []
+    for video in from_manifest(manifest).values():
+        start, end = video.span or (0.0, math.inf)
+        ranges.append((str(video.path), start, end))
+    # Manifests are ordered by class, and the search ends early.
+    random.Random(0).shuffle(ranges)
+    return list(itertools.islice(find_references(sample_frames(ranges)), _MAX_FRAMES))
+
+
+def _extract(references: Sequence[Reference], options: argparse.Namespace) -> list[np.ndarray]:
+    """Extract the frames into a shard, with the command of a real extraction, and return what it stores."""
+    names = [str(number) for number in range(len(references))]
+    with tempfile.TemporaryDirectory(prefix="cocon-check-") as temporary:
+        folder = Path(temporary)
+        for name, reference in zip(names, references, strict=True):
+            _write_still_video(folder / name, reference.frame)
+        command = [options.python, "-m", "view_extractors", options.view, *(folder / name for name in names)]
+        command += ["--settings", options.settings, "--output", folder / "shard.h5", "--quiet"]
+        command += ["--device", options.device, "--threads", "1", "--max-failed-fraction", "0"]
+        if options.batch_size:
+            command += ["--batch-size", str(options.batch_size)]
+        try:
+            status = subprocess.run(command, env=environment_for_others(folder)).returncode
+        except OSError as error:
+            raise CoConError(f"{options.python} cannot be started: {error.strerror}") from error
+        if status:
+            raise CoConError(f"the backend of {options.view} failed with exit status {status}, see above")
+        shard = Shard(folder / "shard.h5")
+        if options.view == "pose":
+            return [shard.keypoints(name, [0])[0] for name in names]
+        return [shard.read(name, [0])[0, :, :, 0] / 255 for name in names]
+
+
+def _write_still_video(folder: Path, frame: np.ndarray) -> None:
+    """Write an RGB frame as a folder of numbered pictures, which needs two of them to be a video."""
+    folder.mkdir()
+    _, png = cv2.imencode(".png", cv2.cvtColor(frame, cv2.COLOR_RGB2BGR))
+    for name in ("0.png", "1.png"):
+        (folder / name).write_bytes(png.tobytes())
