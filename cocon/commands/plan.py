@@ -41,6 +41,7 @@ def run(args: argparse.Namespace) -> None:
     from cocon.planning.rates import measure_rates
     from cocon.planning.stages import Plan
     from cocon.training.devices import world
+    from cocon.workflow.backend_choice import choose_backends
 
     if args.cpus < 1 or args.gpus < 0 or args.gpu_tflops <= 0:
         raise ConfigError("--cpus must be at least 1, --gpus at least 0, and --gpu-tflops positive")
@@ -53,6 +54,7 @@ def run(args: argparse.Namespace) -> None:
         )
     if observed := getattr(section, "observed", ()):
         log.warning("only the work on videos is estimated, not that on %s", ", ".join(observed))
+    choose_backends(config, has_gpu=args.gpus > 0 and config.device != "cpu")
     config = config.model_copy(update={"views": config.views_of(args.dataset)})
     roles, videos = roles_of(args.dataset, section)
     extraction = measure_extraction(config, args.dataset, videos)

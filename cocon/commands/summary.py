@@ -82,6 +82,9 @@ def run(args: argparse.Namespace) -> None:
         write_csv(args.csv, rows, list(rows[0]))
         write_json(args.output, {"cells": rows})
         say(format_cells(cells))
+        warnings = (f"{cell.published.dataset}: {cell.warning}" for cell in cells if cell.warning)
+        for warning in dict.fromkeys(warnings):
+            say(warning)
         return
     audit = read_audit(args.audit) if args.audit else Audit({})
     results = [

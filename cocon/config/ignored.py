@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from pydantic import BaseModel
 
+from cocon.config.backends import GPU_BACKENDS
 from cocon.config.keys_read import RUNNING
 from cocon.config.schema import Config, Running, Section
 from cocon.registry.protocols import FRAMES, PROTOCOLS
@@ -22,7 +23,13 @@ def notices(config: Config) -> Iterator[str]:
 
 def ignored_keys(config: Config) -> Iterator[str]:
     """A line for each key that is set and not read: the key, and why."""
-    yield from _idle(config, "")
+    recipes = dict(config.recipes)
+    for dataset, settings in config.datasets.items():
+        chosen = config.chosen_backends.get(dataset, {})
+        # The options of a backend are read if any data set of the recipe has been given that backend.
+        gpu_backends = dict(chosen.items() & GPU_BACKENDS.items())
+        recipes[settings.recipe] = recipes[settings.recipe].with_backends(gpu_backends)
+    yield from _idle(config.model_copy(update={"recipes": recipes}), "")
     for name in config.recipes:
         yield from _of_recipe(config, name)
 

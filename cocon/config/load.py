@@ -23,6 +23,7 @@ from typing import Any
 from pydantic import BaseModel
 
 from cocon.config import PROGRAM, flat, merged
+from cocon.config.backends import apply_stored_backends
 from cocon.config.compat.defaults import with_kept_defaults
 from cocon.config.compat.releases import release_of
 from cocon.config.problems import SectionT, validated
@@ -77,6 +78,7 @@ def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None, lenien
             release_of(config.results / dataset)
         except CoConError as error:
             config.set_aside(f"datasets.{dataset}", error)
+    apply_stored_backends(config, lenient=lenient)
     return with_kept_defaults(config, paths, lenient=lenient)
 
 

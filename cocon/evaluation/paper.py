@@ -6,7 +6,7 @@ al., MemDPC, ECCV 2020 (arXiv 2008.01065). DPC and CMC are as quoted in P, MemDP
 
 A published figure is compared with ours if data set, architecture, input size, views and data of the
 pretraining are the same (`Setting`). DPC's loss is L_cpc of one view, so DPC is compared with our
-stage 1.
+stage 1. All other differences from the paper are listed beside the figure.
 """
 
 from collections.abc import Iterable, Sequence
@@ -112,6 +112,9 @@ class Setting(Section):
     features: PositiveInt = Field(256, description="channels of the last stage of all networks")
     pixels: PositiveInt = Field(description="input of the network of rgb, px")
     views: PositiveInt = Field(description="number of views that were pretrained together")
+    differences: tuple[str, ...] | None = Field(
+        None, description="a line for each difference from the paper's experiment; null: not known"
+    )
 
     @property
     def network(self) -> str:
@@ -123,25 +126,44 @@ class Setting(Section):
 
 @dataclass(frozen=True)
 class PaperCell:
-    """A published figure, and ours where it ran: mean and standard deviation over ``splits``."""
+    """A published figure, and ours if we have one.
+
+    Attributes:
+        published: the published figure.
+        ours: our mean accuracy over ``splits``, a fraction.
+        sd: its standard deviation over the splits.
+        splits: the splits that were evaluated.
+        coverage: the smallest fraction of a split's test videos that was evaluated.
+        differences: how our experiment differs from the paper's.
+        warning: a sentence on test videos that the pretraining has seen, if it has seen any.
+    """
 
     published: Published
     ours: float | None = None
     sd: float | None = None
     splits: tuple[str, ...] = ()
     coverage: float | None = None
+    differences: tuple[str, ...] = ()
+    warning: str = ""
 
     def row(self) -> dict[str, Any]:
         """The cell as a flat mapping that JSON and CSV can hold."""
         figure = asdict(self.published)
         figure["published"] = figure.pop("accuracy")
-        own = {"ours": self.ours, "sd": self.sd, "splits": " ".join(self.splits), "coverage": self.coverage}
-        return {**figure, **own}
+        return figure | {
+            "ours": self.ours,
+            "sd": self.sd,
+            "splits": " ".join(self.splits),
+            "coverage": self.coverage,
+            "differences": "; ".join(self.differences),
+            "warning": self.warning,
+        }
 
 
 def cells_beside(results: Iterable[Result], setting: Setting) -> list[PaperCell]:
     """The published figures that have a result of ours in ``setting``, in the order of the paper."""
     tuned = [result for result in results if result.task.protocol == "finetune"]
+    differences = ("not recorded",) if setting.differences is None else setting.differences
     found = []
     for figure in _comparable(setting):
         mine = [r for r in tuned if (r.task.pretraining, r.task.view) == (OURS[figure.model], figure.judged)]
@@ -151,7 +173,9 @@ def cells_beside(results: Iterable[Result], setting: Setting) -> list[PaperCell]
             accuracies = [result.top1 for result in mine]
             splits = tuple(dict.fromkeys(result.task.split for result in mine))
             coverage = min(result.coverage for result in mine)
-            found.append(PaperCell(figure, mean(accuracies), deviation(accuracies), splits, coverage))
+            found.append(
+                PaperCell(figure, mean(accuracies), deviation(accuracies), splits, coverage, differences)
+            )
     return found
 
 

@@ -81,7 +81,13 @@ class Summary:
     @property
     def published(self) -> list[PaperCell]:
         """The published figures that stand beside results of ours."""
-        return cells_beside(self.results, self.setting) if self.setting else []
+        if not self.setting:
+            return []
+        cells = []
+        for cell in cells_beside(self.results, self.setting):
+            seen = {split: counts for split, counts in self.seen.items() if split in cell.splits}
+            cells.append(replace(cell, warning=seen_sentence(seen)) if cell.published.pretrained_on else cell)
+        return cells
 
 
 def read_results(paths: Iterable[Path]) -> dict[Path, Result]:
@@ -280,7 +286,10 @@ def format_cells(cells: Sequence[PaperCell]) -> str:
         figures = [f"{100 * figure.accuracy:.1f}", _ours_text(cell), cover]
         table.append([source(figure.dataset).title, name, *setting, *figures])
     sources = "; ".join(SOURCES[key] for key in dict.fromkeys(cell.published.source for cell in cells))
-    return f"Fine-tuning and published figures, top-1, %\n{aligned(table)}\npublished: {sources}"
+    lines = ["Fine-tuning and published figures, top-1, %", aligned(table), f"published: {sources}"]
+    if differences := dict.fromkeys(line for cell in cells for line in cell.differences):
+        lines += ["differences from the paper:", *(f"  {line}" for line in differences)]
+    return "\n".join(lines)
 
 
 def _ours_text(cell: PaperCell) -> str:

@@ -18,51 +18,83 @@ from cocon.errors import CoConError
 from cocon.files.hub import is_cached
 from cocon.machine.host import environment_for_others
 from cocon.planning.costs import ExtractionCosts, ViewCost
+from cocon.planning.typical import typical_view_cost
+from cocon.registry.backends import backend_named
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.video.decoder import share_kept
+from cocon.workflow.backend_choice import conda_python, is_installed, uses_conda
 from cocon.workflow.extraction import backend_of, passes, settings_of_extraction
 
 
 def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> ExtractionCosts:
     """Measure every pass with the settings, the device and the interpreters of the configuration.
 
-    The videos that are there are measured; a rendered one if there are none. A plan downloads no published
-    model: one that is not in the cache has no costs, and a line says so.
+    A plan downloads no pretrained model and creates no conda environment. A missing model has no costs, a
+    backend without its environment has typical ones, and a line among the assumptions says so.
+
+    Args:
+        config: the configuration.
+        name: the name of the data set.
+        videos: its listed videos. Those that exist are measured, or a rendered one if none does.
 
     Raises:
         CoConError: a backend is not installed, or a video cannot be read; with the tool's message.
     """
-    dataset, recipe = config.datasets[name], config.recipe_of(config.owner_of_shards(name))
-    extraction = recipe.extraction
-    views: dict[str, ViewCost] = {}
-    frames, assumed = 0, dict[str, None]()
+    owner = config.owner_of_shards(name)
+    recipe = config.recipe_of(owner)
+    fps = recipe.extraction.fps
     missing = {video.id for video in without_file(videos)}
     present = [video for video in videos if video.id not in missing]
     # This machine need not be the one that the jobs will run on.
     device = "cpu" if config.device == "cpu" else "auto"
+    costs: dict[str, ViewCost] = {}
+    assumed: list[str] = []
+    measurements: list[tuple[str, list[str]]] = []  # a Python, and the views with their settings
+
+    for views in passes(recipe, config.views):
+        if python := _python_for(config, owner, views[0]):
+            arguments = list(views)
+            for view in views:
+                arguments += ["--settings", view, dump_settings(getattr(recipe.extraction, view))]
+            measurements.append((python, arguments))
+        else:
+            (view,) = views
+            extent = source(config.datasets[config.trained_on(owner)].kind).official.extent
+            assert extent, "backends are chosen for public data sets"
+            costs[view] = typical_view_cost(recipe, view, extent, device)
+            assumed.append(f"NOT MEASURED: {backend_of(recipe, view)} has no environment yet; typical speed")
+    for view, model in config.published_views_of(name).items():
+        if is_cached(model):
+            settings = settings_of_extraction(config, name, view)
+            measurements.append((sys.executable, [view, "--settings", view, settings]))
+        else:
+            assumed.append(f"NOT MEASURED: {model} is not downloaded yet; `cocon download {model}` does that")
+
+    frames = 0
     with tempfile.TemporaryDirectory() as folder:
-        amount = _amount(dataset, videos, present, Path(folder), extraction.fps)
-        models = config.published_views_of(name)
-        for model in (model for model in models.values() if not is_cached(model)):
-            assumed[f"NOT MEASURED: {model} is not downloaded yet; `cocon download {model}` does that"] = None
-        cached = [(view,) for view, model in models.items() if is_cached(model)]
-        for together in [*passes(recipe, config.views), *cached]:
-            python, settings = sys.executable, []
-            if together[0] in models:
-                settings += ["--settings", together[0], settings_of_extraction(config, name, together[0])]
-            else:
-                python = str(config.interpreters.get(backend_of(recipe, together[0]), python))
-                for view in together:
-                    settings += ["--settings", view, dump_settings(getattr(extraction, view))]
-            command = [python, "-m", "view_extractors", "estimate", *together, *settings, *amount]
-            found = _ask([*command, "--fps", str(extraction.fps), "--json", "--device", device], Path(folder))
-            frames = round(found["frames"] * len(videos) / len(present)) if present else found["frames"]
-            assumed |= dict.fromkeys(line for line in found["assumed"] if "cores" not in line)
-            for view, cost in found["views"].items():
+        options = _amount(config.datasets[name], videos, present, Path(folder), fps)
+        options += ["--fps", str(fps), "--json", "--device", device]
+        # If no view can be measured, decoding still counts the frames.
+        for python, arguments in measurements or [(sys.executable, ["rgb"])]:
+            answer = _ask([python, "-m", "view_extractors", "estimate", *arguments, *options], Path(folder))
+            frames = round(answer["frames"] * len(videos) / len(present)) if present else answer["frames"]
+            assumed += [line for line in answer["assumed"] if "cores" not in line]
+            for view, cost in answer["views"].items():
                 stages = (cost["decode"], cost["inference"], cost["write"])
                 seconds = max(stages) if cost["on_gpu"] else sum(stages)
-                views[view] = ViewCost(seconds, cost["bytes"], cost["on_gpu"])
-    return ExtractionCosts(views, frames, tuple(assumed))
+                costs[view] = ViewCost(seconds, cost["bytes"], cost["on_gpu"])
+    return ExtractionCosts(costs, frames, tuple(dict.fromkeys(assumed)))
+
+
+def _python_for(config: Config, dataset: str, view: str) -> str | None:
+    """Return the Python that extracts a view, or None if a run has yet to create its conda environment."""
+    backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
+    if is_installed(config, view, backend.name):
+        return str(config.interpreters.get(backend.name, sys.executable))
+    if python := conda_python(backend.package):
+        return str(python)
+    # Without conda, the measurement fails with advice on how to install the backend.
+    return None if uses_conda(config, dataset) else sys.executable
 
 
 def _amount(

@@ -49,14 +49,22 @@ def typical_plan(config: Config, dataset: str, gpus: int, listing: Listing | Non
     frames = extent.frames / extent.videos * roles.videos * share_kept(extent.fps, recipe.extraction.fps)
     device = config.device if gpus else "cpu"
     views = config.views_of(dataset)
-    costs = {view: _view_cost(recipe, view, extent, device) for view in views}
+    costs = {view: typical_view_cost(recipe, view, extent, device) for view in views}
     for view in config.published_views_of(dataset):
         costs[view] = ViewCost(_SECONDS.get(view, _SECONDS["xclip"]), _VECTOR, on_gpu=False)
     extraction = ExtractionCosts(costs, round(frames), ())
     return Plan(config, dataset, roles, extraction, _rates(config, recipe, views), gpus, GPU_TFLOPS)
 
 
-def _view_cost(recipe: Recipe, view: str, extent: Extent, device: str) -> ViewCost:
+def typical_view_cost(recipe: Recipe, view: str, extent: Extent, device: str) -> ViewCost:
+    """Return the typical time and bytes of extracting one frame of a view.
+
+    Args:
+        recipe: the recipe, which names the backend and the stored size.
+        view: the name of the view.
+        extent: the size of the data set's videos.
+        device: a value of the key ``device``; ``auto`` stands for a machine with a GPU.
+    """
     section, backend = getattr(recipe.extraction, view), backend_named(view, backend_of(recipe, view))
     seconds = _SECONDS.get(section.tvl1.preset if backend.name == "tvl1" else backend.name, _LARGE_NETWORK)
     if view == "flow" and section.compute_short_side:

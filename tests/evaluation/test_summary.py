@@ -166,6 +166,24 @@ def test_published_figures_stand_beside_ours(capsys: pytest.CaptureFixture[str])
     assert [row["published"] for row in rows if row["ours"]] == ["0.824"]
 
 
+def test_the_papers_table_keeps_differences_and_seen_test_videos(capsys: pytest.CaptureFixture[str]) -> None:
+    tuned = [_result(name, "rgb", "finetune", 0.5, split) for name in ("random", "cocon") for split in "12"]
+    setting = "kind: ucf101, pretrained_on: ucf101, layers: [2, 2, 2, 2], pixels: 128, views: 4"
+    differences = "differences: ['a: 1 (paper: 2)', 'b: 3 (paper: 4)']"
+    printed(capsys, "--setting", f"{{{setting}, {differences}}}", "--seen", "{2: [30, 60]}", results=tuned)
+    assert run("summary", "--paper", SUMMARY, "--output", "paper.json", "--csv", "paper.csv") == 0
+    output = capsys.readouterr().out
+    assert "differences from the paper:\n  a: 1 (paper: 2)\n  b: 3 (paper: 4)\n" in output
+    assert "30 of 60 of split 2" in output
+    untrained, cocon = (row for row in read_csv(Path("paper.csv")) if row["ours"])
+    assert cocon["differences"] == "a: 1 (paper: 2); b: 3 (paper: 4)"
+    assert cocon["warning"].endswith("30 of 60 of split 2.")
+    assert not untrained["warning"]
+
+    printed(capsys, "--setting", f"{{{setting}}}", results=tuned)
+    assert {row["differences"] for row in read_json(SUMMARY)["published"]} == {"not recorded"}
+
+
 def test_the_weights_of_an_ensemble_are_mean_shares_over_the_splits() -> None:
     def fused(split: str, *views: str) -> Result:
         weights = dict.fromkeys(views, 2.0)

@@ -10,6 +10,7 @@ from cocon.datasets.manifest import Video
 from cocon.errors import CoConError
 from cocon.planning import extraction
 from cocon.planning.extraction import measure_extraction
+from cocon.workflow import backend_choice
 from tests.workflow.conftest import DEMO, MINE, config_with
 
 
@@ -82,6 +83,19 @@ def test_each_backend_is_measured_by_its_own_interpreter(asked) -> None:
     assert [command[4] for command in asked] == ["rgb", "flow", "mask", "pose"]
     assert [command[0] for command in asked] == [sys.executable] * 3 + ["/other/python"]
     assert json.loads(asked[-1][7])["backend"] == "mmpose"
+
+
+def test_a_chosen_backend_is_measured_once_it_has_its_environment(asked, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(backend_choice, "_conda_version", lambda search_path: (25, 1, 0))
+    Path(".snakemake/conda/a_/lib/python3.11/site-packages/mmpose").mkdir(parents=True)
+    chosen = config()
+    backend_choice.choose_backends(chosen, has_gpu=True)
+    costs = measure_extraction(chosen, "ucf", [])
+    assert [command[4] for command in asked] == ["rgb", "flow", "pose"]
+    assert asked[-1][0] == ".snakemake/conda/a_/bin/python"
+    assert costs.views["mask"].on_gpu
+    assert costs.assumed[0].startswith("NOT MEASURED: detectron2 has no environment yet")
 
 
 def test_what_the_tool_complains_of_is_handed_on(tmp_path: Path) -> None:

@@ -122,9 +122,8 @@ def test_one_file_gives_the_paper_masks_of_detectron2_and_poses_of_mmpose(workfl
     official_lists(workflow.folder, "data/{}/lists")
     stand_in_videos(workflow.folder, ["hmdb51"])
     file = REPOSITORY / "config" / "detectron2_mmpose.yaml"
-    with_raft = workflow.folder / "with_raft.yaml"
-    with_raft.write_text(file.read_text().replace("# flow:", "flow:"))
-    output = workflow.run("extract_hmdb51", "-n", "--sdm", "conda", "--configfile", str(with_raft))
+    raft = REPOSITORY / "config" / "raft.yaml"
+    output = workflow.run("extract_hmdb51", "-n", "--sdm", "conda", "--configfile", str(file), str(raft))
     created = re.findall(r"Conda environment \S+/(\w+).yml will be created", output)
     assert sorted(created) == ["detectron2", "mmpose", "torchvision"]
     without_conda = workflow.fail("extract_hmdb51", "--configfile", str(file))

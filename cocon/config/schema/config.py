@@ -34,6 +34,14 @@ class Recipe(Section):
     pretraining: Pretraining = Pretraining()
     evaluation: Evaluation = Evaluation()
 
+    def with_backends(self, backends: dict[str, str]) -> Self:
+        """Return a copy in which some views have other backends."""
+        sections = {
+            view: getattr(self.extraction, view).model_copy(update={"backend": backend})
+            for view, backend in backends.items()
+        }
+        return self.model_copy(update={"extraction": self.extraction.model_copy(update=sections)})
+
 
 class Ablation(Section):
     """What the terms of the loss are worth: several pretrainings by one budget, over several seeds."""
@@ -99,6 +107,7 @@ class Config(Section):
     ablations: dict[Name, Ablation] = Field({}, description="by name; each gives the target ablation_<name>")
     paper: tuple[str, ...] = Field((), description="data sets that fill the paper's table of results")
     _kept: dict[str, Recipe] = PrivateAttr(default_factory=dict)
+    _chosen_backends: dict[str, dict[str, str]] = PrivateAttr(default_factory=dict)
     _listed: dict[str, Dataset] = PrivateAttr(default_factory=dict)
     _faults: dict[str, CoConError] = PrivateAttr(default_factory=dict)
 
@@ -150,6 +159,11 @@ class Config(Section):
         """All data sets in the order of the files, also those that were set aside."""
         return self._listed
 
+    @property
+    def chosen_backends(self) -> dict[str, dict[str, str]]:
+        """The backends that replace the defaults, by data set and view; see :mod:`cocon.config.backends`."""
+        return self._chosen_backends
+
     def views_of(self, dataset: str) -> list[str]:
         """The views of a data set's videos: its own, as far as they are among all views; all if none is."""
         if any(view.files is None for view in self.observed_of(dataset).values()):
@@ -190,6 +204,8 @@ class Config(Section):
         """
         recipe = self.recipes[self.datasets[dataset].recipe]
         recipe = self._kept.get(dataset, recipe) if kept_defaults else recipe
+        if backends := self._chosen_backends.get(dataset):
+            recipe = recipe.with_backends(backends)
         if recipe.clip.follows and recipe.clip.follows not in self.views_of(dataset):
             return recipe.model_copy(update={"clip": recipe.clip.model_copy(update={"framing": "whole"})})
         return recipe

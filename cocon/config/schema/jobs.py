@@ -63,6 +63,11 @@ class ExtractionJob(GpuJob):
         MAX_FAILED_FRACTION,
         description="a shard fails if more than this fraction of its videos cannot be read",
     )
+    check_backends: bool = Field(
+        True,
+        description="stop before the extraction if masks or poses of Detectron2, MMPose or torchvision "
+        "disagree with MoveNet",
+    )
 
 
 class PretrainingJob(GpuJob, Running, Probing):

@@ -50,4 +50,4 @@ def test_only_what_differs_is_told_with_its_default(tmp_path: Path) -> None:
         ["network.views.rgb.width", "32", "–"],
     ]
     page = shown(setup, Inputs(tmp_path, settings=ReportSettings(recipe_name="r")))
-    assert page.texts("details") == ["Recipe r all settings are the defaults, which are the paper's"]
+    assert page.texts("details") == ["Recipe r all settings are the defaults"]
