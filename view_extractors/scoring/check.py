@@ -13,7 +13,6 @@ import sys
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
-from statistics import mean
 
 import cv2
 import numpy as np
@@ -30,8 +29,10 @@ from view_extractors.scoring.agreement import Reference, find_references, mask_a
 HELP = "check a backend of mask or pose against MoveNet on a few frames"
 _MIN_FRAMES = 4
 _MAX_FRAMES = 12
-#: The mean agreement that a backend needs. docs/backends.md has the figures of right and wrong backends.
-_MIN_AGREEMENT = 0.3
+#: A frame agrees from this score on. A person that was found scores about 0.9, and noise about 0.1.
+_MIN_AGREEMENT = 0.7
+#: This share of the frames must agree. BlazePose finds blurred ice hockey players in only a third of them.
+_MIN_SHARE = 0.25
 _HINT = (
     "its weights or its installation are probably wrong; choose another backend, or switch this check off "
     "with `--config 'jobs={extract: {check_backends: false}}'`"
@@ -64,14 +65,14 @@ def run(options: argparse.Namespace) -> None:
     if len(references) < _MIN_FRAMES:
         say(f"{subject} were not checked, because too few frames clearly show a person")
         return
-    agreement = require_agreement(options.view, backend, references, _extract(references, options))
-    say(f"{subject} agree with MoveNet on {len(references)} frames (agreement {agreement:.2f})")
+    agreeing = require_agreement(options.view, backend, references, _extract(references, options))
+    say(f"{subject} agree with MoveNet on {agreeing} of {len(references)} frames")
 
 
 def require_agreement(
     view: str, backend: str, references: Sequence[Reference], results: Sequence[np.ndarray]
-) -> float:
-    """Return the mean agreement of a backend's results with MoveNet.
+) -> int:
+    """Return the number of frames on which a backend's results agree with MoveNet.
 
     Args:
         view: ``mask`` or ``pose``.
@@ -80,21 +81,27 @@ def require_agreement(
         results: for each frame, a mask (H, W) with values from 0 to 1, or keypoints (P, 17, 3).
 
     Raises:
-        CoConError: the agreement is too low, or is higher with x and y exchanged.
+        CoConError: too few frames agree, or more do with x and y exchanged.
     """
     if view == "mask":
-        agreement = mean(map(mask_agreement, references, results))
-        exchanged = mean(map(mask_agreement, references, [mask_HW.T for mask_HW in results]))
+        scores = map(mask_agreement, references, results)
+        exchanged_scores = map(mask_agreement, references, [mask_HW.T for mask_HW in results])
     else:
-        agreement = mean(map(pose_agreement, references, results))
-        exchanged = mean(map(pose_agreement, references, [pose[..., [1, 0, 2]] for pose in results]))
-    fault = f"the {view}s of {backend} disagree with MoveNet on {len(references)} frames that show a person"
-    # A transposed mask still covers much of a person in the middle, so the threshold alone would miss it.
-    if exchanged > max(agreement, _MIN_AGREEMENT):
+        scores = map(pose_agreement, references, results)
+        exchanged_scores = map(pose_agreement, references, [pose[..., [1, 0, 2]] for pose in results])
+    agreeing = sum(score >= _MIN_AGREEMENT for score in scores)
+    agreeing_if_exchanged = sum(score >= _MIN_AGREEMENT for score in exchanged_scores)
+    needed = _MIN_SHARE * len(references)
+    fault = (
+        f"the {view}s of {backend} agree with MoveNet on only {agreeing} of {len(references)} frames "
+        "that clearly show a person"
+    )
+    # A transposed mask may still cover a person in the middle, so the threshold alone could miss it.
+    if agreeing_if_exchanged > max(agreeing, needed):
         raise CoConError(f"{fault}: x and y seem to be exchanged", _HINT)
-    if agreement < _MIN_AGREEMENT:
-        raise CoConError(f"{fault} (agreement {agreement:z.2f}, where {_MIN_AGREEMENT} is needed)", _HINT)
-    return agreement
+    if agreeing < needed:
+        raise CoConError(fault, _HINT)
+    return agreeing
 
 
 def _choose_references(manifest: Path) -> list[Reference]:
