@@ -22,6 +22,9 @@
 0.8.0
     The same two projects. The recordings have a time step of one frame, point events and overlaps, and their
     model has ONNX files. ``bouts.csv`` is what ``--summary`` gave.
+0.9.0
+    The same two projects, shorter and at a time step of 0.2 s, and a project of signals made by ``cocon run
+    tracks/ --table events.csv --rate 10``. The models of recordings and of signals have format 4.
 """
 
 import atexit
@@ -31,7 +34,7 @@ import tarfile
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")
+RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0")
 
 
 def unpacked(release: str, folder: Path) -> Path:
