@@ -45,18 +45,18 @@ if sys.platform == "win32":  # it has no fcntl, no resource and no SIGUSR1
 # before any import of torch. The user's variables, of GNU's OpenMP or LLVM's, take precedence.
 if not {"OMP_WAIT_POLICY", "GOMP_SPINCOUNT", "KMP_BLOCKTIME", "KMP_LIBRARY"} & os.environ.keys():
     os.environ["OMP_WAIT_POLICY"] = "PASSIVE"
-os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "4")  # 2^4 cycles; by itself 2^26 or more
+os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "4")  # spin for 2^4 cycles; the default is 2^26 or more
 
 # Nothing but a stated download leaves the machine. Both libraries read these when they are imported.
 os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")
 os.environ.setdefault("HF_HUB_DISABLE_TELEMETRY", "1")
 
-# First: else a module of a renamed package would be found in its successor, and run a second time.
+# This finder must come first, or a module of a renamed package would be imported a second time.
 sys.meta_path.insert(0, FormerModules())
 
 
 def __getattr__(name: str) -> Any:
-    """The public names, imported when they are used: they need torch, and most of the package does not."""
+    """Import a public name on first use, so that ``import cocon`` does not load torch."""
     if name in _MODULES:
         return getattr(importlib.import_module(_MODULES[name]), name)
     raise AttributeError(f"module '{__name__}' has no attribute '{name}'")

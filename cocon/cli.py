@@ -72,17 +72,18 @@ _START = """To begin, with a folder for each class in videos/:
 
 
 def _overview() -> str:
-    """The commands under their headings; argparse would put them all into one list."""
+    """Return the help text that lists the commands by group, which argparse cannot do."""
     width = max(map(len, COMMANDS))
-    daily, *others = (
-        "\n".join([f"{heading}:", *(f"  {name:{width}} {about}" for name, about in group.items())])
-        for heading, group in _GROUPS.items()
-    )
+    sections = []
+    for heading, group in _GROUPS.items():
+        lines = [f"  {name:{width}} {description}" for name, description in group.items()]
+        sections.append("\n".join([f"{heading}:", *lines]))
+    daily, *others = sections
     return "\n\n".join([_ABOUT, daily, _START, *others])
 
 
 def build_parser(chosen: str | None) -> argparse.ArgumentParser:
-    """Build the parser of ``cocon``; it has only the chosen command, if any, so that it starts fast."""
+    """Build the argument parser. Only the ``chosen`` command is imported, to keep the start fast."""
     parser = Parser(
         prog="cocon",
         usage="cocon [-h] [--version] [-v | -q] COMMAND ...",
@@ -105,7 +106,7 @@ def build_parser(chosen: str | None) -> argparse.ArgumentParser:
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run one command; returns its exit status, see :data:`cocon.machine.exit_status.EXIT_STATUS`."""
+    """Run one command and return its exit status, see :data:`cocon.machine.exit_status.EXIT_STATUS`."""
     arguments, notes = typed_today(sys.argv[1:] if arguments is None else arguments)
     arguments = with_joined_model_names(arguments)
     # -v and -q may stand before the command.
@@ -117,7 +118,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if not arguments:
             parser.exit(2, parser.format_help())
         args, others = parser.parse_known_args(arguments)
-        if chosen == "run":  # the options of Snakemake
+        if chosen == "run":  # it passes unknown options on to Snakemake
             args.others = others
         elif others:
             parser.error(f"unrecognized arguments: {' '.join(others)}")
@@ -127,7 +128,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             try:
                 args.run(args)
             except CoConError as error:
-                # Many commands read the table of a data set, and these take its columns from the settings.
+                # The hint names an option that this command lacks, so say where to set it.
                 if "--column" in error.hint and not hasattr(args, "column"):
                     error.hint += " (an option of `cocon run`; in the settings, it is the key `columns`)"
                 raise

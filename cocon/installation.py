@@ -9,7 +9,7 @@ from pathlib import Path
 
 from cocon.errors import CoConError
 
-_CODE = Path(__file__).parents[1]
+_PROJECT_ROOT = Path(__file__).parents[1]
 _CORE = ""
 _EXTRAS = {
     _CORE: (
@@ -37,7 +37,7 @@ _EXTRAS = {
     "excel": ("openpyxl",),
 }
 EXTRA_OF = {package: extra for extra, packages in _EXTRAS.items() for package in packages}
-"""The extra to install by import name of a package; empty: part of every installation."""
+"""The extra that provides each package, by import name. It is empty for the core dependencies."""
 
 #: how to get the module pkg_resources, which later versions of setuptools do not have
 PKG_RESOURCES = "pip install 'setuptools<82'"
@@ -46,43 +46,49 @@ _WITHOUT_WHEEL = {"ai_edge_litert": "pip install ai-edge-litert; there is no bui
 
 
 def is_installed(package: str) -> bool:
-    """Whether a package is there, by its import name; it is not imported."""
+    """Return whether a package is installed, given its import name, without importing it."""
     return importlib.util.find_spec(package) is not None
 
 
 def require_training() -> None:
     """Raise a CoConError that says how to install all that a run needs, if Snakemake is missing."""
     if not is_installed("snakemake"):
-        raise CoConError("this installation cannot train: it lacks the package snakemake", _command("all"))
+        raise CoConError(
+            "this installation cannot train: it lacks the package snakemake", _install_command("all")
+        )
 
 
 def how_to_install(package: str) -> str:
-    """The command that installs a package of :data:`EXTRA_OF`, with the others of its extra."""
+    """Return the command that installs a package of :data:`EXTRA_OF` and the rest of its extra."""
     if package in _WITHOUT_WHEEL:
         return _WITHOUT_WHEEL[package]
-    return _command(EXTRA_OF[package])
+    return _install_command(EXTRA_OF[package])
 
 
-def _command(extra: str) -> str:
-    if (_CODE / "pyproject.toml").exists():
+def _install_command(extra: str) -> str:
+    if (_PROJECT_ROOT / "pyproject.toml").exists():
         target = f"'.[{extra}]'" if extra else "."
         return f"pip install -e {target} in your clone of this project"
-    # Where a wheel or a git URL can be had again is not known; what the extra consists of is on the index.
+    # We do not know which wheel or git URL this package came from, so name the extra's requirements instead.
     return f"pip install {shlex.join(sorted(set(_requirements(extra))))}"
 
 
 def _requirements(extra: str) -> Iterator[str]:
+    """Yield the requirements of an extra, including those of the extras that it refers to."""
     for line in metadata.requires("cocon") or ():
         requirement, _, marker = line.partition(";")
-        if marker.strip() == f'extra == "{extra}"' if extra else "extra ==" not in marker:
-            if own := re.fullmatch(r"cocon\[(.+)\]", requirement.strip()):
-                yield from (each for part in own[1].split(",") for each in _requirements(part.strip()))
-            else:
-                yield requirement.strip()
+        applies = marker.strip() == f'extra == "{extra}"' if extra else "extra ==" not in marker
+        if not applies:
+            continue
+        if nested_extras := re.fullmatch(r"cocon\[(.+)\]", requirement.strip()):
+            for nested_extra in nested_extras[1].split(","):
+                yield from _requirements(nested_extra.strip())
+        else:
+            yield requirement.strip()
 
 
 def missing_package(error: ModuleNotFoundError) -> CoConError | None:
-    """The error for users, if a package of :data:`EXTRA_OF` is not installed at all; None if it is a bug."""
+    """Return an error that says how to install a missing package, or None if the failure is a bug."""
     package = (error.name or "").partition(".")[0]
     if package not in EXTRA_OF or is_installed(package):
         return None
@@ -90,7 +96,7 @@ def missing_package(error: ModuleNotFoundError) -> CoConError | None:
 
 
 def failed_import(user: str, package: str, error: ImportError, install: str) -> tuple[str, str]:
-    """Message and hint for a package that cannot be imported, with the module that is actually missing.
+    """Return a message and a hint for a failed import, naming the module that is really missing.
 
     Args:
         user: what needs the package.
@@ -99,13 +105,13 @@ def failed_import(user: str, package: str, error: ImportError, install: str) -> 
         install: how to install the package.
     """
     needs = f"{user} needs the package {package}"
-    own = package.replace("-", "_")
+    import_name = package.replace("-", "_")
     module = error.name if isinstance(error, ModuleNotFoundError) else None
     if module is None:
         return f"{needs}, which cannot be imported: {error}", install
-    if module == own:
+    if module == import_name:
         return f"{needs}, which is not installed", install
-    if module.startswith(f"{own}."):
+    if module.startswith(f"{import_name}."):
         return f"{needs}, but the one that is installed lacks the module {module}", install
     hint = f"install it into the same environment, or {package} again: {install}"
     return f"{needs}, which needs the module {module}, which is not installed", _INSTALL.get(module, hint)

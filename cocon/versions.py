@@ -38,19 +38,22 @@ STAGES: dict[str, int] = {
     "scores": 1,
     "backends": 2,
 }
-"""By stage; a protocol that reads features is one."""
+"""The version of each stage's results. Every protocol that reads features counts as a stage."""
 
 
 def version_of(protocol: str) -> int:
-    """The version of a protocol that reads features; 1 until its first change gives it an entry."""
+    """Return the version of a protocol that reads features. It is 1 unless :data:`STAGES` lists it."""
     return STAGES.get(protocol, 1)
 
 
 _RAISED = {"mask/detectron2": 2, "pose/detectron2": 2, "pose/torchvision": 2}
-"""By view and backend, where it is not 1. Decoding belongs to all of them."""
+"""The versions of the backends that are past 1. A change of the decoder affects all backends."""
 
 
 def extraction_version(view: str, backend: str) -> int:
-    """The version of a backend for a view, whose settings need not name it if it is the only one; 1 for those
-    of other packages."""
-    return _RAISED.get(f"{view}/{backend or next(iter(BACKENDS[view]))}", 1)
+    """Return the version of a view's backend, which is 1 for backends of other packages.
+
+    An empty ``backend`` stands for the view's only backend.
+    """
+    backend = backend or next(iter(BACKENDS[view]))
+    return _RAISED.get(f"{view}/{backend}", 1)

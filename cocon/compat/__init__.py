@@ -1,6 +1,5 @@
-"""What keeps the programs and the results of earlier releases working. A new project needs none of it.
+"""Keeps the scripts and results of earlier releases working. A new project needs none of it.
 
-Here is the part that needs nothing else: the former ``names`` of commands, options, classes and modules, and
-``dct``, a codec of shards that is only read. The rest is in a ``compat`` within the package that it
-builds on: ``config``, ``classifiers`` and ``workflow``.
+``names`` lists the former names of commands, options, classes and modules. ``dct`` decodes a retired codec of
+shards. The packages ``config``, ``classifiers`` and ``workflow`` each have a ``compat`` of their own.
 """

@@ -25,17 +25,26 @@ _ANNEX_K_CHROMA = """
 _WIDE = np.dtype([("index", "<u4"), ("value", "<i2")])
 
 _kernel = njit(cache=True, nogil=True, fastmath=True)
-_f4, _i2 = np.float32, np.int16
+_f4 = np.float32
+_i2 = np.int16
 _C1, _C2, _C3, _C5, _C6, _C7 = (_f4(math.cos(k * math.pi / 16)) for k in (1, 2, 3, 5, 6, 7))
 #: red from Cr, green from Cb and Cr, blue from Cb (JFIF, ITU-R BT.601)
-_RED_V, _GREEN_U, _GREEN_V, _BLUE_U = _f4(1.402), _f4(-0.344136), _f4(-0.714136), _f4(1.772)
+_RED_V = _f4(1.402)
+_GREEN_U = _f4(-0.344136)
+_GREEN_V = _f4(-0.714136)
+_BLUE_U = _f4(1.772)
 
 
 def decode(bodies: Iterable[bytes], quality: int, out_THW3: np.ndarray) -> None:
-    """Decode what follows the headers of frames into a ``uint8`` array.
+    """Decode frames into a ``uint8`` array.
+
+    Args:
+        bodies: the encoded frames, without their headers.
+        quality: the JPEG quality that they were stored with.
+        out_THW3: receives the RGB pixels.
 
     Raises:
-        ValueError, LZ4BlockError: one is damaged.
+        ValueError, LZ4BlockError: a frame is damaged.
     """
     _, height, width, channels = out_THW3.shape
     if channels != 3:
@@ -53,7 +62,7 @@ def decode(bodies: Iterable[bytes], quality: int, out_THW3: np.ndarray) -> None:
 
 
 def quantisation(quality: int) -> np.ndarray:
-    """The steps of luma and chroma on JPEG's scale of qualities, 1 to 100; ``float32`` (2, 64).
+    """Return the luma and chroma quantisation steps for a JPEG quality of 1 to 100; ``float32`` (2, 64).
 
     Column 8 v + u belongs to the vertical frequency v and the horizontal frequency u.
     """
@@ -66,7 +75,7 @@ def quantisation(quality: int) -> np.ndarray:
 
 @cache
 def _scales(quality: int) -> np.ndarray:
-    """What the coefficients are multiplied with: the steps times the norm of the cosines; (2, 64)."""
+    """Return each coefficient's factor, its quantisation step times the norm of its cosine; (2, 64)."""
     norm_8 = np.full(8, 0.5)
     norm_8[[0, 4]] = math.sqrt(1 / 8)  # frequency 4 has cos(pi / 4) in it
     return (quantisation(quality) * np.outer(norm_8, norm_8).reshape(-1)).astype(np.float32)
@@ -74,13 +83,15 @@ def _scales(quality: int) -> np.ndarray:
 
 @_kernel
 def _picture(values_KB: np.ndarray, scales_2K: np.ndarray, out_HW3: np.ndarray) -> None:
-    """The coefficients of all blocks of Y, Cb and Cr to red, green and blue.
+    """Convert the K = 64 coefficients of all B blocks of Y, Cb and Cr to an RGB picture.
 
-    What chroma adds to luma is linear in it, so it is found at half the resolution and then doubled, first
-    across, then down: 3/4 of the nearer sample and 1/4 of the farther one. It counts 32nds.
+    The contribution of chroma to each colour is linear, so it is computed at half resolution, in units of
+    1/32. It is then upsampled horizontally and vertically, with 3/4 of the nearer sample and 1/4 of the
+    farther.
     """
     height, width, _ = out_HW3.shape
-    half_height, half_width = (height + 1) // 2, (width + 1) // 2
+    half_height = (height + 1) // 2
+    half_width = (width + 1) // 2
     luma_HW, end = _plane(values_KB, 0, scales_2K[0], height, width)
     blue_YX, end = _plane(values_KB, end, scales_2K[1], half_height, half_width)
     red_YX, end = _plane(values_KB, end, scales_2K[1], half_height, half_width)
@@ -88,17 +99,20 @@ def _picture(values_KB: np.ndarray, scales_2K: np.ndarray, out_HW3: np.ndarray) 
     half_3X = np.empty((3, half_width + 2), np.int16)  # with both edges repeated
     for y in range(half_height):
         for x in range(half_width):  # + 8192.5 - 8192 rounds, because a positive number is cut off
-            u, v = _f4(32) * (_f4(blue_YX[y, x]) - _f4(128)), _f4(32) * (_f4(red_YX[y, x]) - _f4(128))
+            u = _f4(32) * (_f4(blue_YX[y, x]) - _f4(128))
+            v = _f4(32) * (_f4(red_YX[y, x]) - _f4(128))
             half_3X[0, x + 1] = _i2(_RED_V * v + _f4(8192.5)) - 8192
             half_3X[1, x + 1] = _i2(_GREEN_U * u + _GREEN_V * v + _f4(8192.5)) - 8192
             half_3X[2, x + 1] = _i2(_BLUE_U * u + _f4(8192.5)) - 8192
         for c in range(3):
-            half_3X[c, 0], half_3X[c, -1] = half_3X[c, 1], half_3X[c, -2]
+            half_3X[c, 0] = half_3X[c, 1]
+            half_3X[c, -1] = half_3X[c, -2]
             for x in range(half_width):
                 add_Y3W[y, c, 2 * x] = _i2(3 * half_3X[c, x + 1] + half_3X[c, x] + 2) >> 2
                 add_Y3W[y, c, 2 * x + 1] = _i2(3 * half_3X[c, x + 1] + half_3X[c, x + 2] + 2) >> 2
     for y in range(height):
-        near_3W, far_3W = add_Y3W[y // 2], add_Y3W[min(max(y // 2 - 1 + 2 * (y % 2), 0), half_height - 1)]
+        near_3W = add_Y3W[y // 2]
+        far_3W = add_Y3W[min(max(y // 2 - 1 + 2 * (y % 2), 0), half_height - 1)]
         out_X = out_HW3[y].reshape(-1)
         for x in range(width):
             for c in range(3):
@@ -110,9 +124,11 @@ def _picture(values_KB: np.ndarray, scales_2K: np.ndarray, out_HW3: np.ndarray) 
 def _plane(
     values_KB: np.ndarray, first: int, scale_K: np.ndarray, height: int, width: int
 ) -> tuple[np.ndarray, int]:
-    """The ``uint8`` plane whose blocks begin at ``first``, padded to whole blocks, and where they end."""
-    down, across = (height + 7) // 8, (width + 7) // 8
-    end, unscaled_8 = first + down * across, np.ones(8, np.float32)
+    """Decode the plane that begins at block ``first``; return its padded pixels and the next block."""
+    down = (height + 7) // 8
+    across = (width + 7) // 8
+    end = first + down * across
+    unscaled_8 = np.ones(8, np.float32)
     blocks_KB = np.ascontiguousarray(values_KB[:, first:end])
     for b in range(1, down * across):  # frequency 0 is stored as differences
         blocks_KB[0, b] += blocks_KB[0, b - 1]
@@ -131,23 +147,44 @@ def _plane(
 
 @_kernel
 def _transform(lines_KB: np.ndarray, step: int, scale_8: np.ndarray) -> None:
-    """The inverse cosine transform of every block's values in eight rows, ``step`` apart, in place.
+    """Apply the inverse cosine transform in place to eight rows that are ``step`` apart.
 
     The sum over cosines is split into even and odd frequencies, which have the same values, and opposite
     values, in the second half of the samples.
     """
     s0, s1, s2, s3, s4, s5, s6, s7 = scale_8
-    v0, v1, v2, v3 = lines_KB[0], lines_KB[step], lines_KB[2 * step], lines_KB[3 * step]
-    v4, v5, v6, v7 = lines_KB[4 * step], lines_KB[5 * step], lines_KB[6 * step], lines_KB[7 * step]
+    v0 = lines_KB[0]
+    v1 = lines_KB[step]
+    v2 = lines_KB[2 * step]
+    v3 = lines_KB[3 * step]
+    v4 = lines_KB[4 * step]
+    v5 = lines_KB[5 * step]
+    v6 = lines_KB[6 * step]
+    v7 = lines_KB[7 * step]
     for b in range(len(v0)):
-        f0, f1, f2, f3 = v0[b] * s0, v1[b] * s1, v2[b] * s2, v3[b] * s3
-        f4, f5, f6, f7 = v4[b] * s4, v5[b] * s5, v6[b] * s6, v7[b] * s7
-        outer, inner = f2 * _C2 + f6 * _C6, f2 * _C6 - f6 * _C2
-        even0, even3 = f0 + f4 + outer, f0 + f4 - outer
-        even1, even2 = f0 - f4 + inner, f0 - f4 - inner
+        f0 = v0[b] * s0
+        f1 = v1[b] * s1
+        f2 = v2[b] * s2
+        f3 = v3[b] * s3
+        f4 = v4[b] * s4
+        f5 = v5[b] * s5
+        f6 = v6[b] * s6
+        f7 = v7[b] * s7
+        outer = f2 * _C2 + f6 * _C6
+        inner = f2 * _C6 - f6 * _C2
+        even0 = f0 + f4 + outer
+        even3 = f0 + f4 - outer
+        even1 = f0 - f4 + inner
+        even2 = f0 - f4 - inner
         odd0 = _C1 * f1 + _C3 * f3 + _C5 * f5 + _C7 * f7
         odd1 = _C3 * f1 - _C7 * f3 - _C1 * f5 - _C5 * f7
         odd2 = _C5 * f1 - _C1 * f3 + _C7 * f5 + _C3 * f7
         odd3 = _C7 * f1 - _C5 * f3 + _C3 * f5 - _C1 * f7
-        v0[b], v1[b], v2[b], v3[b] = even0 + odd0, even1 + odd1, even2 + odd2, even3 + odd3
-        v7[b], v6[b], v5[b], v4[b] = even0 - odd0, even1 - odd1, even2 - odd2, even3 - odd3
+        v0[b] = even0 + odd0
+        v1[b] = even1 + odd1
+        v2[b] = even2 + odd2
+        v3[b] = even3 + odd3
+        v7[b] = even0 - odd0
+        v6[b] = even1 - odd1
+        v5[b] = even2 - odd2
+        v4[b] = even3 - odd3

@@ -1,4 +1,4 @@
-"""What had another name in an earlier release: it still works, with one line that names the successor."""
+"""Former names of commands, options, classes and modules. They still work, with a warning."""
 
 import sys
 import warnings
@@ -14,10 +14,10 @@ COMMANDS = {
     "linear": ["evaluate", "--protocol", "linear"],
     "retrieval": ["evaluate", "--protocol", "retrieval"],
 }
-"""Of ``cocon``, as what one types today."""
+"""Former commands of ``cocon``, with the arguments that replace them."""
 
 OPTIONS = {("finetune", "--preset"): "--protocol"}
-"""Of a command."""
+"""The current name of each renamed option, by command and former name."""
 
 NAMES = {
     "cocon.classifiers.timelines.classifier": {"InstantClassifier": "StepClassifier"},
@@ -28,7 +28,7 @@ NAMES = {
     "cocon.video": {"Video": "VideoReader"},
     "view_extractors.base": {"Network": "SharedNetwork"},
 }
-"""Of classes and functions by module; the successor is in the same module."""
+"""Renamed classes and functions by module, as former name and current name."""
 
 MODULES = {
     "cocon.assets": "cocon.files.assets",
@@ -214,18 +214,18 @@ MODULES = {
     "view_extractors.scoring.several": "view_extractors.scoring.score",
     "view_extractors.scoring.truth": "view_extractors.scoring.score",
 }
-"""Of modules, for ``import``."""
+"""The current name of each moved module, by its former name."""
 
 
 def in_module(module: str) -> Callable[[str], Any]:
-    """The ``__getattr__`` of a module that has entries in :data:`NAMES`."""
+    """Return a module-level ``__getattr__`` that resolves the former names listed in :data:`NAMES`."""
 
     def find(name: str) -> Any:
         if name not in NAMES[module]:
             raise AttributeError(f"module '{module}' has no attribute '{name}'")
-        today = f"{module}.{NAMES[module][name]}"
-        warnings.warn(f"{module}.{name} is the former name of {today}", FutureWarning, stacklevel=2)
-        return resolve_name(today)
+        current_name = f"{module}.{NAMES[module][name]}"
+        warnings.warn(f"{module}.{name} is the former name of {current_name}", FutureWarning, stacklevel=2)
+        return resolve_name(current_name)
 
     return find
 
@@ -234,27 +234,29 @@ class FormerModules(MetaPathFinder, Loader):
     """Finds the modules of :data:`MODULES` by their former names; an entry of ``sys.meta_path``."""
 
     def find_spec(self, fullname: str, path: object = None, target: object = None) -> ModuleSpec | None:
-        """A specification for a former name, nothing for others."""
+        """Return a module specification for a former name, and None for any other."""
         return ModuleSpec(fullname, self) if fullname in MODULES else None
 
     def exec_module(self, module: ModuleType) -> None:
-        """Put the module of today in the place of the new one."""
-        name, today = module.__name__, MODULES[module.__name__]
-        warnings.warn(f"{name} is the former name of {today}", FutureWarning, stacklevel=2)
-        sys.modules[name] = import_module(today)
+        """Warn, and register the current module under its former name."""
+        name = module.__name__
+        current_name = MODULES[module.__name__]
+        warnings.warn(f"{name} is the former name of {current_name}", FutureWarning, stacklevel=2)
+        sys.modules[name] = import_module(current_name)
 
 
 def typed_today(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
-    """The command line of ``cocon`` with today's names, and a line for each former one."""
-    today, notes = list(arguments), []
-    place = next((i for i, word in enumerate(today) if not word.startswith("-")), len(today))
-    command = today[place] if today[place:] else ""
+    """Replace the former names in a command line. Return the new arguments and a note per replacement."""
+    updated = list(arguments)
+    notes = []
+    position = next((i for i, word in enumerate(updated) if not word.startswith("-")), len(updated))
+    command = updated[position] if updated[position:] else ""
     if command in COMMANDS:
-        today[place : place + 1] = COMMANDS[command]
+        updated[position : position + 1] = COMMANDS[command]
         notes.append(f"`cocon {command}` is called `cocon {' '.join(COMMANDS[command])}`")
-    for i, word in enumerate(today):
+    for i, word in enumerate(updated):
         name, equals, value = word.partition("=")
         if successor := OPTIONS.get((command, name)):
-            today[i] = successor + equals + value
+            updated[i] = successor + equals + value
             notes.append(f"the option {name} of `cocon {command}` is called {successor}")
-    return today, notes
+    return updated, notes

@@ -24,17 +24,17 @@ from cocon.files.videos import videos_below as videos_below
 
 log = logging.getLogger(__name__)
 
-#: no space, no quota, the limit of a file's size
-_FULL = {errno.ENOSPC, errno.EDQUOT, errno.EFBIG}
-#: patterns of the errno in error messages of HDF5 and safetensors
-_HIDDEN_NUMBER = re.compile(r"\berrno = (\d+)|\(os error (\d+)\)")
-#: the message of torch.save when the file is shorter than expected
+#: The disk is full, the quota is used up, or the file has reached the size limit.
+_DISK_FULL_ERRNOS = {errno.ENOSPC, errno.EDQUOT, errno.EFBIG}
+#: Matches the errno in error messages of HDF5 and safetensors.
+_ERRNO_IN_MESSAGE = re.compile(r"\berrno = (\d+)|\(os error (\d+)\)")
+#: Matches the error of torch.save when the file is shorter than expected.
 _TORCH_FULL = re.compile(r"inline_container.*unexpected pos|PytorchStreamWriter failed writing", re.DOTALL)
-#: bytes; file systems have 255, of which temporary files, locks and work folders need some more than a file
+#: File systems allow names of 255 bytes. We reserve 16 for the suffixes of temporary files and locks.
 _LONGEST_NAME = 255 - 16
-#: begins a formula in spreadsheets, perhaps behind apostrophes; a negative number is none
+#: Matches text that a spreadsheet takes for a formula, also behind apostrophes, but no negative number.
 _FORMULA = re.compile(r"'*(?:[=+@\t\r]|-(?![\d.]+$))")
-_KINDS = {
+_FILE_TYPES = {
     stat.S_IFDIR: "a folder",
     stat.S_IFCHR: "a device",
     stat.S_IFBLK: "a device",
@@ -65,7 +65,7 @@ def atomic_path(path: Path) -> Iterator[Path]:
         with full_disk_named(path, temporary):
             temporary.unlink(missing_ok=True)
             temporary.touch(exist_ok=False)
-            mode = stat.S_IMODE(temporary.stat().st_mode)  # what umask and folder give it
+            mode = stat.S_IMODE(temporary.stat().st_mode)  # the permissions of a new file here
             yield temporary
             with temporary.open("rb") as written:
                 if stat.S_IMODE(os.fstat(written.fileno()).st_mode) != mode:  # safetensors makes it 0600
@@ -90,7 +90,7 @@ def atomic_text(path: Path, encoding: str = "utf-8") -> Iterator[TextIO]:
 
 @contextlib.contextmanager
 def full_disk_named(path: Path, temporary: Path | None = None) -> Iterator[None]:
-    """Give the error of a full disk, quota or limit of file size the name of the file that is written.
+    """Add the name of the file being written to a "disk full" error raised in the block.
 
     Args:
         path: the final name of a file or folder.
@@ -112,21 +112,22 @@ def full_disk_named(path: Path, temporary: Path | None = None) -> Iterator[None]
 
 
 def no_room(error: BaseException | None) -> int:
-    """The number of a full disk, quota or limit of file size among an error and its causes; 0: none of them.
+    """Return the errno if an error or one of its causes means "disk full", and otherwise 0.
 
-    Libraries hide it: HDF5 and safetensors in their messages, torch behind another error.
+    An exceeded quota or file size limit counts too. Libraries hide the errno: HDF5 and safetensors put it
+    into their messages, and torch raises another error.
     """
-    torch_is_short = False
+    torch_failed_to_write = False
     while error is not None:
-        if isinstance(error, OSError) and error.errno in _FULL:
+        if isinstance(error, OSError) and error.errno in _DISK_FULL_ERRNOS:
             return int(error.errno)
-        if found := _HIDDEN_NUMBER.search(str(error)):
-            number = int(found[1] or found[2])
-            if number in _FULL:
+        if match := _ERRNO_IN_MESSAGE.search(str(error)):
+            number = int(match[1] or match[2])
+            if number in _DISK_FULL_ERRNOS:
                 return number
-        torch_is_short |= isinstance(error, RuntimeError) and bool(_TORCH_FULL.search(str(error)))
+        torch_failed_to_write |= isinstance(error, RuntimeError) and bool(_TORCH_FULL.search(str(error)))
         error = error.__cause__ or error.__context__
-    return errno.ENOSPC if torch_is_short else 0
+    return errno.ENOSPC if torch_failed_to_write else 0
 
 
 def check_output(path: Path) -> None:
@@ -147,8 +148,8 @@ def check_output(path: Path) -> None:
         except FileNotFoundError:
             return
         if kind != stat.S_IFREG:
-            what = _KINDS.get(kind, "no regular file")
-            raise OutputError(f"{path} cannot be written: it is {what}", "give a file name")
+            description = _FILE_TYPES.get(kind, "no regular file")
+            raise OutputError(f"{path} cannot be written: it is {description}", "give a file name")
 
 
 def check_folder(path: Path) -> None:
@@ -174,13 +175,13 @@ def check_folder(path: Path) -> None:
 
 
 def output_file(text: str) -> Path:
-    """A type of arguments: the path of a file that can be written, see :func:`check_output`."""
+    """Parse a command-line argument as the path of a writable file; see :func:`check_output`."""
     check_output(Path(text))
     return Path(text)
 
 
 def output_folder(text: str) -> Path:
-    """A type of arguments: the path of a folder that can be written, see :func:`check_folder`."""
+    """Parse a command-line argument as the path of a writable folder; see :func:`check_folder`."""
     check_folder(Path(text))
     return Path(text)
 
@@ -259,37 +260,38 @@ def write_csv(path: Path, rows: Iterable[Mapping[str, Any]], columns: list[str])
 
 
 def spreadsheet_cell(text: str) -> str:
-    """A cell that spreadsheets show as text: what begins like a formula gets an apostrophe in front."""
-    is_genotype = text in ("+/+", "+/-", "-/+", "-/-")  # these compute nothing, and R would show the mark
+    """Escape a text that spreadsheets would run as a formula, by putting an apostrophe in front."""
+    # Genotypes are harmless as formulas, and R would show the apostrophe.
+    is_genotype = text in ("+/+", "+/-", "-/+", "-/-")
     return f"'{text}" if _FORMULA.match(text) and not is_genotype else text
 
 
 def from_spreadsheet_cell(cell: str) -> str:
-    """The text that :func:`spreadsheet_cell` was given."""
+    """Undo the escaping of :func:`spreadsheet_cell`."""
     return cell[1:] if cell.startswith("'") and _FORMULA.match(cell) else cell
 
 
 def prepare_for_spreadsheets(path: Path) -> None:
-    """Rewrite a CSV table of ours so that Excel and its like show the text of users as it is.
+    """Rewrite a CSV file in place so that spreadsheets show its text unchanged.
 
-    What begins like a formula gets an apostrophe in front, and a table with letters outside ASCII the byte
-    order mark, without which Excel reads it in another encoding.
+    Cells that look like formulas are escaped. A table with characters outside ASCII gets a byte order mark,
+    without which Excel assumes another encoding.
     """
     with path.open(newline="", encoding="utf-8", errors="surrogateescape") as handle:
         rows = [list(map(spreadsheet_cell, row)) for row in csv.reader(handle)]
-    plain = all(cell.isascii() for row in rows for cell in row)
-    with atomic_text(path, "utf-8" if plain else "utf-8-sig") as handle:
+    is_ascii = all(cell.isascii() for row in rows for cell in row)
+    with atomic_text(path, "utf-8" if is_ascii else "utf-8-sig") as handle:
         csv.writer(handle).writerows(rows)
 
 
 def fingerprint(value: Any) -> str:
-    """16 hexadecimal digits that identify a JSON-like value (sha256 of its canonical JSON)."""
+    """Return a hash of a JSON-like value: the first 16 hex digits of the sha256 of its canonical JSON."""
     canonical = json.dumps(value, sort_keys=True, separators=(",", ":"), default=str)
     return hashlib.sha256(canonical.encode()).hexdigest()[:16]
 
 
 def sha256_of(path: Path) -> str:
-    """The sha256 of a file's content, in hexadecimal; of a folder of pictures, that of their digests."""
+    """Return the hexadecimal sha256 of a file. For an image sequence, hash the digests of its images."""
     if os.path.isdir(path):
         from cocon.video.sequence import numbered_pictures
 

@@ -1,4 +1,4 @@
-"""Reads files so that any fault is one sentence: :func:`reading`, checksums, and checks of types.
+"""Helpers that check files while they are read, and report any fault in one sentence.
 
 Results of the workflow are written atomically and trusted once their checksum is right. Networks travel
 between people, so their shapes and types are checked, too.
@@ -36,10 +36,10 @@ def reading(path: Path, what: str, error: type[CoConError], *, missing: str, dam
 
     Args:
         path: the file.
-        what: noun for what it should be, for instance ``file of features``; or empty.
-        error: class of the error.
-        missing: what to do when there is no such file.
-        damaged: what to do when it holds something else.
+        what: the expected kind of file, such as ``file of features``. It may be empty.
+        error: the exception class to raise.
+        missing: the hint to give if the file does not exist.
+        damaged: the hint to give if its content is invalid.
     """
     verdict = f"is not a {what}" if what else "cannot be read"
     try:
@@ -56,13 +56,13 @@ def reading(path: Path, what: str, error: type[CoConError], *, missing: str, dam
 
 
 def in_short(fault: Exception) -> str:
-    """What is wrong, in one line of a reasonable length."""
+    """Describe an exception in one short line."""
     if isinstance(fault, ValidationError):
-        told = []
+        problems = []
         for entry in fault.errors(include_url=False, include_input=False)[:_SHOWN_FAULTS]:
-            place = ".".join(map(str, entry["loc"]))
-            told.append(f"{place}: {entry['msg']}" if place else entry["msg"])
-        return "; ".join(told)[:_LONGEST_REASON]
+            location = ".".join(map(str, entry["loc"]))
+            problems.append(f"{location}: {entry['msg']}" if location else entry["msg"])
+        return "; ".join(problems)[:_LONGEST_REASON]
     if isinstance(fault, MemoryError):
         return "it claims to need more memory than there is"
     if isinstance(fault, RecursionError):
@@ -73,27 +73,27 @@ def in_short(fault: Exception) -> str:
 
 
 def checksum(text: str, parts: Iterable[tuple[str, str, Sequence[int], Any]]) -> str:
-    """The sha256, in hexadecimal, of a text and of arrays.
+    """Return the hexadecimal sha256 of a text and some arrays.
 
     Args:
         text: the string entries, which are not arrays.
         parts: name, type, shape and bytes (C-contiguous, one-dimensional) of each array.
     """
-    found = hashlib.sha256(text.encode("utf-8", "surrogatepass"))
-    for name, kind, shape, content in parts:
-        found.update(json.dumps([name, kind, list(shape)]).encode())
-        found.update(content)
-    return found.hexdigest()
+    digest = hashlib.sha256(text.encode("utf-8", "surrogatepass"))
+    for name, dtype, shape, content in parts:
+        digest.update(json.dumps([name, dtype, list(shape)]).encode())
+        digest.update(content)
+    return digest.hexdigest()
 
 
 def checksum_of_arrays(arrays: Mapping[str, np.ndarray]) -> str:
-    """The :func:`checksum` of arrays by name; one called ``sha256`` is left out."""
+    """Return the :func:`checksum` of named arrays, ignoring the array that stores the checksum."""
     named = ((name, arrays[name]) for name in sorted(arrays) if name != CHECKSUM)
-    return checksum("", ((name, x.dtype.str, x.shape, x.tobytes()) for name, x in named))
+    return checksum("", ((name, array.dtype.str, array.shape, array.tobytes()) for name, array in named))
 
 
 def parse_object(text: str | bytes) -> dict[str, Any]:
-    """The JSON object that a text holds.
+    """Parse a text that must hold a JSON object.
 
     Raises:
         ValueError: the text is no JSON, something else than an object, or has a number that is not finite.
@@ -113,40 +113,40 @@ def _finite(text: str) -> float:
 
 
 def read_object(path: Path) -> dict[str, Any]:
-    """The JSON object that a file holds; for use within :func:`reading`."""
+    """Read a file that must hold a JSON object. Call this within :func:`reading`."""
     return parse_object(Path(path).read_text(encoding="utf-8", errors="surrogateescape"))
 
 
 def as_type(kind: type[T], value: Any) -> T:
-    """``value`` as a data class (or any other type), with fields of the annotated types.
+    """Validate ``value`` against the type ``kind``, such as a data class, and return it as that type.
 
     Raises:
-        ValueError: it does not fit; the first thing that is wrong is named.
+        ValueError: the value does not fit the type.
     """
     checked: T = _adapter(kind).validate_python(value)
     return checked
 
 
-#: making one takes far longer than using it
+#: Adapters are cached, because building one takes far longer than using it.
 _adapter: Callable[[Any], TypeAdapter[Any]] = functools.cache(TypeAdapter)
 
 
 def number(value: Any, low: float = -math.inf, high: float = math.inf) -> float:
-    """``value`` if it is a finite number within [low, high].
+    """Return ``value`` as a float, after checking that it is a finite number within [low, high].
 
     Raises:
-        ValueError: it is something else.
+        ValueError: it is not a number, or is out of range.
     """
-    plain = isinstance(value, int | float) and not isinstance(value, bool)
-    if not plain or not low <= value <= high or not abs(value) <= _LARGEST_NUMBER:
+    is_number = isinstance(value, int | float) and not isinstance(value, bool)
+    if not is_number or not low <= value <= high or not abs(value) <= _LARGEST_NUMBER:
         raise ValueError(f"{str(value)[:40]!r} is not a number from {low:g} to {high:g}")
     return float(value)
 
 
 def read_npz(path: Path) -> dict[str, np.ndarray]:
-    """All arrays of an ``.npz`` file; for use within :func:`reading`.
+    """Read all arrays of an ``.npz`` file. Call this within :func:`reading`.
 
-    The zip file's own checksums are compared, and that in the array ``sha256`` where there is one.
+    The checksums of the zip format are verified, and so is the array ``sha256`` if the file has one.
 
     Raises:
         BadZipFile, OSError, ValueError: it is damaged, something else, or has arrays of objects.
@@ -159,13 +159,13 @@ def read_npz(path: Path) -> dict[str, np.ndarray]:
 
 
 def check_finite(what: str, ids: Sequence[str], values_ND: np.ndarray, hint: str) -> None:
-    """Refuse rows of numbers that are not finite.
+    """Check that the values of all videos are finite.
 
     Args:
-        what: for instance "the features of the view rgb".
+        what: names the values in the message, such as "the features of the view rgb".
         ids: the video of each row.
         values_ND: a row, or a number, per video.
-        hint: what to do.
+        hint: tells the user how to fix the error.
 
     Raises:
         DatasetError: with the first video whose numbers are not finite.

@@ -1,6 +1,6 @@
 """Downloads pinned files; resumes broken connections and verifies size and hash.
 
-What has arrived is never overwritten: a reply has to repeat its last bytes before anything is appended.
+Downloaded bytes are never overwritten. A response must repeat the last of them before anything is appended.
 """
 
 import logging
@@ -35,7 +35,7 @@ PAUSE = 2.0
 PATIENCE = 4.0
 #: bytes that are asked for again when a download resumes, to recognise the file
 OVERLAP = 256
-_BLOCK = 1 << 20
+_BLOCK_BYTES = 1 << 20
 _AGENT = {"User-Agent": f"cocon/{__version__}"}
 _HUB = "https://huggingface.co"
 _RANGE = re.compile(r"bytes[ =](\d+)-(\d+)/(?:(\d+)|\*)", re.I)
@@ -47,7 +47,7 @@ class RefusedError(AssetError):
 
 
 class _OtherFileError(RefusedError):
-    """What the server sent and what was there do not make the file; either may be wrong."""
+    """The server's bytes do not fit the partial download or the pin. Either side may be the wrong one."""
 
 
 class _UnreachableError(AssetError):
@@ -59,23 +59,23 @@ class Pin:
     """The expected size and hash of a file.
 
     Attributes:
-        size: bytes; 0 if it was not published.
-        sha256: hexadecimal; as many of its first digits as were published.
+        size: the size in bytes, or 0 if it is unknown.
+        sha256: the hexadecimal digest, or its first digits if only these were published.
     """
 
     size: int = 0
     sha256: str = ""
 
     def fault(self, path: Path) -> str:
-        """The mismatch of a file; empty if there is none."""
+        """Describe how a file differs from the pin. Return an empty string if it matches."""
         if self.size and path.stat().st_size != self.size:
             return f"it has {path.stat().st_size:,} bytes, not {self.size:,}"
-        found = sha256_of(path) if self.sha256 else ""
-        return "" if found.startswith(self.sha256) else f"its sha256 is {found}, not {self.sha256}"
+        digest = sha256_of(path) if self.sha256 else ""
+        return "" if digest.startswith(self.sha256) else f"its sha256 is {digest}, not {self.sha256}"
 
 
 class Offer(NamedTuple):
-    """An address, the final name of its file, and what that must be."""
+    """One way to get a file: its URL, the path to save it under, and its expected size and hash."""
 
     url: str
     path: Path
@@ -83,17 +83,17 @@ class Offer(NamedTuple):
 
 
 def partial_path(path: Path) -> Path:
-    """The name of a file while it is downloaded."""
+    """Return the path that a file has until its download is complete."""
     return path.with_name(f"{path.name}.part")
 
 
 def bytes_in(partial: Path) -> int:
-    """How much of a download has come so far."""
+    """Return the size of a partial download in bytes, or 0 if it has not begun."""
     return partial.stat().st_size if partial.exists() else 0
 
 
 def is_offered(url: str) -> bool:
-    """Whether a server begins to send this file within :data:`PATIENCE` seconds."""
+    """Return whether the server begins to send the file within :data:`PATIENCE` seconds."""
     try:
         _open(url, 0, PATIENCE).close()
     except (OSError, HTTPException):
@@ -102,30 +102,35 @@ def is_offered(url: str) -> bool:
 
 
 def download(urls: Sequence[str], path: Path, pin: Pin) -> str:
-    """Get a file from the first of several addresses that has it, and return that: :func:`download_any`."""
+    """Download a file from the first URL that has it, and return that URL. See :func:`download_any`.
+
+    Args:
+        urls: mirrors of the file, the preferred one first.
+        path: where to save it.
+        pin: its expected size and hash.
+    """
     return download_any([Offer(url, path, pin) for url in urls]).url
 
 
 def download_any(offers: Sequence[Offer]) -> Offer:
-    """Get one of several files that serve the same purpose.
+    """Download one of several equivalent files, and return the offer that succeeded.
 
-    At first every host has :data:`PATIENCE` seconds to answer. Only if none has the file, those that were
-    silent or busy get :data:`ATTEMPTS` attempts. A broken connection is resumed while it brings new bytes.
-    The file is ``<name>.part`` until it is complete and verified.
+    In a first round, every host has :data:`PATIENCE` seconds to answer. If none has the file, the silent or
+    busy hosts get :data:`ATTEMPTS` attempts in a second round. A broken connection is resumed as long as it
+    brings new bytes. The file is called ``<name>.part`` until it is complete and verified.
 
     Args:
-        offers: the best first. ``HF_ENDPOINT`` replaces huggingface.co in their addresses.
-
-    Returns:
-        The one that was taken.
+        offers: the alternatives, the preferred one first. ``HF_ENDPOINT`` replaces huggingface.co in their
+            URLs.
 
     Raises:
-        AssetError: no address has its file; the message lists the responses. What came is kept.
-        OSError: the disk is full; what came is kept.
+        AssetError: no URL has its file. The message lists the responses, and partial downloads are kept.
+        OSError: the disk is full. Partial downloads are kept.
     """
-    offers = [offer._replace(url=_at_endpoint(offer.url)) for offer in offers]
+    offers = [offer._replace(url=_apply_hf_endpoint(offer.url)) for offer in offers]
     faults: dict[Offer, AssetError] = {}
-    for patient in (False, True) if len(offers) > 1 else (True,):
+    rounds = (False, True) if len(offers) > 1 else (True,)
+    for patient in rounds:
         unreachable = set()
         for offer in offers:
             host = urlsplit(offer.url)[:2]
@@ -133,21 +138,23 @@ def download_any(offers: Sequence[Offer]) -> Offer:
                 continue
             log.info("getting %s", offer.url)
             try:
-                _take(offer, patient)
+                _download_offer(offer, patient)
             except AssetError as error:
                 log.info("%s", error.message)
                 faults[offer] = error
                 if isinstance(error, _UnreachableError):
                     unreachable.add(host)
                 continue
-            for needless in (partial for each in offers for partial in _partials(each.path)):
-                needless.unlink(missing_ok=True)
+            for alternative in offers:
+                for partial in _partial_paths(alternative.path):
+                    partial.unlink(missing_ok=True)
             return offer
     names = " or ".join(dict.fromkeys(offer.path.name for offer in offers))
-    raise AssetError("\n    ".join([f"no address has {names}:", *(each.message for each in faults.values())]))
+    reasons = [fault.message for fault in faults.values()]
+    raise AssetError("\n    ".join([f"no address has {names}:", *reasons]))
 
 
-def _at_endpoint(url: str) -> str:
+def _apply_hf_endpoint(url: str) -> str:
     endpoint = os.environ.get("HF_ENDPOINT", "").rstrip("/")
     if not endpoint or not url.startswith(f"{_HUB}/"):
         return url
@@ -156,48 +163,50 @@ def _at_endpoint(url: str) -> str:
     return endpoint + url.removeprefix(_HUB)
 
 
-def _partials(path: Path) -> tuple[Path, Path]:
-    """Where a download grows, and where a second one does that contradicts the first."""
+def _partial_paths(path: Path) -> tuple[Path, Path]:
+    """Return the usual path of a partial download, and a second one for bytes that contradict it."""
     return partial_path(path), path.with_name(f"{path.name}.other.part")
 
 
-def _take(offer: Offer, patient: bool) -> None:
-    """Get the file of one address; from its start, beside what is there, if it does not continue that."""
+def _download_offer(offer: Offer, patient: bool) -> None:
+    """Download one offer. If it does not continue the partial file, start again in a second file."""
     offer.path.parent.mkdir(parents=True, exist_ok=True)
-    first, second = _partials(offer.path)
+    first, second = _partial_paths(offer.path)
     try:
-        return _complete(offer, first, patient)
+        return _finish_download(offer, first, patient)
     except _OtherFileError:
         if not (first.exists() and offer.pin.sha256):  # only a hash can tell which of the two is right
             raise
     try:
-        return _complete(offer, second, patient=True)
+        return _finish_download(offer, second, patient=True)
     except _OtherFileError:
         second.unlink(missing_ok=True)
         raise
 
 
-def _complete(offer: Offer, partial: Path, patient: bool) -> None:
-    """Fetch the rest with retries, verify the file and give it its name; wrong bytes are taken back."""
-    had, failed = bytes_in(partial), 0
+def _finish_download(offer: Offer, partial: Path, patient: bool) -> None:
+    """Fetch the missing bytes, verify the file and rename it. If it is wrong, drop the new bytes."""
+    initial_size = bytes_in(partial)
+    failures = 0
     while True:
-        before = bytes_in(partial)
+        size_before = bytes_in(partial)
         try:
             fetch_rest(offer.url, partial, offer.pin.size, None if patient else PATIENCE)
             break
         except RefusedError:
             raise
         except AssetError as error:
-            if bytes_in(partial) > before:
-                patient, failed = True, 0
-            failed += 1
-            if not patient or failed >= ATTEMPTS:
+            if bytes_in(partial) > size_before:
+                patient = True
+                failures = 0
+            failures += 1
+            if not patient or failures >= ATTEMPTS:
                 raise
             log.warning("%s; trying again", error.message)
-            time.sleep(PAUSE * 2 ** (failed - 1))
+            time.sleep(PAUSE * 2 ** (failures - 1))
     if fault := offer.pin.fault(partial):
-        if had:
-            os.truncate(partial, had)
+        if initial_size:
+            os.truncate(partial, initial_size)
         else:
             partial.unlink()
         raise _OtherFileError(f"{offer.url} is not the pinned file: {fault}")
@@ -211,10 +220,10 @@ def fetch_rest(url: str, partial: Path, size: int = 0, patience: float | None = 
     that sends only a part of the range (RFC 9110, 15.3.7) is asked for the next.
 
     Args:
-        url: of the whole file.
-        partial: what earlier attempts got; need not exist.
-        size: bytes of the whole file; 0 if unknown. A file of another size is refused before it is read.
-        patience: seconds that the server has to begin its answer; None: :data:`TIMEOUT` for each IP address.
+        url: the address of the file.
+        partial: the file with the bytes of earlier attempts. It need not exist.
+        size: the expected size in bytes, or 0 if unknown. A file of another size is refused unread.
+        patience: seconds to wait for a response. With None, wait :data:`TIMEOUT` for each IP address.
 
     Raises:
         RefusedError: the server sends something else, or has a bad certificate; ``partial`` is unchanged.
@@ -224,75 +233,87 @@ def fetch_rest(url: str, partial: Path, size: int = 0, patience: float | None = 
     is_complete = False
     try:
         while not is_complete:
-            with _open(url, start := max(0, bytes_in(partial) - OVERLAP), patience) as answer:
-                is_complete = _append(answer, url, partial, start, size)
+            start = max(0, bytes_in(partial) - OVERLAP)
+            with _open(url, start, patience) as response:
+                is_complete = _append(response, url, partial, start, size)
     except (OSError, HTTPException) as error:
         if no_room(error):
             raise
-        raise _explained(error, url, partial) from error
+        raise _as_asset_error(error, url, partial) from error
 
 
-def _append(answer: HTTPResponse, url: str, partial: Path, asked: int, size: int) -> bool:
-    """Keep the new bytes of an answer to a request from the byte ``asked`` on; whether they were the last."""
-    had, (start, end, total) = bytes_in(partial), _range_of(answer, asked)
-    log.debug("%s: status %s, bytes %d to %d of %d", url, answer.status, start, end, total)
-    if not start and _WEB_PAGE.match(answer.peek(100)):
-        led = f" ({answer.url})" if answer.url != url else ""
-        raise RefusedError(f"{url} sent a web page{led}, not the file")
+def _append(response: HTTPResponse, url: str, partial: Path, requested_start: int, size: int) -> bool:
+    """Append the new bytes of a response to ``partial``, and return whether the file is complete."""
+    old_size = bytes_in(partial)
+    start, end, total = _byte_range(response, requested_start)
+    log.debug("%s: status %s, bytes %d to %d of %d", url, response.status, start, end, total)
+    if not start and _WEB_PAGE.match(response.peek(100)):
+        redirect = f" ({response.url})" if response.url != url else ""
+        raise RefusedError(f"{url} sent a web page{redirect}, not the file")
     if size and total not in (0, size):
         raise RefusedError(f"{url} has {total:,} bytes, not {size:,}")
-    if start > asked:
-        raise RefusedError(f"{url} sent its bytes from {start:,} on, not from {asked:,}")
+    if start > requested_start:
+        raise RefusedError(f"{url} sent its bytes from {start:,} on, not from {requested_start:,}")
     total = total or size
-    if 0 < total < had or not _repeats(answer, partial, start):
-        raise _contradiction(url, partial)
+    if 0 < total < old_size or not _matches_partial(response, partial, start):
+        raise _mismatch_error(url, partial)
     with full_disk_named(partial), partial.open("ab") as sink:
-        while block := answer.read1(_BLOCK):  # read() would drop what it has when the connection stalls
+        while block := response.read1(
+            _BLOCK_BYTES
+        ):  # read() would drop what it has when the connection stalls
             sink.write(block)
             sink.flush()
         os.fsync(sink.fileno())
-    has = bytes_in(partial)
-    if has < (end or total) or had == has < total:
-        raise AssetError(f"the connection broke after {has} of {total or end} bytes of {url}")
-    # Where nobody knows the size, only an answer without a new byte shows that a part was the last one.
-    return has >= total if total else answer.status != 206 or has == had
+    new_size = bytes_in(partial)
+    if new_size < (end or total) or old_size == new_size < total:
+        raise AssetError(f"the connection broke after {new_size} of {total or end} bytes of {url}")
+    if total:
+        return new_size >= total
+    # If the size is unknown, only a partial response without new bytes shows that the end is reached.
+    return response.status != 206 or new_size == old_size
 
 
-def _range_of(answer: HTTPResponse, asked: int) -> tuple[int, int, int]:
-    """Where an answer begins and ends in the file, and the file's size; bytes, 0 where it does not say."""
-    if answer.status == 206 and (found := _RANGE.fullmatch(answer.headers.get("Content-Range", "").strip())):
-        return int(found[1]), int(found[2]) + 1, int(found[3] or 0)
-    start, length = asked if answer.status == 206 else 0, answer.headers.get("Content-Length", "")
+def _byte_range(response: HTTPResponse, requested_start: int) -> tuple[int, int, int]:
+    """Return the start and end of a response within the file, and the file's size. 0 means unknown."""
+    match = _RANGE.fullmatch(response.headers.get("Content-Range", "").strip())
+    if response.status == 206 and match:
+        return int(match[1]), int(match[2]) + 1, int(match[3] or 0)
+    start = requested_start if response.status == 206 else 0
+    length = response.headers.get("Content-Length", "")
     end = start + int(length) if length.isdecimal() else 0
     return start, end, end
 
 
 def _open(url: str, start: int, patience: float | None) -> HTTPResponse:
-    """The answer to a request for the bytes from ``start`` on, if it begins within so many seconds."""
-    request = urllib.request.Request(url, headers=_AGENT | ({"Range": f"bytes={start}-"} if start else {}))
-    answer: Future[HTTPResponse] = Future()
+    """Request the bytes from ``start`` on, and wait at most ``patience`` seconds for the response."""
+    headers = dict(_AGENT)
+    if start:
+        headers["Range"] = f"bytes={start}-"
+    request = urllib.request.Request(url, headers=headers)
+    response: Future[HTTPResponse] = Future()
 
     def ask() -> None:
         try:
-            answer.set_result(urllib.request.urlopen(request, timeout=TIMEOUT))
+            response.set_result(urllib.request.urlopen(request, timeout=TIMEOUT))
         except Exception as error:
-            answer.set_exception(error)
+            response.set_exception(error)
 
-    # A socket's timeout holds for each of a host's many addresses, and not for looking them up.
+    # A thread limits the total wait. A socket's timeout applies to each IP address, and not to the DNS
+    # lookup.
     threading.Thread(target=ask, daemon=True).start()
-    if not wait([answer], patience).done:
+    if not wait([response], patience).done:
         raise urllib.error.URLError(f"no answer within {patience:g} s")
-    return answer.result()
+    return response.result()
 
 
-def _repeats(answer: HTTPResponse, partial: Path, start: int) -> bool:
-    """Whether an answer begins with the bytes that are there from ``start`` on; it is read past them."""
+def _matches_partial(response: HTTPResponse, partial: Path, start: int) -> bool:
+    """Read the part of a response that overlaps ``partial``, and return whether the two agree."""
     if not partial.exists():
         return True
     with partial.open("rb") as known:
         known.seek(start)
-        while block := known.read(_BLOCK):
-            sent = answer.read(len(block))
+        while block := known.read(_BLOCK_BYTES):
+            sent = response.read(len(block))
             if not block.startswith(sent):
                 return False
             if len(sent) < len(block):
@@ -300,15 +321,15 @@ def _repeats(answer: HTTPResponse, partial: Path, start: int) -> bool:
     return True
 
 
-def _contradiction(url: str, partial: Path) -> AssetError:
+def _mismatch_error(url: str, partial: Path) -> AssetError:
     return _OtherFileError(f"{url} sent another file than the one begun in {partial}; delete that to take it")
 
 
-def _explained(error: Exception, url: str, partial: Path) -> AssetError:
-    """An error of the connection as one of ours, whose class says whether another attempt can help."""
+def _as_asset_error(error: Exception, url: str, partial: Path) -> AssetError:
+    """Convert a connection error to an AssetError whose class says whether a retry can help."""
     if isinstance(error, urllib.error.HTTPError):
         if error.code == 416:  # its file is shorter than what has arrived
-            return _contradiction(url, partial)
+            return _mismatch_error(url, partial)
         if error.code < 500 and error.code not in (408, 429):
             return RefusedError(f"cannot download {url}: {error}")
     elif isinstance(error, urllib.error.URLError):

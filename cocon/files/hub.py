@@ -25,9 +25,11 @@ from cocon.registry.published_models import PINNED, published_model
 
 log = logging.getLogger(__name__)
 
-_SOURCES = f"give {', '.join(PINNED)}, owner/name or owner/name@revision on the Hugging Face Hub, or a folder"
-#: weights, configuration and tokenizer: no code and no pickles
-_READ = re.compile(r"model(-\d+-of-\d+)?\.safetensors|[^/.][^/]*\.(json|txt|model)")
+_SOURCES_HINT = (
+    f"give {', '.join(PINNED)}, owner/name or owner/name@revision on the Hugging Face Hub, or a folder"
+)
+#: Matches the files that we read: weights, configuration and tokenizer, but no code and no pickles.
+_MODEL_FILE = re.compile(r"model(-\d+-of-\d+)?\.safetensors|[^/.][^/]*\.(json|txt|model)")
 _PACKAGES = ("torch", "transformers", "huggingface_hub", "onnx", "onnxruntime")
 
 
@@ -37,8 +39,8 @@ class ModelFiles:
 
     Attributes:
         source: names exactly this model: a short name, ``owner/name@commit``, or an absolute folder.
-        folder: has its files.
-        licence: as the hub states it.
+        folder: the folder with its files.
+        licence: its licence, as the hub states it.
         files: the sha256 of each file, by name.
         states: their sizes and times when they were hashed.
     """
@@ -51,7 +53,7 @@ class ModelFiles:
 
     @property
     def checksum(self) -> str:
-        """Identifies weights, architecture and ``preprocessor_config.json``; stored results name it."""
+        """A hash of the weights, the architecture and the preprocessing, which stored results record."""
         used = ("config.json", "preprocessor_config.json")
         return fingerprint(
             {
@@ -62,8 +64,8 @@ class ModelFiles:
         )
 
     def document(self, name: str) -> dict[str, Any]:
-        """The content of one of its JSON files; empty if it lacks the file."""
-        return _document(self.source, Path(self.folder, name)) if name in self.files else {}
+        """Return the content of one of the model's JSON files, or an empty dict if it has no such file."""
+        return _read_document(self.source, Path(self.folder, name)) if name in self.files else {}
 
     @property
     def image_processor(self) -> dict[str, Any]:
@@ -78,31 +80,31 @@ class ModelFiles:
 
 
 def model_files(source: str) -> ModelFiles:
-    """The verified files of a model, downloaded if they are missing; size and licence are logged first.
+    """Return the verified files of a model. If they are missing, log their size and download them.
 
     Raises:
         AssetError: the model cannot be reached, has no safetensors, is not the pinned one, or is refused by
             :func:`~cocon.files.model_config.check_config`.
     """
-    source = _normalised(source)
-    if found := _recorded(source):
-        return found
-    with cache_lock(_record(source).stem):
-        if found := _recorded(source):
-            return found
-        found = _fetched(source)
-        for name in {source, found.source}:
-            write_json(_record(name), asdict(found))
-        return found
+    source = _canonical_source(source)
+    if files := _valid_record(source):
+        return files
+    with cache_lock(_record_path(source).stem):
+        if files := _valid_record(source):
+            return files
+        files = _fetch_and_verify(source)
+        for name in {source, files.source}:
+            write_json(_record_path(name), asdict(files))
+        return files
 
 
 def check_available(sources: Iterable[str]) -> None:
-    """Refuse models that are neither cached nor reachable, within seconds and without their weights.
+    """Check that every model is cached or can be downloaded, without downloading its weights.
 
     Raises:
         AssetError: also if a package is missing, or a model's configuration is refused.
     """
-    for source in map(_normalised, sources):
+    for source in map(_canonical_source, sources):
         if missing := [package for package in _PACKAGES if not importlib.util.find_spec(package)]:
             raise AssetError(
                 f"pretrained models need the package {missing[0]}, which is not installed",
@@ -110,62 +112,65 @@ def check_available(sources: Iterable[str]) -> None:
             )
         if os.path.isabs(source):
             _check_folder(source, source)
-        elif not _recorded(source):
+        elif not _valid_record(source):
             _locate(source)
 
 
 def is_cached(source: str) -> bool:
-    """Whether a model is known to need no download; this asks no server."""
-    source = _normalised(source)
-    return os.path.isabs(source) or bool(_recorded(source))
+    """Return whether a model is known to need no download. No server is asked."""
+    source = _canonical_source(source)
+    return os.path.isabs(source) or bool(_valid_record(source))
 
 
-def _normalised(source: str) -> str:
+def _canonical_source(source: str) -> str:
+    """Return a pinned model's short name, an absolute folder, or a valid repository name."""
     if (model := published_model(source)).repository:
         return model.view
     folder = os.path.expanduser(source)
     if os.path.isdir(folder):
         return os.path.abspath(folder)
     if not re.fullmatch(r"\w[\w.-]*/\w[\w.-]*(@[\w./-]+)?", source, re.ASCII):
-        raise AssetError(f"'{source}' is neither a folder nor the name of a pretrained model", _SOURCES)
+        raise AssetError(f"'{source}' is neither a folder nor the name of a pretrained model", _SOURCES_HINT)
     return source
 
 
-def _record(source: str) -> Path:
+def _record_path(source: str) -> Path:
     return cache_folder() / "published" / f"{published_model(source).view[:40]}-{fingerprint(source)}.json"
 
 
-def _states(folder: str, names: Iterable[str]) -> dict[str, list[int]]:
+def _file_states(folder: str, names: Iterable[str]) -> dict[str, list[int]]:
     states = {name: Path(folder, name).stat() for name in names}
     return {name: [state.st_size, state.st_mtime_ns] for name, state in states.items()}
 
 
 def _last_record(source: str) -> ModelFiles | None:
     with contextlib.suppress(OSError, TypeError, ValueError):
-        return ModelFiles(**read_json(_record(source)))
+        return ModelFiles(**read_json(_record_path(source)))
     return None
 
 
-def _recorded(source: str) -> ModelFiles | None:
-    """The record of a model, if its files are unchanged."""
+def _valid_record(source: str) -> ModelFiles | None:
+    """Return the cached record of a model, or None if there is none or its files have changed."""
     pinned = published_model(source).files
-    if (found := _last_record(source)) and (not pinned or pinned == found.files):
+    if (record := _last_record(source)) and (not pinned or pinned == record.files):
         with contextlib.suppress(OSError):
-            if found.states == _states(found.folder, pinned or _names_in(found.folder)):
-                return found
+            if record.states == _file_states(record.folder, pinned or _model_file_names(record.folder)):
+                return record
     return None
 
 
-def _document(source: str, path: Path) -> dict[str, Any]:
+def _read_document(source: str, path: Path) -> dict[str, Any]:
     try:
         return dict(read_json(path))
     except (TypeError, ValueError) as error:
         raise AssetError(f"{path.name} of the model {source} is damaged ({error})") from error
 
 
-def _names_in(folder: str) -> list[str]:
+def _model_file_names(folder: str) -> list[str]:
     return [
-        path.name for path in sorted(Path(folder).iterdir()) if _READ.fullmatch(path.name) and path.is_file()
+        path.name
+        for path in sorted(Path(folder).iterdir())
+        if _MODEL_FILE.fullmatch(path.name) and path.is_file()
     ]
 
 
@@ -177,14 +182,14 @@ def _check_complete(source: str, names: list[str]) -> None:
         )
 
 
-def _hashed(source: str, folder: str, licence: str, names: list[str]) -> ModelFiles:
+def _hash_files(source: str, folder: str, licence: str, names: list[str]) -> ModelFiles:
     files = {name: sha256_of(Path(folder, name)) for name in names}
-    return ModelFiles(source, folder, licence, files, _states(folder, names))
+    return ModelFiles(source, folder, licence, files, _file_states(folder, names))
 
 
 def _check_folder(source: str, folder: str) -> None:
-    _check_complete(source, _names_in(folder))
-    check_config(source, _document(source, Path(folder, "config.json")))
+    _check_complete(source, _model_file_names(folder))
+    check_config(source, _read_document(source, Path(folder, "config.json")))
 
 
 @dataclass(frozen=True)
@@ -192,8 +197,8 @@ class _Snapshot:
     """A commit of a model on the hub, and the files of it that are read.
 
     Attributes:
-        folder: in the hub's cache, if it has them all; else empty.
-        size: of the download, bytes; 0: not known.
+        folder: its folder in the hub's cache, or empty if some files are not cached.
+        size: the size of the download in bytes, or 0 if unknown.
     """
 
     repository: str
@@ -206,29 +211,35 @@ class _Snapshot:
 
 def _locate(source: str) -> _Snapshot:
     """Find a model in the hub's cache, or else on the hub. One that was used before stays at its commit."""
-    model, record = published_model(source), _last_record(source)
+    model = published_model(source)
+    record = _last_record(source)
     if model.repository:
-        repository, revision, names = model.repository, model.revision, list(model.files)
+        repository = model.repository
+        revision = model.revision
+        names = list(model.files)
     else:
         repository, _, revision = (record.source if record else source).partition("@")
         names = list(record.files) if record else []
-    folder = _cached(repository, revision or "main")
-    licence, commit = record.licence if record else model.licence, os.path.basename(folder)
-    if folder and names and set(names) <= set(_names_in(folder)):
+    folder = _cached_folder(repository, revision or "main")
+    licence = record.licence if record else model.licence
+    commit = os.path.basename(folder)
+    if folder and names and set(names) <= set(_model_file_names(folder)):
         return _Snapshot(repository, commit, licence, names, folder)
     try:
         # Another program may have cached only some files of the commit; the hub knows the others.
-        found = _ask_hub(source, repository, commit or revision or "main")
+        snapshot = _ask_hub(source, repository, commit or revision or "main")
     except AssetError:
         if names or not folder or not _has_weights(source, folder):
             raise
         _check_folder(source, folder)
-        return _Snapshot(repository, commit, licence, _names_in(folder), folder)
-    return replace(found, licence=model.licence, names=names, size=model.size) if model.repository else found
+        return _Snapshot(repository, commit, licence, _model_file_names(folder), folder)
+    if model.repository:
+        return replace(snapshot, licence=model.licence, names=names, size=model.size)
+    return snapshot
 
 
-def _cached(repository: str, revision: str) -> str:
-    """The folder of a commit or branch in the hub's cache; empty if it is not there."""
+def _cached_folder(repository: str, revision: str) -> str:
+    """Return the folder of a commit or branch in the hub's cache, or an empty string."""
     from huggingface_hub import try_to_load_from_cache
 
     path = try_to_load_from_cache(repository, "config.json", revision=revision)
@@ -236,25 +247,29 @@ def _cached(repository: str, revision: str) -> str:
 
 
 def _has_weights(source: str, folder: str) -> bool:
+    """Return whether a folder has all weight files, of which a sharded model has several."""
     index = Path(folder, "model.safetensors.index.json")
-    parts = _document(source, index).get("weight_map", {}).values() if index.exists() else ()
-    return set(parts or ["model.safetensors"]) <= set(_names_in(folder))
+    parts = _read_document(source, index).get("weight_map", {}).values() if index.exists() else ()
+    return set(parts or ["model.safetensors"]) <= set(_model_file_names(folder))
 
 
 def _ask_hub(source: str, repository: str, revision: str) -> _Snapshot:
+    """Ask the hub for a revision's commit, licence and files, and check the model's configuration."""
     from huggingface_hub import HfApi
 
     ask = partial(HfApi().model_info, repository, revision=revision, files_metadata=True)
     info = asked(source, lambda timeout: ask(timeout=timeout))
     sizes = {
-        file.rfilename: file.size or 0 for file in info.siblings or () if _READ.fullmatch(file.rfilename)
+        file.rfilename: file.size or 0
+        for file in info.siblings or ()
+        if _MODEL_FILE.fullmatch(file.rfilename)
     }
     _check_complete(source, list(sizes))
     licence = getattr(info.card_data, "license", None) or published_model(source).licence
-    found = _Snapshot(repository, str(info.sha), str(licence), sorted(sizes), size=sum(sizes.values()))
+    snapshot = _Snapshot(repository, str(info.sha), str(licence), sorted(sizes), size=sum(sizes.values()))
     # A gated model shows its list of files to everybody, so only a file proves the access.
-    check_config(source, _document(source, _download(source, found, "config.json")))
-    return found
+    check_config(source, _read_document(source, _download(source, snapshot, "config.json")))
+    return snapshot
 
 
 def _download(source: str, snapshot: _Snapshot, name: str) -> Path:
@@ -263,11 +278,12 @@ def _download(source: str, snapshot: _Snapshot, name: str) -> Path:
     return Path(asked(source, lambda _: hf_hub_download(snapshot.repository, name, revision=snapshot.commit)))
 
 
-def _fetched(source: str) -> ModelFiles:
+def _fetch_and_verify(source: str) -> ModelFiles:
+    """Download a model if necessary and hash its files. A pinned model must have the pinned hashes."""
     model = published_model(source)
     if os.path.isabs(source):
         _check_folder(source, source)
-        return _hashed(source, source, model.licence, _names_in(source))
+        return _hash_files(source, source, model.licence, _model_file_names(source))
     snapshot = _locate(source)
     if not (folder := snapshot.folder):
         amount = f"{snapshot.size / 1e6:,.0f} MB" if snapshot.size else "size not stated"
@@ -275,14 +291,14 @@ def _fetched(source: str) -> ModelFiles:
         for name in snapshot.names:
             folder = str(_download(source, snapshot, name).parent)
     if not model.repository:
-        return _hashed(
-            f"{snapshot.repository}@{snapshot.commit}", folder, snapshot.licence, _names_in(folder)
+        return _hash_files(
+            f"{snapshot.repository}@{snapshot.commit}", folder, snapshot.licence, _model_file_names(folder)
         )
-    found = _hashed(source, folder, model.licence, snapshot.names)
+    hashed = _hash_files(source, folder, model.licence, snapshot.names)
     for name, sha256 in model.files.items():
-        if found.files[name] != sha256:
+        if hashed.files[name] != sha256:
             raise AssetError(
                 f"{name} of {model.repository} is not the pinned file: its sha256 is not {sha256}",
                 f"delete {Path(folder, name).resolve()} and run again",
             )
-    return found
+    return hashed

@@ -24,9 +24,9 @@ class Lock:
     """A lock that this process holds, until :meth:`release` or its end.
 
     Attributes:
-        path: the file that is locked; a local one where the file system of the wanted one has no locks.
-        descriptor: of that file; closing it gives the lock back.
-        works: False if no folder of this machine supports locks either: no process is excluded.
+        path: the locked file. It is a local substitute if the requested file system has no locks.
+        descriptor: the open file. Closing it releases the lock.
+        works: False if no local folder supports locks either, so that other processes are not excluded.
     """
 
     path: Path
@@ -34,7 +34,7 @@ class Lock:
     works: bool = True
 
     def release(self, *, remove: bool = False) -> None:
-        """Release the lock; ``remove`` the file while no other process can hold it."""
+        """Release the lock. With ``remove``, first delete the file, while no other process can hold it."""
         if remove:
             self.path.unlink(missing_ok=True)
         os.close(self.descriptor)
@@ -47,8 +47,8 @@ def hold(path: Path, *, wait: bool) -> Lock | None:
     once: processes on other machines are not excluded.
 
     Args:
-        path: of the lock file; its folder exists.
-        wait: until the holder is done; else come back at once.
+        path: the lock file, whose folder must exist.
+        wait: whether to block while another process holds the lock.
 
     Returns:
         The lock; None when another process holds it and ``wait`` is false.
@@ -88,15 +88,16 @@ def _hold(path: Path, wait: bool) -> Lock | None:
 
 
 def _open(path: Path) -> int:
-    """Open a lock file of any user; the kernel forbids re-creating another user's file in a shared folder.
+    """Open or create a lock file that may belong to another user, and return its descriptor.
 
-    For writing if allowed: NFS requires it for an exclusive lock.
+    An existing file is opened without ``O_CREAT``, which the kernel forbids for another user's file in a
+    shared folder. It is opened for writing if possible, because NFS requires that for an exclusive lock.
     """
     for flags in (os.O_RDWR, os.O_RDONLY):
         with contextlib.suppress(FileNotFoundError, PermissionError):
             return os.open(path, flags | os.O_CLOEXEC | os.O_NOFOLLOW)
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | os.O_NOFOLLOW, 0o666)
-    # In a folder of all users, a umask of 077 would keep them out.
+    # In a shared folder, a umask of 077 would keep the other users out.
     if os.stat(path.parent).st_mode & stat.S_ISVTX:
         with contextlib.suppress(PermissionError):
             os.fchmod(descriptor, 0o644)
@@ -108,14 +109,15 @@ def _local_folders() -> list[Path]:
 
 
 def shared(folder: Path) -> Path:
-    """Make a folder for the locks of all users of this machine, if need be; returns it."""
+    """Create a folder in which all users can make lock files, and return it."""
     folder.mkdir(exist_ok=True)
-    with contextlib.suppress(PermissionError):  # another user made it, and did this
+    with contextlib.suppress(PermissionError):  # it belongs to another user, who has set the mode
         folder.chmod(0o1777)
     return folder
 
 
 def _warn(path: Path, reason: str | None, consequence: str) -> None:
+    """Warn that locks do not work, once per file system."""
     device = os.stat(path.parent).st_dev
     if device not in _warned:
         _warned.add(device)

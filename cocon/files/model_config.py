@@ -6,14 +6,14 @@ from typing import Any
 from cocon.errors import AssetError
 
 IMAGE_ENCODERS = "give an image encoder of transformers, such as a ViT, a ResNet or CLIP, or X-CLIP"
-#: what torch computes by itself; transformers looks for every other implementation on the hub
+#: The implementations that are part of torch. transformers downloads any other from the hub.
 _BUILT_IN = ("eager", "sdpa", "flex_attention", "batched_mm", "grouped_mm")
-#: quantised models get their kernels from the hub, and the others make transformers read further files
+#: These keys make transformers download kernels (for quantised models) or read further files.
 _INDIRECT = ("quantization_config", "configuration_files", "transformers_weights")
 
 
 def check_config(source: str, config: Mapping[str, Any]) -> None:
-    """Raises AssetError for a model that would fetch code, or that is known not to encode single images."""
+    """Raise AssetError if a model would fetch code, or is known not to encode single images."""
     for keys, value in _leaves(config):
         if value and (_names_kernel(keys, value) or any(key in _INDIRECT for key in keys)):
             raise AssetError(
@@ -34,20 +34,23 @@ def check_config(source: str, config: Mapping[str, Any]) -> None:
 
 
 def _names_kernel(keys: tuple[str, ...], value: Any) -> bool:
-    named = [key for key in keys if "_implementation" in key]
-    if not named or not isinstance(value, str):
+    """Return whether a configuration value selects an implementation that would be downloaded."""
+    implementation_keys = [key for key in keys if "_implementation" in key]
+    if not implementation_keys or not isinstance(value, str):
         return False
     # Private keys are left over from training, and transformers ignores them.
-    return "/" in value if named[0].startswith("_") else value not in _BUILT_IN
+    if implementation_keys[0].startswith("_"):
+        return "/" in value
+    return value not in _BUILT_IN
 
 
 def _leaves(value: Any, keys: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], Any]]:
-    """Every plain value of a JSON document, with the keys that lead to it."""
+    """Yield every scalar of a JSON document, with the keys that lead to it."""
     if isinstance(value, Mapping):
-        for key, each in value.items():
-            yield from _leaves(each, (*keys, key))
+        for key, child in value.items():
+            yield from _leaves(child, (*keys, key))
     elif isinstance(value, list):
-        for each in value:
-            yield from _leaves(each, keys)
+        for child in value:
+            yield from _leaves(child, keys)
     else:
         yield keys, value

@@ -13,14 +13,14 @@ VIDEO_SUFFIXES = (
     *(".3gp", ".asf", ".avi", ".flv", ".m2ts", ".m4v", ".mkv", ".mov", ".mp4"),
     *(".mpeg", ".mpg", ".mts", ".ogv", ".ts", ".vob", ".webm", ".wmv"),
 )
-#: files with these suffixes are taken, or left out, unopened; of any other the decoder is asked
+#: Less common suffixes of videos. A file whose suffix is in none of these lists is probed by the decoder.
 RARE_SUFFIXES = (".264", ".265", ".dav", ".dv", ".h264", ".h265", ".hevc", ".m2v", ".mjpeg", ".mxf", ".y4m")
 _NO_VIDEO = (
     *(".txt", ".csv", ".tsv", ".json", ".xml", ".yaml", ".md", ".xlsx", ".pdf", ".srt"),
     *(".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp", ".wav", ".mp3"),
     *(".npy", ".npz", ".h5", ".zip", ".tar", ".part", ".crdownload", ".bak"),
 )
-#: a path has one slash where it was given two
+#: Matches a URL, also after pathlib has reduced its ``//`` to one slash.
 _URL = re.compile(r"[a-z][a-z0-9+]+://|(https?|ftp|rtsp|s3|gs):/", re.IGNORECASE)
 
 
@@ -31,30 +31,33 @@ def videos_below(
     all_formats: bool = True,
     left_out: list[Path] | None = None,
 ) -> Iterator[Path]:
-    """The videos of a folder and of those below it, in order; hidden ones are left out, links are followed.
+    """Yield the videos in a folder and its subfolders, sorted by name.
 
-    A folder of numbered pictures is one video. Beside ``a.mp4``, ``a.h264``, ``a.gif`` and the pictures in
-    ``a/`` are other forms of it, and left out.
+    Hidden files are skipped, and links are followed. A folder of numbered pictures is one video. If there is
+    an ``a.mp4``, then ``a.h264``, ``a.gif`` and the pictures in ``a/`` count as copies of it and are skipped.
 
     Args:
-        folder: where to look.
-        above: real paths of the folders that lead there: a link can lead back to one of them.
-        all_formats: whatever the decoder reads is a video; otherwise files with :data:`VIDEO_SUFFIXES`.
-        left_out: a list to which all else is appended that is not hidden.
+        folder: the folder to search.
+        above: the real paths of the parent folders, by which the recursion detects cycles of links.
+        all_formats: whether to accept all that the decoder reads, or only :data:`VIDEO_SUFFIXES`.
+        left_out: a list that receives the skipped paths, except hidden ones.
     """
     above |= {os.path.realpath(folder)}
-    entries = sorted((e for e in os.scandir(folder) if not e.name.startswith(".")), key=lambda e: e.name)
-    usual = {e.name.rpartition(".")[0] for e in entries if e.name.lower().endswith(VIDEO_SUFFIXES)}
+    entries = [entry for entry in os.scandir(folder) if not entry.name.startswith(".")]
+    entries.sort(key=lambda entry: entry.name)
+    video_stems = {
+        entry.name.rpartition(".")[0] for entry in entries if entry.name.lower().endswith(VIDEO_SUFFIXES)
+    }
     for entry in entries:
         path = folder / entry.name
         if not _is_folder(entry):
             is_video = entry.name.lower().endswith(VIDEO_SUFFIXES) or (
-                all_formats and path.stem not in usual and _can_be_decoded(path)
+                all_formats and path.stem not in video_stems and _can_be_decoded(path)
             )
         elif entry.is_symlink() and os.path.realpath(entry) in above:
             continue
         elif all_formats and is_picture_folder(path):
-            is_video = entry.name not in usual
+            is_video = entry.name not in video_stems
         else:
             yield from videos_below(path, above, all_formats=all_formats, left_out=left_out)
             continue
@@ -65,13 +68,13 @@ def videos_below(
 
 
 def is_picture_folder(path: Path) -> bool:
-    """Whether a folder is one video: it has numbered pictures, and no videos whose previews they could be."""
+    """Return whether a folder is an image sequence: it has numbered pictures and no video files."""
     from cocon.video import numbered_pictures  # PyAV takes time to load
 
     suffixes = (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
-    return not any(name.lower().endswith(suffixes) for name in os.listdir(path)) and bool(
-        numbered_pictures(path)
-    )
+    if any(name.lower().endswith(suffixes) for name in os.listdir(path)):
+        return False  # the pictures could be thumbnails of these videos
+    return bool(numbered_pictures(path))
 
 
 def _is_folder(entry: os.DirEntry[str]) -> bool:
@@ -90,11 +93,11 @@ def _can_be_decoded(path: Path) -> bool:
 
 
 def video_id(name: PurePath, path: Path) -> str:
-    """The id of the video at ``path``: its name without the suffix, which a folder of pictures keeps."""
+    """Return the id of the video at ``path``: ``name`` without its suffix, unless it is a folder."""
     if "#" in name.name:
         from cocon.video import Footage  # PyAV takes time to load
 
-        if not Footage.of(path).is_file:  # its fragment tells it from the file's other recordings
+        if not Footage.of(path).is_file:  # The part after "#" distinguishes several recordings in one file.
             return name.as_posix()
     is_folder = name.suffix.lower() not in VIDEO_SUFFIXES and os.path.isdir(path)
     return (name if is_folder else name.with_suffix("")).as_posix()
@@ -107,8 +110,12 @@ def refuse_url(name: str, where: str = "") -> None:
 
 
 def left_out_in_words(paths: Sequence[Path]) -> str:
-    """One line that counts the files that are not taken as videos, by suffix; empty if there are none."""
+    """Return a line that counts the skipped files by suffix, or an empty string if there are none."""
+    if not paths:
+        return ""
     counts = Counter(path.suffix.lower() or "without a suffix" for path in paths)
-    kinds = [f"{count:,} {suffix}" for suffix, count in counts.most_common(5)] + ["..."] * (len(counts) > 5)
+    kinds = [f"{count:,} {suffix}" for suffix, count in counts.most_common(5)]
+    if len(counts) > 5:
+        kinds.append("...")
     files = "1 file is" if len(paths) == 1 else f"{len(paths):,} files are"
-    return f"{files} left out, as no video or a second form of one: {', '.join(kinds)}" if paths else ""
+    return f"{files} left out, as no video or a second form of one: {', '.join(kinds)}"

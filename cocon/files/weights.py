@@ -1,4 +1,4 @@
-"""Published weights of networks, by name.
+"""Downloads and verifies the pretrained weights of third-party networks.
 
 A file is downloaded once into the cache, resumed where a broken connection left it, and used only if its
 sha256 is the pinned one. Without a network connection, a user puts it there.
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
 _PYTORCH = "https://download.pytorch.org/models"
 _OPENMMLAB = "https://download.openmmlab.com"
-#: It has had an expired certificate, and a lapsed domain: the same without TLS, and its former address.
-_LIKE_OPENMMLAB = ("http://download.openmmlab.com", "https://openmmlab.oss-accelerate.aliyuncs.com")
+#: OpenMMLab's certificate and domain have lapsed before, so plain HTTP and its former host are tried too.
+_OPENMMLAB_MIRRORS = ("http://download.openmmlab.com", "https://openmmlab.oss-accelerate.aliyuncs.com")
 _RTMPOSE = f"{_OPENMMLAB}/mmpose/v1/projects/rtmposev1"
 _BODY7 = "simcc-body7_pt-body7_420e-256x192"
 _RTMDET = f"{_OPENMMLAB}/mmdetection/v3.0/rtmdet"
@@ -37,8 +37,7 @@ class Weights:
 
     Attributes:
         url: where it is published; its last part is its name in the cache.
-        sha256: of the file, hexadecimal; where not all 64 digits are published, the first ones, which
-            stand in the file's name.
+        sha256: the hexadecimal digest. If that is not published, its first digits from the file's name.
         megabytes: its size, roughly, for the estimate of an extraction.
     """
 
@@ -53,18 +52,20 @@ class Weights:
 
     @property
     def path(self) -> Path:
-        """Its place in the cache."""
+        """The path of the file in the cache."""
         return cache_folder() / "weights" / self.filename
 
     @property
     def urls(self) -> list[str]:
-        """Its addresses, the best first. Less trusted ones count only where the whole hash is pinned."""
-        has_others = self.url.startswith(_OPENMMLAB) and len(self.sha256) == 64
-        return [self.url, *(self.url.replace(_OPENMMLAB, host) for host in _LIKE_OPENMMLAB if has_others)]
+        """The URLs to try, in order. Less trusted mirrors are used only if the whole hash is pinned."""
+        urls = [self.url]
+        if self.url.startswith(_OPENMMLAB) and len(self.sha256) == 64:
+            urls += [self.url.replace(_OPENMMLAB, host) for host in _OPENMMLAB_MIRRORS]
+        return urls
 
 
 WEIGHTS: dict[str, Weights] = {
-    # torchvision's; COCO train2017
+    # From torchvision, trained on COCO train2017.
     "maskrcnn_resnet50_fpn_v2": Weights(
         f"{_PYTORCH}/maskrcnn_resnet50_fpn_v2_coco-73cbd019.pth",
         "73cbd0190fcbe3ba339921fbce2c3a0b6bb9126c9a133c85e43a2a8e060a109e",
@@ -75,7 +76,8 @@ WEIGHTS: dict[str, Weights] = {
         "fc266e953d2b302cdcbb9ae66f71f6b0d4649928bf02dc573961e361e4918926",
         megabytes=240,
     ),
-    # torchvision's; FlyingChairs and FlyingThings3D, the large one also Sintel, KITTI and HD1K
+    # From torchvision, trained on FlyingChairs and FlyingThings3D; the large one also on Sintel, KITTI and
+    # HD1K.
     "raft_large": Weights(
         f"{_PYTORCH}/raft_large_C_T_SKHT_V2-ff5fadd5.pth",
         "ff5fadd56d26b40647388883af1547351ea17868b765c05b27231e72dd16a322",
@@ -86,7 +88,7 @@ WEIGHTS: dict[str, Weights] = {
         "01064c6dba73b0fc9fc8edf772248560a00a3acfd62ac6677e9eeebad9680e27",
         megabytes=4,
     ),
-    # torchvision's; Kinetics-400, with labels
+    # From torchvision, trained on Kinetics-400 with labels.
     "r2plus1d_18": Weights(
         f"{_PYTORCH}/r2plus1d_18-91a641e6.pth",
         "91a641e6c2ab531d1aca5f4321b4d802ec5c3babc15df855cdb6e39c6a1107c8",
@@ -131,7 +133,7 @@ WEIGHTS: dict[str, Weights] = {
 
 
 def resolve(name: str) -> Path:
-    """The file with the weights ``name``, from the cache or downloaded into it.
+    """Return the path of the weights ``name``, after downloading them if necessary and verifying them.
 
     Args:
         name: a key of :data:`WEIGHTS`.
@@ -146,7 +148,7 @@ def resolve(name: str) -> Path:
 
 
 def fetch(name: str) -> Path:
-    """As :func:`resolve`, but a file in the cache is not read."""
+    """Return the path of the weights like :func:`resolve`, but without verifying a cached file."""
     weights = WEIGHTS[name]
     path = weights.path
     if not path.exists():
@@ -165,8 +167,8 @@ def load_weights(network: torch.nn.Module, name: str) -> None:
     import torch
 
     path = resolve(name)
-    again = f"delete it, and run it again to download {WEIGHTS[name].url} again"
-    with reading(path, "file of weights for this network", AssetError, missing=again, damaged=again):
+    hint = f"delete it, and run it again to download {WEIGHTS[name].url} again"
+    with reading(path, "file of weights for this network", AssetError, missing=hint, damaged=hint):
         tensors = torch.load(path, map_location="cpu", weights_only=True)
         check_finite(path, tensors)
         network.load_state_dict(tensors)
@@ -176,10 +178,10 @@ def check_finite(path: Path, tensors: Mapping[str, torch.Tensor]) -> None:
     """Reject weights that are not finite numbers.
 
     Raises:
-        AssetError: with the name of one.
+        AssetError: a tensor contains NaN or infinity.
     """
-    for name, x in tensors.items():
-        if x.is_floating_point() and not x.isfinite().all():
+    for name, tensor in tensors.items():
+        if tensor.is_floating_point() and not tensor.isfinite().all():
             raise AssetError(f"{path} has weights that are not finite numbers: {name}", "delete it")
 
 

@@ -1,1 +1,1 @@
-"""What people write and read: tables, words, messages and lines of a terminal."""
+"""Reading tables, comparing words, and writing messages to the terminal."""

@@ -9,15 +9,16 @@ from itertools import product
 
 
 def one_of(names: Iterable[str]) -> str:
-    """The part of a pattern that is any of the names."""
+    """Return the brace pattern that stands for each of the names, such as ``{a,b}``."""
     return "{" + ",".join(names) + "}"
 
 
 def expanded(patterns: Iterable[str]) -> list[str]:
-    """All paths of some patterns; one without braces is itself."""
+    """Expand brace patterns into paths. A pattern without braces is returned unchanged."""
     paths = []
     for pattern in patterns:
         parts = re.split(r"\{([^{}]*)\}", pattern)
+        # The parts at odd positions were inside braces.
         choices = [part.split(",") if number % 2 else [part] for number, part in enumerate(parts)]
         paths += ["".join(chosen) for chosen in product(*choices)]
     return paths

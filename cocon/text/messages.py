@@ -1,8 +1,8 @@
-"""Progress messages of programs, through :mod:`logging` on standard error.
+"""Shows progress messages on standard error, through :mod:`logging`.
 
-Every module logs to the logger of its own name. Only a program shows messages, see :func:`of_command`; where
-the library is imported, logging is left unchanged. Results are no messages: they are printed, by
-:func:`cocon.text.terminal.say`, on standard output.
+Every module logs to the logger of its own name. Only commands configure logging, see :func:`of_command`;
+importing the library leaves it unchanged. Results are not logged: :func:`cocon.text.terminal.say` prints them
+on standard output.
 """
 
 import argparse
@@ -20,11 +20,11 @@ from cocon.text.terminal import printable, say
 
 log = logging.getLogger(__name__)
 _PACKAGES = ("cocon", "view_extractors")
-_LEVEL = "message_level"  # among the parsed arguments
+_LEVEL = "message_level"  # the attribute of the parsed arguments that holds the log level
 
 
 class Parser(argparse.ArgumentParser):
-    """Arguments of a program or of a command, with ``-v`` and ``-q``, whose errors are printable."""
+    """An argument parser that has ``-v`` and ``-q``, and escapes control characters in its errors."""
 
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
@@ -33,7 +33,7 @@ class Parser(argparse.ArgumentParser):
             (("-v", "--verbose"), logging.DEBUG, "show details, with their time and module"),
             (("-q", "--quiet"), logging.WARNING, "show only warnings and errors, and no progress bar"),
         ):
-            # Without a default, so that a command's parser leaves alone what stands before the command.
+            # There is no default, or a subcommand's parser would reset a -v given before the subcommand.
             choice.add_argument(
                 *names, dest=_LEVEL, action="store_const", const=level, default=argparse.SUPPRESS, help=text
             )
@@ -45,36 +45,38 @@ class Parser(argparse.ArgumentParser):
 
 @contextlib.contextmanager
 def of_command(options: argparse.Namespace, program: str, arguments: Sequence[str] | None) -> Iterator[None]:
-    """Show the messages of a command while it runs; logging is afterwards what it was.
+    """Show log messages while a command runs, and restore the logging configuration afterwards.
 
     Args:
-        options: parsed by a :class:`Parser`.
-        program: its name and version.
-        arguments: those that were parsed; None: those of the process.
+        options: the result of a :class:`Parser`.
+        program: the program's name and version.
+        arguments: the command line, or None for ``sys.argv``.
     """
     loggers = [logging.getLogger(package) for package in _PACKAGES]
-    before = [(logger, logger.level, logger.propagate, list(logger.handlers)) for logger in loggers]
+    saved_states = [(logger, logger.level, logger.propagate, list(logger.handlers)) for logger in loggers]
     try:
         set_up(getattr(options, _LEVEL, logging.INFO))
-        line = shlex.join(sys.argv[1:] if arguments is None else arguments)
-        log.debug("%s, Python %s: %s", program, platform.python_version(), line)
+        command_line = shlex.join(sys.argv[1:] if arguments is None else arguments)
+        log.debug("%s, Python %s: %s", program, platform.python_version(), command_line)
         began = perf_counter()
         yield
         log.debug("done in %.1f s", perf_counter() - began)
     finally:
-        for logger, own, propagate, handlers in before:
-            logger.setLevel(own)
-            logger.propagate, logger.handlers = propagate, handlers
+        for logger, saved_level, propagate, handlers in saved_states:
+            logger.setLevel(saved_level)
+            logger.propagate = propagate
+            logger.handlers = handlers
 
 
 def set_up(level: int, handler: logging.Handler | None = None) -> None:
-    """Show messages from a level of :mod:`logging` on, in this process.
+    """Configure this process to show the project's messages of at least the given level.
 
-    The root logger is unchanged and gets no messages: a package that configures it would show them twice.
+    The root logger is left alone and gets no messages. If another package configured it, they would appear
+    twice.
 
     Args:
-        level: of a program, or :func:`level` of the process that has started this one; NOTSET does nothing.
-        handler: gets the messages instead of standard error.
+        level: a level of :mod:`logging`. A worker passes its parent's :func:`level`. NOTSET changes nothing.
+        handler: receives the messages instead of standard error.
     """
     if level == logging.NOTSET:
         return
@@ -84,24 +86,24 @@ def set_up(level: int, handler: logging.Handler | None = None) -> None:
         logger.propagate = False
         if handler:
             logger.handlers = [handler]
-        elif not any(isinstance(each, _Handler) for each in logger.handlers):
+        elif not any(isinstance(existing, _Handler) for existing in logger.handlers):
             logger.addHandler(_Handler())
 
 
 def level() -> int:
-    """From which level on this process shows messages; NOTSET where neither program nor user has set it."""
+    """Return the log level of this process, or NOTSET if logging has not been configured."""
     return logging.getLogger(_PACKAGES[0]).level
 
 
 def as_options() -> list[str]:
-    """Arguments with which another program of this project shows as much as this one."""
+    """Return the command-line options that give a child process the same log level."""
     if level() > logging.INFO:
         return ["--quiet"]
     return ["--verbose"] if logging.NOTSET < level() <= logging.DEBUG else []
 
 
 def has_bars() -> bool:
-    """Whether to show progress bars: standard error is a terminal, and not only warnings are shown."""
+    """Return whether to show progress bars, which need a terminal and are hidden by ``--quiet``."""
     return level() <= logging.INFO and sys.stderr is not None and sys.stderr.isatty()
 
 
@@ -117,7 +119,7 @@ def report(logger: logging.Logger, text: str) -> None:
 
 
 class _Handler(logging.Handler):
-    """Shows messages: warnings are marked, and details get a time and a module."""
+    """Writes messages to standard error. Warnings get a prefix, and debug messages a time and a module."""
 
     def format(self, record: logging.LogRecord) -> str:
         text = super().format(record)
@@ -128,12 +130,12 @@ class _Handler(logging.Handler):
         return f"{logging.Formatter().formatTime(record, '%H:%M:%S')} {record.name}{process}: {text}"
 
     def emit(self, record: logging.LogRecord) -> None:
-        # An error of the stream is raised, as that of a result: a closed pipe ends the program.
+        # Errors of the stream are not swallowed, so that a closed pipe ends the program.
         _write(self.format(record))
 
 
 def _write(text: str) -> None:
-    """Write above tqdm's bars; a worker process has none, but may be a fork of one that has."""
+    """Write a message above tqdm's bars. A forked worker must not redraw the bars of its parent."""
     if sys.stderr is None:
         return
     with contextlib.ExitStack() as stack:

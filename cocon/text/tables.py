@@ -1,4 +1,11 @@
-"""Reads tables and lists as people, Windows and spreadsheets save them; errors name file, line and cause."""
+"""Reads CSV files, Excel workbooks and lists, whatever their encoding, separator and header line.
+
+Errors name the file, the line and the cause. Most callers need only :func:`open_table`::
+
+    with open_table(path, {"video": ["file"], "label": ["class"]}) as table:
+        table.need("video", "label")
+        rows = [cells for _, cells in table.rows()]
+"""
 
 import codecs
 import contextlib
@@ -10,10 +17,9 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, partial
 from itertools import chain, dropwhile, islice
-from operator import itemgetter
 from pathlib import Path
 from string import digits, whitespace
-from typing import Any
+from typing import Any, NamedTuple
 
 from cocon.errors import CoConError, DatasetError
 from cocon.text.words import counted, from_latin_1, look_alike
@@ -22,45 +28,45 @@ from cocon.text.workbooks import Uncalculated, read_sheets
 log = logging.getLogger(__name__)
 
 Rows = Iterator[tuple[int, list[str]]]
-"""The line on which each row begins, and its cells."""
+"""The rows of a table, each as its line number and its cells."""
 
 Names = Mapping[str, Sequence[str]]
-"""Known columns, each with what else people call it."""
+"""The columns that a caller knows, each with its synonyms."""
 
-_Forms = Sequence[tuple[str, Callable[[], Rows]]]
-"""Ways to read a file: in words, if they are worth any, and as rows."""
+_Readers = Sequence[tuple[str, Callable[[], Rows]]]
+"""The ways to read a file (CSV dialects or sheets), each as a description and a function that reads rows."""
 
-_MARKS = {
+_BYTE_ORDER_MARKS = {
     codecs.BOM_UTF32_LE: "utf-32",  # before UTF-16, whose mark it begins with
     codecs.BOM_UTF32_BE: "utf-32",
     codecs.BOM_UTF16_LE: "utf-16",
     codecs.BOM_UTF16_BE: "utf-16",
 }
-_ZIP, _OLD_EXCEL = b"PK\3\4", b"\xd0\xcf\x11\xe0"
+_ZIP = b"PK\3\4"
+_OLD_EXCEL = b"\xd0\xcf\x11\xe0"
 _SEPARATORS = {",": "", ";": "separated by ';'", "\t": "separated by tabs", "|": "separated by '|'"}
-#: separator, and whether blanks behind it are no text; the first wins where a table has several forms
-_FORMS = {(separator, blanks): how for separator, how in _SEPARATORS.items() for blanks in (False, True)}
-_START = 4096
-#: rows among which the names of the columns are looked for; titles of an export may stand above them
+#: The description of each dialect, by separator and whether spaces after it are skipped. On a tie, the first
+#: dialect wins.
+_CSV_DIALECTS = {
+    (separator, blanks): how for separator, how in _SEPARATORS.items() for blanks in (False, True)
+}
+_SNIFFED_BYTES = 4096
+#: The header is looked for in this many rows, since an export may have titles above it.
 _FIRST_ROWS = 20
-#: a list is separated by blanks; a spreadsheet saves it with other separators and quotation marks
-_AROUND = whitespace + ',;"'
-#: what spreadsheets, in any language, show where a formula fails or a column is too narrow
-_NO_VALUE = re.compile(r"#([A-ZА-Я]/[A-ZА-Я]!?|NV|[¡¿]?[^\W\d_a-z]+(/0)?[!?]|###+)")
+#: Split lists are separated by spaces, but a spreadsheet saves them with other separators and quotes.
+_LIST_DELIMITERS = whitespace + ',;"'
+#: Matches errors such as ``#N/A`` and ``#DIV/0!`` in any language, and the ``####`` of a narrow column.
+_SPREADSHEET_ERROR = re.compile(r"#([A-ZА-Я]/[A-ZА-Я]!?|NV|[¡¿]?[^\W\d_a-z]+(/0)?[!?]|###+)")
 
 
 def read_text(path: Path, error: type[CoConError] = DatasetError) -> str:
-    """The text of a file in UTF-8, UTF-16 or UTF-32; a byte order mark is left out.
-
-    Args:
-        path: the file.
-        error: what is raised.
+    """Read a text file in UTF-8, UTF-16 or UTF-32, without its byte order mark.
 
     Raises:
-        CoConError: of the kind ``error``, when the file is in another encoding, or no text.
+        CoConError: the file has another encoding, or is not text. ``error`` is the class that is raised.
     """
     content = path.read_bytes()
-    encoding = _encoding(path, content[:_START], error)
+    encoding = _detect_encoding(path, content[:_SNIFFED_BYTES], error)
     try:
         return content.decode(encoding)
     except UnicodeDecodeError as fault:
@@ -69,38 +75,43 @@ def read_text(path: Path, error: type[CoConError] = DatasetError) -> str:
 
 
 def read_lines(path: Path) -> list[str]:
-    """The lines of a file that may also be in Latin-1; of a workbook, its longest sheet, separated by tabs.
+    """Return the lines of a text file, which may also be in Latin-1.
+
+    For a workbook, return the rows of its longest sheet, with tabs between the cells.
 
     Raises:
         DatasetError: the file is neither text nor a workbook, or openpyxl is missing.
     """
     with path.open("rb") as raw:
-        start = raw.read(_START)
+        start = raw.read(_SNIFFED_BYTES)
     if start.startswith(_ZIP):
         longest = max(_sheets(path).values(), key=len)
         rows = dict(longest)
         width = max(map(len, rows.values()), default=0)
-        padded = ([*rows.get(line + 1, ()), *[""] * width][:width] for line in range(max(rows, default=0)))
-        return ["\t".join(" ".join(cell.split()) for cell in row) for row in padded]
-    encoding = _encoding(path, start, DatasetError)
-    return from_latin_1(path.read_text(encoding, "surrogateescape" if "8" in encoding else "replace")).split(
-        "\n"
-    )
+        lines = []
+        for line in range(1, max(rows, default=0) + 1):
+            cells = [" ".join(cell.split()) for cell in rows.get(line, [])]
+            cells += [""] * (width - len(cells))
+            lines.append("\t".join(cells))
+        return lines
+    encoding = _detect_encoding(path, start, DatasetError)
+    errors = "surrogateescape" if encoding == "utf-8-sig" else "replace"
+    return from_latin_1(path.read_text(encoding, errors)).split("\n")
 
 
 def read_list(path: Path) -> Iterator[tuple[int, str, str]]:
-    """The entries of an official split list: line, name of a video, and the digits behind it, if any.
+    """Yield each entry of an official split list: line number, video name, and trailing digits if any.
 
     Raises:
         DatasetError: the file is in another encoding, or no text.
     """
     for line, text in enumerate(read_text(path).splitlines(), start=1):
-        entry = text.strip(_AROUND)
+        entry = text.strip(_LIST_DELIMITERS)
         name = entry.rstrip(digits)
-        if not name.endswith(tuple(_AROUND)):  # the digits belong to the name
+        if not name.endswith(tuple(_LIST_DELIMITERS)):  # the digits belong to the name
             name = entry
         if entry:
-            yield line, name.rstrip(_AROUND).replace("\\", "/"), entry[len(name) :]
+            yield line, name.rstrip(_LIST_DELIMITERS).replace("\\", "/"), entry[len(name) :]
 
 
 class Table:
@@ -108,24 +119,31 @@ class Table:
 
     Attributes:
         path: the file.
-        place: the same, with the sheet if each sheet is a table; for messages.
-        columns: their names as they are written, known ones as they are known.
-        first_line: the one behind the names of the columns.
-        unread: the columns that do not matter to the reader, see :meth:`read_only`.
-        notes: on how the table is read, for the line that is logged.
+        place: the file and, if relevant, the sheet, for messages.
+        columns: the names in the header. Known columns have their canonical names.
+        first_line: the number of the line after the header.
+        unread: the columns that the caller ignores, see :meth:`read_only`.
+        notes: remarks on how the table was interpreted, which :meth:`say` logs.
     """
 
     def __init__(
         self, path: Path, names: Names, line: int, columns: list[str], rows: Rows, form: str = ""
     ) -> None:
-        plain = list(map(_unquoted, columns))
-        self.path, self.place = path, str(path)
-        self.columns = [name.lower() if name.lower() in names else name for name in plain]
-        # As another program leaves quotation marks that it took for text.
-        self._quoted = any(name != column.strip() for name, column in zip(plain, columns, strict=True))
-        self._names, self._line, self.first_line, self._rows = names, line, line + 1, rows
-        self._form, self.notes, self.unread = form and f", {form}", list[str](), list[str]()
-        self._count: int | None = None
+        header = list(map(_unquoted, columns))
+        self.path = path
+        self.place = str(path)
+        self.columns = [name.lower() if name.lower() in names else name for name in header]
+        # Some programs save quotation marks as part of each cell. If the header has them, strip them from all
+        # rows.
+        self._quoted = any(name != column.strip() for name, column in zip(header, columns, strict=True))
+        self._names = names
+        self._header_line = line
+        self.first_line = line + 1
+        self._rows = rows
+        self._format_note = f", {form}" if form else ""
+        self.notes: list[str] = []
+        self.unread: list[str] = []
+        self._row_count: int | None = None
         for name in names:
             if (count := self.columns.count(name)) > 1:
                 raise DatasetError(
@@ -133,11 +151,11 @@ class Table:
                 )
 
     def need(self, *names: str, hint: str = "") -> None:
-        """Make sure that there are these columns. One that is called otherwise gets the known name.
+        """Require some columns. A column that is named by a synonym gets its canonical name.
 
         Args:
-            names: of known columns.
-            hint: what to do if one is missing; default: these names.
+            names: the canonical names of the columns.
+            hint: the hint to give if one is missing. By default it lists ``names``.
 
         Raises:
             DatasetError: a column is missing, or several may be meant.
@@ -148,50 +166,53 @@ class Table:
         missing = [name for name in names if not self.find(name)]
         if not missing:
             return
-        near = difflib.get_close_matches(missing[0], self.columns, n=2)
-        if len(missing) == len(near) == 1:
-            what = f"'{missing[0]}'; rename the column '{near[0]}'"
+        similar = difflib.get_close_matches(missing[0], self.columns, n=2)
+        if len(missing) == len(similar) == 1:
+            details = f"'{missing[0]}'; rename the column '{similar[0]}'"
         else:
-            what = f"{' or '.join(map(repr, missing))}; line {self._line} is: {','.join(self.columns)[:100]}"
-        raise DatasetError(f"{self.path} has no column {what}", hint)
+            header = ",".join(self.columns)[:100]
+            details = f"{' or '.join(map(repr, missing))}; line {self._header_line} is: {header}"
+        raise DatasetError(f"{self.path} has no column {details}", hint)
 
     def find(self, name: str) -> bool:
-        """Whether there is a known column. One that is called otherwise gets the known name.
+        """Return whether the table has a known column. If it is named by a synonym, rename it.
 
         Raises:
-            DatasetError: several may be meant.
+            DatasetError: several columns match.
         """
         if name in self.columns:
             return True
-        meant = {look_alike(each) for each in (name, *self._names[name])}
-        found = [column for column in self.columns if look_alike(column) in meant]
-        if len(found) > 1:
+        spellings = {look_alike(synonym) for synonym in (name, *self._names[name])}
+        matches = [column for column in self.columns if look_alike(column) in spellings]
+        if len(matches) > 1:
             raise DatasetError(
-                f"{self.path} has no column '{name}'; {' or '.join(map(repr, found))} may be meant",
+                f"{self.path} has no column '{name}'; {' or '.join(map(repr, matches))} may be meant",
                 f"rename one of them to '{name}'",
             )
-        for column in found:
+        for column in matches:
             self.rename(column, name)
-        return bool(found)
+        return bool(matches)
 
     def rename(self, column: str, name: str) -> None:
-        """Give a column a known name; another that has it loses it."""
+        """Rename a column. If another column has the new name already, that one is capitalised."""
         if column != name:
-            self.columns = [{column: name, name: name.title()}.get(each, each) for each in self.columns]
+            new_names = {column: name, name: name.title()}
+            self.columns = [new_names.get(old_name, old_name) for old_name in self.columns]
             self.notes.append(f"'{column}' is read as {name}")
 
     def name_columns(self, names: Sequence[str]) -> None:
-        """Give names to the columns where none are written: the line in their place is a row."""
-        self._rows = chain([(self._line, self.columns)], self._rows)
-        self.first_line, self.columns = self._line, list(names)
+        """Name the columns of a table without a header. The supposed header becomes the first row."""
+        self._rows = chain([(self._header_line, self.columns)], self._rows)
+        self.first_line = self._header_line
+        self.columns = list(names)
         self.notes.append(f"there are no names of columns, they are read as {','.join(names)}")
 
     def read_only(self, columns: Collection[str]) -> None:
-        """Note the other columns as :attr:`unread`; their formulas need no values."""
+        """Mark all other columns as :attr:`unread`, so that uncalculated formulas in them are no error."""
         self.unread = [column for column in self.columns if column and column not in columns]
 
     def rows(self, *, whole: bool = False) -> Rows:
-        """The rows with any text, with as many cells as there are columns.
+        """Yield the non-empty rows, each with exactly one cell per column.
 
         Args:
             whole: a row with fewer cells than columns is an error; otherwise it gets empty cells.
@@ -200,12 +221,13 @@ class Table:
             DatasetError: a row has more cells than columns, a quotation mark is not closed, or a formula has
                 no value.
         """
-        width, count = len(self.columns), 0
+        width = len(self.columns)
+        count = 0
         for line, row in self._rows:
             if Uncalculated in map(type, row):
                 row = self._without_formulas(row)
             if len(row) < width:
-                if row == ["```"]:  # ends what was copied from a chat or a README
+                if row == ["```"]:  # the end of a Markdown code block that the table was copied from
                     continue
                 if whole:
                     raise DatasetError(
@@ -221,16 +243,17 @@ class Table:
                 del row[width:]
             count += 1
             yield line, list(map(_unquoted, row)) if self._quoted else row
-        self._count = count
+        self._row_count = count
 
     def say(self) -> None:
-        """Log a line on what is unusual, if all rows were read."""
+        """Log how the table was interpreted, if that is unusual and all rows have been read."""
         where = f" from line {self.first_line}" if self.first_line != 2 else ""
-        if self._count is not None and (where or self._form or self.notes):
-            rows = f"{self.path.name}: {counted(self._count, 'row')}{where}{self._form}"
+        if self._row_count is not None and (where or self._format_note or self.notes):
+            rows = f"{self.path.name}: {counted(self._row_count, 'row')}{where}{self._format_note}"
             _say_once(self.path.absolute(), "; ".join([rows, *self.notes]))
 
     def _without_formulas(self, row: list[str]) -> list[str]:
+        """Return the row with uncalculated formulas blanked. In a column that is read, they are an error."""
         for column, cell in zip(self.columns, row, strict=False):
             if isinstance(cell, Uncalculated) and column and column not in self.unread:
                 raise DatasetError(
@@ -246,29 +269,29 @@ class Sheet:
 
     Attributes:
         path: the file.
-        name: of the sheet; empty unless the file has several.
-        rows: reads all rows with any text.
-        forms: the ways in which it may be read.
+        name: the sheet's name, or empty unless the file has several sheets.
+        rows: a function that reads all non-empty rows.
+        forms: the ways to read it: one for a workbook's sheet, and one per dialect for CSV.
     """
 
     path: Path
     name: str
     rows: Callable[[], Rows]
-    forms: _Forms
+    forms: _Readers
 
     @property
     def place(self) -> str:
-        """File and sheet, for messages."""
+        """The file and the sheet, for messages."""
         return f"{self.path} {_in_sheet(self.name)}".rstrip()
 
     def table(self, names: Names) -> Table:
-        """As :func:`open_table` finds it."""
-        table = _table(self.path, names, self.forms)
+        """Find the table in this sheet, as :func:`open_table` does in a file."""
+        table = _best_table(self.path, names, self.forms)
         table.place = self.place
         return table
 
     def lines(self) -> int:
-        """How many lines a CSV file has, with the empty ones at its end; 0 of a workbook."""
+        """Return the number of lines of a CSV file, including empty ones. For a workbook, return 0."""
         with contextlib.suppress(DatasetError):
             return len(read_text(self.path).splitlines()) if len(self.forms) > 1 else 0
         return 0
@@ -276,11 +299,11 @@ class Sheet:
 
 @contextlib.contextmanager
 def open_table(path: Path, names: Names) -> Iterator[Table]:
-    """Find the table in a CSV file or an Excel workbook; at the end, a line on what is unusual is logged.
+    """Open the table in a CSV file or an Excel workbook. Anything unusual about it is logged on closing.
 
-    CSV may be in UTF-8, UTF-16 or UTF-32 and separated by commas, semicolons, tabs or ``|``. The names of the
-    columns are in the row that has the most known ones, mostly the first. Bytes that are no UTF-8 pass
-    (surrogateescape): files may have such names.
+    CSV may be in UTF-8, UTF-16 or UTF-32 and separated by commas, semicolons, tabs or ``|``. The header is
+    the row with the most known column names. Invalid UTF-8 is preserved (surrogateescape), because file
+    names may contain it.
 
     Args:
         path: the file.
@@ -290,14 +313,15 @@ def open_table(path: Path, names: Names) -> Iterator[Table]:
         DatasetError: the file is no table, openpyxl is missing, several sheets may be meant, or a known
             column is there twice.
     """
-    with _opened(path) as (forms, _):
-        yield (table := _table(path, names, forms))
+    with _open_readers(path) as (forms, _):
+        table = _best_table(path, names, forms)
+        yield table
         table.say()
 
 
 @contextlib.contextmanager
 def open_sheets(path: Path) -> Iterator[list[Sheet]]:
-    """The sheets of a file whose columns are not known.
+    """Open all sheets of a file, without looking for known columns.
 
     CSV is one sheet without a name. Its separator is the one that gives the most words in one row.
 
@@ -305,55 +329,57 @@ def open_sheets(path: Path) -> Iterator[list[Sheet]]:
         DatasetError: the file is no table, or openpyxl is missing.
     """
 
-    def words(read: Callable[[], Rows]) -> tuple[int, int]:
+    def most_words_in_a_row(read: Callable[[], Rows]) -> tuple[int, int]:
         best = 0, 0
         with contextlib.suppress(DatasetError):  # raised again when all rows are read
             for _, row in islice(read(), _FIRST_ROWS):
                 if any(cell.strip().count("\t") > 1 for cell in row):
-                    continue  # the tabs separate, whatever signs the texts between them have
-                best = max(best, (sum(cell.lower() != cell.upper() for cell in row), len(row)))
+                    continue  # the real separator is the tab
+                word_count = sum(cell.lower() != cell.upper() for cell in row)
+                best = max(best, (word_count, len(row)))
         return best
 
-    with _opened(path) as (forms, sheets):
+    with _open_readers(path) as (forms, sheets):
         if sheets:
             yield [Sheet(path, name, form[1], [form]) for name, form in zip(sheets, forms, strict=True)]
         else:
-            yield [Sheet(path, "", max((read for _, read in forms), key=words), forms)]
+            best_reader = max((read for _, read in forms), key=most_words_in_a_row)
+            yield [Sheet(path, "", best_reader, forms)]
 
 
 @contextlib.contextmanager
-def _opened(path: Path) -> Iterator[tuple[_Forms, list[str]]]:
-    """The ways to read a file and, if they are the sheets of a workbook, the names of these."""
+def _open_readers(path: Path) -> Iterator[tuple[_Readers, list[str]]]:
+    """Open a file, and yield the ways to read it and the names of its sheets (none for CSV)."""
     with path.open("rb") as raw:
-        start = raw.read(_START)
+        start = raw.read(_SNIFFED_BYTES)
     if start.startswith(_ZIP):
         sheets = _sheets(path)
         yield [(_in_sheet(name), partial(iter, rows)) for name, rows in sheets.items()], list(sheets)
         return
-    encoding = _encoding(path, start, DatasetError)
+    encoding = _detect_encoding(path, start, DatasetError)
     with path.open(newline="", encoding=encoding, errors="surrogateescape") as handle:
 
-        def read(separator: str, blanks: bool) -> Rows:
+        def read(separator: str, skip_spaces: bool) -> Rows:
             handle.seek(0)
             yield from _rows(
-                path, csv.reader(handle, delimiter=separator, skipinitialspace=blanks, strict=True)
+                path, csv.reader(handle, delimiter=separator, skipinitialspace=skip_spaces, strict=True)
             )
 
-        yield [(how, partial(read, *form)) for form, how in _FORMS.items()], []
+        yield [(description, partial(read, *dialect)) for dialect, description in _CSV_DIALECTS.items()], []
 
 
 def _unquoted(cell: str) -> str:
-    """The text of a cell without blanks and one pair of quotation marks around it."""
+    """Strip the whitespace and one pair of quotation marks around a cell."""
     text = cell.strip()
     return text[1:-1] if len(text) > 1 and text[0] == text[-1] == '"' else text
 
 
-def _encoding(path: Path, start: bytes, error: type[CoConError]) -> str:
-    """The encoding of a file that begins so: that of its mark, or UTF-8 unless it cannot be."""
-    for mark, encoding in _MARKS.items():
+def _detect_encoding(path: Path, start: bytes, error: type[CoConError]) -> str:
+    """Guess the encoding of a file from its first bytes, ``start``."""
+    for mark, encoding in _BYTE_ORDER_MARKS.items():
         if start.startswith(mark):
             return encoding
-    # In UTF-16, letters of English have a zero on one side.
+    # In UTF-16, every other byte of ASCII text is zero.
     zeros = start[::2].count(0), start[1::2].count(0)
     if start.startswith(_OLD_EXCEL):
         raise error(
@@ -366,96 +392,124 @@ def _encoding(path: Path, start: bytes, error: type[CoConError]) -> str:
     return "utf-16-be" if zeros[0] else "utf-16-le"
 
 
-def _table(path: Path, names: Names, forms: _Forms) -> Table:
-    """The table in that form in which it has the most known columns."""
-    tops = [_top(read(), names) for _, read in forms]
-    best = max(tops, key=itemgetter(0))
-    (known, *_), line, columns = best
-    how, read = forms[tops.index(best)]
-    others = {other for (other, _), top in zip(forms, tops, strict=True) if top[0] == best[0]} - {how}
-    if others and known > 1:
+class _Header(NamedTuple):
+    """A row that may hold the names of the columns.
+
+    Attributes:
+        score: higher for a likelier header. It consists of the number of known names, the number of filled
+            cells if no name is known, and minus the number of cells that begin with a space.
+        line: the row's line number.
+        columns: its cells.
+    """
+
+    score: tuple[int, int, int]
+    line: int
+    columns: list[str]
+
+    @property
+    def has_several_known_names(self) -> bool:
+        return self.score[0] > 1
+
+
+def _best_table(path: Path, names: Names, forms: _Readers) -> Table:
+    """Return the table of the dialect or sheet that has the most known columns."""
+    candidates = [(_find_header(read(), names), description, read) for description, read in forms]
+    best, description, read = max(candidates, key=lambda candidate: candidate[0].score)
+    tied = {other for header, other, _ in candidates if header.score == best.score} - {description}
+    if tied and best.has_several_known_names:
         raise DatasetError(
-            f"{path} has several tables: {' and '.join([how, *sorted(others)])}", "delete all but one of them"
+            f"{path} has several tables: {' and '.join([description, *sorted(tied)])}",
+            "delete all but one of them",
         )
-    table = Table(path, names, line, columns, dropwhile(lambda row: row[0] <= line, read()), how)
-    sheets = (other for (other, _), top in zip(forms, tops, strict=True) if top[0][0] > 1)
-    table.notes += [
-        f"the table {other} is not read" for other in sheets if other not in (how, *_FORMS.values())
-    ]
+    rows = dropwhile(lambda row: row[0] <= best.line, read())
+    table = Table(path, names, best.line, best.columns, rows, description)
+    for header, other, _ in candidates:
+        is_other_sheet = other != description and other not in _CSV_DIALECTS.values()
+        if is_other_sheet and header.has_several_known_names:
+            table.notes.append(f"the table {other} is not read")
     return table
 
 
-def _top(rows: Rows, names: Names) -> tuple[tuple[int, int, int], int, list[str]]:
-    """The row with the names of the columns, after a measure to compare it with: the most known ones.
-
-    Of several, it is the one with the fewest blanks before a name; without a known one, that with most cells.
-    """
-    name_of = {look_alike(each): name for name, others in names.items() for each in (name, *others)}
-    best: tuple[tuple[int, int, int], int, list[str]] = (0, 0, 0), 1, []
+def _find_header(rows: Rows, names: Names) -> _Header:
+    """Return the likeliest header among the first rows."""
+    canonical_names = {
+        look_alike(spelling): name for name, synonyms in names.items() for spelling in (name, *synonyms)
+    }
+    best = _Header(score=(0, 0, 0), line=1, columns=[])
     with contextlib.suppress(DatasetError):  # raised again when all rows are read
         for line, row in islice(rows, _FIRST_ROWS):
-            known = len({name_of.get(look_alike(_unquoted(cell))) for cell in row} - {None})
-            cells = 0 if known else sum(map(bool, row))
-            measure = known, cells, -sum(cell[:1].isspace() for cell in row)
-            if measure > best[0]:
-                best = measure, line, row
+            known_names = {canonical_names.get(look_alike(_unquoted(cell))) for cell in row} - {None}
+            filled_cells = 0 if known_names else sum(map(bool, row))
+            indented_cells = sum(cell[:1].isspace() for cell in row)
+            score = (len(known_names), filled_cells, -indented_cells)
+            if score > best.score:
+                best = _Header(score, line, row)
     return best
 
 
 def _rows(path: Path, reader: Any) -> Rows:
-    """The rows of a CSV file that have any text, with the line on which each begins."""
-    begin = 1
+    """Yield the non-empty rows of a CSV reader, each with the line on which it begins."""
+    line = 1
     try:
         for row in reader:
             if row and (row[0].strip() or "".join(row).strip()):
-                yield begin, row
-            begin = reader.line_num + 1
+                yield line, row
+            line = reader.line_num + 1
     except UnicodeDecodeError:
-        raise DatasetError(f"{path}, line {begin}: a character is cut", "save it as CSV in UTF-8") from None
+        raise DatasetError(f"{path}, line {line}: a character is cut", "save it as CSV in UTF-8") from None
     except csv.Error as error:
-        fault, hint = str(error), "correct the line"
+        fault = str(error)
+        hint = "correct the line"
         if "unexpected end" in fault:
-            fault, hint = "a quotation mark is never closed", "close it, or write it twice if it is a letter"
+            fault = "a quotation mark is never closed"
+            hint = "close it, or write it twice if it is a letter"
         elif "field limit" in fault:
             fault = f"a cell has more than {csv.field_size_limit():,} characters"
             hint = "a quotation mark that is not closed makes such a cell"
-        raise DatasetError(f"{path}, line {begin}: {fault}", hint) from None
+        raise DatasetError(f"{path}, line {line}: {fault}", hint) from None
 
 
 def _sheets(path: Path) -> dict[str, list[tuple[int, list[str]]]]:
-    """The rows of the sheets of an Excel workbook that have any text; an only one needs no name."""
-    full = {name: rows for name, rows in read_sheets(path).items() if rows}
-    return full if len(full) > 1 else {"": next(iter(full.values()), [])}
+    """Return the rows of a workbook's non-empty sheets by name. A single sheet gets the empty name."""
+    sheets = {name: rows for name, rows in read_sheets(path).items() if rows}
+    if len(sheets) > 1:
+        return sheets
+    return {"": next(iter(sheets.values()), [])}
 
 
 def _in_sheet(name: str) -> str:
-    return name and f"in the sheet '{name}'"
+    return f"in the sheet '{name}'" if name else ""
 
 
 def cell_text(cell: str) -> str:
-    """The text of a cell; columns of a fixed width are filled with blanks or zero bytes."""
+    """Return the text of a cell without the spaces or zero bytes that pad fixed-width columns."""
     return cell.replace("\0", "").strip()
 
 
 def check_text(text: str, column: str, where: str) -> None:
-    """Reject what stands for no text: bytes in another encoding, and the errors of spreadsheets.
+    """Check that a cell holds real text.
+
+    Args:
+        text: the content of the cell.
+        column: the name of its column, for the message.
+        where: its file and line, for the message.
 
     Raises:
-        DatasetError: with the column and the line.
+        DatasetError: the cell is not UTF-8, or is a spreadsheet's error such as ``#N/A``.
     """
-    if _NO_VALUE.fullmatch(text):
+    if _SPREADSHEET_ERROR.fullmatch(text):
         raise DatasetError(
             f"{where}: the {column} '{text}' is a spreadsheet's error, no text",
             "correct the cell, or empty it",
         )
-    if (plain := from_latin_1(text)) != text:
+    if (decoded := from_latin_1(text)) != text:
         raise DatasetError(
-            f"{where}: the {column} '{plain}' is not written in UTF-8",
+            f"{where}: the {column} '{decoded}' is not written in UTF-8",
             "save the table in UTF-8; Excel calls it 'CSV UTF-8'",
         )
 
 
 @cache
 def _say_once(path: Path, text: str) -> None:
-    """A command may read a table several times; ``path`` tells equal lines of different tables apart."""
+    """Log a text once per table, although a command may read the table several times."""
     log.info("%s", text)

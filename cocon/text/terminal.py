@@ -1,4 +1,4 @@
-"""Text for people at a terminal: safe to print whatever names it has, tables in columns, lengths of time."""
+"""Terminal output: escaping of unsafe characters, aligned tables and readable durations."""
 
 import contextlib
 import re
@@ -7,14 +7,14 @@ from collections.abc import Iterator, Sequence
 from typing import TextIO
 
 #: control characters, line separators, overrides of the writing direction, bytes that are no UTF-8
-_HIDDEN = re.compile("[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]")
+_UNPRINTABLE = re.compile("[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]")
 #: the name of standard output in errors
 STDOUT = "standard output"
-_SHORT = {"\t": r"\t", "\n": r"\n", "\r": r"\r"}
+_SHORT_ESCAPES = {"\t": r"\t", "\n": r"\n", "\r": r"\r"}
 
 
 def printable(text: object, keep: str = "") -> str:
-    r"""The text with every character that a terminal would not show as itself escaped.
+    r"""Escape every character that a terminal would not show as itself.
 
     Control characters become ``\x1b`` and the like, bytes of a file name that are no UTF-8 become ``\xff``.
     Everything else is unchanged, in any script.
@@ -23,33 +23,37 @@ def printable(text: object, keep: str = "") -> str:
         text: for instance the name of a file.
         keep: characters that are not escaped, for instance the line ends of a table.
     """
-    return _HIDDEN.sub(lambda found: found[0] if found[0] in keep else _escaped(found[0]), str(text))
+    return _UNPRINTABLE.sub(lambda match: match[0] if match[0] in keep else _escaped(match[0]), str(text))
 
 
 def say(text: object, file: TextIO | None = None) -> None:
-    """Print lines at once, each character printable; on standard output unless ``file`` is given."""
-    with _named():
+    """Print a text with unsafe characters escaped, and flush. ``file`` defaults to standard output."""
+    with _naming_stdout_in_errors():
         print(printable(text, keep="\n"), file=sys.stdout if file is None else file, flush=True)
 
 
 def aligned(rows: Sequence[Sequence[str]], left: int = 1) -> str:
-    """Lines of a table: the first ``left`` columns are flush left, the others right."""
+    """Format rows as a table. The first ``left`` columns are aligned left, and the others right."""
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    lines = (
-        [f"{cell:{'<' if at < left else '>'}{widths[at]}}" for at, cell in enumerate(row)] for row in rows
-    )
-    return "\n".join("  ".join(line).rstrip() for line in lines)
+    lines = []
+    for row in rows:
+        cells = []
+        for column, cell in enumerate(row):
+            alignment = "<" if column < left else ">"
+            cells.append(f"{cell:{alignment}{widths[column]}}")
+        lines.append("  ".join(cells).rstrip())
+    return "\n".join(lines)
 
 
 def flush() -> None:
-    """Flush standard output; an error names it."""
-    with _named():
+    """Flush standard output. If that fails, the error names the stream."""
+    with _naming_stdout_in_errors():
         if sys.stdout is not None:
             sys.stdout.flush()
 
 
 @contextlib.contextmanager
-def _named() -> Iterator[None]:
+def _naming_stdout_in_errors() -> Iterator[None]:
     try:
         yield
     except OSError as error:
@@ -61,11 +65,11 @@ def _escaped(character: str) -> str:
     code = ord(character)
     if 0xDC80 <= code <= 0xDCFF:  # surrogateescape: a byte that is no UTF-8
         code -= 0xDC00
-    return _SHORT.get(character) or (f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}")
+    return _SHORT_ESCAPES.get(character) or (f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}")
 
 
 def duration(seconds: float) -> str:
-    """A length of time in its two largest units."""
+    """Format a duration in at most two units, such as ``3 min 20 s``."""
     if seconds < 60:
         return f"{seconds:.1f} s" if seconds < 10 else f"{seconds:.0f} s"
     minutes = round(seconds / 60)

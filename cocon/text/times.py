@@ -1,4 +1,4 @@
-"""Times in a recording as people and annotation tools write them."""
+"""Parses and formats times within a recording, as people and annotation tools write them."""
 
 import re
 
@@ -11,36 +11,40 @@ _WITH_UNITS = re.compile(
     rf"(?:({_NUMBER}) ?h ?)?(?:({_NUMBER}) ?m(?:in)? ?)?(?:({_NUMBER}) ?s(?:ec(?:ond)?s?)?|({_NUMBER}) ?ms)?",
     re.ASCII,
 )
-_LONGEST = 40
+_MAX_CHARACTERS = 40
 
 
 def parse_time(text: str, unit: float = 1.0) -> float:
-    """The seconds of ``62.5``, ``62,5``, ``1:02.5``, ``0:01:02.5`` or ``1m 2.5s``.
+    """Convert a time such as ``62.5``, ``62,5``, ``1:02.5``, ``0:01:02.5`` or ``1m 2.5s`` to seconds.
 
     Args:
         text: a time from the beginning of a recording, or a duration.
-        unit: seconds that a bare number counts.
+        unit: the length in seconds of the unit in which a bare number is given.
 
     Raises:
         ValueError: the text is no time, or a negative one.
     """
-    plain = " ".join(text.lower().split()).removeprefix("+") if len(text) < _LONGEST else ""
-    if re.fullmatch(_NUMBER, plain, re.ASCII):
-        return _number(plain) * unit
-    if clock := _CLOCK.fullmatch(plain):
+    normalised = " ".join(text.lower().split()).removeprefix("+") if len(text) < _MAX_CHARACTERS else ""
+    if re.fullmatch(_NUMBER, normalised, re.ASCII):
+        return _number(normalised) * unit
+    if clock := _CLOCK.fullmatch(normalised):
         days, hours, minutes, seconds = map(_number, clock.groups()[:4])
-        if clock[5] and clock[2]:
-            hours = hours % 12 + 12 * (clock[5] == "p")
-        if clock[2] or not clock[5]:
+        has_hours = bool(clock[2])
+        am_or_pm = clock[5]
+        if am_or_pm and has_hours:
+            hours %= 12
+            if am_or_pm == "p":
+                hours += 12
+        if has_hours or not am_or_pm:
             return ((days * 24 + hours) * 60 + minutes) * 60 + seconds
-    if plain and (parts := _WITH_UNITS.fullmatch(plain)):
+    if normalised and (parts := _WITH_UNITS.fullmatch(normalised)):
         hours, minutes, seconds, milliseconds = map(_number, parts.groups())
         return (hours * 60 + minutes) * 60 + seconds + milliseconds / 1000
     raise ValueError(f"'{text}' is not a time")
 
 
 def timestamp(seconds: float) -> str:
-    """``hh:mm:ss.mmm``."""
+    """Format seconds as ``hh:mm:ss.mmm``."""
     minutes, milliseconds = divmod(round(max(seconds, 0) * 1000), 60_000)
     return f"{minutes // 60:02d}:{minutes % 60:02d}:{milliseconds / 1000:06.3f}"
 

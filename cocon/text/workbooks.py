@@ -10,19 +10,19 @@ from typing import Any
 from cocon.errors import DatasetError
 from cocon.installation import how_to_install
 
-#: scripts ask for this, and store 0 or nothing as the value of a formula
+#: Scripts that write workbooks set this flag, and store 0 or nothing as the value of a formula.
 _NOT_CALCULATED = re.compile(rb'fullCalcOnLoad="(1|true)"')
-_DAY = 86_400  # s
+_SECONDS_PER_DAY = 86_400
 
 
 class Uncalculated(str):
-    """Stands for a formula whose value the workbook does not hold; the text is its cell, as ``B4``."""
+    """A placeholder for a formula without a stored value. Its text is the cell's address, such as ``B4``."""
 
 
 def read_sheets(path: Path) -> dict[str, list[tuple[int, list[str]]]]:
-    """The rows with any text and their numbers, by the name of each visible sheet.
+    """Return the non-empty rows of each visible sheet by its name, as row numbers and cells.
 
-    A cell that is merged over several rows stands in each of them.
+    A cell that is merged over several rows is repeated in each of them.
 
     Raises:
         DatasetError: openpyxl is missing, or the file is no workbook.
@@ -37,7 +37,7 @@ def read_sheets(path: Path) -> dict[str, list[tuple[int, list[str]]]]:
     try:
         with path.open("rb") as handle, warnings.catch_warnings():
             warnings.simplefilter("ignore")  # about styles
-            # The read-only mode knows no merged cells, and only the other one gives formulas.
+            # One load gives either values or formulas. The read-only mode would not show merged cells.
             values = openpyxl.load_workbook(handle, data_only=True)
             formulas = openpyxl.load_workbook(handle, read_only=True)
             with zipfile.ZipFile(handle) as archive:
@@ -53,16 +53,23 @@ def read_sheets(path: Path) -> dict[str, list[tuple[int, list[str]]]]:
 
 
 def _rows(sheet: Any, formulas: Any, stale: bool) -> list[tuple[int, list[str]]]:
+    """Return the non-empty rows of a sheet, as row numbers and cells.
+
+    Args:
+        sheet: the sheet, loaded with values.
+        formulas: the same sheet, loaded with formulas.
+        stale: whether the workbook asks for recalculation, so that a formula's 0 is no real value.
+    """
     formulas.reset_dimensions()  # some programs declare too small a range
     rows: dict[int, dict[int, str]] = {}
     filled = [cell for row in formulas.iter_rows() for cell in row if cell.value is not None]
-    cells = [sheet.cell(written.row, written.column) for written in filled]
-    typed = _typed_as_minutes(cells)
-    for written, cell in zip(filled, cells, strict=True):
+    cells = [sheet.cell(formula_cell.row, formula_cell.column) for formula_cell in filled]
+    minute_times = _typed_as_minutes(cells)
+    for formula_cell, cell in zip(filled, cells, strict=True):
         # A formula that gives an empty text has the type of a text.
-        unknown = cell.data_type == "n" and (cell.value is None or (stale and cell.value == 0))
-        shown = typed.get(cell.coordinate) or _as_shown(cell)
-        text = Uncalculated(cell.coordinate) if written.data_type == "f" and unknown else shown
+        lacks_value = cell.data_type == "n" and (cell.value is None or (stale and cell.value == 0))
+        shown = minute_times.get(cell.coordinate) or _as_shown(cell)
+        text = Uncalculated(cell.coordinate) if formula_cell.data_type == "f" and lacks_value else shown
         if text:
             rows.setdefault(cell.row, {})[cell.column] = text
     for merged in sheet.merged_cells.ranges:
@@ -75,23 +82,30 @@ def _rows(sheet: Any, formulas: Any, stale: bool) -> list[tuple[int, list[str]]]
 
 
 def _typed_as_minutes(cells: list[Any]) -> dict[str, str]:
-    """The times that were typed as minutes and seconds, by their cells.
+    """Return ``m:ss`` by cell address for the times that were meant as minutes and seconds.
 
-    Excel takes 1:30 for hours and minutes; who types it into a table of videos does not. Such times show no
-    seconds, and have none: if one of them has, all are true times in a short format.
+    Excel reads 1:30 as hours and minutes, but in a table of videos it means 90 seconds. Such cells have a
+    format without seconds. If any of them has seconds in its value, they are all taken as true times.
     """
-    hours = {
+    times = {
         cell.coordinate: (_seconds(cell.value), cell.number_format.lower())
         for cell in cells
         if isinstance(cell.value, datetime.time | datetime.timedelta) and "h" in cell.number_format.lower()
     }
-    short = {place: seconds for place, (seconds, form) in hours.items() if "s" not in form}
-    if not short or any(seconds % 60 for seconds in short.values()):
+    without_seconds = {
+        address: seconds for address, (seconds, time_format) in times.items() if "s" not in time_format
+    }
+    if not without_seconds or any(seconds % 60 for seconds in without_seconds.values()):
         return {}
     # From 24:00 on, Excel shows what was typed with seconds.
-    long = {place: seconds for place, (seconds, _) in hours.items() if seconds >= _DAY and not seconds % 60}
+    over_a_day = {
+        address: seconds
+        for address, (seconds, _) in times.items()
+        if seconds >= _SECONDS_PER_DAY and not seconds % 60
+    }
     return {
-        place: "{}:{:02}".format(*divmod(int(seconds) // 60, 60)) for place, seconds in (short | long).items()
+        address: "{}:{:02}".format(*divmod(int(seconds) // 60, 60))
+        for address, seconds in (without_seconds | over_a_day).items()
     }
 
 
@@ -102,12 +116,13 @@ def _seconds(value: datetime.time | datetime.timedelta) -> float:
 
 
 def _as_shown(cell: Any) -> str:
-    """The text of a cell: 1 for 1.0, 007 with its zeros, a day without its hour."""
-    value, form = cell.value, cell.number_format.lower()
+    """Return a cell as Excel shows it: 1 for 1.0, 007 with its zeros, a date without a time."""
+    value = cell.value
+    number_format = cell.number_format.lower()
     if isinstance(value, datetime.datetime) and value.time() == datetime.time():
         value = value.date()
     if isinstance(value, float) and value.is_integer():
         value = int(value)
-    if type(value) is int and not form.strip("0"):
-        return str(value).zfill(len(form))
+    if type(value) is int and not number_format.strip("0"):
+        return str(value).zfill(len(number_format))
     return "" if value is None else str(value)

@@ -34,7 +34,7 @@ def test_pinned_digits_are_those_in_the_name():
 def test_openmmlab_has_other_addresses_for_files_with_a_whole_hash(server, monkeypatch):
     host = server.add("/other" + PATH, CONTENT).removesuffix("/other" + PATH)
     monkeypatch.setattr("cocon.files.weights._OPENMMLAB", f"{host}/gone")
-    monkeypatch.setattr("cocon.files.weights._LIKE_OPENMMLAB", (f"{host}/other",))
+    monkeypatch.setattr("cocon.files.weights._OPENMMLAB_MIRRORS", (f"{host}/other",))
     digits = hashlib.sha256(CONTENT).hexdigest()
     monkeypatch.setitem(WEIGHTS, "toy", Weights(f"{host}/gone{PATH}", digits[:8]))
     with pytest.raises(AssetError, match="no address has"):
