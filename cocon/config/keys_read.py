@@ -32,6 +32,12 @@ Document = dict[str, Any]
 RUNNING: frozenset[str] = frozenset({*Running.model_fields, *Probing.model_fields})
 """Keys that set how a training runs and do not change its result."""
 
+WITHOUT_GLOBAL_BATCH: Document = {
+    "pretraining.stage1.global_batch_size": None,
+    "pretraining.stage2.global_batch_size": None,
+}
+"""What a training was made with whose record or checkpoint lacks these keys."""
+
 
 class Learning(Protocol):
     """The sections that pretraining depends on: of a recipe, or of ``cocon pretrain --settings``."""
@@ -122,10 +128,12 @@ def pretraining_settings(
     """
     settings = learning.pretraining
     idle = {*RUNNING, *settings.idle, "stage1", "stage2", "loss", "augmentation"}
-    if processes == 1:
+    global_batch = getattr(settings, stage).global_batch_on(processes)
+    if processes == 1 and not global_batch:
         idle |= {"sync_batch_norm"}
     document = values_of(settings, idle)
     document[stage] = values_of(getattr(settings, stage), getattr(settings, stage).idle)
+    document[stage]["global_batch_size"] = global_batch
     if stage == "stage2" and preset in WITHOUT_STAGE1:
         length = values_of(settings.stage1, settings.stage1.idle)
         document["stage1"] = {key: length[key] for key in ("epochs", "steps", "min_epochs") if key in length}
@@ -136,6 +144,19 @@ def pretraining_settings(
         **network_settings(learning.network, views),
         "pretraining": document,
     }
+
+
+def process_settings(settings: Pretraining, stage: str, processes: int) -> Document:
+    """Return the number of processes if the result of a stage depends on it, and nothing otherwise.
+
+    Args:
+        settings: the section ``pretraining``.
+        stage: ``stage1`` or ``stage2``.
+        processes: the number of processes that train together.
+    """
+    if getattr(settings, stage).global_batch_on(processes) and not settings.sync_batch_norm:
+        return {}
+    return {"processes": processes}
 
 
 def pooling(learning: Learning, preset: str, views: Sequence[str]) -> Document:

@@ -153,7 +153,9 @@ def check_batches(
     candidates = pretraining_videos(videos, split)
     if pretraining.reads_labels:
         choosing_videos(videos, Selection([v.id for v in candidates], [], {}), pretraining.best_videos, seed)
-    batches = {stage: count * getattr(pretraining, stage).batch_size for stage, count in processes.items()}
+    batches = {
+        stage: getattr(pretraining, stage).contrasted_clips(count) for stage, count in processes.items()
+    }
     if len(candidates) > _PLENTY * max(batches.values()):
         return
     held_out = _held_out_groups(candidates, pretraining.validation_fraction, seed)
@@ -161,9 +163,10 @@ def check_batches(
     for stage, batch in batches.items():
         if left < batch:
             without = f", {len(candidates) - left} held out," if held_out else ""
+            key = "global_batch_size" if getattr(pretraining, stage).global_batch_size else "batch_size"
             raise DatasetError(
                 f"{left} training videos{without} do not fill one batch of {batch} clips",
-                f"lower pretraining.{stage}.batch_size, use fewer processes, or add videos",
+                f"lower pretraining.{stage}.{key}, use fewer processes, or add videos",
             )
 
 

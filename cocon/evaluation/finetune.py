@@ -36,7 +36,7 @@ from cocon.training.log import Reporter, write_log
 from cocon.training.loggers import Loggers, Run
 from cocon.training.loop import Loop, RunContext
 from cocon.training.network_file import changed_normalisation, load_network
-from cocon.training.schedule import Schedule
+from cocon.training.schedule import Schedule, depends_on_length
 from cocon.training.seeds import derived_seed
 from cocon.training.state import RunState
 from cocon.training.switches import Switches
@@ -219,6 +219,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         _description(job, clip, shards, labels, split.classes),
         settings.keep_checkpoints,
         defaults_of() | flat(training_settings(type(settings)()), "finetune."),
+        extendable=[] if depends_on_length(settings.schedule, settings.milestones) else ["finetune"],
     )
     with state.locked():
         reporter = Reporter(f"{job.row} {info.pretraining} {job.view} split {job.split}")
@@ -246,7 +247,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         save_classifier(job.output.with_suffix(".safetensors"), classifier, trained)
         scores = ClassScores.of(task, split, test, probabilities_NC)
         result = write_result(scores, job.output, job.settings.bootstrap)
-        state.remove()
+        state.finish()
     return result
 
 

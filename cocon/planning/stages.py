@@ -295,5 +295,6 @@ class Plan:
 
 def _steps(videos: int, section: Stage | Finetune, processes: int = 1) -> int:
     """Steps of an epoch; one where the videos do not fill a batch, which the training itself rejects."""
-    batches = videos // (section.batch_size * processes)
+    clips = section.contrasted_clips(processes) if isinstance(section, Stage) else section.batch_size
+    batches = videos // clips
     return max(1, math.ceil(batches / section.accumulate))

@@ -63,6 +63,11 @@ def likeness(networks: Mapping[str, ViewNetwork], clips: ClipDataset, batch_size
     return row
 
 
+def without_collapse_figures(row: Row) -> Row:
+    """Return a row of the log without the results of :func:`terms_at_chance` and :func:`likeness`."""
+    return {name: value for name, value in row.items() if not name.startswith(("chance/", "alike/"))}
+
+
 def findings(preset: str, row: Row) -> list[str]:
     """What the last row of a log says against the encoders, and what to try; nothing if all is well."""
     found = []

@@ -67,6 +67,16 @@ class World:
             distributed.all_reduce(values)
         return values / self.size
 
+    def average_gradients(self, parameters: Iterable[Tensor]) -> None:
+        """Replace each gradient by its mean over all processes, in one exchange."""
+        if self.size == 1:
+            return
+        gradients = [parameter.grad for parameter in parameters if parameter.grad is not None]
+        means = self.mean(torch.cat([gradient.flatten() for gradient in gradients]))
+        sizes = [gradient.numel() for gradient in gradients]
+        for gradient, mean in zip(gradients, means.split(sizes), strict=True):
+            gradient.copy_(mean.view_as(gradient))
+
     def gather(self, value: Any) -> list[Any]:
         """The value of every process, by rank; anything that can be pickled."""
         if self.size == 1:

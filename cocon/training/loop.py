@@ -9,7 +9,6 @@ import math
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
-from itertools import islice
 from pathlib import Path
 from signal import Signals
 from time import perf_counter
@@ -20,6 +19,7 @@ from torch import nn
 from torch.utils.data import Dataset
 
 from cocon.config.schema import Training
+from cocon.data.clips import Key
 from cocon.data.loader import EpochBatches, Loader, steps_per_epoch, workers_watched
 from cocon.errors import CheckpointError
 from cocon.files.checked import reading
@@ -32,7 +32,7 @@ from cocon.training.log import Reporter, Row, timing_row
 from cocon.training.loggers import Loggers
 from cocon.training.schedule import Schedule
 from cocon.training.state import RunState
-from cocon.training.step import BatchT, Optimisation, StepValues, TrainingDivergedError
+from cocon.training.step import BatchT, Optimisation, StepValues, TrainingDivergedError, in_groups
 from cocon.training.switches import Switches
 
 _LOG_SECONDS = 1.0  # between two rows about single steps
@@ -60,6 +60,18 @@ class RunContext:
     loggers: Loggers
 
 
+@dataclass(frozen=True)
+class _SplitBatches:
+    """Cuts the clips of each loss into batches, so that a worker never holds more than ``batch_size``."""
+
+    order: EpochBatches
+    batch_size: int
+
+    def __iter__(self) -> Iterator[list[Key]]:
+        for keys in self.order:
+            yield from in_groups(keys, self.batch_size)
+
+
 class Loop(Optimisation[BatchT]):
     """The training loop: epochs and steps, with checkpoints, signals, schedule, logs and divergence checks.
 
@@ -74,7 +86,8 @@ class Loop(Optimisation[BatchT]):
         section: name of these settings, for hints.
         schedule: the learning rate, and the number of epochs.
         batch_size: clips per batch and process.
-        accumulate: batches per step.
+        accumulate: losses whose gradients are averaged in a step.
+        batches_per_loss: batches of this process that enter one loss.
         workers: processes that load batches; 0: this one.
         per_video: clips of a video in a batch.
         stage: of a pretraining, for hints; empty: this is a fine-tuning.
@@ -93,13 +106,15 @@ class Loop(Optimisation[BatchT]):
         schedule: Schedule,
         batch_size: int,
         accumulate: int,
+        batches_per_loss: int = 1,
         workers: int,
         per_video: int = 1,
         stage: str = "",
         keep_best: Literal["first", "last"] | None = None,
     ) -> None:
         world, videos = context.world, len(clips)  # type: ignore[arg-type]
-        steps = steps_per_epoch(videos, batch_size, accumulate=accumulate, size=world.size)
+        clips_per_loss = batch_size * batches_per_loss
+        steps = steps_per_epoch(videos, clips_per_loss, accumulate=accumulate, size=world.size)
         super().__init__(
             module,
             world,
@@ -109,6 +124,7 @@ class Loop(Optimisation[BatchT]):
             schedule=schedule,
             steps=steps,
             accumulate=accumulate,
+            batches_per_loss=batches_per_loss,
         )
         self._job = f"jobs.pretrain_{stage}" if stage else "jobs.finetune"
         self._batch_key = ".".join(filter(None, [section, stage, "batch_size"]))
@@ -117,10 +133,11 @@ class Loop(Optimisation[BatchT]):
         self.keep_best, self.best_metric = keep_best, math.inf
         self._unwritten_best: dict[str, Any] | None = None
         self.order = EpochBatches(
-            videos, batch_size, seed=self.seed, rank=world.rank, size=world.size, per_video=per_video
+            videos, clips_per_loss, seed=self.seed, rank=world.rank, size=world.size, per_video=per_video
         )
-        self.workers = min(workers, steps * accumulate)
-        self.loader = Loader(clips, self.order, workers=self.workers, pin=self.switches.pinned)
+        self.workers = min(workers, steps * accumulate * batches_per_loss)
+        batches = _SplitBatches(self.order, batch_size)
+        self.loader = Loader(clips, batches, workers=self.workers, pin=self.switches.pinned)
 
         self.sums: dict[str, float] = defaultdict(float)  # over the steps of this epoch
         self.seconds = {"data": 0.0, "compute": 0.0}
@@ -237,8 +254,7 @@ class Loop(Optimisation[BatchT]):
 
     def _batches_of_steps(self) -> Iterator[list[BatchT]]:
         loaded = iter(self.loader) if self.workers else prefetched(iter(self.loader))
-        while batches := list(islice(loaded, self.accumulate)):
-            yield batches
+        yield from in_groups(loaded, self.accumulate * self.batches_per_loss)
 
     # ------------------------------------------------------------------------ around the loop
 
@@ -251,7 +267,7 @@ class Loop(Optimisation[BatchT]):
         row: Row = {"epoch": self.epoch + 1, "step": (self.epoch + 1) * self.steps}
         row |= {name: total / self.step for name, total in self.sums.items()}
         row["learning_rate"] = self.optimiser.param_groups[0]["lr"]
-        clips = self.order.steps * self.batch_size * self.world.size
+        clips = self.order.steps * self.order.batch_size * self.world.size
         timing = timing_row(self.seconds, clips, self.world.device)
         row |= timing | self.evaluate()
         if "validation/loss" in row:
@@ -356,14 +372,14 @@ class Loop(Optimisation[BatchT]):
         Raises:
             CheckpointError: in all processes, when there are checkpoints, but none is usable.
         """
-        self.world.of_leader(self.state.adopt)
+        self.world.of_leader(lambda: self.state.adopt(self.epochs))
         path = self.world.of_leader(self.state.newest)
         if path is None and self.world.leads:
             for folder, changes in self.state.relatives():
                 self.reporter.say(
                     f"starting at epoch 1; the unfinished run {folder} is another one (theirs -> ours):"
                 )
-                for change in changes:
+                for change in changes or [f"it is past epoch {self.epochs}, or still running"]:
                     self.reporter.say(f"    {change}")
         return path
 
@@ -386,6 +402,11 @@ class Loop(Optimisation[BatchT]):
             self.seconds, self.rows = self.seconds | stored["seconds"], stored["rows"]
             self.best_metric = stored["best"]
             theirs = Switches(**stored.get("switches", asdict(self.switches)))
+        if (self.epoch, self.step) > (self.epochs, 0):
+            raise CheckpointError(
+                f"{path} is past the {self.epochs} epochs of this run",
+                "raise the epochs, or leave --resume out",
+            )
         self.reporter.say(f"resuming after epoch {self.epoch}, step {self.step}, from {path}")
         if theirs != self.switches:
             self.reporter.warn(

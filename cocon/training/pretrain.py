@@ -9,8 +9,15 @@ from pathlib import Path
 from typing import Any, Literal
 
 import torch
+from pydantic import Field, field_validator
 
-from cocon.config.keys_read import defaults_of, pooling, pretraining_settings
+from cocon.config.keys_read import (
+    WITHOUT_GLOBAL_BATCH,
+    defaults_of,
+    pooling,
+    pretraining_settings,
+    process_settings,
+)
 from cocon.config.schema import Pretraining, Stage
 from cocon.data.clips import ClipDataset, check_crop
 from cocon.data.loader import steps_per_epoch
@@ -43,6 +50,7 @@ from cocon.training.network_file import (
 )
 from cocon.training.probe import probe_videos
 from cocon.training.provenance import processor
+from cocon.training.schedule import depends_on_length
 from cocon.training.state import RunState
 from cocon.training.switches import Switches
 from cocon.training.trainer import Trainer
@@ -52,7 +60,18 @@ from cocon.versions import STAGES
 class PretrainSettings(InitSettings):
     """Settings of ``cocon pretrain``."""
 
-    pretraining: Pretraining = Pretraining()
+    pretraining: Pretraining = Field(Pretraining(), validate_default=True)
+
+    @field_validator("pretraining")
+    @classmethod
+    def _global_batch_only_if_given(cls, pretraining: Pretraining) -> Pretraining:
+        """Drop the default of recipes: a single command has no project that would keep its former batch."""
+        stages = {}
+        for name in ("stage1", "stage2"):
+            stage = getattr(pretraining, name)
+            if "global_batch_size" not in stage.model_fields_set:
+                stages[name] = stage.model_copy(update={"global_batch_size": None})
+        return pretraining.model_copy(update=stages)
 
 
 @dataclass(frozen=True)
@@ -109,7 +128,7 @@ class PretrainJob:
             DatasetError: the videos do not fill a batch.
         """
         stage = self.stage_settings
-        steps = steps_per_epoch(videos, stage.batch_size, accumulate=stage.accumulate, size=processes)
+        steps = steps_per_epoch(videos, stage.contrasted_clips(processes), accumulate=stage.accumulate)
         return self.settings.pretraining.whole_epochs(self.stage, self.preset, steps), steps
 
     def check(self) -> None:
@@ -181,6 +200,8 @@ def pretrain(job: PretrainJob, world: World) -> None:
     _check_sizes(job, shards, selection)
     epochs, steps = job.length(len(selection.train), world.size)
     reporter.say(f"{epochs} epochs of {steps} steps")
+    if (contrasted := stage.contrasted_clips(world.size)) > stage.batch_size:
+        reporter.say(f"{contrasted} clips are contrasted together, in batches of {stage.batch_size}")
     probed = choosing = None
     if settings.probe_every:
         probed = probe_videos(videos, selection, settings.probe_videos, job.seed)
@@ -193,7 +214,8 @@ def pretrain(job: PretrainJob, world: World) -> None:
     queue = ClipQueue(job.views, features, settings.loss.queue) if PRESETS[job.preset].queues else None
     description = _description(job, shards, selection, choosing, world)
     description["data"] |= {view: _content(shard, selection) for view, shard in signals.items()}
-    state = RunState(job.state, description, settings.keep_checkpoints, defaults_of())
+    defaults = defaults_of() | WITHOUT_GLOBAL_BATCH
+    state = RunState(job.state, description, settings.keep_checkpoints, defaults, _extendable_sections(job))
     run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
     per_video, cache_bytes = PRESETS[job.preset].clips, settings.cache_megabytes * 2**20
     observed = _observed(signals, selection, settings.augmentation.time_shift)
@@ -221,8 +243,19 @@ def pretrain(job: PretrainJob, world: World) -> None:
         trainer.fit(job.resume)
         if world.leads:
             _write(job, trainer, start, extraction)
-            state.remove()
+            state.finish()
         world.wait()
+
+
+def _extendable_sections(job: PretrainJob) -> list[str]:
+    """Return the sections whose length can change without changing the epochs that are already done."""
+    settings = job.settings.pretraining
+    # The probe that chooses the best epoch runs at fractions of the length.
+    if depends_on_length(settings.schedule, settings.milestones) or settings.reads_labels:
+        return []
+    if PRESETS[job.preset].queues:  # the length of stage 1 decides when mining begins
+        return ["pretraining.stage2"]
+    return ["pretraining.stage1", "pretraining.stage2"]
 
 
 def _write(job: PretrainJob, trainer: Trainer, start: dict[str, Any], extraction: dict[str, Any]) -> None:
@@ -326,7 +359,7 @@ def _description(
         **changed_normalisation(job.views),
         **read_with({view: shard_set.shards for view, shard_set in shards.items()}),
         "seed": job.seed,
-        "processes": world.size,
+        **process_settings(job.settings.pretraining, job.stage, world.size),
         "data": {
             "training_videos": len(selection.train),
             "validation_videos": fingerprint(selection.validation),

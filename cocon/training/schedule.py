@@ -12,6 +12,11 @@ _STEP = 0.1
 _IMPROVEMENT = 1e-4  # least relative improvement on the best loss
 
 
+def depends_on_length(kind: Kind, milestones: Sequence[float]) -> bool:
+    """Return whether the learning rate of an epoch depends on how many epochs there are in all."""
+    return kind == "cosine" or (kind == "step" and bool(milestones))
+
+
 @dataclass
 class Schedule:
     """Learning rate of every step: a linear warm-up, then one of four schedules.

@@ -1,14 +1,16 @@
-"""Checkpoints and best epoch of an unfinished run, in a folder that is removed when the run is done."""
+"""Stores the checkpoints and the best epoch of a run, so that it can be resumed or given more epochs."""
 
 import contextlib
 import logging
+import math
 import shutil
 import time
 import zipfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 from pathlib import Path
 from types import MappingProxyType
-from typing import Any
+from typing import Any, NamedTuple
 
 import torch
 
@@ -24,8 +26,18 @@ _PREFIX, _BEST, _DAMAGED, _LOCK = "step_", "best.pt", ".damaged", "lock"
 #: seconds: the workers of a killed process hold its lock until their next check, every 5 s
 PATIENCE, _LOOK = 12.0, 0.2
 _SHOWN = 8
+_FINISHED = "finished"  # folder for the last checkpoints of finished runs
+_LENGTH_KEYS = ("epochs", "steps", "min_epochs")
 
 log = logging.getLogger(__name__)
+
+
+class _OtherRun(NamedTuple):
+    """A run for the same purpose in another folder, as its newest checkpoint describes it."""
+
+    position: tuple[int, int]  # finished epochs, and finished steps of the next one
+    folder: Path
+    changes: list[str]
 
 
 class RunState:
@@ -40,6 +52,8 @@ class RunState:
             description has another folder, so it cannot resume from this state by accident.
         keep: how many checkpoints are kept.
         usual: values by dotted key that a stored description may leave out.
+        extendable: dotted names of the sections whose length does not affect earlier epochs. A run that
+            differs from this one only in these lengths is continued, even if it has finished.
     """
 
     def __init__(
@@ -48,13 +62,16 @@ class RunState:
         description: Mapping[str, Any],
         keep: int = 2,
         usual: Mapping[str, Any] = MappingProxyType({}),
+        extendable: Sequence[str] = (),
     ) -> None:
         self.root = Path(root)
         self.description = dict(description)
         self.key = fingerprint(self.description)
         self.folder = self.root / self.key
+        self._finished = self.root / _FINISHED / fingerprint(self.description.get("run"))
         self.keep = keep
         self.usual = {"version": 1, **usual}
+        self._length_keys = {f"{section}.{key}" for section, key in product(extendable, _LENGTH_KEYS)}
 
     def save(self, content: Mapping[str, Any], step: int) -> Path:
         """Add the checkpoint of a step (tensors, numbers, strings, lists, dictionaries); drop the oldest."""
@@ -127,7 +144,12 @@ class RunState:
         Yields:
             Their folder and the differences to this run in words; none: it is this very run.
         """
-        for folder in sorted(self.root.glob("*/")):
+        for run in self._other_runs():
+            if run.folder != self._finished:
+                yield run.folder, run.changes
+
+    def _other_runs(self) -> Iterator[_OtherRun]:
+        for folder in [*sorted(self.root.glob("*/")), self._finished]:
             paths = sorted(folder.glob(f"{_PREFIX}*.pt"))
             if folder == self.folder or not paths:
                 continue
@@ -135,27 +157,61 @@ class RunState:
                 with reading(paths[-1], "checkpoint", CheckpointError, missing="", damaged=""):
                     stored = torch.load(paths[-1], map_location="cpu", weights_only=True, mmap=True)
                     theirs = as_type(dict[str, Any], as_type(dict[str, Any], stored)["description"])
+                    content = as_type(dict[str, Any], stored["content"])
             except CheckpointError:
                 continue
             if theirs.get("run") == self.description.get("run"):
-                yield folder, self._changes(theirs)
+                position = (content.get("epoch", 0), content.get("step", 0))
+                yield _OtherRun(position, folder, self._changes(theirs))
 
-    def adopt(self) -> None:
-        """Take over the checkpoints of this run from a folder that describes it in other words."""
-        for folder, changes in self.relatives():
-            if changes or self._checkpoints():
+    def adopt(self, epochs: float = math.inf) -> None:
+        """Take over the checkpoints of the most advanced run that this one continues, unless it has its own.
+
+        That run has another length, or an earlier release described it in other words.
+
+        Args:
+            epochs: the length of this run. A run that is past it is left alone, and so is a finished run of
+                just this length: whoever starts that again wants it repeated.
+        """
+        end = (epochs, 0)
+        for run in sorted(self._other_runs(), reverse=True):
+            if run.changes or run.position > end or self._checkpoints():
                 continue
-            with contextlib.suppress(BlockingIOError), file_lock(folder / _LOCK, blocking=False):
-                self.folder.mkdir(exist_ok=True)
-                for path in folder.glob("*.*"):
-                    path.replace(self.folder / path.name)
-            _remove_if_empty(folder)
+            if run.folder != self._finished:
+                self._move_from(run.folder)
+            elif run.position < end:
+                self._copy_from(run.folder)
+
+    def _move_from(self, folder: Path) -> None:
+        """Take the files of an unfinished run, unless a process is training it."""
+        with contextlib.suppress(BlockingIOError), file_lock(folder / _LOCK, blocking=False):
+            self.folder.mkdir(exist_ok=True)
+            for path in sorted(folder.glob("*.*")):
+                path.replace(self.folder / path.name)
+        _remove_if_empty(folder)
+
+    def _copy_from(self, folder: Path) -> None:
+        """Copy the files of a finished run, which keeps them until this one has finished."""
+        paths = sorted(folder.glob("*.pt"))  # the best epoch comes first: the checkpoint refers to it
+        try:
+            for path in paths:
+                self.load(path)
+        except CheckpointError as error:
+            log.warning("%s; starting at epoch 1", printable(error.message))
+            return
+        for path in paths:
+            with atomic_path(self.folder / path.name) as temporary:
+                shutil.copy2(path, temporary)
 
     def _changes(self, theirs: Mapping[str, Any]) -> list[str]:
-        """Lines ``key: theirs -> ours`` for what differs."""
+        """Return lines ``key: theirs -> ours`` for what differs; none if this run can continue theirs."""
         found = differences(theirs, self.description, self.usual, complete=True)
+        if found.keys() <= self._length_keys:
+            return []
         lines = [f"{key}: {then} -> {now}" for key, (then, now) in found.items()]
-        return lines[:_SHOWN] + [f"and {len(lines) - _SHOWN} more"] * (len(lines) > _SHOWN)
+        if len(lines) > _SHOWN:
+            return [*lines[:_SHOWN], f"and {len(lines) - _SHOWN} more"]
+        return lines
 
     @contextlib.contextmanager
     def locked(self) -> Iterator[None]:
@@ -184,6 +240,18 @@ class RunState:
     def rows(self) -> Path:
         """The log so far, for users; the run itself resumes from its checkpoints."""
         return self.folder / "log.jsonl"
+
+    def finish(self) -> None:
+        """Delete the checkpoints of a finished run, except the last one if more epochs could follow.
+
+        That one replaces what an earlier run for the same purpose has left.
+        """
+        shutil.rmtree(self._finished, ignore_errors=True)
+        if self._length_keys:
+            self._finished.mkdir(parents=True, exist_ok=True)
+            for path in [*self.folder.glob(_BEST), *self._checkpoints()[:1]]:
+                path.replace(self._finished / path.name)
+        self.remove()
 
     def remove(self) -> None:
         """Delete all checkpoints of this run."""

@@ -3,9 +3,10 @@
 import contextlib
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import KW_ONLY, dataclass
 from functools import reduce
+from itertools import islice
 from typing import Any, Generic, Protocol, TypeVar
 
 import torch
@@ -87,6 +88,14 @@ class Batch(Protocol):
 
 
 BatchT = TypeVar("BatchT", bound=Batch)
+ItemT = TypeVar("ItemT")
+
+
+def in_groups(items: Iterable[ItemT], size: int) -> Iterator[list[ItemT]]:
+    """Yield lists of ``size`` consecutive items; the last one may be shorter."""
+    remaining = iter(items)
+    while group := list(islice(remaining, size)):
+        yield group
 
 
 class Optimisation(ABC, Generic[BatchT]):
@@ -104,7 +113,9 @@ class Optimisation(ABC, Generic[BatchT]):
         section: name of these settings, for hints.
         schedule: the learning rate.
         steps: optimiser steps per epoch.
-        accumulate: batches per step.
+        accumulate: losses whose gradients are averaged in a step.
+        batches_per_loss: batches of this process that enter one loss; with more than one, the subclass
+            overrides :meth:`backward`.
 
     Attributes:
         epoch: the number of finished epochs.
@@ -124,13 +135,20 @@ class Optimisation(ABC, Generic[BatchT]):
         schedule: Schedule,
         steps: int,
         accumulate: int,
+        batches_per_loss: int = 1,
     ) -> None:
         self.module, self.world, self.seed = module, world, seed
         self.settings, self.section, self.schedule = settings, section, schedule
         self.steps, self.accumulate = steps, accumulate
         self.epoch = self.step = 0
         self.updating = False
-        self.model = self._distributed(module) if world.size > 1 else module
+        self.batches_per_loss = batches_per_loss
+        self.model = module
+        if batches_per_loss > 1:
+            # DDP expects one backward pass per forward pass, so `train_step` averages the gradients itself.
+            world.share(parameter.detach() for parameter in module.parameters())
+        elif world.size > 1:
+            self.model = self._distributed(module)
         self.parameters = [p for p in module.parameters() if p.requires_grad]
         self.switches = Switches.of(settings, world.device)
         self.optimiser = self.make_optimiser()
@@ -162,6 +180,19 @@ class Optimisation(ABC, Generic[BatchT]):
             batch: a batch of the data set, on the CPU.
             number: index of the batch within the epoch.
         """
+
+    def backward(self, batches: Sequence[BatchT], number: int, losses: int) -> dict[str, Tensor]:
+        """Add the gradient of one loss to the weights, and return its values as :meth:`loss_of` does.
+
+        Args:
+            batches: the ``batches_per_loss`` batches that enter the loss.
+            number: index of the loss within the epoch.
+            losses: the number of losses that this step averages.
+        """
+        (batch,) = batches
+        values = self.loss_of(batch, number)
+        self.scaler.scale(values["loss"] / losses).backward()
+        return values
 
     def make_optimiser(self) -> torch.optim.Optimizer:
         """Adam for all parameters.
@@ -200,16 +231,18 @@ class Optimisation(ABC, Generic[BatchT]):
         self.optimiser.zero_grad(set_to_none=True)
         names: list[str] = []
         values: list[Tensor] = []
-        for place, batch in enumerate(batches):
-            with self.switches.stepping(), self._communication(place == len(batches) - 1):
-                found = self.loss_of(batch, self.step * self.accumulate + place)
-                self.scaler.scale(found["loss"] / len(batches)).backward()
+        losses = len(batches) // self.batches_per_loss
+        for place, together in enumerate(in_groups(batches, self.batches_per_loss)):
+            with self.switches.stepping(), self._communication(place == losses - 1):
+                found = self.backward(together, self.step * self.accumulate + place, losses)
             names = [*found]
             values.append(torch.stack([value.detach() for value in found.values()]))
+        if self.batches_per_loss > 1:
+            self.world.average_gradients(self.parameters)
         self.scaler.unscale_(self.optimiser)
         norm = get_total_norm([p.grad for p in self.parameters if p.grad is not None])
-        sums = torch.cat([reduce(torch.add, values), norm[None] * len(batches)])
-        means = sums.div_(len(batches)).double()
+        sums = torch.cat([reduce(torch.add, values), norm[None] * losses])
+        means = sums.div_(losses).double()
         result = StepValues(
             (*names, "gradient_norm"),
             PendingCopy(self.world.mean(means)),

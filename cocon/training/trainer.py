@@ -3,7 +3,8 @@
 import contextlib
 import math
 from collections.abc import Iterable, Sequence
-from functools import reduce
+from functools import partial, reduce
+from itertools import chain
 from typing import Literal, cast
 
 import torch
@@ -11,7 +12,7 @@ from torch import Tensor, nn
 
 from cocon.config.schema import Pretraining, Stage
 from cocon.data.augmentation import Augmenter, to_network_input
-from cocon.data.clips import ClipDataset, Clips, crop_size
+from cocon.data.clips import ClipDataset, Clips, Key, crop_size
 from cocon.data.loader import Loader, clip_bytes, fixed_batches, number_of_workers, steps_per_epoch
 from cocon.data.training_videos import BestEpochVideos
 from cocon.losses.clip_vectors import ClipQueue, module_name
@@ -20,12 +21,14 @@ from cocon.machine.distributed import alone
 from cocon.machine.threads import divided_threads, parallel_networks
 from cocon.models.network import ViewNetwork
 from cocon.registry.views import view_named
-from cocon.training.collapse import likeness, terms_at_chance
+from cocon.training.collapse import likeness, terms_at_chance, without_collapse_figures
+from cocon.training.gradient_cache import GradientCache, Outputs, concatenate_outputs
 from cocon.training.log import GROUP_KNN, Row
 from cocon.training.loop import Loop, RunContext
 from cocon.training.muon import Muon
 from cocon.training.probe import Features, ProbeVideos, choice, curves, encoded
 from cocon.training.schedule import Schedule
+from cocon.training.step import in_groups
 from cocon.training.switches import Switches
 from cocon.training.sync_norm import synchronised
 
@@ -105,20 +108,26 @@ class Trainer(Loop[Clips]):
         self.networks, self.pretraining, self.clip, self.train = networks, settings, train.clip, train
         batch_bytes = stage.batch_size * clip_bytes(self.clip, networks)
         workers = number_of_workers(settings.workers, world.device, batch_bytes)
-        self.side_by_side = world.device.type == "cpu" and world.size == 1 and not settings.compile
-        predicted = self.clip.predicted_blocks if loss.predicts else 0
-        module: nn.Module = ViewNetworks(networks, predicted, loss.queue, self.side_by_side).to(world.device)
+        contrasted_clips = stage.contrasted_clips(world.size)
+        self.contrasted_batches = contrasted_clips // stage.batch_size  # of all processes
+        self.side_by_side = (
+            world.device.type == "cpu" and self.contrasted_batches == 1 and not settings.compile
+        )
+        self.predicted_blocks = self.clip.predicted_blocks if loss.predicts else 0
+        module: nn.Module = ViewNetworks(networks, self.predicted_blocks, loss.queue, self.side_by_side)
+        module.to(world.device)
         if settings.sync_batch_norm and world.size > 1:
             module = synchronised(module, world.device)
         for network in networks.values():
             Switches.of(settings, world.device).apply(network, world.device)
-            if world.size > 1 and not loss.predicts:
-                # Aggregator and predictor get no gradient; DDP would wait for it.
+            if self.contrasted_batches > 1 and not loss.predicts:
+                # Aggregator and predictor get no gradient; DDP would wait for it. A single process leaves
+                # them out too, so that its checkpoints fit the optimiser of several.
                 network.aggregator.requires_grad_(False)
                 network.predictor.requires_grad_(False)
         # The accuracy of a probe takes few values, so ties occur; then the later epoch wins.
         of_equal: Literal["first", "last"] = "first" if choosing is None else "last"
-        steps = steps_per_epoch(len(train), stage.batch_size, accumulate=stage.accumulate, size=world.size)
+        steps = steps_per_epoch(len(train), contrasted_clips, accumulate=stage.accumulate)
         super().__init__(
             context,
             module,
@@ -137,6 +146,7 @@ class Trainer(Loop[Clips]):
             ),
             batch_size=stage.batch_size,
             accumulate=stage.accumulate,
+            batches_per_loss=self.contrasted_batches // world.size,
             workers=workers,
             per_video=train.per_video,
             stage=stage_name,
@@ -164,16 +174,42 @@ class Trainer(Loop[Clips]):
 
     def loss_of(self, batch: Clips, number: int) -> dict[str, Tensor]:
         """Loss and terms of a batch of clips, augmented on the device."""
-        generator = self.seeded("network", "augmentation", self.epoch, number, self.world.rank)
-        inputs = self.augment.batch(batch.views, self.world.device, generator)
-        return self.compute_loss(inputs, batch.video_id)
+        return self.compute_loss(self._augmented(batch, number, self.world.rank), batch.video_id)
+
+    def backward(self, batches: Sequence[Clips], number: int, losses: int) -> dict[str, Tensor]:
+        """Add the gradient of one loss to the weights; several batches are joined by gradient caching."""
+        if len(batches) == 1:
+            return super().backward(batches, number, losses)
+        inputs = [
+            partial(self._augmented, batch, number, position)
+            for position, batch in zip(self._own_positions(), batches, strict=True)
+        ]
+        videos = [video for batch in batches for video in batch.video_id]
+        cache = GradientCache(self.networks, inputs, self.autocast)
+        values = self._loss_of_outputs(cache.forward(self.predicted_blocks), videos)
+        self.scaler.scale(values["loss"] / losses).backward()
+        cache.backward()
+        return values
+
+    def _own_positions(self) -> range:
+        """Return the positions of this process's batches among all that are contrasted together."""
+        first = self.world.rank * self.batches_per_loss
+        return range(first, first + self.batches_per_loss)
+
+    def _augmented(self, batch: Clips, number: int, position: int) -> dict[str, Tensor]:
+        """Seed dropout and return the augmented inputs, alike in whichever process takes this position."""
+        generator = self.seeded("network", "augmentation", self.epoch, number, position)
+        return self.augment.batch(batch.views, self.world.device, generator)
 
     def compute_loss(self, inputs: dict[str, Tensor], videos: Sequence[str]) -> dict[str, Tensor]:
         """Loss and terms of network inputs x_BNCKHW by view, of clips of these videos."""
         with self.autocast():
             outputs = self.model(inputs)
+        return self._loss_of_outputs(outputs, videos)
+
+    def _loss_of_outputs(self, outputs: Outputs, videos: Sequence[str]) -> dict[str, Tensor]:
         mining = self.epoch >= self.mines_from
-        present = self.train.present(videos) if any(view_named(view).is_observed for view in inputs) else {}
+        present = self.train.present(videos) if any(view_named(view).is_observed for view in outputs) else {}
         terms = self.loss(outputs, videos, mining=mining, keep=self.model.training, present=present)
         return {"loss": terms.total, **terms.terms}
 
@@ -187,7 +223,9 @@ class Trainer(Loop[Clips]):
             row |= self.probe()
         last = self.epoch + 1 == self.epochs
         if last:
-            row |= terms_at_chance(self.loss, self.networks, self.train, self.batch_size)
+            # A training that got more epochs has these figures in its former last row.
+            self.rows = [without_collapse_figures(earlier) for earlier in self.rows]
+            row |= terms_at_chance(self.loss, self.networks, self.train, self.order.batch_size)
             if self.world.leads:
                 row |= likeness(self.networks, self.train, self.batch_size, self.switches.amp)
         if self.choosing and self.world.leads and (last or (self.epoch + 1) % self.chooses_every == 0):
@@ -221,17 +259,40 @@ class Trainer(Loop[Clips]):
         world, found = self.world, []
         world.share(self.module.buffers())
         self.model.eval()
-        batches = fixed_batches(
-            len(clips), self.batch_size, rank=world.rank, size=world.size, per_video=clips.per_video
-        )
-        workers = min(self.workers, len(batches))
-        for batch in Loader(clips, batches, workers=workers, pin=self.switches.pinned, once=True):
-            inputs = {
-                view: to_network_input(x.to(world.device, non_blocking=True), view, self.clip)
-                for view, x in batch.views.items()
-            }
-            with alone() if len(clips) < world.size else contextlib.nullcontext():
-                values = self.compute_loss(inputs, batch.video_id)
+        # With fewer videos than batches, every process evaluates all of them in one batch.
+        too_few = len(clips) < self.contrasted_batches
+        positions = range(1) if too_few else self._own_positions()
+        keys = self._validation_batches(clips, positions)
+        workers = min(self.workers, len(keys))
+        loader = Loader(clips, keys, workers=workers, pin=self.switches.pinned, once=True)
+        for batches in in_groups(loader, len(positions)):
+            outputs = concatenate_outputs([self._validation_outputs(batch) for batch in batches])
+            videos = [video for batch in batches for video in batch.video_id]
+            with alone() if too_few else contextlib.nullcontext():
+                values = self._loss_of_outputs(outputs, videos)
             found.append(torch.stack(list(values.values())).double())
         means = world.mean(reduce(torch.add, found) / len(found))
         return dict(zip(values, means.tolist(), strict=True))
+
+    def _validation_batches(self, clips: ClipDataset, positions: range) -> list[list[Key]]:
+        """Return the keys of the batches at these positions; those of one loss follow each other."""
+        by_position = [
+            fixed_batches(
+                len(clips),
+                self.batch_size,
+                rank=position,
+                size=self.contrasted_batches,
+                per_video=clips.per_video,
+            )
+            for position in positions
+        ]
+        return list(chain.from_iterable(zip(*by_position, strict=True)))
+
+    def _validation_outputs(self, batch: Clips) -> Outputs:
+        inputs = {
+            view: to_network_input(x.to(self.world.device, non_blocking=True), view, self.clip)
+            for view, x in batch.views.items()
+        }
+        with self.autocast():
+            outputs: Outputs = self.model(inputs)
+        return outputs

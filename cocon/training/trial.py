@@ -65,7 +65,7 @@ def trainer_on_noise(
             _Noise(views, recipe.clip, batch_size),  # type: ignore[arg-type]
             None,
             stage=getattr(recipe.pretraining, stage).model_copy(
-                update={"batch_size": batch_size, "accumulate": 1}
+                update={"batch_size": batch_size, "global_batch_size": None, "accumulate": 1}
             ),
             epochs=1,
             settings=recipe.pretraining.model_copy(update=endless),

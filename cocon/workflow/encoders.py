@@ -11,6 +11,7 @@ from cocon.config.keys_read import (
     network_settings,
     pooling,
     pretraining_settings,
+    process_settings,
     running_settings,
 )
 from cocon.errors import CoConError
@@ -55,6 +56,9 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
     seed, split = paths.seed_of(run), paths.pretrained_on(dataset, run)
     # The command gets whole sections, so that no key can be lost on its way.
     settings = {name: changed_keys(getattr(recipe, name)) for name in ("clip", "network", "pretraining")}
+    # The command has no global batch unless it is given one.
+    if global_batch := getattr(recipe.pretraining, stage).global_batch_on(job.processes):
+        settings = merged(settings, {"pretraining": {stage: {"global_batch_size": global_batch}}})
     log = paths.log(dataset, run, pretraining, views[0])
     data = TrainingData(project, dataset, split, paths.views_read(dataset, views), log)
     training = project.job(
@@ -72,7 +76,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
             "views": sorted(views),  # their order in the configuration changes nothing
             "split": split,
             "seed": seed,
-            "processes": job.processes,
+            **process_settings(recipe.pretraining, stage, job.processes),
             **data.depends(),
         },
         stage=stage,

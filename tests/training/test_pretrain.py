@@ -51,7 +51,7 @@ def test_stage1_learns_and_writes_encoder_and_log(job: Job) -> None:
     info = info_of(this)
     assert (info.view, info.pretraining, info.extra["epoch"]) == ("rgb", "stage1", 12)
     assert info.extra["hardware"].endswith(f"{torch.get_num_threads()} threads")
-    assert not list(this.state.iterdir())
+    assert [path.name for path in this.state.iterdir()] == ["finished"]
 
 
 @pytest.mark.parametrize(("steps", "checkpoint_every"), [([2, 5], 1), ([8], 2), ([3], 100)])
@@ -84,7 +84,7 @@ def test_a_state_of_other_settings_is_not_used(job: Job, tmp_path: Path) -> None
         run(other)
         run(fresh)
         assert_same_result(other, fresh)
-    assert len(list(job().state.iterdir())) == 1
+    assert len({path.name for path in job().state.iterdir()} - {"finished"}) == 1
 
 
 def test_a_state_of_another_normalisation_is_not_used(job: Job, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -54,7 +54,7 @@ def test_two_processes_to_the_table_with_the_losses_of_one(workflow, tmp_path: P
     results = workflow.folder / "results" / "demo"
     rows = json.loads((results / "summary.json").read_text())["rows"]
     assert {(row["view"], row["n"]) for row in rows} >= {("rgb", 10), ("flow", 10)}
-    assert not list((results / "pretrain" / ".state").iterdir())
+    assert [path.name for path in (results / "pretrain" / ".state").iterdir()] == ["finished"]
 
     alone = recipe(2 * BATCH)
     settings = json.dumps({name: alone[name] for name in ("clip", "network", "pretraining")})

@@ -15,7 +15,7 @@ import yaml
 from cocon.config import flat
 from cocon.config.compat.marks import before_marks, marks_in
 from cocon.config.compat.releases import number, release_for
-from cocon.config.keys_read import defaults_of
+from cocon.config.keys_read import WITHOUT_GLOBAL_BATCH, defaults_of
 from cocon.config.problems import validated
 from cocon.config.reading import read_file
 from cocon.config.schema import Config, Recipe
@@ -36,6 +36,7 @@ FORMER: dict[str, Values] = {
     "0.2.0": {"extraction.mask.selfie.movenet.score": 0.2, "extraction.pose.movenet.score": 0.2},
     "0.5.0": {"extraction.published.own_processor": False},
     "0.7.0": {"evaluation.keep_views": False},
+    "0.9.0": {**WITHOUT_GLOBAL_BATCH},
 }
 #: the same for the keys of a data set, as far as its kind has them
 FORMER_LISTING: dict[str, Values] = {
@@ -97,8 +98,8 @@ def recipe_of_release(release: str) -> Recipe:
 
 def unrecorded(release: str) -> Values:
     """What a result was made with where its record lacks a key."""
-    # A record without this key is older than it, also after --new-defaults.
-    return defaults_of(recipe_of_release(release)) | {"evaluation.keep_views": False}
+    # A record without one of these keys is older than it, also after --new-defaults.
+    return defaults_of(recipe_of_release(release)) | {"evaluation.keep_views": False} | WITHOUT_GLOBAL_BATCH
 
 
 def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:

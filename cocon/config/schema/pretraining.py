@@ -1,11 +1,13 @@
 """Section ``pretraining`` of a recipe."""
 
+from collections.abc import Mapping
 from typing import Any, ClassVar, Literal, Self
 
 from pydantic import Field, create_model, model_validator
 
 from cocon.config.schema.base import Fraction, PositiveFloat, PositiveInt, Range, Section, ViewName
 from cocon.config.schema.training import Epochs, LearningRate, Length, Probing, Training
+from cocon.errors import ConfigError
 from cocon.registry.pretrainings import PRESETS, STAGE1, TERMS, WITHOUT_STAGE1, keys_read
 from cocon.registry.views import VIEWS, View
 
@@ -156,10 +158,55 @@ class Stage(Length):
     batch_size: PositiveInt = Field(
         16, description="clips per process and batch (Rai et al. 2021: 16 on each of 4 GPUs)"
     )
+    global_batch_size: PositiveInt | None = Field(
+        64,
+        description="clips that are contrasted together on any number of GPUs, batch_size at a time; null, "
+        "the default where batch_size or accumulate is set: one batch per process",
+    )
     accumulate: PositiveInt = Field(
         1, description="batches whose mean gradient makes one step; each is contrasted within itself only"
     )
     learning_rate: LearningRate = 1e-3
+
+    @model_validator(mode="before")
+    @classmethod
+    def _own_batches_replace_the_papers(cls, data: Any) -> Any:
+        if isinstance(data, Mapping) and data.keys() & {"batch_size", "accumulate"}:
+            return {"global_batch_size": None, **data}
+        return data
+
+    @model_validator(mode="after")
+    def _holds_whole_batches(self) -> Self:
+        if self.global_batch_size and self.global_batch_size % self.batch_size:
+            raise ValueError(
+                f"global_batch_size must be a multiple of batch_size, which is {self.batch_size}"
+            )
+        return self
+
+    def global_batch_on(self, processes: int) -> int | None:
+        """Return ``global_batch_size`` if it applies to this number of processes, and None otherwise.
+
+        The default does not apply where its batches cannot be divided evenly, as among 3 or 8 processes.
+
+        Raises:
+            ConfigError: the user has set a value whose batches cannot be divided evenly.
+        """
+        if self.global_batch_size is None:
+            return None
+        batches = self.global_batch_size // self.batch_size
+        if batches % processes == 0:
+            return self.global_batch_size
+        if "global_batch_size" not in self.model_fields_set:
+            return None
+        raise ConfigError(
+            f"a global_batch_size of {self.global_batch_size} cannot be divided among {processes} processes "
+            f"in batches of {self.batch_size} clips",
+            f"use a number of GPUs that divides {batches}, or change batch_size",
+        )
+
+    def contrasted_clips(self, processes: int) -> int:
+        """Return the number of clips that the loss compares at once, in all processes together."""
+        return self.global_batch_on(processes) or self.batch_size * processes
 
 
 class FirstStage(Stage):
