@@ -390,6 +390,9 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # with steps: at least this many epochs, so that many videos are trained on longer [integer ≥ 0]
         min_epochs: 0
         batch_size: 16  # clips per process and batch (Rai et al. 2021: 16 on each of 4 GPUs) [integer ≥ 1]
+        # clips that are contrasted together on any number of GPUs, batch_size at a time; null, the default where
+        # batch_size or accumulate is set: one batch per process [integer ≥ 1 or null]
+        global_batch_size: 64
         # batches whose mean gradient makes one step; each is contrasted within itself only [integer ≥ 1]
         accumulate: 1
         learning_rate: 0.001  # learning rate at its highest, per step [number > 0]
