@@ -21,7 +21,7 @@ container: ''  # image that jobs run in with --sdm apptainer: a file, or a place
 release: ''
 paper: []  # data sets that fill the paper's table of results [list, each text]
 
-jobs:  # How the stages run: threads, memory, time, and all else that does not change a result.
+jobs:  # How the stages run: threads, memory and time. Only the number of GPUs can change a result.
   render:  # Resources for rendering the demo.
     # time limit of a job on a cluster, in minutes; rules without such a key never ask for more than that of features
     # [integer ≥ 1]

@@ -38,6 +38,7 @@ from cocon.training.loop import Loop, RunContext
 from cocon.training.network_file import changed_normalisation, load_network
 from cocon.training.schedule import Schedule, depends_on_length
 from cocon.training.seeds import derived_seed
+from cocon.training.source_code import training_code
 from cocon.training.state import RunState
 from cocon.training.switches import Switches
 from cocon.versions import STAGES
@@ -220,6 +221,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         settings.keep_checkpoints,
         defaults_of() | flat(training_settings(type(settings)()), "finetune."),
         extendable=[] if depends_on_length(settings.schedule, settings.milestones) else ["finetune"],
+        code=training_code("finetune"),
     )
     with state.locked():
         reporter = Reporter(f"{job.row} {info.pretraining} {job.view} split {job.split}")

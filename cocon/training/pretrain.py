@@ -51,6 +51,7 @@ from cocon.training.network_file import (
 from cocon.training.probe import probe_videos
 from cocon.training.provenance import processor
 from cocon.training.schedule import depends_on_length
+from cocon.training.source_code import training_code
 from cocon.training.state import RunState
 from cocon.training.switches import Switches
 from cocon.training.trainer import Trainer
@@ -214,8 +215,14 @@ def pretrain(job: PretrainJob, world: World) -> None:
     queue = ClipQueue(job.views, features, settings.loss.queue) if PRESETS[job.preset].queues else None
     description = _description(job, shards, selection, choosing, world)
     description["data"] |= {view: _content(shard, selection) for view, shard in signals.items()}
-    defaults = defaults_of() | WITHOUT_GLOBAL_BATCH
-    state = RunState(job.state, description, settings.keep_checkpoints, defaults, _extendable_sections(job))
+    state = RunState(
+        job.state,
+        description,
+        settings.keep_checkpoints,
+        defaults_of() | WITHOUT_GLOBAL_BATCH,
+        extendable=_extendable_sections(job),
+        code=training_code(job.stage),
+    )
     run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
     per_video, cache_bytes = PRESETS[job.preset].clips, settings.cache_megabytes * 2**20
     observed = _observed(signals, selection, settings.augmentation.time_shift)

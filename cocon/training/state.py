@@ -20,6 +20,7 @@ from cocon.files import atomic_path, file_lock, fingerprint
 from cocon.files.checked import as_type, reading
 from cocon.text.terminal import printable
 from cocon.training.provenance import provenance
+from cocon.training.source_code import edited_folders
 
 _VERSION = 2
 _PREFIX, _BEST, _DAMAGED, _LOCK = "step_", "best.pt", ".damaged", "lock"
@@ -54,6 +55,8 @@ class RunState:
         usual: values by dotted key that a stored description may leave out.
         extendable: dotted names of the sections whose length does not affect earlier epochs. A run that
             differs from this one only in these lengths is continued, even if it has finished.
+        code: the version of the source code, see :mod:`cocon.training.source_code`. A checkpoint from before
+            an edit is not continued; it stays in its own folder, in case the edit is undone.
     """
 
     def __init__(
@@ -62,12 +65,15 @@ class RunState:
         description: Mapping[str, Any],
         keep: int = 2,
         usual: Mapping[str, Any] = MappingProxyType({}),
+        *,
         extendable: Sequence[str] = (),
+        code: Mapping[str, str] = MappingProxyType({}),
     ) -> None:
         self.root = Path(root)
         self.description = dict(description)
         self.key = fingerprint(self.description)
-        self.folder = self.root / self.key
+        self.code = dict(code)
+        self.folder = self.root / (fingerprint([self.key, self.code]) if code else self.key)
         self._finished = self.root / _FINISHED / fingerprint(self.description.get("run"))
         self.keep = keep
         self.usual = {"version": 1, **usual}
@@ -130,7 +136,7 @@ class RunState:
                 raise CheckpointError(f"{path} was written by another version of this program", hint)
             theirs = as_type(dict[str, Any], stored["description"])
             content = as_type(dict[str, Any], stored["content"])
-        if changes := self._changes(theirs):
+        if changes := self._changes(theirs) + self._edits(stored):
             listed = "".join(f"\n    {line}" for line in changes)
             raise CheckpointError(
                 f"{path} belongs to a run with other settings or data (theirs -> ours):{listed}",
@@ -162,7 +168,7 @@ class RunState:
                 continue
             if theirs.get("run") == self.description.get("run"):
                 position = (content.get("epoch", 0), content.get("step", 0))
-                yield _OtherRun(position, folder, self._changes(theirs))
+                yield _OtherRun(position, folder, self._changes(theirs) + self._edits(stored))
 
     def adopt(self, epochs: float = math.inf) -> None:
         """Take over the checkpoints of the most advanced run that this one continues, unless it has its own.
@@ -212,6 +218,10 @@ class RunState:
         if len(lines) > _SHOWN:
             return [*lines[:_SHOWN], f"and {len(lines) - _SHOWN} more"]
         return lines
+
+    def _edits(self, checkpoint: Mapping[str, Any]) -> list[str]:
+        """Return a line for each folder of source code that was edited since a checkpoint was written."""
+        return [f"{folder} was edited" for folder in edited_folders(checkpoint.get("code", {}), self.code)]
 
     @contextlib.contextmanager
     def locked(self) -> Iterator[None]:
@@ -264,7 +274,7 @@ class RunState:
     def _write(self, path: Path, content: Mapping[str, Any]) -> None:
         document = {"version": _VERSION, "description": self.description, "provenance": provenance()}
         with atomic_path(path) as temporary:
-            torch.save(document | {"content": dict(content)}, temporary)
+            torch.save(document | {"code": self.code, "content": dict(content)}, temporary)
 
 
 def _check_sums(path: Path) -> None:

@@ -359,8 +359,12 @@ def _choose_step(new: NewSettings, recipe: Recipe, step: TimeStep) -> Recipe:
 def _choose_batches(new: NewSettings, recipe: Recipe, listing: Listing) -> None:
     """Shrink the batches that are larger than the number of videos to pretrain on."""
     available = sum(TRAIN in video.splits.values() for video in listing.pretrained)
-    sizes = {"stage1": recipe.pretraining.stage1.batch_size, "stage2": recipe.pretraining.stage2.batch_size}
-    smaller = {stage: {"batch_size": available} for stage, size in sizes.items() if size > available > 0}
+    smaller = {}
+    for name in ("stage1", "stage2"):
+        stage = getattr(recipe.pretraining, name)
+        if stage.contrasted_clips(processes=1) > available > 0:
+            # Setting it also turns the default of global_batch_size off.
+            smaller[name] = {"batch_size": min(available, stage.batch_size)}
     if smaller:
         what = "chunks" if listing.untrimmed else "videos"
         new.choose_for_recipe(f"The {what} to pretrain on do not fill a larger batch.", pretraining=smaller)

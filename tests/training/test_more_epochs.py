@@ -61,3 +61,16 @@ def test_a_damaged_checkpoint_of_a_finished_training_is_passed_over(job: Job) ->
     content[middle : middle + 500] = b"x" * 500
     checkpoint.write_bytes(content)
     assert trained_epochs(job(stage1=stage(2))) == [1, 2]
+
+
+def test_a_training_of_edited_code_is_not_continued_but_one_of_another_release_is(
+    job: Job, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    code = {"release": "1.0.0", "cocon/losses": "original"}
+    monkeypatch.setattr("cocon.training.pretrain.training_code", lambda _: code)
+    run(job(stage1=stage(1)))
+    interrupt(job(stage1=stage(3)), 1)
+    code["cocon/losses"] = "edited"
+    assert trained_epochs(job(stage1=stage(3))) == [1, 2, 3]
+    code["release"] = "1.1.0"
+    assert trained_epochs(job(stage1=stage(3))) == [3]

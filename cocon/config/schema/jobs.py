@@ -88,7 +88,7 @@ class PretrainingJob(GpuJob, Running, Probing):
 
     @property
     def processes(self) -> int:
-        """Processes on all nodes together; every one has batches of its own, so the result depends on it."""
+        """Processes on all nodes together; without ``global_batch_size``, the result depends on them."""
         return self.nodes * self.gpus
 
 
@@ -131,7 +131,7 @@ class FinetuningJob(GpuJob, Running):
 
 
 class Jobs(Section):
-    """How the stages run: threads, memory, time, and all else that does not change a result."""
+    """How the stages run: threads, memory and time. Only the number of GPUs can change a result."""
 
     render: RenderingJob = RenderingJob()
     extract: ExtractionJob = ExtractionJob()
