@@ -56,6 +56,9 @@ _FORMATS = "BORIS, ELAN, Label Studio, a 0/1 column per behaviour, WebVTT or SRT
 _MANY_CLASSES = 50
 #: lines on what was read, and on what was not
 _MOST_LINES = 12
+#: `cocon suggest` gives these names to its columns of times in a project whose settings name other columns or
+#: units. They tell that those settings are not meant for this table.
+SAVED_TIME_COLUMNS = {"start": "start_seconds", "end": "end_seconds"}
 
 
 @dataclass(frozen=True)
@@ -120,6 +123,8 @@ def read_annotations(
     files = [path for path in files if not (layout and path.stem == "layout" and source.is_dir())]
     alone = sum(path.suffix.lower() not in (*_SELDOM, ".xml", *foreign.SUFFIXES) for path in files) <= 1
     names = VideoNames(videos, {each.id: each.video for each in layout})
+    if _is_saved_table(source):
+        columns = None
     context = Context(names, columns or Columns(), source.is_dir(), alone, literal, maybe_clips)
     found = _Found()
     for path in files:
@@ -153,6 +158,16 @@ def read_annotations(
         is_complete=not (found.refused or found.unknown),
         second_opinions=second_opinions,
     )
+
+
+def _is_saved_table(source: Path) -> bool:
+    """Return whether a file has exactly the columns of a table with :data:`SAVED_TIME_COLUMNS`."""
+    expected = ["video", *SAVED_TIME_COLUMNS.values(), "label", "split"]
+    with contextlib.suppress(OSError), source.open(encoding="utf-8-sig", errors="replace") as file:
+        # A spreadsheet may have saved it again with semicolons.
+        header = file.readline(200).strip().replace(";", ",").split(",")
+        return header in (expected, [*expected, "group"])
+    return False
 
 
 def _name_observers(source: Path, exports: Sequence[Export]) -> None:
