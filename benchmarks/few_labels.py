@@ -7,6 +7,9 @@ theirs, and get them back as they are suggested or drawn; each number of labels 
 means over seeds. Suggestions are not random, so each seed leaves out another tenth of the training videos.
 With ``--folds`` each seed is tested on another quarter of the training groups, and no test video is read:
 that is for choosing settings. Nothing is extracted or trained. The last line is one JSON object.
+
+For a project of recordings, ``--labels`` counts annotated seconds (default 240), a seed is a split of the
+groups, and the figure is the F1@0.5: see ``benchmarks/marked_minutes.py``.
 """
 
 import argparse
@@ -21,6 +24,7 @@ from statistics import mean
 import numpy as np
 from sklearn.model_selection import StratifiedGroupKFold
 
+from benchmarks.marked_minutes import measure_recordings
 from cocon.classifiers.clips.self_training import unlabelled_ids
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.datasets.labelled_split import labelled_split
@@ -153,6 +157,14 @@ def picture(curves: Curves, every: Mapping[int, float]) -> str:
     return "\n".join([head, "<title>Accuracy over the number of labels</title>", *parts, "</svg>\n"])
 
 
+def print_table(unit: str, curves: Curves) -> None:
+    """Print the curves as a table in Markdown."""
+    amounts = [str(amount) for amount in next(iter(curves.values()))]
+    rows = [[unit, *amounts], ["---"] * (len(amounts) + 1)]
+    rows += [[way, *map(str, curve.values())] for way, curve in curves.items()]
+    print("\n".join(f"| {' | '.join(row)} |" for row in rows))
+
+
 def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("results", type=Path, help="results/<name> of a finished project")
@@ -164,11 +176,16 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--picture", type=Path, help="the .svg file to write")
     args = parser.parse_args(arguments)
     logging.disable(logging.WARNING)  # of classes that have no label yet
+    if (args.results / "instants").is_dir():
+        if args.folds or args.picture:
+            parser.error("--folds and --picture are for projects of clips")
+        curves, with_all = measure_recordings(args.results, sorted(args.labels or [240]), args.seeds)
+        print_table("seconds", curves)
+        print(f"all labels: {with_all}")
+        print(json.dumps({**curves, "all": with_all}))
+        return
     curves, every = measure(args.results, args.labels, args.seeds, args.folds)
-    counts = list(map(str, curves[SUGGESTED]))
-    rows = [["labels", *counts], ["---"] * (len(counts) + 1)]
-    rows += [[way, *map(str, curve.values())] for way, curve in curves.items()]
-    print("\n".join(f"| {' | '.join(row)} |" for row in rows))
+    print_table("labels", curves)
     print(*(f"all {count:,} labels: {value}" for count, value in every.items()))
     if args.picture:
         args.picture.write_text(picture(curves, every))

@@ -2,6 +2,7 @@
 
 First come typical videos that cover the set, then those that the classifier is unsure of.
 While there are too few test videos, a quarter is drawn at random and kept for the test.
+Of long recordings, tracks and sensors it chooses excerpts, whose events you mark on a timeline.
 """
 
 import argparse
@@ -21,7 +22,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.formatter_class, parser.epilog = argparse.RawDescriptionHelpFormatter, _EXAMPLE
     add = parser.add_argument
     add("results", type=Path, metavar="RESULTS", help="results/<name> of a project")
-    add("-n", type=int, default=20, help="number of videos (default 20)")
+    add("-n", type=int, default=20, help="number of videos or excerpts (default 20)")
     about = ".html for a page, or .csv for a table of all videos that begins with them. Default: the terminal"
     add("--output", type=output_file, metavar="FILE", help=about)
     about = "the project's shards, if they are not in results/<name>/shards"

@@ -11,7 +11,13 @@ import numpy as np
 from cocon.classifiers.clips.constants import COMPARED_COMPONENTS
 from cocon.training.class_similarity import unit_rows
 
-TYPICAL, UNSURE = "typical", "unsure"
+#: The reasons for a suggestion.
+TYPICAL = "typical"
+UNSURE = "unsure"
+RANDOM = "random"
+SKIPPED = "skipped"
+#: One suggestion in so many is drawn for the test, and one group in so many is kept for it.
+TEST_EVERY = 4
 
 
 def most_useful(

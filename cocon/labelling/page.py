@@ -2,7 +2,6 @@
 
 import os
 from collections.abc import Sequence
-from importlib.resources import files
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
@@ -38,8 +37,6 @@ def write_page(
         shards: that have their frames.
         background: the label of time that shows none of the classes; empty: there is no such label.
     """
-    from jinja2 import Environment
-
     labels = {row["label"] for row in table.rows.values()} - {"", background}
     data = {
         "columns": table.columns,
@@ -49,19 +46,18 @@ def write_page(
         "background": background,
         "unreadable": sorted(EMPTY),
     }
-    assets = files(__package__) / "assets"
-    template, style, script = (
-        (assets / f"label.{kind}").read_text(encoding="utf-8") for kind in ("html.jinja", "css", "js")
-    )
-    page = Environment(autoescape=True, trim_blocks=True).from_string(template)
-    text = page.render(
-        title=printable(title),
-        clips=[_clip(video, shards, path.parent) for video in videos],
-        data=data | {"key": fingerprint([title, data])},
-        style=style,
-        script=script,
-    )
-    write_text(path, text)
+    data["key"] = fingerprint([title, data])
+    clips = [_clip(video, shards, path.parent) for video in videos]
+    write_text(path, render_page("label.html.jinja", title=printable(title), clips=clips, data=data))
+
+
+def render_page(template: str, **values: Any) -> str:
+    """Return a template of ``assets/`` as HTML, with its styles and scripts inside; values are escaped."""
+    from jinja2 import Environment, PackageLoader
+
+    loader = PackageLoader("cocon.labelling", "assets")
+    environment = Environment(loader=loader, autoescape=True, trim_blocks=True, keep_trailing_newline=True)
+    return environment.get_template(template).render(values)
 
 
 def _clip(video: Video, shards: ShardSet, folder: Path) -> dict[str, Any]:

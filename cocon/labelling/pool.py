@@ -55,14 +55,8 @@ def read_views(results: Path) -> dict[str, Features]:
 _FEATURES_OF_ALL = "run `cocon run` again, with 'use_unlabelled: true' in the settings of the data set"
 
 
-def pool_of(
-    videos: Sequence[Video],
-    features: Mapping[str, Features],
-    probabilities: Mapping[str, np.ndarray] | None = None,
-) -> Pool:
-    """The pool of videos or stretches; of very many, a sample that changes with the number of labels.
-
-    ``probabilities`` are those of the project's classifier, by id; without them one is fitted to the labels.
+def pool_of(videos: Sequence[Video], features: Mapping[str, Features]) -> Pool:
+    """Return the pool of these videos; of very many, a sample that changes with the number of labels.
 
     Raises:
         DatasetError: no training video is without a label, or none of these has features.
@@ -91,9 +85,7 @@ def pool_of(
     if classes > 1:
         shares = TrainingSet(features, labels, {v.id: v.group for v in videos}, unlabelled).shares
     x_ND, probabilities_NC = concatenate_weighted(z, shares), None
-    if probabilities:
-        probabilities_NC = np.array([probabilities[video] for video in ids])
-    elif classes > 1:
+    if classes > 1:
         # From labels alone: self-training is as sure of a group of videos that it got wrong.
         rows = [row for row, video in enumerate(ids) if video in labels]
         ridge = fit_ridge(

@@ -10,26 +10,26 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cocon.annotations import NONE
 from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, splits_of
 from cocon.datasets.own.copies import FRAMES, find_copies, signature
 from cocon.datasets.own.unlabelled import FEWEST_TESTED
-from cocon.errors import CoConError, ConfigError
+from cocon.errors import CoConError, ConfigError, DatasetError
 from cocon.files import write_json
 from cocon.files.checked import as_type, read_object
-from cocon.labelling.choice import most_useful
+from cocon.labelling.choice import RANDOM, SKIPPED, TEST_EVERY, most_useful
+from cocon.labelling.excerpts import EXCERPT_SECONDS, ExcerptChooser
+from cocon.labelling.marking_page import write_marking_page
 from cocon.labelling.page import write_page
+from cocon.labelling.playback import stored_pictures
 from cocon.labelling.pool import Pool, pool_of, read_views
-from cocon.labelling.stretches import read_stretches
+from cocon.labelling.recordings import read_recordings
 from cocon.labelling.table import LabelTable, name_of
-from cocon.registry.views import PHOTOGRAPH, VIEWS
-from cocon.report.pictures import shown_by
+from cocon.registry.views import PHOTOGRAPH
 from cocon.shards import ShardSet
 
-RANDOM = "random"
-#: one suggestion in so many is for the test, and one video in so many at most
-_TESTED = 4
+#: Length of an excerpt in a table, s. Its row gets one class, so it is shorter than on the page.
+_ROW_SECONDS = 2.4
 #: nearest videos that a suggestion is compared with frame by frame
 _NEAREST = 3
 #: cosine of features that only copies reach
@@ -79,36 +79,59 @@ def suggest(
         CoConError: the folder is no finished project, nothing is left to label, or ``output`` has another
             suffix or is a table that is there already.
     """
-    results, path = Path(results), None if output is None else Path(output)
-    _check(results, n, path)
-    pictures, of_recordings = (
-        _pictures(Path(shards) if shards else results / "shards"),
-        (results / "instants").is_dir(),
-    )
-    if of_recordings:
-        videos, features, rows, known = read_stretches(results)
-    else:
-        videos = rows = read_manifest(results / "manifest.csv")
-        features, known = read_views(results), {}
-    labels, history = sum(bool(video.label) for video in rows), _history(results)
-    skipped = {video for video, then in history.items() if then < labels}
-    # All stretches of an empty room are copies by their pictures, and the test needs its share of them.
-    chosen = choose(videos, pool_of(videos, features, known), n, None if of_recordings else pictures, skipped)
-    if path:
-        suggested = [replace(video, group="") if of_recordings else video for video, _ in chosen]
-        table = LabelTable.of(rows, suggested)
-        if path.suffix.lower() == ".csv":
-            table.write(path)
-        elif pictures is None:
+    folder = Path(results)
+    path = None if output is None else Path(output)
+    _check(folder, n, path)
+    shard_folder = Path(shards) if shards else folder / "shards"
+    if (folder / "instants").is_dir():
+        return _suggest_excerpts(folder, n, path, shard_folder)
+    return _suggest_clips(folder, n, path, shard_folder)
+
+
+def _suggest_excerpts(results: Path, count: int, output: Path | None, shards: Path) -> list[Suggestion]:
+    """Choose excerpts of a project's recordings, and write the page or the table."""
+    recordings = read_recordings(results)
+    groups = {name: group for name, group in recordings.groups.items() if name not in recordings.test_only}
+    seconds = _ROW_SECONDS if output and _is_table(output) else EXCERPT_SECONDS
+    skipped = _read_skipped(results, len(recordings.events))
+    chooser = ExcerptChooser(recordings.features, groups, seconds)
+    excerpts = chooser.choose(recordings.events, count, skipped)
+    if not excerpts:
+        raise DatasetError(
+            "all that is trained on has a label, so there is nothing to suggest",
+            "run `cocon run` with more recordings or, if unmarked time was not watched, --unmarked unknown",
+        )
+    if output and _is_table(output):
+        recordings.table(excerpts).write(output)
+    elif output:
+        write_marking_page(output, results.resolve().name, recordings, excerpts, shards)
+    rows = [recordings.row(excerpt.recording, excerpt.span, "", excerpt.split) for excerpt in excerpts]
+    _write_history(results, {row.id: len(recordings.events) for row in rows} | skipped)
+    return [_suggestion(row, excerpt.reason) for row, excerpt in zip(rows, excerpts, strict=True)]
+
+
+def _suggest_clips(results: Path, count: int, output: Path | None, shards: Path) -> list[Suggestion]:
+    """Choose clips of a project, and write the page or the table."""
+    pictures = stored_pictures(shards)
+    videos = read_manifest(results / "manifest.csv")
+    label_count = sum(bool(video.label) for video in videos)
+    skipped = _read_skipped(results, label_count)
+    chosen = choose(videos, pool_of(videos, read_views(results)), count, pictures, skipped)
+    suggested = [video for video, _ in chosen]
+    if output and _is_table(output):
+        LabelTable.of(videos, suggested).write(output)
+    elif output:
+        if pictures is None:
             raise ConfigError(
                 "the project has no shards with pictures to show", "use --output next.csv, or --shards"
             )
-        else:
-            write_page(path, results.resolve().name, table, suggested, pictures, NONE * of_recordings)
-    earlier = {video: history[video] for video in skipped}
-    with suppress(OSError, CoConError):  # somebody else's results
-        write_json(results / _HISTORY, {video.id: labels for video, _ in chosen} | earlier)
+        write_page(output, results.resolve().name, LabelTable.of(videos, suggested), suggested, pictures)
+    _write_history(results, {video.id: label_count for video in suggested} | skipped)
     return [_suggestion(video, reason) for video, reason in chosen]
+
+
+def _is_table(output: Path) -> bool:
+    return output.suffix.lower() == ".csv"
 
 
 def _suggestion(video: Video, reason: str) -> Suggestion:
@@ -144,7 +167,7 @@ def choose(
 
     lacking = FEWEST_TESTED - sum(bool(v.label) and v.splits.get(split) == TEST for v in videos)
     for row in _test_candidates(videos, pool, split):
-        if len(tested) >= min(lacking, count // _TESTED):
+        if len(tested) >= min(lacking, count // TEST_EVERY):
             break
         if pool.videos[row].id not in skipped and take(row):
             tested.append(row)
@@ -163,12 +186,12 @@ def choose(
     chosen = [(pool.videos[rows[place]], why) for place, why in useful]
     for row in rows:
         if len(chosen) + len(tested) < count and pool.videos[row].id in skipped and take(row):
-            chosen.append((pool.videos[row], "skipped"))
+            chosen.append((pool.videos[row], SKIPPED))
     # Spread among the others: who stops early has labelled some of both.
     for number, row in enumerate(tested):
         video = pool.videos[row]
         chosen.insert(
-            _TESTED * (number + 1) - 1, (replace(video, splits=video.splits | {split: TEST}), RANDOM)
+            TEST_EVERY * (number + 1) - 1, (replace(video, splits=video.splits | {split: TEST}), RANDOM)
         )
     return chosen
 
@@ -180,7 +203,7 @@ def _test_candidates(videos: Sequence[Video], pool: Pool, split: str) -> Iterato
     recording.
     """
     groups = sorted_by_hash({video.group or video.id for video in videos}, "test")
-    kept = set(groups[: max(len(groups) // _TESTED, len(groups) > 1)])
+    kept = set(groups[: max(len(groups) // TEST_EVERY, len(groups) > 1)])
     kept -= {v.group or v.id for v in videos if v.label and v.splits.get(split) == TRAIN}
     rows = {
         v.id: row for row, v in enumerate(pool.videos) if pool.candidates_N[row] and (v.group or v.id) in kept
@@ -214,27 +237,26 @@ def _check(results: Path, count: int, output: Path | None) -> None:
         raise ConfigError(f"{count} videos cannot be suggested", "ask for at least 1")
     if output and output.suffix.lower() not in (".csv", ".html"):
         raise ConfigError(f"{output}: unknown format", "use .html for a page, or .csv for a table")
-    if output and output.suffix.lower() == ".csv" and output.exists():
+    if output and _is_table(output) and output.exists():
         raise ConfigError(
             f"{output} is there already, and may hold labels", "choose another name, or delete it"
         )
-    if not (results / "manifest.csv").is_file():
+    if not (results / "manifest.csv").is_file() and not (results / "instants").is_dir():
         raise ConfigError(
             f"{results} holds no results of a data set",
             "give results/<name> after `cocon run VIDEOS` has ended",
         )
 
 
-def _pictures(folder: Path) -> ShardSet | None:
-    for view in VIEWS:
-        if any((folder / view).glob("*.h5")) and (
-            shown := shown_by({view: ShardSet.of_folder(folder / view)})
-        ):
-            return shown
-    return None
-
-
-def _history(results: Path) -> dict[str, int]:
-    with suppress(OSError, ValueError):  # without it, skipped videos may come again
-        return as_type(dict[str, int], read_object(results / _HISTORY))
+def _read_skipped(results: Path, label_count: int) -> dict[str, int]:
+    """Return the part of the history that was suggested when there were fewer labels than now."""
+    with suppress(OSError, ValueError):  # without the file, skipped videos may come again
+        history = as_type(dict[str, int], read_object(results / _HISTORY))
+        return {video: count for video, count in history.items() if count < label_count}
     return {}
+
+
+def _write_history(results: Path, history: dict[str, int]) -> None:
+    """Note what was suggested, unless the results are somebody else's and cannot be written."""
+    with suppress(OSError, CoConError):
+        write_json(results / _HISTORY, history)

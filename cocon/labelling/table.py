@@ -39,6 +39,18 @@ class LabelTable:
         columns = ["video", "start", "end", "start_frame", "end_frame", "label", *splits.values(), "group"]
         return cls([column for column in columns if column in used], rows, new)
 
+    def renamed(self, names: Mapping[str, str]) -> Self:
+        """Return the table with new names for some columns."""
+
+        def rename(row: Row) -> Row:
+            return {names.get(column, column): cell for column, cell in row.items()}
+
+        return type(self)(
+            [names.get(column, column) for column in self.columns],
+            {key: rename(row) for key, row in self.rows.items()},
+            {key: rename(row) for key, row in self.suggested.items()},
+        )
+
     def write(self, path: Path) -> None:
         """Write it as CSV, the rows to label first."""
         others = [row for name, row in self.rows.items() if name not in self.suggested]

@@ -1,6 +1,8 @@
 """``cocon suggest`` in long recordings."""
 
 import csv
+import json
+import os
 from pathlib import Path
 
 import numpy as np
@@ -11,6 +13,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import write_manifest
 from cocon.datasets.own.untrimmed.events import Event, write_events
 from cocon.datasets.own.untrimmed.listing import list_untrimmed
+from cocon.errors import DatasetError
 from cocon.features.steps.components import StepFeatures
 from cocon.labelling import suggest
 from cocon.shards.ranges import chunk_of
@@ -19,9 +22,9 @@ from tests.inference.project import write_video
 SECONDS, RARE = 96, (60, 65)
 
 
-def finish(folder: Path, table: Path | None) -> list[Event]:
+def finish(folder: Path, table: Path | None, **settings: object) -> list[Event]:
     """The results of a run on the recordings of ``folder``: in ``b``, something happens once."""
-    own = {"videos": folder / "rec", "table": table, "untrimmed": True}
+    own = {"videos": folder / "rec", "table": table, "untrimmed": True, "ranges": True, **settings}
     found = list_untrimmed(FolderDataset(kind="folder", recipe="small", shards=1, **own))
     write_manifest(folder / "results/manifest.csv", [*found.chunks, *found.ranges])
     write_manifest(folder / "results/pretraining.csv", found.stretches)
@@ -71,9 +74,50 @@ def test_a_round_keeps_what_was_annotated_and_leaves_the_rest_unknown(folder: Pa
 def test_without_labels_a_rare_event_is_among_the_suggestions(folder: Path) -> None:
     finish(folder, None)
     found = suggest(folder / "results", 20)
-    assert any(one.video == "b.mp4" and RARE[0] <= one.start + 1.2 < RARE[1] for one in found)
+    assert any(one.video == "b.mp4" and RARE[0] <= (one.start + one.end) / 2 < RARE[1] for one in found)
     train, test = (
         {(one.video, one.start // 48) for one in found if one.split == role} for role in ("train", "test")
     )
     assert len(test) == 1
     assert not train & test
+
+
+def write_settings(folder: Path, **keys: object) -> None:
+    """Write the settings by which ``folder/results`` belongs to the table ``labels.csv``."""
+    section = {"kind": "folder", "recipe": "recordings", "shards": 1, "videos": "rec", "untrimmed": True}
+    section |= {"table": "labels.csv", "ranges": True, **keys}
+    (folder / "results.yaml").write_text(json.dumps({"results": ".", "datasets": {"results": section}}))
+
+
+def test_a_saved_table_counts_without_another_run(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(folder)
+    finish(folder, None)
+    write_settings(folder)
+    table = folder / "labels.csv"
+    table.write_text("video,start,end,label,group\na.mp4,0,96,x,Ann\nb.mp4,0,96,y,Ann\nc.mp4,,,,Bob\n")
+    assert {one.video for one in suggest("results", 8, "next.csv")} == {"c.mp4"}
+    with open("next.csv") as file:
+        rows = {(row["video"], row["label"], row["group"]) for row in csv.DictReader(file)}
+    assert rows >= {("a.mp4", "x", "Ann"), ("b.mp4", "y", "Ann"), ("c.mp4", "", "Bob")}
+    table.write_text("video,start,end,label\na.mp4,9,2,x\n")
+    os.utime("results/events.csv", (0, 0))
+    with pytest.raises(DatasetError, match="line 2"):
+        suggest("results")
+    table.unlink()
+    assert len(suggest("results", 8)) == 8, "the results alone are enough"
+
+
+def test_the_table_is_read_rightly_whatever_the_first_one_needed(
+    folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(folder)
+    settings = {"columns": {"label": ["what"], "unit": "frames"}, "unmarked": "unknown"}
+    write_settings(folder, **settings)
+    (folder / "labels.csv").write_text(
+        "video,start,end,what,split\na.mp4,100,140,x,train\nc.mp4,50,90,x,test\n"
+    )
+    before = finish(folder, folder / "labels.csv", **settings)
+    pretrained = (folder / "results/pretraining.csv").read_text()
+    suggest("results", 8, "next.csv")
+    assert finish(folder, folder / "next.csv", **settings | {"unmarked": "background"}) == before
+    assert (folder / "results/pretraining.csv").read_text() == pretrained

@@ -1,26 +1,12 @@
-"use strict";
-const byId = (id) => document.getElementById(id);
-const data = JSON.parse(byId("data").textContent);
+// The page on which each clip gets one class.
 const clips = [...document.querySelectorAll("#clips button")];
 const field = byId("name");
-const DIGITS = "1234567890";
-const STORE = `cocon labels ${data.key}`;
 
 // labels: by clip, "" for none. added: the classes that were typed here, so that each keeps its key.
 let state = { current: 0, labels: clips.map(() => ""), added: [] };
 
-function withStorage(use) {
-  try {
-    use(localStorage);
-  } catch {
-    byId("forgetful").hidden = false;
-  }
-}
-
 const restore = () => withStorage((storage) => (state = JSON.parse(storage.getItem(STORE)) ?? state));
 const classes = () => [...data.classes, ...state.added];
-// The reader of the table refuses names that differ in capitals or blanks only.
-const plain = (name) => name.normalize("NFC").toLowerCase().replace(/\s/g, "");
 
 function matches() {
   const typed = plain(field.value);
@@ -49,12 +35,7 @@ function labelAsTyped() {
   if (!typed) return;
   const known = [...classes(), data.background].find((name) => plain(name) === plain(typed));
   if (known) return label(known);
-  const several = /[;|]|^\[.*\]$/.test(typed);
-  if (several || data.unreadable.includes(typed) || /\p{Cc}/u.test(typed)) {
-    byId("refused").textContent = `A table reads "${typed}" as ${several ? "several labels" : "no label"}: choose another name.`;
-    byId("refused").hidden = false;
-    return;
-  }
+  if (refuseName(typed)) return;
   state.added.push(typed);
   label(typed);
 }
@@ -86,24 +67,12 @@ function show() {
   showClasses();
 }
 
-// As cocon.files.spreadsheet_cell: a spreadsheet must not take a label for a formula.
-function cell(text = "") {
-  if (/^'*(?:[=+@\t\r]|-(?![\d.]+$))/.test(text)) text = `'${text}`;
-  return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
-}
-
 function save() {
   const rows = new Map(data.rows);
   data.suggested.forEach(([id, row], place) => {
     if (state.labels[place]) rows.set(id, { ...row, label: state.labels[place] });
   });
-  const lines = [data.columns, ...[...rows.values()].map((row) => data.columns.map((column) => row[column]))];
-  const text = lines.map((cells) => `${cells.map((each) => cell(each)).join(",")}\r\n`).join("");
-  // Bytes of file names that are no UTF-8 came as lone surrogates. Excel needs the byte order mark.
-  const parts = text.split(/([\udc80-\udcff])/u).map((part, odd) => (odd % 2 ? Uint8Array.of(part.charCodeAt(0) & 255) : part));
-  const file = new Blob([/[^\0-\x7f]/.test(text) ? "\ufeff" : "", ...parts], { type: "text/csv" });
-  Object.assign(document.createElement("a"), { href: URL.createObjectURL(file), download: "labels.csv" }).click();
-  byId("saved").hidden = false;
+  downloadTable([...rows.values()]);
 }
 
 function onKey(event) {

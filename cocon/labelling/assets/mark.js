@@ -1,0 +1,350 @@
+// The page on which the events of excerpts are marked: its state, its drawing, and the keys and the mouse.
+const COLOURS = ["#0077bb", "#ee7733", "#009988", "#ee3377", "#8866dd", "#bb9900", "#33bbee", "#cc3311", "#66aa33", "#aa4499"];
+const SLOW_MOTION = 0.25;
+const UNDO_STEPS = 200;
+// An edge can be grabbed from so many pixels away, and a shorter drag is a click.
+const GRIP = 5;
+
+// All that outlives a reload. `added` are the classes that were typed here; `undo` has former answers.
+let state = {
+  current: 0,
+  answers: data.excerpts.map(({ marks }) => ({ marks, accepted: false, edited: false })),
+  added: [],
+  mayOverlap: data.overlap,
+  undo: [],
+};
+let player;
+let playing = true;
+let slow = false;
+let drawnFrame = null;
+let chosenLane = 0;
+
+const excerpt = () => data.excerpts[state.current];
+const answer = () => state.answers[state.current];
+const frameCount = () => excerpt().edges.length - 1;
+const timeline = () => new Timeline(excerpt(), answer().marks, state.mayOverlap);
+const classes = () => [...data.classes, ...state.added];
+const lanes = () => [...classes(), data.background, data.unknown];
+const chosenName = () => lanes()[chosenLane];
+const laneTitle = (name) => (name === data.unknown ? "cannot tell" : name);
+const frameToMark = () => clamp(player.frame, excerpt().first, excerpt().stop - 1);
+const percent = (frames) => `${(100 * frames) / frameCount()}%`;
+const restore = () => withStorage((storage) => (state = JSON.parse(storage.getItem(STORE)) ?? state));
+
+function laneKey(name) {
+  if (name === data.background) return "-";
+  return name === data.unknown ? "u" : DIGITS[classes().indexOf(name)];
+}
+
+// ---- Changes
+
+function store() {
+  withStorage((storage) => storage.setItem(STORE, JSON.stringify(state)));
+  show();
+}
+
+function setAnswer(changes) {
+  state.undo = [...state.undo, { place: state.current, answer: answer() }].slice(-UNDO_STEPS);
+  state.answers[state.current] = { ...answer(), ...changes };
+  byId("saved").hidden = true;
+}
+
+// Apply a change to the timeline. A changed excerpt has to be accepted again.
+function edit(change) {
+  const changed = timeline();
+  change(changed);
+  const differs = JSON.stringify(changed.marks) !== JSON.stringify(answer().marks);
+  if (differs) setAnswer({ marks: changed.marks, accepted: false, edited: true });
+  store();
+}
+
+function undo() {
+  const last = state.undo.pop();
+  if (!last) return;
+  state.answers[last.place] = last.answer;
+  for (const { name } of last.answer.marks) {
+    if (!lanes().includes(name)) state.added.push(name);
+  }
+  byId("saved").hidden = true;
+  go(last.place);
+}
+
+function accept() {
+  if (!answer().accepted) setAnswer({ accepted: true });
+  go(state.current + 1);
+}
+
+function go(place) {
+  const before = state.current;
+  state.current = clamp(place, 0, data.excerpts.length - 1);
+  if (state.current !== before) loadPlayer();
+  store();
+}
+
+function addClass(typed) {
+  let name = lanes().find((lane) => [plain(lane), plain(laneTitle(lane))].includes(plain(typed)));
+  if (typed && !name) {
+    if (refuseName(typed)) return;
+    state.added.push(typed);
+    name = typed;
+  }
+  if (name) chosenLane = lanes().indexOf(name);
+  byId("refused").hidden = true;
+  byId("name").value = "";
+  byId("name").blur();
+  store();
+}
+
+function removeClass(name) {
+  state.added = state.added.filter((added) => added !== name);
+  chosenLane = 0;
+  store();
+}
+
+function save() {
+  const [, startColumn, endColumn] = data.columns;
+  const rows = [...data.rows];
+  data.excerpts.forEach((each, place) => {
+    const { marks, accepted } = state.answers[place];
+    if (!accepted) return;
+    const events = marks.filter((mark) => mark.name !== data.unknown);
+    const known = [...events, ...new Timeline(each, marks).background].sort((one, other) => one.from - other.from);
+    for (const { name, from, to } of known) {
+      rows.push({ ...each.row, [startColumn]: each.edges[from].toFixed(3), [endColumn]: each.edges[to].toFixed(3), label: name });
+    }
+  });
+  const leftOut = state.answers.flatMap(({ edited, accepted }, place) => (edited && !accepted ? [place + 1] : []));
+  byId("left-out").textContent = leftOut.length ? `Changed but not accepted, and so not saved: excerpt ${leftOut.join(", ")}.` : "";
+  downloadTable(rows);
+}
+
+// ---- Playing
+
+function loadPlayer() {
+  const media = data.media[state.current];
+  player?.setSpeed(0);
+  player = media.kind === "video" ? new VideoPlayer(media, frameCount()) : new SignalPlayer(media, frameCount());
+  byId("picture").replaceChildren(player.element);
+  drawnFrame = null;
+  setPlaying(true);
+}
+
+function setPlaying(value) {
+  playing = value;
+  const speed = slow ? SLOW_MOTION : 1;
+  player.setSpeed(playing ? speed : 0);
+  byId("slow").setAttribute("aria-pressed", slow);
+}
+
+function toggleSlowMotion() {
+  slow = !slow;
+  setPlaying(playing);
+}
+
+function pauseAt(frame) {
+  setPlaying(false);
+  player.seek(clamp(frame, 0, frameCount() - 1));
+}
+
+function followPlayer() {
+  requestAnimationFrame(followPlayer);
+  const frame = player.frame;
+  if (frame === drawnFrame) return;
+  drawnFrame = frame;
+  player.draw?.(frame);
+  byId("playhead").style.left = percent(frame);
+  byId("clock").textContent = `${excerpt().edges[frame].toFixed(3)} s`;
+  byId("picture").classList.toggle("context", frame < excerpt().first || frame >= excerpt().stop);
+}
+
+// ---- Drawing
+
+function element(tag, properties, ...children) {
+  const made = Object.assign(document.createElement(tag), properties);
+  made.append(...children);
+  return made;
+}
+
+function showBars(shown) {
+  const marks = [...shown.marks, ...shown.background];
+  const tracks = document.querySelectorAll("#lanes .track");
+  lanes().forEach((name, lane) => {
+    const bars = marks.filter((mark) => mark.name === name).map((mark) => {
+      const style = `left: ${percent(mark.from)}; width: ${percent(mark.to - mark.from)}`;
+      return element("span", { className: isPoint(mark) ? "point" : "bar", style });
+    });
+    tracks[lane].replaceChildren(...bars);
+  });
+}
+
+function laneElement(name, lane) {
+  const key = element("kbd", { hidden: !laneKey(name) }, laneKey(name)?.toUpperCase() ?? "");
+  const title = element("button", { title: laneTitle(name), onclick: () => chooseLane(lane) }, key, " ", element("bdi", {}, laneTitle(name)));
+  const head = element("div", { className: "head" }, title);
+  const isUsed = state.answers.some(({ marks }) => marks.some((mark) => mark.name === name));
+  if (state.added.includes(name) && !isUsed) head.append(element("button", { title: "Remove this class", onclick: () => removeClass(name) }, "×"));
+  const track = element("div", { className: "track", onpointerdown: (event) => dragInLane(event, lane), ondblclick: ACTIONS.p });
+  const colour = lane < classes().length ? COLOURS[lane % COLOURS.length] : "var(--quiet)";
+  return element("div", { className: "lane", style: `--colour: ${colour}` }, head, track);
+}
+
+function chooseLane(lane) {
+  chosenLane = clamp(lane, 0, lanes().length - 1);
+  [...byId("lanes").children].forEach((row, place) => row.setAttribute("aria-current", place === chosenLane));
+}
+
+function hint() {
+  if (answer().accepted) return "Accepted.";
+  if (!classes().length) return "Press N and name a class. Then drag in its lane where it happens, and press Enter.";
+  if (excerpt().reason === "random") return "Drawn at random for the test, so it starts empty. Mark every event, and press Enter.";
+  if (excerpt().prefilled) return "Filled with the model's prediction. Correct it, and press Enter.";
+  return "Mark every event between the shaded ends, and press Enter.";
+}
+
+function excerptButton({ accepted, edited }, place) {
+  const button = element("button", { onclick: () => go(place) }, `${place + 1}${accepted ? " ✓" : ""}`);
+  button.classList.toggle("warning", edited && !accepted);
+  button.setAttribute("aria-current", place === state.current);
+  return button;
+}
+
+function show() {
+  const accepted = state.answers.filter((each) => each.accepted).length;
+  byId("progress").textContent = `Excerpt ${state.current + 1} of ${data.excerpts.length}; ${accepted} accepted`;
+  byId("recording").textContent = excerpt().row.video;
+  byId("hint").textContent = hint();
+  byId("save").disabled = !accepted;
+  byId("save").classList.toggle("due", state.answers.at(-1).accepted);
+  byId("overlap").setAttribute("aria-pressed", state.mayOverlap);
+  byId("before").style.width = percent(excerpt().first);
+  byId("after").style.width = percent(frameCount() - excerpt().stop);
+  byId("excerpts").replaceChildren(...state.answers.map(excerptButton));
+  byId("lanes").replaceChildren(...lanes().map(laneElement));
+  document.body.style.setProperty("--lanes", lanes().length);
+  chooseLane(chosenLane);
+  showBars(timeline());
+}
+
+// ---- Mouse and keys
+
+const pixelsPerFrame = () => byId("ruler").getBoundingClientRect().width / frameCount();
+const pointerFrame = (event) => (event.clientX - byId("ruler").getBoundingClientRect().left) / pixelsPerFrame();
+
+// Show the frame under the pointer until it is released.
+function followPointer(down, onMove, onRelease) {
+  const track = down.currentTarget;
+  track.setPointerCapture(down.pointerId);
+  pauseAt(Math.round(pointerFrame(down)));
+  track.onpointermove = (event) => {
+    pauseAt(Math.round(pointerFrame(event)));
+    onMove?.(event);
+  };
+  track.onlostpointercapture = () => {
+    track.onpointermove = null;
+    onRelease?.();
+  };
+}
+
+// A drag from an edge moves it, and any other drag marks an event.
+function dragInLane(down, lane) {
+  if (down.button) return;
+  chooseLane(lane);
+  const name = chosenName();
+  const origin = Math.round(pointerFrame(down));
+  const edges = edgesNear(answer().marks.filter((mark) => mark.name === name), pointerFrame(down));
+  const grabbed = edges.find(({ distance }) => distance * pixelsPerFrame() <= GRIP);
+  let dragged = null;
+  const onMove = (event) => {
+    if (!grabbed && !dragged && Math.abs(event.clientX - down.clientX) < GRIP) return;
+    const edge = Math.round(pointerFrame(event));
+    dragged = timeline();
+    if (grabbed) dragged.moveEdge(grabbed.mark, grabbed.side, edge);
+    else dragged.paint(name, Math.min(origin, edge), Math.max(origin, edge));
+    showBars(dragged);
+  };
+  followPointer(down, onMove, () => {
+    if (dragged) edit((changed) => (changed.marks = dragged.marks));
+  });
+}
+
+// By key. A button does the action of its data-key.
+const ACTIONS = {
+  " ": () => setPlaying(!playing),
+  s: toggleSlowMotion,
+  arrowleft: (event) => pauseAt(player.frame - (event.shiftKey ? 10 : 1)),
+  arrowright: (event) => pauseAt(player.frame + (event.shiftKey ? 10 : 1)),
+  home: () => pauseAt(excerpt().first),
+  arrowup: () => chooseLane(chosenLane - 1),
+  arrowdown: () => chooseLane(chosenLane + 1),
+  w: () => edit((changed) => changed.paint(chosenName(), changed.first, changed.stop)),
+  b: () => {
+    // An event that begins or ends in the context after the excerpt changes nothing in it.
+    if (player.frame < excerpt().stop) edit((changed) => changed.beginOrEnd(chosenName(), frameToMark()));
+  },
+  p: () => {
+    if (player.frame === frameToMark()) edit((changed) => changed.togglePoint(chosenName(), frameToMark()));
+  },
+  m: () => edit((changed) => changed.moveNearestEdge(player.frame)),
+  delete: () => edit((changed) => changed.remove(changed.at(chosenName(), frameToMark()))),
+  backspace: () => ACTIONS.delete(),
+  o: () => {
+    state.mayOverlap = !state.mayOverlap;
+    store();
+  },
+  n: () => byId("name").focus(),
+  z: undo,
+  enter: accept,
+  pageup: () => go(state.current - 1),
+  pagedown: () => go(state.current + 1),
+};
+
+// Digits count by their place, since Shift and French keyboards give them other characters.
+function keyName(event) {
+  const digit = /^Digit(\d)$/.exec(event.code);
+  if (digit) return digit[1];
+  return event.key === "_" ? "-" : event.key.toLowerCase();
+}
+
+function onKey(event) {
+  const key = keyName(event);
+  if (event.target === byId("name")) {
+    if (key === "escape") addClass("");
+    return;
+  }
+  const isShortcut = event.altKey || ((event.ctrlKey || event.metaKey) && key !== "z");
+  const pressesButton = event.target.tagName === "BUTTON" && (key === "enter" || key === " ");
+  const lane = lanes().findIndex((name) => laneKey(name) === key);
+  if (isShortcut || pressesButton || (lane < 0 && !ACTIONS[key])) return;
+  event.preventDefault();
+  if (event.repeat && !key.startsWith("arrow")) return; // a key that is held must not accept excerpts unseen
+  if (lane < 0) {
+    ACTIONS[key](event);
+  } else {
+    chooseLane(lane);
+    ACTIONS[event.shiftKey ? "b" : "w"]();
+  }
+}
+
+document.addEventListener("keydown", onKey);
+document.addEventListener("click", (event) => {
+  const button = event.target.closest("button");
+  if (event.detail) button?.blur(); // after a click of the mouse, Enter and Space keep their meaning
+  ACTIONS[button?.dataset.key]?.(event);
+});
+document.querySelector("form").onsubmit = (event) => {
+  event.preventDefault();
+  addClass(byId("name").value.normalize("NFC").trim());
+};
+byId("ruler").onpointerdown = followPointer;
+byId("save").onclick = save;
+new ResizeObserver(() => (drawnFrame = null)).observe(byId("picture"));
+addEventListener("storage", (event) => {
+  if (event.key !== STORE) return;
+  restore(); // the page is open twice
+  loadPlayer();
+  show();
+});
+restore();
+loadPlayer();
+store();
+followPlayer();

@@ -1,0 +1,42 @@
+// What both pages share: the browser's storage, the rules for class names, and the download of the table.
+const byId = (id) => document.getElementById(id);
+const data = JSON.parse(byId("data").textContent);
+const DIGITS = "1234567890";
+const STORE = `cocon labels ${data.key}`;
+
+function withStorage(use) {
+  try {
+    use(localStorage);
+  } catch {
+    byId("forgetful").hidden = false;
+  }
+}
+
+// The reader of the table refuses names that differ in capitals or blanks only.
+const plain = (name) => name.normalize("NFC").toLowerCase().replace(/\s/g, "");
+
+// Return whether a table would misread this class name, and say so on the page.
+function refuseName(name) {
+  const several = /[;|]|^\[.*\]$/.test(name);
+  const refused = several || data.unreadable.includes(name) || /\p{Cc}/u.test(name);
+  byId("refused").textContent = `A table reads "${name}" as ${several ? "several labels" : "no label"}: choose another name.`;
+  byId("refused").hidden = !refused;
+  return refused;
+}
+
+// As cocon.files.spreadsheet_cell: a spreadsheet must not take a label for a formula.
+function cell(text = "") {
+  if (/^'*(?:[=+@\t\r]|-(?![\d.]+$))/.test(text)) text = `'${text}`;
+  return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}
+
+// Download rows, which have their cells by column, as labels.csv.
+function downloadTable(rows) {
+  const lines = [data.columns, ...rows.map((row) => data.columns.map((column) => row[column]))];
+  const text = lines.map((cells) => `${cells.map((each) => cell(each)).join(",")}\r\n`).join("");
+  // Bytes of file names that are no UTF-8 came as lone surrogates. Excel needs the byte order mark.
+  const parts = text.split(/([\udc80-\udcff])/u).map((part, odd) => (odd % 2 ? Uint8Array.of(part.charCodeAt(0) & 255) : part));
+  const file = new Blob([/[^\0-\x7f]/.test(text) ? "\ufeff" : "", ...parts], { type: "text/csv" });
+  Object.assign(document.createElement("a"), { href: URL.createObjectURL(file), download: "labels.csv" }).click();
+  byId("saved").hidden = false;
+}
