@@ -34,7 +34,9 @@ from cocon.labelling.pool import pool_of, read_views
 from cocon.labelling.suggestions import choose
 from cocon.shards import ShardSet
 
-SUGGESTED, RANDOM, XCLIP = "suggested, self-training", "random", "random, X-CLIP alone"
+SUGGESTED = "suggested, self-training"
+RANDOM = "random"
+XCLIP = "random, X-CLIP alone"
 #: label and colour of the curves in the picture
 CURVES = {
     SUGGESTED: ("suggested, self-training", "#0077bb"),
@@ -54,7 +56,8 @@ def hidden(videos: Sequence[Video], labelled: Collection[str], split: str) -> li
 
 def top1(videos: Sequence[Video], features: Mapping[str, Features], split: str, self_training: bool) -> float:
     """Per cent of the test videos that the ensemble of these views gets right."""
-    parts, groups = labelled_split(videos, split), {video.id: video.group for video in videos}
+    parts = labelled_split(videos, split)
+    groups = {video.id: video.group for video in videos}
     training = TrainingSet.of(parts, groups, features, unlabelled_ids(videos, split) if self_training else [])
     test = [video for video in parts.test if all(video in table.rows for table in features.values())]
     x = {view: table.vectors(test) for view, table in features.items()}
@@ -75,8 +78,10 @@ def measure(
     results: Path, counts: Sequence[int], seeds: int, folds: bool = False
 ) -> tuple[Curves, dict[int, float]]:
     """Top-1 by way of labelling and number of labels, and that with all labels."""
-    listed, features = read_manifest(results / "manifest.csv"), read_views(results)
-    split, pictures = splits_of(listed)[0], ShardSet.of_folder(results / "shards" / "rgb")
+    listed = read_manifest(results / "manifest.csv")
+    features = read_views(results)
+    split = splits_of(listed)[0]
+    pictures = ShardSet.of_folder(results / "shards" / "rgb")
     tables = [fold(listed, split, seed) if folds else listed for seed in range(seeds)]
     trains = [
         [
@@ -86,13 +91,15 @@ def measure(
         ]
         for videos in tables
     ]
-    classes, total = len(labelled_split(listed, split).classes), min(map(len, trains))
+    classes = len(labelled_split(listed, split).classes)
+    total = min(map(len, trains))
     counts = [n for n in sorted(counts or [n * classes for n in ROUNDS]) if n < total]
     figures: dict[str, dict[int, list[float]]] = {}
     for seed, (videos, train) in enumerate(zip(tables, trains, strict=True)):
         order = np.random.default_rng(seed).permutation(train).tolist()
         left_out = set(order[max(len(order) * 9 // 10, counts[-1]) :])
-        kept, labelled = [video for video in videos if video.id not in left_out], set[str]()
+        kept = [video for video in videos if video.id not in left_out]
+        labelled = set[str]()
         for count in counts:
             table = hidden(kept, labelled, split)
             chosen = choose(table, pool_of(table, features), count - len(labelled), pictures)
@@ -116,10 +123,12 @@ def measure(
 
 def picture(curves: Curves, every: Mapping[int, float]) -> str:
     """The curves as SVG, over a logarithmic number of labels."""
-    ((total, best),), counts = every.items(), list(curves[SUGGESTED])
+    ((total, best),) = every.items()
+    counts = list(curves[SUGGESTED])
     shown = {way: curves[way] for way in CURVES if way in curves}
     figures = [best, *(value for curve in shown.values() for value in curve.values())]
-    low, high = 10 * math.floor(min(figures) / 10), 10 * math.floor(max(figures) / 10 + 1)
+    low = 10 * math.floor(min(figures) / 10)
+    high = 10 * math.floor(max(figures) / 10 + 1)
 
     def x(count: int) -> float:
         return round(60 + 400 * math.log(count / counts[0]) / (math.log(counts[-1] / counts[0]) or 1), 1)
@@ -143,7 +152,8 @@ def picture(curves: Curves, every: Mapping[int, float]) -> str:
     parts += [f'<path d="M48 {y(best)}H466" stroke="#1b1d20" stroke-dasharray="4 4"/>']
     ends = [(y(best), f"all {total:,} labels: {best}", "#1b1d20")]
     for way, curve in shown.items():
-        (title, colour), points = CURVES[way], [(x(count), y(value)) for count, value in curve.items()]
+        (title, colour) = CURVES[way]
+        points = [(x(count), y(value)) for count, value in curve.items()]
         line = " ".join(f"{left},{top}" for left, top in points)
         parts.append(f'<polyline points="{line}" fill="none" stroke="{colour}" stroke-width="2.5"/>')
         parts += [f'<circle cx="{left}" cy="{top}" r="4" fill="{colour}"/>' for left, top in points]

@@ -19,7 +19,8 @@ _EXAMPLE = """a round of labelling:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.formatter_class, parser.epilog = argparse.RawDescriptionHelpFormatter, _EXAMPLE
+    parser.formatter_class = argparse.RawDescriptionHelpFormatter
+    parser.epilog = _EXAMPLE
     add = parser.add_argument
     add("results", type=Path, metavar="RESULTS", help="results/<name> of a project")
     add("-n", type=int, default=20, help="number of videos or excerpts (default 20)")
@@ -35,22 +36,17 @@ def run(args: argparse.Namespace) -> None:
 
     found = suggest(args.results, args.n, args.output, shards=args.shards)
     if not args.output:
-        rows = [
-            [
-                printable(video),
-                *("" if time is None else f"{time:.3f}" for time in (start, end)),
-                split,
-                reason,
-            ]
-            for video, start, end, split, reason in found
-        ]
-        say(aligned([["video", "start", "end", "split", "reason"], *rows]))
+        rows = [["video", "start", "end", "split", "reason"]]
+        for video, start, end, split, reason in found:
+            times = ["" if time is None else f"{time:.3f}" for time in (start, end)]
+            rows.append([printable(video), *times, split, reason])
+        say(aligned(rows))
         return
-    tested = sum(one.split == "test" for one in found)
-    say(
-        f"{args.output}: {len(found):,} to label"
-        + f", of which {tested:,} are random, for the test" * bool(tested)
-    )
+    summary = f"{args.output}: {len(found):,} to label"
+    tested = sum(suggestion.split == "test" for suggestion in found)
+    if tested:
+        summary += f", of which {tested:,} are random, for the test"
+    say(summary)
     if args.output.suffix.lower() == ".html":
         say("Open it in a browser, label, and save. Then: cocon run VIDEOS --table labels.csv")
     else:

@@ -27,7 +27,7 @@ def most_useful(
     count: int,
     accept: Callable[[int], bool],
 ) -> list[tuple[int, str]]:
-    """Rows to label, the most useful first, each with the reason; fewer than ``count`` if they run out.
+    """Return rows to label with the reasons, the most useful first; fewer than asked if they run out.
 
     Args:
         x_ND: centred vectors whose dot products are similarities.
@@ -37,7 +37,8 @@ def most_useful(
         accept: is asked once about a row that would be chosen, and may refuse it.
     """
     similar_NN = _similarities(x_ND)
-    covered_N, open_N = similar_NN[:, labelled_N].max(1, initial=0), ~labelled_N
+    covered_N = similar_NN[:, labelled_N].max(1, initial=0)
+    open_N = ~labelled_N
     worth_N = np.ones(len(x_ND), np.float32)
     if probabilities_NC is not None:
         second_N, first_N = np.sort(probabilities_NC, axis=1)[:, -2:].T
@@ -48,7 +49,8 @@ def most_useful(
     while len(chosen) < count and open_N.any():
         gains_N = np.maximum(similar_NN - covered_N, 0) @ worth_N
         for row in np.argsort(-gains_N, kind="stable").tolist():
-            was_open, open_N[row] = open_N[row], False
+            was_open = open_N[row]
+            open_N[row] = False
             if was_open and accept(row):
                 chosen.append((row, reason))
                 covered_N = np.maximum(covered_N, similar_NN[row])
@@ -57,7 +59,7 @@ def most_useful(
 
 
 def _similarities(x_ND: np.ndarray) -> np.ndarray:
-    """Cosines (N, N) in the first principal components."""
+    """Return the cosines of all pairs of rows in their first principal components, (N, N)."""
     from scipy.linalg import eigh
 
     first = max(len(x_ND) - COMPARED_COMPONENTS, 0)

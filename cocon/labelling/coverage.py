@@ -23,10 +23,10 @@ def describe_moments(tracks: Sequence[Track], steps: Sequence[np.ndarray]) -> np
     views = []
     tracks = [track.filled() for track in tracks]
     for view in tracks[0].components:
-        at_steps = [track.components[view][own] for track, own in zip(tracks, steps, strict=True)]
+        at_steps = [track.components[view][rows] for track, rows in zip(tracks, steps, strict=True)]
         axes_DK = _principal_axes(np.concatenate(at_steps), _VIEW_COMPONENTS)
         contexts = [
-            context(track.components[view] @ axes_DK, own) for track, own in zip(tracks, steps, strict=True)
+            context(track.components[view] @ axes_DK, rows) for track, rows in zip(tracks, steps, strict=True)
         ]
         x_NPK = np.concatenate(contexts)
         x_NPK /= np.sqrt(x_NPK.var(0).sum(1, keepdims=True)).clip(1e-3)

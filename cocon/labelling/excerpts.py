@@ -119,7 +119,7 @@ class ExcerptChooser:
             length = window.steps.stop - window.steps.start
             steps[window.track].append(window.steps.start + (length * places_M).astype(int))
         tracks = [self._tracks[number] for number in steps]
-        moments_ND = describe_moments(tracks, [np.concatenate(own) for own in steps.values()])
+        moments_ND = describe_moments(tracks, [np.concatenate(parts) for parts in steps.values()])
         return moments_ND.reshape(len(self._windows), _MOMENTS, -1)
 
     def choose(self, events: Sequence[Event], count: int, skipped: Collection[str] = ()) -> list[Excerpt]:

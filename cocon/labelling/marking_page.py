@@ -96,6 +96,6 @@ def _classes_overlap(events: Sequence[Event]) -> bool:
     for event in events:
         if event.label != NONE:
             spans[event.recording].append((event.start, event.end))
-    total = sum(np.diff(own).sum() for own in spans.values())
-    union = sum(np.diff(merged(np.array(own))).sum() for own in spans.values())
+    total = sum(np.diff(recording).sum() for recording in spans.values())
+    union = sum(np.diff(merged(np.array(recording))).sum() for recording in spans.values())
     return bool(total - union > _OVERLAPPING * total)

@@ -17,10 +17,10 @@ from cocon.shards import ShardSet
 from cocon.text.terminal import printable
 from cocon.video.source import for_browser
 
-#: of a clip, at most; they are one picture, and JPEG ends at 65,500 px
+#: Frames of a clip that are shown, at most. They are one picture, and JPEG ends at 65,500 px
 _FRAMES = 120
 _HEIGHT = 240  # px, at most
-#: frames/s; a video too long for that is played faster
+#: The least frames per second; a video that is too long for that is played faster.
 _SLOWEST = 5
 
 
@@ -61,7 +61,7 @@ def render_page(template: str, **values: Any) -> str:
 
 
 def _clip(video: Video, shards: ShardSet, folder: Path) -> dict[str, Any]:
-    """What the template shows of a video; its frames stand below each other in one picture."""
+    """Return what the template shows of a video; its frames stand below each other in one picture."""
     times = shards.times(video.id)
     frames_THWC = shards.read(video.id, spaced(range(len(times) - 1), _FRAMES))
     count, height, width, _ = frames_THWC.shape

@@ -19,7 +19,8 @@ from cocon.features.clips.table import Features, read_features
 from cocon.inference.saved_model.config import read_config
 
 #: candidates, and labelled videos beside them, at most: time and memory grow with the square
-_MOST = 3000
+_MAX_VIDEOS = 3000
+_MISSING_FEATURES_HINT = "run `cocon run` again, with 'use_unlabelled: true' in the settings of the data set"
 
 
 @dataclass(frozen=True)
@@ -40,7 +41,7 @@ class Pool:
 
 
 def read_views(results: Path) -> dict[str, Features]:
-    """The features of the views of a project's model.
+    """Return the features of the views of a project's model.
 
     Raises:
         CoConError: the model or a file of features is missing or damaged.
@@ -48,11 +49,8 @@ def read_views(results: Path) -> dict[str, Features]:
     config = read_config(results / "model")
     files = {view: results / "features" / config.pretraining / f"{view}.h5" for view in config.views}
     if missing := [path for path in files.values() if not path.exists()]:
-        raise DatasetError(f"there are no features in {missing[0]}", _FEATURES_OF_ALL)
+        raise DatasetError(f"there are no features in {missing[0]}", _MISSING_FEATURES_HINT)
     return {view: read_features(path) for view, path in files.items()}
-
-
-_FEATURES_OF_ALL = "run `cocon run` again, with 'use_unlabelled: true' in the settings of the data set"
 
 
 def pool_of(videos: Sequence[Video], features: Mapping[str, Features]) -> Pool:
@@ -70,23 +68,28 @@ def pool_of(videos: Sequence[Video], features: Mapping[str, Features]) -> Pool:
             "all that is trained on has a label, so there is nothing to suggest",
             "add videos without a label, and run `cocon run` again",
         )
-    if not (unlabelled := [video for video in wanted if video in by_id]):
+    unlabelled = [video for video in wanted if video in by_id]
+    if not unlabelled:
         raise DatasetError(
-            f"none of the {len(wanted):,} videos without a label has features", _FEATURES_OF_ALL
+            f"none of the {len(wanted):,} videos without a label has features", _MISSING_FEATURES_HINT
         )
     names = {v.id: v.label for v in by_id.values() if v.label and v.splits.get(split) == TRAIN}
     others = [video.id for video in by_id.values() if video.label or video.id in tested]
-    candidates, others = (sorted_by_hash(ids, str(len(names)))[:_MOST] for ids in (unlabelled, others))
+    candidates = sorted_by_hash(unlabelled, str(len(names)))[:_MAX_VIDEOS]
+    others = sorted_by_hash(others, str(len(names)))[:_MAX_VIDEOS]
     ids = candidates + others
-    x = {view: table.vectors(ids) for view, table in features.items()}
-    z = {view: Scaler.fit(x_ND).unit(x_ND) for view, x_ND in x.items()}
-    labels = dict(zip(names, np.unique([*names.values()], return_inverse=True)[1].tolist(), strict=True))
-    classes, shares = len(set(labels.values())), unlabelled_weights(features)
+    vectors = {view: table.vectors(ids) for view, table in features.items()}
+    scaled = {view: Scaler.fit(x_ND).unit(x_ND) for view, x_ND in vectors.items()}
+    _, numbers = np.unique(list(names.values()), return_inverse=True)
+    labels = dict(zip(names, numbers.tolist(), strict=True))
+    classes = len(set(labels.values()))
+    shares = unlabelled_weights(features)
     if classes > 1:
         shares = TrainingSet(features, labels, {v.id: v.group for v in videos}, unlabelled).shares
-    x_ND, probabilities_NC = concatenate_weighted(z, shares), None
+    x_ND = concatenate_weighted(scaled, shares)
+    probabilities_NC = None
     if classes > 1:
-        # From labels alone: self-training is as sure of a group of videos that it got wrong.
+        # Without self-training, which would be sure even of a group of videos that it got wrong.
         rows = [row for row, video in enumerate(ids) if video in labels]
         ridge = fit_ridge(
             x_ND[rows], np.array([labels[ids[row]] for row in rows]), classes, np.arange(len(rows))

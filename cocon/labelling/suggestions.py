@@ -39,12 +39,12 @@ _HISTORY = "suggested.json"
 
 
 class Suggestion(NamedTuple):
-    """A video, or a stretch of one, to label.
+    """A video, or an excerpt of one, to label.
 
     Attributes:
         video: its path below the folder of videos, as in the table.
-        start: of the stretch, seconds; None: the whole video.
-        end: the same.
+        start: when the excerpt begins, s; None: the whole video.
+        end: when it ends, s.
         split: ``train``, or ``test`` for one that was drawn at random.
         reason: ``typical``, ``unsure``, ``random``, or ``skipped`` before.
     """
@@ -63,7 +63,7 @@ def suggest(
     *,
     shards: str | os.PathLike[str] | None = None,
 ) -> list[Suggestion]:
-    """The videos of a project, or stretches of its recordings, whose labels would teach most.
+    """Return the videos of a project, or excerpts of its recordings, whose labels would teach most.
 
     None has a label, is a test video, or is a copy of such a video or of another suggestion. While the
     project has too few test videos for an accuracy, a quarter is drawn at random for the test. The
@@ -146,7 +146,7 @@ def choose(
     pictures: ShardSet | None = None,
     skipped: Collection[str] = (),
 ) -> list[tuple[Video, str]]:
-    """Candidates with the roles that they get, and the reason for each.
+    """Return the clips to label, with the roles that they get and the reason for each.
 
     Args:
         videos: all of the project.
@@ -155,11 +155,14 @@ def choose(
         pictures: in which copies are recognised; without them, only by equal features.
         skipped: ids that are taken only if the others run out.
     """
-    split, are_copies = splits_of(videos)[0], _copies(pool, pictures)
-    taken_N, tested = ~pool.candidates_N, list[int]()
+    split = splits_of(videos)[0]
+    are_copies = _copies(pool, pictures)
+    taken_N = ~pool.candidates_N
+    tested = list[int]()
     kept_groups: set[str] = set()
 
     def take(row: int) -> bool:
+        """Take a row unless it is taken, or a copy of one that is; return whether it was taken now."""
         if taken_N[row] or are_copies(row, np.flatnonzero(taken_N)):
             return False
         taken_N[row] = True
@@ -197,7 +200,7 @@ def choose(
 
 
 def _test_candidates(videos: Sequence[Video], pool: Pool, split: str) -> Iterator[int]:
-    """Rows of the pool in random order, from a quarter of the groups that is the same in every round.
+    """Yield rows of the pool in random order, from the same quarter of the groups in every round.
 
     Groups with a labelled training video are left out, and with them no test video has to share a person or a
     recording.
@@ -212,7 +215,7 @@ def _test_candidates(videos: Sequence[Video], pool: Pool, split: str) -> Iterato
 
 
 def _copies(pool: Pool, pictures: ShardSet | None) -> Callable[[int, np.ndarray], bool]:
-    """A function that says whether a row of the pool is a copy of one of some other rows."""
+    """Return a function that says whether a row of the pool is a copy of one of some other rows."""
 
     @cache
     def signature_of(video: str) -> np.ndarray:
@@ -226,13 +229,17 @@ def _copies(pool: Pool, pictures: ShardSet | None) -> Callable[[int, np.ndarray]
         if pictures is None or pictures.view != PHOTOGRAPH:  # all masks without a person are equal
             return False
         nearest = others_K[np.argsort(-cosines_K)[:_NEAREST]].tolist()
-        sides = ({(name := pool.videos[r].id): signature_of(name) for r in rows} for rows in ([row], nearest))
-        return any(find_copies(*sides))
+        video = pool.videos[row].id
+        others = [pool.videos[other].id for other in nearest]
+        return any(
+            find_copies({video: signature_of(video)}, {other: signature_of(other) for other in others})
+        )
 
     return is_copy
 
 
 def _check(results: Path, count: int, output: Path | None) -> None:
+    """Raise ConfigError if an argument of :func:`suggest` cannot be used."""
     if count < 1:
         raise ConfigError(f"{count} videos cannot be suggested", "ask for at least 1")
     if output and output.suffix.lower() not in (".csv", ".html"):

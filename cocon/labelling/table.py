@@ -20,7 +20,7 @@ class LabelTable:
     Attributes:
         columns: in their order.
         rows: all that the project has, by id and label: behaviours may share a range.
-        suggested: the same of the rows to label. Each replaces the row of its key, or is a further one.
+        suggested: the rows to label. Each replaces the row of its key, or is a further one.
     """
 
     columns: list[str]
@@ -29,12 +29,13 @@ class LabelTable:
 
     @classmethod
     def of(cls, videos: Sequence[Video], suggested: Sequence[Video]) -> Self:
-        """The table in which these videos have the ids, labels, roles and groups that they have now."""
+        """Return the table in which these videos keep their ids, labels, roles and groups."""
         every = [*videos, *suggested]
         splits = {name: f"split_{name}" for name in splits_of(every)}
         if len(splits) == 1:
             splits = dict.fromkeys(splits, "split")
-        rows, new = ({f"{v.id}\n{v.label}": _row(v, splits) for v in part} for part in (videos, suggested))
+        rows = {f"{video.id}\n{video.label}": _row(video, splits) for video in videos}
+        new = {f"{video.id}\n{video.label}": _row(video, splits) for video in suggested}
         used = {column for row in (*rows.values(), *new.values()) for column in row}
         columns = ["video", "start", "end", "start_frame", "end_frame", "label", *splits.values(), "group"]
         return cls([column for column in columns if column in used], rows, new)
@@ -59,7 +60,7 @@ class LabelTable:
 
 
 def name_of(video: Video) -> str:
-    """The path of a video's file below the folder of videos, or its id in the folder's layout."""
+    """Return the path of a video's file below the folder of videos, or its id in the folder's layout."""
     stem = _id_of_file(video)
     if not Footage.of(video.path).is_file:
         return stem
@@ -68,10 +69,12 @@ def name_of(video: Video) -> str:
 
 
 def _id_of_file(video: Video) -> str:
+    """Return the id of a video without its range."""
     return video.id.rpartition("@")[0] if video.span and "@" in video.id else video.id
 
 
 def _row(video: Video, splits: Mapping[str, str]) -> Row:
+    """Return the cells of a video; ``splits`` gives the column of each split."""
     row = {"video": name_of(video), "label": video.label}
     row |= {column: video.splits.get(name) or "none" for name, column in splits.items()}
     if video.group not in ("", _id_of_file(video)):
@@ -79,6 +82,6 @@ def _row(video: Video, splits: Mapping[str, str]) -> Row:
     if video.span:
         # From the id, which has frame numbers if the table had them: other cells would give another id.
         start, _, end = video.id.rpartition("@")[2].partition("-")
-        unit = "_frame" * start.startswith("f")
+        unit = "_frame" if start.startswith("f") else ""
         row |= {f"start{unit}": start.lstrip("f"), f"end{unit}": end.lstrip("f").replace("end", "")}
     return row

@@ -24,7 +24,7 @@ _Pair = tuple[list[Event], list[Event]]
 
 
 def agreement_of(settings: FolderDataset, frame: float) -> Agreement | None:
-    """Of all second opinions in a data set's table; None if no time was watched twice.
+    """Return how well the observers of a data set's table agree; None if no time was watched twice.
 
     ``frame`` is the seconds from one frame of the videos to the next.
 
@@ -33,15 +33,18 @@ def agreement_of(settings: FolderDataset, frame: float) -> Agreement | None:
     """
     with with_own_files(settings):
         reading = annotations_of(settings)
-        if not reading or not (pairs := list(_pairs(settings, reading))):
+        if not reading:
             return None
+        pairs = list(_pairs(settings, reading))
+    if not pairs:
+        return None
     truth, found = _on_one_clock(pairs)
     if not (truth.stretches and truth.classes):
         return None
     frames_N = frames_in(truth.known_K2)
     return Agreement(
-        references=tuple(dict.fromkeys(each.reference for each in reading.second_opinions)),
-        observers=tuple(dict.fromkeys(each.observer for each in reading.second_opinions)),
+        references=tuple(dict.fromkeys(opinion.reference for opinion in reading.second_opinions)),
+        observers=tuple(dict.fromkeys(opinion.observer for opinion in reading.second_opinions)),
         recordings=len({learned[0].recording for learned, _ in pairs}),
         figures=figures_of(truth, found, np.zeros((len(frames_N), len(found))), frame),
         kappa=tuple(
@@ -52,42 +55,47 @@ def agreement_of(settings: FolderDataset, frame: float) -> Agreement | None:
 
 
 def _pairs(settings: FolderDataset, reading: Reading) -> Iterator[_Pair]:
+    """Yield both opinions on each recording that two observers have scored."""
     # A second observer often scores only a part. Within it, what is not marked was missed.
-    of_second = settings.model_copy(update={"unmarked": "auto"})
-    unwatched = [each for each in reading.annotations if not (each.label or each.observer)]
+    second_settings = settings.model_copy(update={"unmarked": "auto"})
+    unwatched = [row for row in reading.annotations if not (row.label or row.observer)]
     for opinion in reading.second_opinions:
         learned = _watched(settings, replace(reading, annotations=[*opinion.learned, *unwatched]))
-        compared = _watched(of_second, replace(reading, annotations=opinion.compared))
+        compared = _watched(second_settings, replace(reading, annotations=opinion.compared))
         yield from ((rows, compared[name]) for name, rows in learned.items() if rows and compared.get(name))
 
 
 def _watched(settings: FolderDataset, reading: Reading) -> dict[str, list[Event]]:
-    """The events and the background, by recording."""
+    """Return the events and the background of some annotations, by recording."""
     recordings = recordings_of(settings, read_table(settings, reading=reading).rows)
     parts = watched_parts(settings, recordings)
     return {name: events_of(recordings[name], part, [], settings.first_split) for name, part in parts.items()}
 
 
 def _on_one_clock(pairs: Sequence[_Pair]) -> tuple[Annotated, list[np.ndarray]]:
-    """The first opinions in the time that both have watched, and the second's events (E, 2) by class."""
-    spelt: dict[str, str] = {}
-    learned, compared = (
-        [
-            row._replace(recording=str(number), label=spelt.setdefault(look_alike(row.label), row.label))
-            for number, rows in enumerate(side)
-            for row in rows
-        ]
-        for side in zip(*pairs, strict=True)
-    )
-    classes = sorted(set(spelt.values()) - {NONE})
+    """Return the first opinions where both have watched, and the second's events (E, 2) by class."""
+    spellings: dict[str, str] = {}
+
+    def renamed(row: Event, pair: int) -> Event:
+        """Make each pair a recording of its own, and give each class the first spelling that was seen."""
+        label = spellings.setdefault(look_alike(row.label), row.label)
+        return row._replace(recording=str(pair), label=label)
+
+    learned = [renamed(row, number) for number, (rows, _) in enumerate(pairs) for row in rows]
+    compared = [renamed(row, number) for number, (_, rows) in enumerate(pairs) for row in rows]
+    classes = sorted(set(spellings.values()) - {NONE})
     clock = Annotated.of([*learned, *compared], {}, classes, folds=False)
 
     def times(rows: Sequence[Event], gap: float = 1e-6) -> np.ndarray:
-        return merged(np.array([np.add(row[1:3], clock.offsets[row.recording]) for row in rows]), gap)
+        return merged(
+            np.array([np.add((row.start, row.end), clock.offsets[row.recording]) for row in rows]), gap
+        )
 
-    true, found = (
-        [times([r for r in rows if r.label == c]) for c in classes] for rows in (learned, compared)
-    )
+    def by_class(rows: Sequence[Event]) -> list[np.ndarray]:
+        return [times([row for row in rows if row.label == label]) for label in classes]
+
+    true = by_class(learned)
+    found = by_class(compared)
     both_K2 = within(times(learned, FRAME), times(compared, FRAME))
     points = tuple(are_points(t_E2 if len(t_E2) else f_F2) for t_E2, f_F2 in zip(true, found, strict=True))
     stretches = [Stretch(start, end, 0) for start, end in both_K2 if end > start]
@@ -95,6 +103,6 @@ def _on_one_clock(pairs: Sequence[_Pair]) -> tuple[Annotated, list[np.ndarray]]:
 
 
 def _kappa(one_N: np.ndarray, other_N: np.ndarray) -> float | None:
-    """The agreement of two rows of flags beyond chance (Cohen 1960)."""
+    """Return Cohen's kappa (1960) of two rows of flags; None if they could not disagree by chance."""
     by_chance = one_N.mean() * (1 - other_N.mean()) + other_N.mean() * (1 - one_N.mean())
     return float(1 - (one_N != other_N).mean() / by_chance) if by_chance else None

@@ -12,13 +12,15 @@ from cocon.evaluation.timelines.matching import NEAR_SECONDS, in_annotated_time,
 from cocon.evaluation.timelines.metrics import ClassFigures, Figures, FrameSeconds
 from cocon.text.words import counted
 
-#: a class fails below this F1
+#: A class fails below this F1.
 _FAILS = 0.6
-#: fewer events to learn from are too few
+#: A class with fewer training events has too few.
 _FEW = 10
-#: share of a class's events in one group, and of its time that goes to another class, that is worth naming
-_IN_ONE_GROUP, _CONFUSED = 0.7, 0.25
-#: frames or time steps that an event needs, or that lie between two points
+#: A group is named if it has this share of a class's events.
+_IN_ONE_GROUP = 0.7
+#: A confusion is named if it concerns this share of a class's time.
+_CONFUSED = 0.25
+#: Frames or time steps that an event must last, or that must lie between two points.
 _RESOLVED = 1.9
 
 
@@ -37,29 +39,31 @@ def failures_of(
     groups: Mapping[str, str],
     frame: FrameSeconds,
 ) -> Iterator[Failure]:
-    """The classes whose F1 is low; that of points within two frames.
+    """Yield the classes whose F1 is low, with the causes. Points must be right within two frames.
 
     Args:
         training: the time that was learned from.
         tested: the time that was measured on.
         found: the events of each class on its clock, (E, 2), s.
-        figures: of these.
-        groups: by recording.
+        figures: the metrics of the found events.
+        groups: the group of each recording.
         frame: s from one frame of the videos to the next.
     """
     found = [in_annotated_time(found_F2, tested.known_K2) for found_F2 in found]
-    usual = float(np.median([*frame.values()])) if isinstance(frame, Mapping) else frame
+    usual_frame = float(np.median([*frame.values()])) if isinstance(frame, Mapping) else frame
     for number, row in enumerate(figures.classes):
-        if (f1 := (row.points or row).f1) is not None and f1 < _FAILS:
+        f1 = (row.points or row).f1
+        if f1 is not None and f1 < _FAILS:
             causes = (
                 *_too_few(training, number, groups),
-                *_too_short(training, number, usual),
+                *_too_short(training, number, usual_frame),
                 *_confused(tested, found, number),
             )
             yield Failure(label=row.label, causes=causes or (_other_cause(tested, found, number, row),))
 
 
 def _too_few(data: Annotated, number: int, groups: Mapping[str, str]) -> Iterator[str]:
+    """Yield a sentence if a class has few events, and one if most of them are in one group."""
     counts = Counter(groups[data.recording_at(start)] for start in data.events[number][:, 0])
     if counts.total() < _FEW:
         yield f"It has too few events to learn from ({counts.total()}): annotate {2 * _FEW} or more."
@@ -71,8 +75,11 @@ def _too_few(data: Annotated, number: int, groups: Mapping[str, str]) -> Iterato
 
 
 def _too_short(data: Annotated, number: int, frame: float) -> Iterator[str]:
-    events_E2, point = data.events[number], data.points[number]
-    if len(events_E2) <= point:
+    """Yield a sentence if the events of a class are too quick for the frames or for the time step."""
+    events_E2 = data.events[number]
+    point = data.points[number]
+    needed = 2 if point else 1
+    if len(events_E2) < needed:
         return
     seconds = np.median(np.diff(events_E2[:, 0]) if point else np.diff(events_E2))
     fact = f"Its events are {seconds:.2f} s {'apart' if point else 'long'}"
@@ -84,18 +91,23 @@ def _too_short(data: Annotated, number: int, frame: float) -> Iterator[str]:
 
 
 def _confused(data: Annotated, found: Sequence[np.ndarray], number: int) -> Iterator[str]:
-    """Where another class is found in its place, or it in another's; true overlaps are no confusion."""
-    for own, others, sentence in (
+    """Yield a sentence if a class is confused with another, either way; true overlaps do not count."""
+    for one_side, others, sentence in (
         (data.events, found, "{} of it is taken for that"),
         (found, data.events, "{} of what is found is that"),
     ):
-        shares = {
-            other: _share_in(own[number], merged(np.r_[others[other], own[other], others[number]]), point)
-            - _share_in(own[number], merged(np.r_[own[other], others[number]]), point)
-            for other, point in enumerate(data.points)
-            if other != number and point == data.points[number] and len(own[number])
-        }
-        if shares and shares[most := max(shares, key=shares.__getitem__)] >= _CONFUSED:
+        if not len(one_side[number]):
+            continue
+        shares = {}
+        for other, point in enumerate(data.points):
+            if other != number and point == data.points[number]:
+                # Time is no confusion where both sides agree, or where this side has both classes.
+                explained_E2 = merged(np.r_[one_side[other], others[number]])
+                with_other_E2 = merged(np.r_[explained_E2, others[other]])
+                explained = _share_in(one_side[number], explained_E2, point)
+                shares[other] = _share_in(one_side[number], with_other_E2, point) - explained
+        most = max(shares, key=shares.__getitem__, default=None)
+        if most is not None and shares[most] >= _CONFUSED:
             how = sentence.format(f"{100 * shares[most]:.0f} %")
             yield (
                 f"It is confused with '{data.classes[most]}' ({how}): "
@@ -105,12 +117,14 @@ def _confused(data: Annotated, found: Sequence[np.ndarray], number: int) -> Iter
 
 
 def _share_in(events_E2: np.ndarray, others_F2: np.ndarray, point: bool) -> float:
+    """Return the share of the events' time that others cover; of points, the share that is near one."""
     if point:
         return float((nearest(others_F2[:, 0], events_E2[:, 0]) <= NEAR_SECONDS).mean())
     return float(covered(others_F2, events_E2).sum() / max(np.diff(events_E2).sum(), 1e-9))
 
 
 def _other_cause(data: Annotated, found: Sequence[np.ndarray], number: int, row: ClassFigures) -> str:
+    """Return a sentence on what kind of mistake prevails in a class that has no known cause."""
     missed = untouched(data.events[number], found[number], data.points[number]).sum()
     false = untouched(found[number], data.events[number], data.points[number]).sum()
     if missed + false < _CONFUSED * (row.events + row.found):

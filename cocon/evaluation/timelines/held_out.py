@@ -23,14 +23,14 @@ from cocon.video import Span
 
 
 class HeldOut(NamedTuple):
-    """The two sides of a table of events, in some views.
+    """A table of events, divided into the time to learn from and the time to measure on.
 
     Attributes:
         training: the rows to learn from, in folds, without the time that shares its context with a test row.
         tested: the test rows; without an event among them, ``training`` itself.
         shared_recordings: the number of recordings that have rows on both sides.
-        tracks: of all recordings.
-        projections: of the views.
+        tracks: the time steps of all recordings.
+        projections: the principal axes of stored view.
     """
 
     training: Annotated
@@ -42,28 +42,34 @@ class HeldOut(NamedTuple):
     @classmethod
     def of(cls, rows: Sequence[Event], features: Mapping[str, StepFeatures]) -> Self:
         """Divide the rows by their split; raises DatasetError if there is no event to learn from."""
-        classes, test_rows = classes_in(rows), [row for row in rows if row.split == TEST]
-        own, has_test = [row for row in rows if row.split != TEST], bool(classes_in(test_rows))
-        if not classes_in(own):
+        classes = classes_in(rows)
+        test_rows = [row for row in rows if row.split == TEST]
+        training_rows = [row for row in rows if row.split != TEST]
+        has_test = bool(classes_in(test_rows))
+        if not classes_in(training_rows):
             raise DatasetError("the training rows have no event", "mark some, or give them the split 'train'")
         if {*features} == {SPARSE_SILHOUETTE}:
             raise DatasetError(f"{SPARSE_SILHOUETTE} serves only beside other views", "add silhouette")
-        tracks, step = recordings_in(features), next(iter(features.values())).step
-        shared = {row.recording for row in own} & {row.recording for row in test_rows if has_test}
-        if shared and classes_in(apart := _apart_from(own, test_rows)):
-            own = apart
-        training = tested = Annotated.of(own, tracks, classes, step=step)
+        tracks = recordings_in(features)
+        step = next(iter(features.values())).step
+        shared = {row.recording for row in training_rows} & {row.recording for row in test_rows if has_test}
+        if shared:
+            apart = _apart_from(training_rows, test_rows)
+            if classes_in(apart):
+                training_rows = apart
+        training = tested = Annotated.of(training_rows, tracks, classes, step=step)
         if has_test:
             tested = Annotated.of(test_rows, tracks, classes, folds=False, step=step)
             points = tuple(
-                map(are_points, map(np.concatenate, zip(training.events, tested.events, strict=True)))
+                are_points(np.concatenate(both)) for both in zip(training.events, tested.events, strict=True)
             )
-            training, tested = replace(training, points=points), replace(tested, points=points)
+            training = replace(training, points=points)
+            tested = replace(tested, points=points)
         if not (training.stretches and tested.stretches):
             raise DatasetError("points alone annotate no time", "add --unmarked background")
         if not (training.watched and tested.watched):
             raise DatasetError("no annotated time could be decoded", "see `cocon shards show --status`")
-        projections = {view: each.projection for view, each in features.items()}
+        projections = {view: stored.projection for view, stored in features.items()}
         return cls(training, tested, len(shared), tracks, projections)
 
     @property
@@ -72,18 +78,20 @@ class HeldOut(NamedTuple):
         return self.tested is not self.training
 
     def pairs(self) -> list[tuple[Annotated, Annotated]]:
-        """What to learn from and what to measure on: once with test rows, else for each fold."""
+        """Return pairs of training and test time: one with test rows, else one for each fold."""
         return [(self.training, self.tested)] if self.has_test else self.training.in_turn
 
     def predicted(self, effort: Effort) -> Prediction:
-        """The timelines of what is measured on."""
+        """Fit classifiers with this effort, and return their timelines of the held-out time."""
         if self.has_test:
             return predict(self.tested, fit(self.training, self.projections, effort))
         return cross_validate(self.training, self.projections, effort)
 
 
 def _apart_from(rows: Sequence[Event], tested: Sequence[Event]) -> list[Event]:
-    gap, near = WINDOWS.reach * STEP, defaultdict(list)
+    """Return the rows without the time that the classifier's context shares with a test row."""
+    gap = WINDOWS.reach * STEP
+    near = defaultdict(list)
     for row in tested:
         near[row.recording].append(Span(row.start - gap, row.end + gap))
     kept = []

@@ -16,29 +16,42 @@ _DRAWS = 5
 
 
 def learning_curve(held_out: HeldOut, of_all: Prediction, frame: FrameSeconds) -> Iterator[CurvePoint]:
-    """Means over random choices of 1, 3, 9, ... training recordings, and of all; nothing with only one.
+    """Yield the mean figures of random choices of 1, 3, 9, ... training recordings, and those of all.
 
-    ``of_all`` is the probe's prediction from all of them, and ``frame`` the seconds between two frames.
+    With only one training recording there is no curve.
+
+    Args:
+        held_out: the time to learn from and to measure on.
+        of_all: the probe's prediction after learning from all training recordings.
+        frame: the seconds between two frames.
     """
-    pairs = [(others, own) for others, own in held_out.pairs() if others.watched]
-    most = round(np.mean([len(_recordings(others)) for others, _ in pairs] or 0))
-    if most < 2:
+    pairs = [(training, tested) for training, tested in held_out.pairs() if training.watched]
+    available = round(np.mean([len(_recordings(training)) for training, _ in pairs] or 0))
+    if available < 2:
         return
-    for count in (3**power for power in range(20) if 1.5 * 3**power < most):
-        measured, seconds = [], []
+    for count in (3**power for power in range(20) if 1.5 * 3**power < available):
+        measured = []
+        seconds = []
         for draw in range(max(_DRAWS, len(pairs))):
-            others, own = pairs[draw % len(pairs)]
-            chosen = set(np.random.RandomState(draw).permutation(_recordings(others))[:count])
-            some = others.part([s for s in others.stretches if others.recording_at(s.start) in chosen])
-            found = predict(own, fit(some, held_out.projections, PROBE)) if some.watched else nothing(own)
-            figures = measure(own, found, frame)
+            training, tested = pairs[draw % len(pairs)]
+            chosen = set(np.random.RandomState(draw).permutation(_recordings(training))[:count])
+            subset = training.part(
+                [s for s in training.stretches if training.recording_at(s.start) in chosen]
+            )
+            found = (
+                predict(tested, fit(subset, held_out.projections, PROBE))
+                if subset.watched
+                else nothing(tested)
+            )
+            figures = measure(tested, found, frame)
             measured.append((figures.frame_accuracy, figures.f1[-1]))
             seconds.append(figures.seconds)
         accuracy, f1 = np.average(measured, 0, seconds).tolist()
         yield CurvePoint(recordings=count, frame_accuracy=accuracy, f1=f1)
     figures = measure(held_out.tested, of_all, frame)
-    yield CurvePoint(recordings=most, frame_accuracy=figures.frame_accuracy, f1=figures.f1[-1])
+    yield CurvePoint(recordings=available, frame_accuracy=figures.frame_accuracy, f1=figures.f1[-1])
 
 
 def _recordings(data: Annotated) -> list[str]:
+    """Return the recordings that have annotated time, in order."""
     return list(dict.fromkeys(data.recording_at(stretch.start) for stretch in data.stretches))

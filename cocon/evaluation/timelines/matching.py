@@ -6,14 +6,16 @@ from cocon.classifiers.timelines.intervals import best_overlaps, covered, holdin
 
 #: intersections over union at which a found event is a true one; the last counts where none is named
 OVERLAPS = (0.1, 0.25, 0.5)
-#: s by which a found point may be off; and frames, for the stricter figures
-NEAR_SECONDS, NEAR_FRAMES = 0.5, 2
-#: s; longer unknown time lies between excerpts, in each of which an event that goes on counts anew
+#: A found point may be off by so many seconds.
+NEAR_SECONDS = 0.5
+#: For the stricter figures, it may be off by so many frames.
+NEAR_FRAMES = 2
+#: Longer unknown time divides two excerpts, and an event that spans both counts in each, s.
 _BETWEEN_EXCERPTS = 15.0
 
 
 def in_annotated_time(found_F2: np.ndarray, known_K2: np.ndarray) -> np.ndarray:
-    """The found events that do more than touch annotated time.
+    """Return the found events that do more than touch annotated time.
 
     One that bridges a short unknown gap stays one.
     """
@@ -26,7 +28,14 @@ def in_annotated_time(found_F2: np.ndarray, known_K2: np.ndarray) -> np.ndarray:
 def matched_events(
     true_E2: np.ndarray, found_F2: np.ndarray, known_K2: np.ndarray, overlap: float
 ) -> np.ndarray:
-    """The numbers of true and found events that overlap so much in annotated time, (M, 2); one to one."""
+    """Match events one to one, and return the index of the true and the found one of each pair, (M, 2).
+
+    Args:
+        true_E2: start and end of the true events, s.
+        found_F2: start and end of the found events, s.
+        known_K2: the annotated time; other time counts for no overlap.
+        overlap: the least intersection over union of a pair.
+    """
 
     def without_unknown(events_N2: np.ndarray) -> np.ndarray:
         return covered(known_K2, np.c_[np.full(events_N2.size, -np.inf), events_N2.ravel()]).reshape(-1, 2)
@@ -38,8 +47,18 @@ def matched_events(
 
 
 def matched_points(true_E2: np.ndarray, found_F2: np.ndarray, seconds_F: float | np.ndarray) -> np.ndarray:
-    """The same of points that are at most so far apart. Taken in order, they give the most pairs."""
-    pairs, number, true = [], 0, true_E2.mean(1).tolist()
+    """Match points one to one, and return the index of the true and the found one of each pair, (M, 2).
+
+    Matching them in the order of time gives the most pairs.
+
+    Args:
+        true_E2: start and end of the true points, s.
+        found_F2: start and end of the found points, s.
+        seconds_F: how far each found point, or every one, may be off.
+    """
+    pairs = []
+    number = 0
+    true = true_E2.mean(1).tolist()
     for found, (time, seconds) in enumerate(np.broadcast(found_F2.mean(1), seconds_F)):
         while number < len(true) and true[number] < time - seconds - 1e-3:
             number += 1
@@ -50,7 +69,13 @@ def matched_points(true_E2: np.ndarray, found_F2: np.ndarray, seconds_F: float |
 
 
 def untouched(events_E2: np.ndarray, others_F2: np.ndarray, point: bool) -> np.ndarray:
-    """Whether each event overlaps none of the others; whether a point is left over. Bool (E,)."""
+    """Return whether each event has no counterpart among the others, bool (E,).
+
+    Args:
+        events_E2: start and end of the events, s.
+        others_F2: start and end of the others, s.
+        point: whether they are point events, which need a match of their own and not just an overlap.
+    """
     if point:
         return ~np.isin(np.arange(len(events_E2)), matched_points(events_E2, others_F2, NEAR_SECONDS)[:, 0])
     return covered(others_F2, events_E2) < 1e-6

@@ -21,11 +21,11 @@ from cocon.evaluation.timelines.matching import (
 FRAME = 0.1
 
 FrameSeconds = float | Mapping[str, float]
-"""From one frame of the videos to the next: of all recordings, or of each."""
+"""The seconds between two frames: one number for all recordings, or one for each."""
 
 
 class PointFigures(Record):
-    """Of a class of point events: precision, recall and F1 within two frames, and the error of the count.
+    """The metrics of a class of points: precision, recall and F1 within two frames, and the count error.
 
     That error is the sum over the recordings of how far their counts are off, as a share of all true events.
     """
@@ -37,7 +37,7 @@ class PointFigures(Record):
 
 
 class ClassFigures(Record):
-    """Of one class. A figure without a case is None; the error of boundaries is a median, s.
+    """The metrics of one class. An undefined one is None; the boundary error is a median, s.
 
     Precision, recall and F1 are at an overlap of 0.5; of points, within half a second. Points have no
     ``frame_f1``.
@@ -58,7 +58,7 @@ class ClassFigures(Record):
 
 
 class Figures(Record):
-    """Of all classes; ``f1`` is the segmental F1 of all events at each of :data:`OVERLAPS`.
+    """The metrics of all classes; ``f1`` is the segmental F1 of all events at each of :data:`OVERLAPS`.
 
     ``edit`` is the mean :func:`edit_score` of the recordings. ``false_seconds_per_hour`` is the time in which
     a class is found that is not happening. ``frame_f1`` is the mean of the classes that have true events.
@@ -81,15 +81,16 @@ class Figures(Record):
 
 
 def frames_in(known_K2: np.ndarray) -> np.ndarray:
-    """The times of the frames of some intervals, s."""
+    """Return the times at which some intervals are compared, :data:`FRAME` seconds apart."""
     return np.concatenate(
         [np.arange(start + min(FRAME, end - start) / 2, end, FRAME) for start, end in known_K2]
     )
 
 
 def edit_score(true: Sequence[int], found: Sequence[int]) -> float:
-    """1 less the Levenshtein distance of two sequences of classes, over the longer one's length; 0 to 1."""
-    found_F, steps_G = np.array(found), np.arange(len(found) + 1)
+    """Return 1 minus the Levenshtein distance of two sequences of classes over the longer one's length."""
+    found_F = np.array(found)
+    steps_G = np.arange(len(found) + 1)
     distances_G = steps_G
     for row, number in enumerate(true, 1):
         kept_G = np.r_[row, np.minimum(distances_G[1:] + 1, distances_G[:-1] + (found_F != number))]
@@ -98,11 +99,10 @@ def edit_score(true: Sequence[int], found: Sequence[int]) -> float:
 
 
 def _sequences(events: Sequence[np.ndarray], starts_R: np.ndarray) -> list[list[int]]:
-    """The classes of each recording's events, in the order of their starts."""
+    """Return the classes of each recording's events, in the order of their starts."""
     sequences: list[list[int]] = [[] for _ in starts_R]
-    for start, number in sorted(
-        (start, c) for c, events_E2 in enumerate(events) for start in events_E2[:, 0]
-    ):
+    onsets = [(start, number) for number, events_E2 in enumerate(events) for start in events_E2[:, 0]]
+    for start, number in sorted(onsets):
         sequences[np.searchsorted(starts_R, start + 1e-6) - 1].append(number)
     return sequences
 
@@ -118,25 +118,31 @@ def figures_of(
         scores_NC: at :func:`frames_in` the annotated time.
         frame: s from one frame of the videos to the next.
     """
-    known_K2, starts_R = truth.known_K2, np.array([*truth.offsets.values()])
+    known_K2 = truth.known_K2
+    starts_R = np.array([*truth.offsets.values()])
     frames_N = frames_in(known_K2)
-    said = [holding(found_F2, frames_N) >= 0 for found_F2 in found]
+    predicted = [holding(found_F2, frames_N) >= 0 for found_F2 in found]
     found = [in_annotated_time(found_F2, known_K2) for found_F2 in found]
-    hours, right_N, rows = len(frames_N) * FRAME / 3600, np.ones(len(frames_N), bool), []
-    hits_O, false_N = np.zeros(len(OVERLAPS)), np.zeros(len(frames_N), bool)
-    for label, point, true_E2, found_F2, said_N, scores_N in zip(
-        truth.classes, truth.points, truth.events, found, said, scores_NC.T, strict=True
+    hours = len(frames_N) * FRAME / 3600
+    right_N = np.ones(len(frames_N), bool)
+    rows = []
+    hits_O = np.zeros(len(OVERLAPS))
+    false_N = np.zeros(len(frames_N), bool)
+    for label, point, true_E2, found_F2, predicted_N, scores_N in zip(
+        truth.classes, truth.points, truth.events, found, predicted, scores_NC.T, strict=True
     ):
-        shown_N = holding(true_E2 + np.array([-FRAME, FRAME]) * point, frames_N) >= 0
-        false_N |= said_N & ~shown_N
+        margin = FRAME if point else 0
+        true_N = holding(true_E2 + np.array([-margin, margin]), frames_N) >= 0
+        false_N |= predicted_N & ~true_N
         if point:
             pairs = [matched_points(true_E2, found_F2, NEAR_SECONDS)] * len(OVERLAPS)
             errors = nearest(found_F2.mean(1), true_E2[pairs[0][:, 0]].mean(1))
         else:
-            right_N &= shown_N == said_N
+            right_N &= true_N == predicted_N
             pairs = [matched_events(true_E2, found_F2, known_K2, overlap) for overlap in OVERLAPS]
             errors = _boundary_errors(true_E2[pairs[0][:, 0]], found_F2[pairs[0][:, 1]], known_K2)
-        hits_O += [*map(len, pairs)]
+        hits_O += [len(matches_M2) for matches_M2 in pairs]
+        frame_f1 = _share(2 * (predicted_N & true_N).sum(), predicted_N.sum() + true_N.sum())
         rows.append(
             ClassFigures(
                 label=label,
@@ -145,23 +151,21 @@ def figures_of(
                 precision=_share(len(pairs[-1]), len(found_F2)),
                 recall=_share(len(pairs[-1]), len(true_E2)),
                 f1=_share(2 * len(pairs[-1]), len(true_E2) + len(found_F2)),
-                frame_f1=None
-                if point
-                else _share(2 * (said_N & shown_N).sum(), said_N.sum() + shown_N.sum()),
-                frame_ap=_average_precision(shown_N, scores_N),
+                frame_f1=None if point else frame_f1,
+                frame_ap=_average_precision(true_N, scores_N),
                 boundary_error=float(np.median(errors)) if len(errors) else None,
                 false_alarms_per_hour=float(untouched(found_F2, true_E2, point).sum() / hours),
-                false_seconds_per_hour=3600 * float((said_N & ~shown_N).mean()),
-                points=_of_points(true_E2, found_F2, truth, frame) if point else None,
+                false_seconds_per_hour=3600 * float((predicted_N & ~true_N).mean()),
+                points=_point_figures(true_E2, found_F2, truth, frame) if point else None,
             )
         )
     precisions = [row.frame_ap for row in rows if row.frame_ap is not None]
-    of_frames = [row.frame_f1 for row in rows if row.frame_f1 is not None and row.events]
-    orders = zip(*(_sequences(events, starts_R) for events in (truth.events, found)), strict=True)
+    frame_f1s = [row.frame_f1 for row in rows if row.frame_f1 is not None and row.events]
+    orders = zip(_sequences(truth.events, starts_R), _sequences(found, starts_R), strict=True)
     return Figures(
         seconds=3600 * hours,
         frame_accuracy=float(right_N.mean()),
-        frame_f1=float(np.mean(of_frames)) if of_frames else None,
+        frame_f1=float(np.mean(frame_f1s)) if frame_f1s else None,
         frame_map=float(np.mean(precisions or 0)),
         f1=tuple(2 * hits_O / max(1, sum(row.events + row.found for row in rows))),
         false_alarms_per_hour=sum(row.false_alarms_per_hour for row in rows),
@@ -171,15 +175,18 @@ def figures_of(
     )
 
 
-def _of_points(
+def _point_figures(
     true_E2: np.ndarray, found_F2: np.ndarray, truth: Annotated, frame: FrameSeconds
 ) -> PointFigures:
+    """Return the strict metrics of a class of point events."""
     starts_R = np.array([*truth.offsets.values()])
     frames_R = np.array([frame[name] if isinstance(frame, Mapping) else frame for name in truth.offsets])
     frames_F = frames_R[np.searchsorted(starts_R, found_F2[:, 0] + 1e-6) - 1]
     # A found time lies between frames, and counts as the nearest one.
     hits = len(matched_points(true_E2, found_F2, (NEAR_FRAMES + 0.5) * frames_F - 2e-3))
-    true_R, found_R = (np.histogram(own[:, 0], np.r_[starts_R, np.inf])[0] for own in (true_E2, found_F2))
+    borders = np.r_[starts_R, np.inf]
+    true_R, _ = np.histogram(true_E2[:, 0], borders)
+    found_R, _ = np.histogram(found_F2[:, 0], borders)
     return PointFigures(
         precision=_share(hits, len(found_F2)),
         recall=_share(hits, len(true_E2)),
@@ -189,19 +196,23 @@ def _of_points(
 
 
 def _boundary_errors(true_M2: np.ndarray, found_M2: np.ndarray, known_K2: np.ndarray) -> np.ndarray:
-    """Of matched events, s. An event may go on in unknown time: such ends count only without others."""
-    errors_M2, sure_M2 = np.abs(found_M2 - true_M2), holding(known_K2, true_M2 + np.array([-0.01, 0.01])) >= 0
+    """Return how far the boundaries of matched events are off, s.
+
+    An event may go on in unknown time, so boundaries beside that count only if there are no others.
+    """
+    errors_M2 = np.abs(found_M2 - true_M2)
+    sure_M2 = holding(known_K2, true_M2 + np.array([-0.01, 0.01])) >= 0
     return np.asarray(errors_M2[sure_M2] if sure_M2.any() else errors_M2)
 
 
-def _average_precision(shown_N: np.ndarray, scores_N: np.ndarray) -> float | None:
+def _average_precision(true_N: np.ndarray, scores_N: np.ndarray) -> float | None:
     from sklearn.metrics import average_precision_score
 
-    return float(average_precision_score(shown_N, scores_N)) if shown_N.any() else None
+    return float(average_precision_score(true_N, scores_N)) if true_N.any() else None
 
 
 def most_frequent(data: Annotated) -> int | None:
-    """The class that covers most of the annotated time; None if the background does."""
+    """Return the class that covers most of the annotated time; None if the background does."""
     seconds_C = [
         0 if point else np.diff(events_E2).sum()
         for events_E2, point in zip(data.events, data.points, strict=True)
@@ -211,9 +222,9 @@ def most_frequent(data: Annotated) -> int | None:
 
 
 def always(number: int | None, data: Annotated) -> list[np.ndarray]:
-    """The events of a timeline in which one class always happens; with None, nothing does."""
+    """Return the events of a timeline in which one class always happens; with None, nothing does."""
     whole_R2 = merged(data.known_K2, APART / 2)
-    return [whole_R2 if each == number else np.zeros((0, 2)) for each in range(len(data.classes))]
+    return [whole_R2 if index == number else np.zeros((0, 2)) for index in range(len(data.classes))]
 
 
 def _share(part: int, whole: int) -> float | None:

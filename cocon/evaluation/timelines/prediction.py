@@ -20,7 +20,7 @@ class Prediction(NamedTuple):
 
 
 def predict(data: Annotated, classifier: StepClassifier | None) -> Prediction:
-    """The timelines of the recordings that have annotated time; without a classifier they are empty."""
+    """Return the timelines of the recordings with annotated time; without a classifier, empty ones."""
     if not (classifier and data.watched):
         return nothing(data)
     curve = Curve.of([classifier.scores(track) for track in data.watched], classifier.decoding.smoothing)
@@ -28,34 +28,49 @@ def predict(data: Annotated, classifier: StepClassifier | None) -> Prediction:
 
 
 def nothing(data: Annotated) -> Prediction:
-    """The timeline without an event."""
+    """Return a timeline without any event."""
     p_1C = np.zeros((1, len(data.classes)))
     scores = [TrackScores(start, end, np.array([start]), p_1C) for start, end in data.known_K2]
     return Prediction(Curve.of(scores, 0), [np.zeros((0, 2))] * len(data.classes))
 
 
 def fit_fold(others: Annotated, projections: Projections, effort: Effort) -> StepClassifier | None:
-    """The classifier of the other folds; None if they have no time step."""
+    """Return the classifier for one fold; None if the other folds have no time step.
+
+    Args:
+        others: the annotated time of the other folds.
+        projections: the principal axes of each view.
+        effort: how much is fitted.
+    """
     return fit(others, projections, effort) if others.watched else None
 
 
 def joined(data: Annotated, folds: Sequence[Prediction]) -> Prediction:
-    """One prediction from that of each fold; folds of one recording each give their part of it."""
+    """Join the predictions of all folds; folds within one recording each give their part of it."""
     if data.held_out == "stretches":
-        borders = [-np.inf, *(own.known_K2[0, 0] for _, own in data.in_turn[1:]), np.inf]
-        folds = [_cut(each, np.array([borders[n : n + 2]])) for n, each in enumerate(folds)]
-    curve = Curve(*map(np.concatenate, zip(*(each.curve for each in folds), strict=True)))
+        borders = [-np.inf, *(tested.known_K2[0, 0] for _, tested in data.in_turn[1:]), np.inf]
+        folds = [_cut(fold, np.array([borders[n : n + 2]])) for n, fold in enumerate(folds)]
+    curve = Curve(*map(np.concatenate, zip(*(fold.curve for fold in folds), strict=True)))
     order = np.argsort(curve.times_N, kind="stable")
-    events = [merged(np.concatenate(own)) for own in zip(*(each.events for each in folds), strict=True)]
+    events = [merged(np.concatenate(parts)) for parts in zip(*(fold.events for fold in folds), strict=True)]
     return Prediction(Curve(*(values[order] for values in curve)), events)
 
 
 def cross_validate(data: Annotated, projections: Projections, effort: Effort) -> Prediction:
-    """Predict each fold from the others."""
-    return joined(data, [predict(own, fit_fold(others, projections, effort)) for others, own in data.in_turn])
+    """Predict each fold from the others.
+
+    Args:
+        data: the annotated time, in folds.
+        projections: the principal axes of each view.
+        effort: how much is fitted.
+    """
+    return joined(
+        data, [predict(tested, fit_fold(others, projections, effort)) for others, tested in data.in_turn]
+    )
 
 
 def _cut(prediction: Prediction, span_12: np.ndarray) -> Prediction:
+    """Return the part of a prediction that lies in one span of time."""
     inside_N = holding(span_12, prediction.curve.times_N) >= 0
     curve = Curve(*(values[inside_N] for values in prediction.curve))
     return Prediction(curve, [within(events_E2, span_12) for events_E2 in prediction.events])

@@ -76,18 +76,21 @@ def train(
         DatasetError: there is no event to learn from.
     """
     full = _Candidate(rows, features, frame)
-    held_out, seconds, costs = full.held_out, full.frame, _view_sets(list(features), framing)
-    training, tested = held_out.training, held_out.tested
+    held_out = full.held_out
+    seconds = full.frame
+    costs = _view_sets(list(features), framing)
+    training = held_out.training
+    tested = held_out.tested
     # The longest tasks come first, so that the workers end together.
     tasks: list[Callable[[], Any]] = [
         partial(full.learn, FULL),
-        partial(_by_probes, full, costs),
+        partial(_run_probes, full, costs),
     ]
     tasks += [partial(full.test, FULL, fold) for fold in range(tested.folds)]
-    model, (compared, fast, curve), *parts = _side_by_side(tasks, threads)
-    prediction, *without = (joined(tested, folds) for folds in zip(*parts, strict=True))
+    model, (compared, fast, curve), *fold_predictions = _side_by_side(tasks, threads)
+    prediction, *without = (joined(tested, folds) for folds in zip(*fold_predictions, strict=True))
     groups = {row.recording: row.group for row in rows}
-    delivered = full.described(prediction, costs)
+    default = full.described(prediction, costs)
     evaluation = Evaluation(
         classes=training.classes,
         held_out="test" if held_out.has_test else training.held_out,
@@ -97,7 +100,7 @@ def train(
         shared_recordings=held_out.shared_recordings,
         events_first=events_first,
         time_step=training.step,
-        delivered=delivered,
+        delivered=default,
         fast=fast[1] if fast else None,
         background=measure(tested, nothing(tested), seconds),
         baseline=baseline_of(tested, training, seconds),
@@ -106,11 +109,14 @@ def train(
         thresholds=model.decoding.thresholds,
         timelines=tuple(timelines_of(tested, prediction)),
         mistakes=tuple(worst_mistakes(tested, prediction)),
-        failures=tuple(failures_of(training, tested, prediction.events, delivered.figures, groups, seconds)),
+        failures=tuple(failures_of(training, tested, prediction.events, default.figures, groups, seconds)),
         sources=tuple(sources_of(features, tested, prediction, without, seconds)),
     )
-    model = replace(model, losses={own.name: loss_in_words(own) for own in evaluation.sources if own.without})
-    return evaluation, {EVENTS: model} | ({FAST_EVENTS: fast[0]} if fast else {})
+    losses = {source.name: loss_in_words(source) for source in evaluation.sources if source.without}
+    classifiers = {EVENTS: replace(model, losses=losses)}
+    if fast:
+        classifiers[FAST_EVENTS] = fast[0]
+    return evaluation, classifiers
 
 
 class _Candidate:
@@ -122,32 +128,35 @@ class _Candidate:
         features: Mapping[str, StepFeatures],
         frame: FrameSeconds | None,
     ) -> None:
-        self.rows, self.features = rows, features
+        self.rows = rows
+        self.features = features
         self.held_out = HeldOut.of(rows, features)
         self.frame = frame or self.held_out.training.step
 
     def in_views(self, views: Views) -> "_Candidate":
+        """Return the candidate that has only these views."""
         if views == tuple(self.features):
             return self
         return _Candidate(self.rows, {v: self.features[v] for v in views}, self.frame)
 
     def learn(self, effort: Effort) -> StepClassifier:
-        """From all rows, those of the test included."""
+        """Fit a classifier on all rows, those of the test included."""
         training = self.held_out.training
         data = Annotated.of(self.rows, self.held_out.tracks, training.classes, step=training.step)
         return learn(replace(data, points=training.points), self.features, effort)
 
     def test(self, effort: Effort, fold: int = 0) -> list[Prediction]:
-        """Timelines of the test rows or of a fold: with all views, and without each of several sources."""
-        held_out, sources = self.held_out, by_source(self.features).values()
-        others, own = held_out.pairs()[fold]
-        classifier = fit_fold(others, held_out.projections, effort)
+        """Predict the test rows or a fold: first with all views, then without each of several sources."""
+        held_out = self.held_out
+        sources = by_source(self.features).values()
+        training, tested = held_out.pairs()[fold]
+        classifier = fit_fold(training, held_out.projections, effort)
         absent = [[], *sources] if len(sources) > 1 else [[]]
-        return [predict_without(own, classifier, views) for views in absent]
+        return [predict_without(tested, classifier, views) for views in absent]
 
     @cached_property
     def probed(self) -> Prediction:
-        """The choice of views, the fast classifier's figures and the curve share these folds."""
+        """Return a probe's cross-validation, for the choice of views, the fast classifier and the curve."""
         return cross_validate(self.held_out.training, self.held_out.projections, PROBE)
 
     def described(
@@ -155,6 +164,7 @@ class _Candidate:
         prediction: Prediction,
         costs: Mapping[Views, float],
     ) -> Classifier:
+        """Return the record of this candidate, with the metrics of its held-out prediction."""
         return Classifier(
             views=tuple(self.features),
             cost=costs[tuple(self.features)],
@@ -162,11 +172,14 @@ class _Candidate:
         )
 
 
-def _by_probes(
+def _run_probes(
     full: _Candidate, costs: Mapping[Views, float]
 ) -> tuple[tuple[ViewSet, ...], tuple[StepClassifier, Classifier] | None, tuple[CurvePoint, ...]]:
-    """The sets of views that were compared, the fast classifier with its figures, and the learning curve."""
-    in_views, has_test, compared, fast = cache(full.in_views), full.held_out.has_test, [], None
+    """Return the compared sets of views, the fast classifier with its metrics, and the learning curve."""
+    in_views = cache(full.in_views)
+    has_test = full.held_out.has_test
+    compared = []
+    fast = None
 
     @cache
     def score(views: Views) -> float:
@@ -179,13 +192,13 @@ def _by_probes(
         cheap = in_views(views)
         prediction = cheap.test(PROBE)[0] if has_test else cheap.probed
         fast = cheap.learn(PROBE), cheap.described(prediction, costs)
-    of_all = full.held_out.predicted(PROBE) if has_test else full.probed
-    curve = tuple(learning_curve(full.held_out, of_all, full.frame))
+    from_all_recordings = full.held_out.predicted(PROBE) if has_test else full.probed
+    curve = tuple(learning_curve(full.held_out, from_all_recordings, full.frame))
     return tuple(sorted(compared, key=lambda each: each.cost)), fast, curve
 
 
 def _side_by_side(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:
-    """The arithmetic of a task is not divided further, so that it rounds alike on any number of cores."""
+    """Run tasks in parallel with one thread each, so that they round alike on any number of cores."""
     import scipy.linalg  # noqa: F401 - only libraries that are loaded can be limited
     from threadpoolctl import threadpool_limits
 
@@ -194,10 +207,12 @@ def _side_by_side(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]
 
 
 def _view_sets(views: Sequence[str], framing: str) -> dict[Views, float]:
-    """The costs of all views, and of the subsets of the video's that need no pretrained model."""
+    """Return the cost of all views, and of each subset of the video's that needs no pretrained model."""
     whole = {view: name for view, name in WHOLE.items() if name in views}
-    of_video = by_source(views).get(VIDEO, [])
-    local = [view for view in of_video if not view_named(view).is_pretrained and view not in whole.values()]
+    video_views = by_source(views).get(VIDEO, [])
+    local = [
+        view for view in video_views if not view_named(view).is_pretrained and view not in whole.values()
+    ]
     costs = {chosen: cost_of(chosen, **followed(framing)) for chosen in view_sets(local, **followed(framing))}
     for chosen in view_sets(list(whole)) if whole else ():
         costs[tuple(whole[view] for view in chosen)] = cost_of(chosen)
@@ -206,7 +221,13 @@ def _view_sets(views: Sequence[str], framing: str) -> dict[Views, float]:
 
 
 def write_trained(folder: Path, evaluation: Evaluation, classifiers: Mapping[str, StepClassifier]) -> None:
-    """Write the result of :func:`train`; the evaluation comes last."""
+    """Write the result of :func:`train`.
+
+    Args:
+        folder: in which the files are written.
+        evaluation: is written last, and so tells that the folder is complete.
+        classifiers: by the names of their files.
+    """
     (folder / FAST_EVENTS).unlink(missing_ok=True)
     for name, classifier in classifiers.items():
         with atomic_path(folder / name) as temporary, temporary.open("wb") as file:

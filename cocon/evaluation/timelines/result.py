@@ -1,6 +1,6 @@
 """The accuracy of timelines on held-out time, and the file ``events.json`` that holds it."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Literal
 
@@ -72,10 +72,14 @@ class Classifier(Record):
 
 
 class Source(Record):
-    """The video, or an observed view.
+    """What one source of views adds: the video, a tracker or a sensor.
 
-    So many recordings are ``lacking`` it, in whole or in part. The figures with it ``given`` and ``without``
-    it are of the held-out recordings that have it beside another; None if there are none.
+    Attributes:
+        name: of the source.
+        lacking: the number of recordings that lack it, in whole or in part.
+        lacking_seconds: for how long they lack it.
+        given: the metrics of the held-out recordings that have it beside another; None if there are none.
+        without: the metrics of the same recordings when it is left out.
     """
 
     name: str
@@ -157,13 +161,25 @@ def read_evaluation(path: Path) -> Evaluation:
 
 
 def measure(data: Annotated, prediction: Prediction, frame: FrameSeconds) -> Figures:
-    """The figures of a prediction of annotated time; ``frame`` is the seconds from one frame to the next."""
+    """Return the metrics of a prediction.
+
+    Args:
+        data: the annotated time.
+        prediction: on the clock of ``data``.
+        frame: the seconds between two frames.
+    """
     scores_NC = interpolated(frames_in(data.known_K2), prediction.curve.times_N, prediction.curve.p_NC)
     return figures_of(data, prediction.events, scores_NC, frame)
 
 
 def baseline_of(tested: Annotated, training: Annotated, frame: FrameSeconds) -> Baseline | None:
-    """The figures of always saying what is most frequent in training; None if that is the background."""
+    """Return the metrics of always predicting the most frequent class; None if that is the background.
+
+    Args:
+        tested: the time to measure on.
+        training: the time that decides which class is most frequent.
+        frame: the seconds between two frames.
+    """
     if (number := most_frequent(training)) is None:
         return None
     found = nothing(tested)._replace(events=always(number, tested))
@@ -171,37 +187,47 @@ def baseline_of(tested: Annotated, training: Annotated, frame: FrameSeconds) -> 
 
 
 def timelines_of(data: Annotated, prediction: Prediction) -> Iterator[Timeline]:
-    """Truth and prediction by recording, in its own time."""
+    """Yield the truth and the prediction of each recording, in its own time."""
     stops = [*list(data.offsets.values())[1:], np.inf]
     shown = [in_annotated_time(found_F2, data.known_K2) for found_F2 in prediction.events]
     for (recording, offset), stop in zip(data.offsets.items(), stops, strict=True):
+        known = _in_recording(data.known_K2, offset, stop)
+        if known:
+            true = _intervals(data.events, offset, stop)
+            found = _intervals(shown, offset, stop)
+            yield Timeline(recording=recording, known=known, true=true, found=found)
 
-        def own(intervals_E2: np.ndarray, offset: float = offset, stop: float = stop) -> list[list[float]]:
-            first, last = np.searchsorted(intervals_E2[:, 0], [offset - 1e-6, stop - 1e-6])
-            return list((intervals_E2[first:last] - offset).round(3).tolist())
 
-        if known := own(data.known_K2):
-            true, found = (
-                sorted((start, end, number) for number, e_E2 in enumerate(events) for start, end in own(e_E2))
-                for events in (data.events, shown)
-            )
-            yield Timeline.model_validate(
-                {"recording": recording, "known": known, "true": true, "found": found}
-            )
+def _in_recording(spans_E2: np.ndarray, offset: float, stop: float) -> tuple[tuple[float, float], ...]:
+    """Return the spans that begin between two times of the common clock, counted from the first."""
+    first, last = np.searchsorted(spans_E2[:, 0], [offset - 1e-6, stop - 1e-6])
+    return tuple((start, end) for start, end in (spans_E2[first:last] - offset).round(3).tolist())
+
+
+def _intervals(events: Sequence[np.ndarray], offset: float, stop: float) -> tuple[Interval, ...]:
+    """Return the events of all classes in one recording, in the order of time."""
+    intervals = []
+    for number, events_E2 in enumerate(events):
+        intervals += [(start, end, number) for start, end in _in_recording(events_E2, offset, stop)]
+    return tuple(sorted(intervals))
 
 
 def worst_mistakes(data: Annotated, prediction: Prediction) -> list[Mistake]:
-    """The missed events with the lowest scores, and the false alarms with the highest."""
-    wrong = []
+    """Return the missed events with the lowest scores, and the false alarms with the highest."""
+    misses = []
+    alarms = []
     for number, (true_E2, found_F2) in enumerate(zip(data.events, prediction.events, strict=True)):
         found_F2 = in_annotated_time(found_F2, data.known_K2)
         for missed, own_N2, others_M2 in ((True, true_E2, found_F2), (False, found_F2, true_E2)):
             for start, end in own_N2[untouched(own_N2, others_M2, data.points[number])].tolist():
                 score = float(prediction.curve.mean(start, end)[number])
-                wrong.append((score if missed else 1 - score, missed, number, start, end, score))
-    halves = [sorted(each for each in wrong if each[1] == missed) for missed in (True, False)]
+                if missed:
+                    misses.append((score, missed, number, start, end, score))
+                else:
+                    alarms.append((1 - score, missed, number, start, end, score))
+    worst = sorted(misses)[: _MISTAKES // 2] + sorted(alarms)[: _MISTAKES // 2]
     mistakes = []
-    for _, missed, number, start, end, score in [each for half in halves for each in half[: _MISTAKES // 2]]:
+    for _, missed, number, start, end, score in worst:
         others = prediction.events if missed else data.events
         seconds_C = [covered(events_E2, np.array([[start, end]]))[0] for events_E2 in others]
         recording = data.recording_at(start)

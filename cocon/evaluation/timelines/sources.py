@@ -20,7 +20,13 @@ _MOMENT = 1.0
 
 
 def predict_without(data: Annotated, classifier: StepClassifier | None, views: Sequence[str]) -> Prediction:
-    """The timelines that a classifier gives if some views are absent."""
+    """Return the timelines that a classifier gives if some views are absent.
+
+    Args:
+        data: the annotated time to predict.
+        classifier: None gives empty timelines.
+        views: those that are absent.
+    """
     return predict(replace(data, tracks=[track.without(views) for track in data.tracks]), classifier)
 
 
@@ -31,7 +37,7 @@ def sources_of(
     without: Sequence[Prediction],
     frame: FrameSeconds,
 ) -> Iterator[Source]:
-    """Each source of the features' views.
+    """Yield what each source of views adds, and how much of it is missing.
 
     Args:
         features: by view.
@@ -41,14 +47,18 @@ def sources_of(
         frame: s from one frame to the next.
     """
     sources = by_source(features)
-    shown = [np.array([has_views(t.components, views) for views in sources.values()]) for t in tested.tracks]
+    present = [
+        np.array([has_views(t.components, views) for views in sources.values()]) for t in tested.tracks
+    ]
     for number, (name, views) in enumerate(sources.items()):
         recordings = {
             tested.recording_at(track.times_T[0])
-            for track, has_ST in zip(tested.tracks, shown, strict=True)
+            for track, has_ST in zip(tested.tracks, present, strict=True)
             if (has_ST[number] & (has_ST.sum(0) > 1)).any()
         }
-        part = tested.part([own for own in tested.stretches if tested.recording_at(own.start) in recordings])
+        part = tested.part(
+            [stretch for stretch in tested.stretches if tested.recording_at(stretch.start) in recordings]
+        )
         lacking = _seconds_without(features, views)
         yield Source(
             name=name,
@@ -60,9 +70,9 @@ def sources_of(
 
 
 def _seconds_without(features: Mapping[str, StepFeatures], views: Sequence[str]) -> list[float]:
-    """For each recording that lacks any of some views, for how long."""
+    """Return for how many seconds each incomplete recording lacks any of these views."""
     seconds: dict[str, float] = defaultdict(float)
     for video, times in ChainMap(*(dict(view.times) for view in features.values())).items():
         has_T = has_views({view: features[view].at(video, times[:-1]) for view in views}, views)
         seconds[chunk_of(video)[0]] += float(np.diff(times)[~has_T].sum())
-    return [own for own in seconds.values() if own >= _MOMENT]
+    return [missing for missing in seconds.values() if missing >= _MOMENT]

@@ -15,8 +15,9 @@ _SECOND = "second observer"
 
 
 def held_out_in_words(evaluation: Evaluation) -> str:
-    """What the metrics are of."""
-    figures, recordings = evaluation.delivered.figures, counted(len(evaluation.timelines), "recording")
+    """Return a phrase that says on which time the metrics were measured."""
+    figures = evaluation.delivered.figures
+    recordings = counted(len(evaluation.timelines), "recording")
     amount = f"{counted(sum(row.events for row in figures.classes), 'event')} in {duration(figures.seconds)}"
     if evaluation.held_out == "test":
         return f"{amount} of {recordings} that the table keeps for the test"
@@ -29,7 +30,7 @@ def held_out_in_words(evaluation: Evaluation) -> str:
 
 
 def caveat(evaluation: Evaluation) -> str:
-    """Why the metrics may flatter; empty for test recordings that share nothing with training."""
+    """Return why the metrics may flatter; empty for test recordings that share nothing with training."""
     reasons = []
     if evaluation.held_out != "test" and evaluation.excerpts:
         reasons.append(
@@ -66,7 +67,7 @@ def caveat(evaluation: Evaluation) -> str:
 
 
 def self_training_in_words(evaluation: Evaluation) -> str:
-    """How much time a model of an earlier release has labelled for itself; empty if none."""
+    """Return how much time a model of an earlier release has labelled for itself; empty if none."""
     if not (seconds := evaluation.delivered.self_labelled):
         return ""
     folds = "" if evaluation.held_out == "test" else "; the classifiers of the folds have not"
@@ -76,16 +77,21 @@ def self_training_in_words(evaluation: Evaluation) -> str:
 
 
 def overview(evaluation: Evaluation) -> list[list[str]]:
-    """A table with its headings: the classifiers beside always saying the most frequent class."""
-    fast = {"with --fast": evaluation.fast.figures} if evaluation.fast else {}
+    """Return a table with its headings: the classifiers beside always saying the most frequent class."""
+    rows = {"this model": evaluation.delivered.figures}
+    if evaluation.fast:
+        rows["with --fast"] = evaluation.fast.figures
+    if evaluation.agreement:
+        rows[_SECOND] = evaluation.agreement.figures
     name, figures = baseline(evaluation)
-    second = {_SECOND: evaluation.agreement.figures} if evaluation.agreement else {}
-    return figures_table({"this model": evaluation.delivered.figures, **fast, **second, name: figures})
+    rows[name] = figures
+    return figures_table(rows)
 
 
 def agreement_in_words(agreement: Agreement) -> str:
-    """Who is compared with whom, and on what."""
-    first, second = listed(agreement.references, 3), listed(agreement.observers, 3)
+    """Return who is compared with whom, and on what."""
+    first = listed(agreement.references, 3)
+    second = listed(agreement.observers, 3)
     return printable(
         f"The second observer ({second}) is scored as a model is, against the rows that are learned from "
         f"({first}), on the {duration(agreement.figures.seconds)} of "
@@ -94,32 +100,34 @@ def agreement_in_words(agreement: Agreement) -> str:
 
 
 def agreement_table(agreement: Agreement, model: Figures | None = None) -> list[list[str]]:
-    """A table with its headings: how well the observers agree on each class, beside a model's F1."""
-    of_model = {row.label: row.f1 for row in model.classes} if model else {}
+    """Return a table with its headings: how well the observers agree on each class, beside a model's F1."""
+    model_f1 = {row.label: row.f1 for row in model.classes} if model else {}
     headings = ["class", "events", "of the second", "Cohen's kappa", "boundary error", f"F1@{OVERLAPS[-1]}"]
-    rows = [
-        [
-            *(printable(row.label), f"{row.events:,}", f"{row.found:,}"),
-            *(_cell(kappa), _cell(row.boundary_error, " s"), _cell(row.f1)),
-            *[_cell(of_model.get(row.label))] * bool(model),
-        ]
-        for row, kappa in zip(agreement.figures.classes, agreement.kappa, strict=True)
-    ]
-    return [headings + ["of this model"] * bool(model), *sorted(rows, key=lambda row: natural(row[0]))]
+    if model:
+        headings.append("of this model")
+    rows = []
+    for row, kappa in zip(agreement.figures.classes, agreement.kappa, strict=True):
+        cells = [printable(row.label), f"{row.events:,}", f"{row.found:,}"]
+        cells += [_cell(kappa), _cell(row.boundary_error, " s"), _cell(row.f1)]
+        if model:
+            cells.append(_cell(model_f1.get(row.label)))
+        rows.append(cells)
+    return [headings, *sorted(rows, key=lambda cells: natural(cells[0]))]
 
 
 def format_agreement(agreement: Agreement, model: Figures | None = None) -> str:
-    """The sentence and the table."""
+    """Return the agreement of the observers as text for the terminal."""
     return (
         f"{textwrap.fill(agreement_in_words(agreement), 100)}\n{aligned(agreement_table(agreement, model))}"
     )
 
 
 def sources_in_words(evaluation: Evaluation) -> list[str]:
-    """A sentence on each source of views that adds to others, or that recordings lack."""
+    """Return a sentence on each source of views that adds to others, or that recordings lack."""
     sentences = []
     for source in evaluation.sources:
-        clauses = [loss] if (loss := loss_in_words(source)) else []
+        loss = loss_in_words(source)
+        clauses = [loss] if loss else []
         if source.lacking:
             recordings = counted(source.lacking, "recording")
             clauses.append(f"it is missing for {duration(source.lacking_seconds)} of {recordings}")
@@ -129,7 +137,7 @@ def sources_in_words(evaluation: Evaluation) -> list[str]:
 
 
 def loss_in_words(source: Source) -> str:
-    """How the figures change without a source, as a clause; empty if that was not measured."""
+    """Return how the figures change without a source, as a clause; empty if that was not measured."""
     if not (source.given and source.without):
         return ""
     both = source.given, source.without
@@ -142,32 +150,25 @@ def loss_in_words(source: Source) -> str:
 
 
 def baseline(evaluation: Evaluation) -> tuple[str, Figures]:
-    """Name and metrics of always saying what is most frequent in training."""
+    """Return name and metrics of always saying what is most frequent in training."""
     if evaluation.baseline is None:
         return always_in_words(None), evaluation.background
     return always_in_words(evaluation.baseline.label), evaluation.baseline.figures
 
 
 def always_in_words(label: str | None) -> str:
-    """The name of the timeline that has one class throughout; None is the background."""
+    """Return the name of the timeline that has one class throughout; None is the background."""
     return "always background" if label is None else f"always {printable(label)}"
 
 
 def figures_table(named: Mapping[str, Figures]) -> list[list[str]]:
-    """A table with its headings: a row for each name."""
+    """Return a table with its headings: a row for each name."""
     if all(figures.only_points for figures in named.values()):
-        return [
-            ["", f"F1 within {NEAR_FRAMES} frames", f"within {NEAR_SECONDS} s", "false alarms/h"],
-            *(
-                [
-                    name,
-                    _cell(strict_f1(figures)),
-                    _cell(figures.f1[-1]),
-                    f"{figures.false_alarms_per_hour:.1f}",
-                ]
-                for name, figures in named.items()
-            ),
-        ]
+        table = [["", f"F1 within {NEAR_FRAMES} frames", f"within {NEAR_SECONDS} s", "false alarms/h"]]
+        for name, figures in named.items():
+            alarms = f"{figures.false_alarms_per_hour:.1f}"
+            table.append([name, _cell(strict_f1(figures)), _cell(figures.f1[-1]), alarms])
+        return table
 
     def row(name: str, figures: Figures) -> list[str]:
         return [
@@ -195,19 +196,20 @@ def figures_table(named: Mapping[str, Figures]) -> list[list[str]]:
 
 
 def strict_f1(figures: Figures) -> float:
-    """The F1 of all point events within two frames."""
+    """Return the F1 of all point events within two frames."""
     rows = [(row.points.f1 or 0, row.events + row.found) for row in figures.classes if row.points]
     return sum(f1 * count for f1, count in rows) / max(1, sum(count for _, count in rows))
 
 
 def natural(label: str) -> list[tuple[str, int]]:
-    """A key by which G2 is sorted before G10."""
+    """Return a key by which G2 is sorted before G10."""
     return [(text, int(digits or -1)) for text, digits in re.findall(r"([^0-9]*)([0-9]{0,18})", label)]
 
 
 def class_tables(figures: Figures) -> list[list[list[str]]]:
-    """Tables with their headings: of the classes that last, and of those of points, if there are any."""
-    measures, alarms = ["precision", "recall"], "false alarms/h"
+    """Return a table of the classes that last and one of the points, as far as there are any."""
+    measures = ["precision", "recall"]
+    alarms = "false alarms/h"
     lasting = [
         [
             "class",
@@ -241,16 +243,19 @@ def _cell(value: float | None, unit: str = "") -> str:
 
 
 def format_evaluation(evaluation: Evaluation) -> str:
-    """The tables, the views, and why classes fail."""
+    """Return the evaluation as text for the terminal: the tables, the views, and why classes fail."""
     views = f"Views: {', '.join(evaluation.delivered.views)}"
-    views += f"; with --fast: {', '.join(evaluation.fast.views)}" if evaluation.fast else ""
+    if evaluation.fast:
+        views += f"; with --fast: {', '.join(evaluation.fast.views)}"
     for sentence in sources_in_words(evaluation):
         views += "\n" + textwrap.fill(f"  {sentence}", 100, subsequent_indent="    ")
     tables = "\n\n".join(map(aligned, [*class_tables(evaluation.delivered.figures), overview(evaluation)]))
     notes = textwrap.fill(f"{self_training_in_words(evaluation)} {caveat(evaluation)}".strip(), 100)
     failures = [
-        textwrap.fill(printable(f"  {each.label}: {' '.join(each.causes)}"), 100, subsequent_indent="    ")
-        for each in evaluation.failures
+        textwrap.fill(
+            printable(f"  {failure.label}: {' '.join(failure.causes)}"), 100, subsequent_indent="    "
+        )
+        for failure in evaluation.failures
     ]
     text = f"Timelines: {held_out_in_words(evaluation)}\n{tables}\n{views}\n{notes}".rstrip()
     if evaluation.agreement:
