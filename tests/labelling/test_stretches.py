@@ -19,7 +19,7 @@ from cocon.labelling import suggest
 from cocon.shards.ranges import chunk_of
 from tests.inference.project import write_video
 
-SECONDS, RARE = 96, (60, 65)
+SECONDS, RARE = 96, (20, 25)
 
 
 def finish(folder: Path, table: Path | None, **settings: object) -> list[Event]:
@@ -74,7 +74,8 @@ def test_a_round_keeps_what_was_annotated_and_leaves_the_rest_unknown(folder: Pa
 def test_without_labels_a_rare_event_is_among_the_suggestions(folder: Path) -> None:
     finish(folder, None)
     found = suggest(folder / "results", 20)
-    assert any(one.video == "b.mp4" and RARE[0] <= (one.start + one.end) / 2 < RARE[1] for one in found)
+    typical = [one for one in found if one.reason == "typical" and one.video == "b.mp4"]
+    assert any(RARE[0] <= (one.start + one.end) / 2 < RARE[1] for one in typical)
     train, test = (
         {(one.video, one.start // 48) for one in found if one.split == role} for role in ("train", "test")
     )
