@@ -19,6 +19,9 @@ def held_out_in_words(evaluation: Evaluation) -> str:
     figures = evaluation.delivered.figures
     recordings = counted(len(evaluation.timelines), "recording")
     amount = f"{counted(sum(row.events for row in figures.classes), 'event')} in {duration(figures.seconds)}"
+    if evaluation.excerpts:
+        kind = "excerpts" if evaluation.held_out == "test" else "training excerpts"
+        recordings = f"{kind} of {recordings}"
     if evaluation.held_out == "test":
         return f"{amount} of {recordings} that the table keeps for the test"
     folds = (
@@ -30,12 +33,19 @@ def held_out_in_words(evaluation: Evaluation) -> str:
 
 
 def caveat(evaluation: Evaluation) -> str:
-    """Return why the metrics may flatter; empty for test recordings that share nothing with training."""
+    """Return why the metrics may flatter; empty for whole test recordings that share nothing with training."""
     reasons = []
     if evaluation.held_out != "test" and evaluation.excerpts:
         reasons.append(
-            "These metrics are no estimate for whole recordings: they are of chosen excerpts. Annotate time "
-            "that is drawn at random, as `cocon suggest` does for the split 'test'."
+            "These metrics are no estimate for whole recordings: they are of chosen excerpts, which may "
+            "have been filled with a prediction. Mark more of those that `cocon suggest` draws at random for "
+            "the split 'test', until they have events."
+        )
+    elif evaluation.excerpts:
+        reasons.append(
+            "These metrics are of test excerpts alone. Those of `cocon suggest` are drawn at random and "
+            "start empty, so no model has influenced them. But excerpts give rough figures and cut events "
+            "short: to publish a figure, annotate whole recordings with the split 'test'."
         )
     elif evaluation.held_out != "test":
         fast = ", and the views of --fast were chosen on these folds" if evaluation.fast else ""

@@ -18,7 +18,7 @@ from cocon.evaluation.timelines import learning_curve, probe, protocol
 from cocon.evaluation.timelines.held_out import HeldOut
 from cocon.evaluation.timelines.protocol import train
 from cocon.evaluation.timelines.result import Evaluation
-from cocon.evaluation.timelines.summary import caveat, overview
+from cocon.evaluation.timelines.summary import caveat, held_out_in_words, overview
 from cocon.features.steps.components import StepFeatures, recordings_in
 from cocon.video import Span
 from tests import warm
@@ -178,3 +178,17 @@ def test_a_model_has_all_views_and_cost_chooses_only_the_fast_ones() -> None:
 
 def test_there_is_no_fast_classifier_that_loses_much() -> None:
     assert list(train(*made_up("abc", noise={"rgb": 30, "flow": 0.15}), "whole")[1]) == [EVENTS]
+
+
+@pytest.mark.parametrize(
+    ("tested", "heading", "note"),
+    [
+        ("", "of training excerpts of 3 recordings, cross-validated", "they are of chosen excerpts"),
+        ("c", "of excerpts of 1 recording that the table keeps for the test", "of test excerpts alone"),
+    ],
+)
+def test_figures_say_which_kind_of_excerpts_they_are_of(tested: str, heading: str, note: str) -> None:
+    rows, instants = made_up("abc", tested=tested)
+    evaluation, _ = train([row for row in rows if 13 < row.start % 40 < 23], instants, framing="whole")
+    assert heading in held_out_in_words(evaluation)
+    assert note in caveat(evaluation)
