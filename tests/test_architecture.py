@@ -54,7 +54,7 @@ LAYERS = (
     "inference",
     "labelling planning",
     "commands",
-    "api cli",
+    "api cli wiring",
     "__main__ cocon",
 )
 LAYER = {package: number for number, layer in enumerate(LAYERS) for package in layer.split()}
@@ -155,7 +155,7 @@ def test_what_the_workflow_imports_is_light(repository: Path) -> None:
     """The Snakefile is read by every job's parent: neither torch nor OpenCV nor numba."""
     rules = "".join(path.read_text() for path in (repository / "workflow" / "rules").glob("*.smk"))
     code = "".join(re.findall(r"^from cocon.*\n", rules, re.M)) + "import sys, cocon.cli, cocon.video\n"
-    assert "cocon.workflow.project" in code
+    assert "cocon.wiring.session" in code
     code += "print([m for m in ('torch', 'cv2', 'numba', 'sklearn') if m in sys.modules])"
     result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert result.stdout.strip() == "[]"

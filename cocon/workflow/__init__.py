@@ -1,8 +1,10 @@
-"""The logic of the workflow in plain functions, one module per stage.
+"""The logic of the workflow, in plain functions with one module per stage.
 
-``extraction``, ``encoders``, ``evaluation``, ``tables`` and ``ablations`` have a function for each rule, of
-its name, that takes its wildcards. It returns a :class:`~cocon.workflow.jobs.Job`: the files that the rule
-reads, the settings that its result depends on, and the options of its command.
+The modules ``extraction``, ``encoders``, ``evaluation``, ``events``, ``model``, ``tables`` and ``ablations``
+have one function per rule. It has the rule's name, takes its wildcards, and returns a
+:class:`~cocon.workflow.jobs.Job`: the files that the rule reads, the settings that its result depends on, and
+the options of its command.
 
-Nothing in this package imports Snakemake, torch or OpenCV.
+:mod:`cocon.wiring` hands these functions to Snakemake. Importing this package's modules does not import
+Snakemake, torch or OpenCV.
 """

@@ -16,8 +16,9 @@ from cocon.config.keys_read import (
 )
 from cocon.errors import CoConError
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
+from cocon.training.source_code import network_code, training_code
 from cocon.versions import STAGES
-from cocon.workflow.jobs import Job, changed_keys
+from cocon.workflow.jobs import IsForced, Job, changed_keys, nothing_forced
 from cocon.workflow.project import Project
 from cocon.workflow.training_data import TrainingData
 
@@ -33,7 +34,8 @@ def initialise(project: Project, dataset: str, run: str, view: str) -> Job:
     }
     settings = {"clip": changed_keys(recipe.clip), "network": changed_keys(recipe.network)}
     path = project.paths.encoder(dataset, run, RANDOM, view)
-    return project.job(path, f"random encoders of {dataset}", {}, depends, seed=seed, settings=settings)
+    job = project.job(path, f"random encoders of {dataset}", {}, depends, seed=seed, settings=settings)
+    return replace(job, code=network_code())
 
 
 def pretrain_stage1(project: Project, dataset: str, run: str, view: str) -> Job:
@@ -89,17 +91,42 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
         state=f"{paths.run(dataset, run)}pretrain/.state",
         shard_count=config.shard_count(dataset),
     )
-    training = replace(training, read_provenance=partial(data.read_provenance, training))
+    training = replace(
+        training,
+        read_provenance=partial(data.read_provenance, training),
+        code=training_code(stage),
+        is_training=True,
+    )
 
-    def spare_inputs() -> tuple[str, ...]:
-        together = f"{os.path.dirname(log)}/together"  # of stage 2; results may lack it
-        own = stage != STAGE1 and os.path.exists(together)
-        outputs = [log, *([] if own else paths.encoders(dataset, run, pretraining, views))]
-        alone = views if stage != STAGE1 and start_of(pretraining) == STAGE1 else []
-        before = (pretrain_stage1(project, dataset, run, view).spare_inputs() for view in alone)
-        return ("videos", "shards") if data.outlives_its_inputs(training, outputs) and all(before) else ()
+    def spare_inputs(is_forced: IsForced = nothing_forced) -> tuple[str, ...]:
+        """Leave out the table and the shards, if only their test videos changed and the training stays."""
+        encoders = paths.encoders(dataset, run, pretraining, views)
+        outputs = encoders if stage == STAGE1 else [f"{os.path.dirname(log)}/together"]
+        # Results of early releases have the encoders of stage 2, but not their folder.
+        expected = outputs if os.path.exists(outputs[0]) else encoders
+        if not data.outlives_its_inputs(training, [log, *expected]):
+            return ()
+        if is_forced([f"pretrain_{stage}"], [log, *outputs]) or data.is_made_again(is_forced):
+            return ()
+        if stage != STAGE1 and not _start_stays(project, dataset, run, pretraining, is_forced):
+            return ()
+        return ("videos", "shards")
 
     return replace(training, spare_inputs=spare_inputs)
+
+
+def _start_stays(project: Project, dataset: str, run: str, pretraining: str, is_forced: IsForced) -> bool:
+    """Return whether none of the encoders that stage 2 starts from is made again."""
+    views = project.config.encoded_views_of(dataset, in_training=True)
+    start_run = project.paths.start_run(run, pretraining)
+    if start_of(pretraining) == STAGE1:
+        return all(
+            pretrain_stage1(project, dataset, start_run, view).spare_inputs(is_forced) for view in views
+        )
+    jobs = [initialise(project, dataset, start_run, view) for view in views]
+    if any(project.records.reasons(job) or project.records.is_pending(job) for job in jobs):
+        return False
+    return not is_forced(["initialise"], project.paths.start(dataset, run, pretraining))
 
 
 def export(project: Project, dataset: str, pretraining: str) -> Job:

@@ -1,6 +1,7 @@
 """Jobs that evaluate encoders. The wildcards of a metric are the fields of a ``Cell``."""
 
 import os
+from dataclasses import replace
 from typing import Any
 
 from cocon.config import merged
@@ -17,6 +18,7 @@ from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.datasets.splits import ANY
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLE, ENSEMBLES, view_named
+from cocon.training.source_code import network_code, training_code
 from cocon.versions import STAGES, version_of
 from cocon.workflow.evaluated import Cell, joined_views
 from cocon.workflow.jobs import Inputs, Job, changed_keys, chosen_keys
@@ -33,7 +35,7 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
     mirror, pooling = mirror_settings(recipe, [view]), {"clip": {"pooling": recipe.clip.pooling}}
     manifest, videos = _videos_with_features(project, dataset)
     inputs = {**_frames(project, dataset, run, pretraining, view, ANY), "manifest": manifest}
-    return project.job(
+    encoding = project.job(
         project.paths.features(dataset, run, pretraining, view),
         f"features of {dataset}",
         inputs,
@@ -48,6 +50,7 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
         amp=job.amp,
         shard_count=config.shard_count(dataset),
     )
+    return replace(encoding, code=network_code())
 
 
 def _frozen_features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
@@ -126,7 +129,7 @@ def finetune(
     config, recipe = project.config, project.config.recipe_of(dataset)
     kind, section = recipe.evaluation.kind(protocol), recipe.evaluation.section(protocol)
     job = getattr(config.jobs, PROTOCOLS[kind].job)
-    return _metrics(
+    training = _metrics(
         project,
         dataset,
         Cell(run, pretraining, view, protocol, split),
@@ -137,6 +140,7 @@ def finetune(
         device=config.device,
         shard_count=config.shard_count(dataset),
     )
+    return replace(training, code=training_code("finetune"), is_training=True)
 
 
 def ensemble(

@@ -1,9 +1,12 @@
-"""A job: what it reads, the options of its command, and the record of what its result was made with.
+"""Jobs, and the records of the settings that their results were made with.
 
-``<results>/<data set>/made/`` has a small file for each result. Its settings are compared key by key with
-those of the configuration: a difference repeats the job, and a message names it. Newer input files are left
-to Snakemake, which looks at their times; a copy of a project may have other times, so the records have them
-as well.
+``<results>/<data set>/made/`` has a small JSON file for each result, its record, with these entries:
+
+* ``with``: the settings that the result depends on. If the user changes one, the job runs again.
+* ``files`` and ``at``: the outputs, and when they were made. Snakemake compares the times of files, which a
+  copy of the project may have lost.
+* ``code``: the version of the source code, for results of neural networks.
+* ``pending``: true if a rerun of the job has been asked for, and has not finished.
 """
 
 import json
@@ -19,33 +22,46 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from cocon.config import merged
+from cocon.config import flat, merged
 from cocon.config.compat.defaults import unrecorded
 from cocon.config.compat.releases import release_of
 from cocon.config.keys_read import Document, differences
 from cocon.files import full_disk_named
+from cocon.training.source_code import CodeVersion, edited_folders
 
 FOLDER = "made"
-#: seconds: a record may be younger than its job's end by so much, on slow file systems and other clocks
-_LATE = 60
+#: seconds by which a record's file may be newer than its job's end, on slow file systems or with other clocks
+_CLOCK_TOLERANCE = 60
 
 Inputs = Mapping[str, str | list[str]]
+IsForced = Callable[[Collection[str], Collection[str]], bool]
+"""Takes names of rules and files that they make, and tells whether the command line repeats any of these."""
+
+
+def nothing_forced(rules: Collection[str], files: Collection[str]) -> bool:
+    """Answer as an :data:`IsForced` for a command line that forces nothing."""
+    return False
+
+
+def _no_spare_inputs(is_forced: IsForced = nothing_forced) -> Collection[str]:
+    return ()
 
 
 @dataclass(frozen=True)
 class Job:
-    """What a job reads, what its result depends on, and the options of its command but for files.
+    """One job of the workflow: the files that it reads, the settings that matter, and its options.
 
     Attributes:
-        results: its main outputs, named from the folder of all results; those in a storage are named like the
-            others.
-        inputs: the files that it reads, by their names in its rule; a newer one repeats the job.
-        depends: the settings that count, named as in the configuration; see :class:`Records`.
-        options: of its command.
-        title: the result in messages.
-        read_provenance: reads parts of ``depends`` from a result that has no record.
-        file: that is there if the result is, where it is none of ``results``.
-        spare_inputs: names the inputs that must not repeat the job, which is up to date without them.
+        results: the main outputs, relative to the folder of all results, even if they lie in a storage.
+        inputs: the files that the job reads, by kind. A newer one repeats the job.
+        depends: the settings that the results depend on, named as in the configuration.
+        options: the options of the job's command, except for those that its rule adds.
+        title: what messages call the result.
+        read_provenance: recovers parts of ``depends`` from a result that has no record.
+        file: a file that exists once the job has finished, if ``results`` are no real files.
+        spare_inputs: returns the kinds of inputs to leave out, because newer ones must not repeat the job.
+        code: the version of the source code whose edits would change the results.
+        is_training: whether finished results are so costly that they are kept until new ones are complete.
     """
 
     results: tuple[str, ...]
@@ -55,17 +71,21 @@ class Job:
     title: str = ""
     read_provenance: Callable[[], Document] = field(default=dict, compare=False)
     file: str = ""
-    spare_inputs: Callable[[], Collection[str]] = field(default=tuple, compare=False)
+    spare_inputs: Callable[[IsForced], Collection[str]] = field(default=_no_spare_inputs, compare=False)
+    code: CodeVersion = field(default_factory=dict)
+    is_training: bool = False
 
     @property
     def dataset(self) -> str:
-        """The data set that the result belongs to; empty: to several."""
+        """The data set that the results belong to, or "" if they combine several."""
         return self.results[0].rpartition("/")[0].partition("/")[0]
 
 
 def cli_options(**options: Any) -> list[str]:
-    """Options of a command: ``--batch-size 4`` of ``batch_size=4``; documents as JSON, none for what is
-    empty."""
+    """Turn keywords into command-line options: ``batch_size=4`` becomes ``--batch-size 4``.
+
+    A dictionary becomes JSON, and True a flag. None, False, "" and [] are left out.
+    """
     words: list[str] = []
     for name, value in options.items():
         if value is None or value is False or value in ("", []):
@@ -81,100 +101,175 @@ def cli_options(**options: Any) -> list[str]:
 
 
 def as_json(document: Any) -> str:
-    """A document in one line, the same for equal ones."""
+    """Return a document as one line of JSON, which is the same for equal documents."""
     return json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
 
 
 def changed_keys(section: BaseModel, without: Collection[str] = ()) -> Document:
-    """The keys of a section that differ from their defaults: short enough for a command line."""
+    """Return the settings of a section that differ from their defaults, which keeps command lines short."""
     return section.model_dump(mode="json", by_alias=True, exclude_defaults=True, exclude=set(without))
 
 
 def chosen_keys(section: BaseModel, keys: Collection[str]) -> Document:
-    """Some keys of a section, as far as it has them."""
+    """Return the named settings of a section, as far as it has them."""
     return section.model_dump(mode="json", by_alias=True, include=set(keys))
 
 
 class Records:
-    """The records of all results.
+    """The records of all results below a ``root`` folder.
 
-    Args:
-        root: the folder of all results.
+    What the planning adds to a record is only noted in memory. A run calls :meth:`save`; a dry run does not.
+
+    Attributes:
+        repeats_edited_code: whether an edit of the source code is a reason to repeat a job.
     """
 
     def __init__(self, root: Path) -> None:
         self.root = root
-        self._usual = cache(self._defaults)
-
-    def settings(self, job: Job) -> Document:
-        """What the results of a job were made with; empty without a record."""
-        return merged(*(read(self.path(result)).get("with", {}) for result in job.results))
-
-    def reasons(self, job: Job, touch: bool = False) -> list[str]:
-        """The settings that changed since a result was made, in words; none if it was never made."""
-        then = self.settings(job)
-        there = os.path.exists(job.file) or any((self.root / result).exists() for result in job.results)
-        unknown = there and (not then or ("videos" in job.depends and "videos" not in then))
-        if unknown or (touch and there):
-            then = job.depends if touch else merged(job.read_provenance(), then) or job.depends
-            self.write(job.results, then)
-        found = differences(then, job.depends, self._usual(job.dataset)) if then else {}
-        videos = [key for key in found if key.startswith("videos.")]
-        settings = [key for key in found if not key.startswith(("videos.", "version"))]
-        return [in_words(key, *found[key]) for key in videos[:1] + settings]
-
-    def command(self, job: Job, files: Iterable[str]) -> str:
-        """The shell command that writes the record of a result once its files are there."""
-        text = json.dumps({"files": list(files), "with": job.depends}, sort_keys=True, ensure_ascii=False)
-        paths = [str(self.path(result)) for result in job.results]
-        folders = shlex.join(dict.fromkeys(map(os.path.dirname, paths)))
-        record = f"'{{\"at\": '$(date +%s)', '{shlex.quote(text[1:])}"
-        return f"mkdir -p {folders} && printf '%s\\n' {record} | tee {shlex.join(paths)} > /dev/null"
-
-    def restore_times(self, dataset: str) -> bool:
-        """Give results the times at which they were made, if copying has changed them (``cp -r``, ``scp``).
-
-        Returns:
-            Whether it has.
-        """
-        records = {path: read(path) for path in (self.root / dataset / FOLDER).rglob("*.json")}
-        made = {path: record["at"] for path, record in records.items() if "at" in record}
-        if all(path.stat().st_mtime - at <= _LATE for path, at in made.items()):
-            return False
-        try:
-            for path, at in made.items():
-                for file in map(Path, (*records[path]["files"], path)):
-                    stamp = file / ".snakemake_timestamp" if file.is_dir() else file
-                    # The rule `encoder` copies the files of this folder beside it, and keeps no record.
-                    copies = file.parent.glob("*.safetensors") if file.name == "together" else ()
-                    for each in filter(Path.exists, (stamp, *copies)):
-                        os.utime(each, (at, at))
-        except OSError:  # somebody else's results
-            return False
-        return True
+        self.repeats_edited_code = False
+        self._defaults = cache(self._read_defaults)
+        self._notes: dict[Path, Document] = {}
+        self._stored_when_noted: dict[Path, Document] = {}
+        self._assumed_times: dict[Path, float] = {}
 
     def path(self, result: str) -> Path:
-        """The record of a result that is named from the folder of all results."""
-        dataset, _, name = result.partition("/") if "/" in result else ("", "", result)
+        """Return the file of a result's record."""
+        dataset, separator, name = result.partition("/")
+        if not separator:
+            return self.root / FOLDER / f"{result}.json"
         return self.root.joinpath(dataset, FOLDER, f"{name}.json")
 
-    def write(self, results: Iterable[str], settings: Mapping[str, Any]) -> None:
-        """Note the settings of results that exist; read-only records are skipped."""
-        for result in results:
-            path, file = self.path(result), self.root / result
-            record = read(path)
-            at = record.get("at") or int(file.stat().st_mtime if file.exists() else time.time())
-            files = record.get("files") or [str(file)]
-            with suppress(OSError):
-                write_record(path, {"at": at, "files": files, "with": settings}, at)
+    def settings(self, job: Job) -> Document:
+        """Return the settings that a job's results were made with; they are empty without a record."""
+        return merged(*(self._record(result).get("with", {}) for result in job.results))
 
-    def _defaults(self, dataset: str) -> Mapping[str, Any]:
-        """All defaults that count for a data set."""
+    def reasons(self, job: Job, touch: bool = False) -> list[str]:
+        """Describe each change that makes a job's results out of date; none if they were never made.
+
+        With ``touch``, existing results are declared to be up to date first.
+        """
+        if os.path.exists(job.file) or any((self.root / result).exists() for result in job.results):
+            self._complete(job, touch)
+        recorded = self.settings(job)
+        if not recorded:
+            return []
+        changes = differences(recorded, job.depends, self._defaults(job.dataset))
+        reasons = [in_words(key, *changes[key]) for key in _keys_to_name(changes, recorded)]
+        if self.repeats_edited_code:
+            reasons += [f"{folder} was edited" for folder in self.edited_code(job)]
+        return reasons
+
+    def edited_code(self, job: Job) -> list[str]:
+        """Return the folders of source code that were edited since a job's results were made."""
+        if not job.code:
+            return []
+        return edited_folders(self._record(job.results[0]).get("code", {}), job.code)
+
+    def is_pending(self, job: Job) -> bool:
+        """Return whether a rerun of a job has been asked for, and has not finished."""
+        return any(self._record(result).get("pending") for result in job.results)
+
+    def mark_pending(self, job: Job) -> None:
+        """Note that a job has to run again, if it has ever run. Its next record lacks the mark."""
+        self.note([result for result in job.results if self._record(result)], {"pending": True})
+
+    def command(self, job: Job, files: Iterable[str]) -> str:
+        """Return the shell command that writes a job's record, once it has made these files."""
+        entries: Document = {"files": list(files), "with": job.depends}
+        if job.code:
+            entries["code"] = job.code
+        text = json.dumps(entries, sort_keys=True, ensure_ascii=False)
+        record = f"'{{\"at\": '$(date +%s)', '{shlex.quote(text[1:])}"  # the shell fills in the time
+        paths = [str(self.path(result)) for result in job.results]
+        folders = shlex.join(dict.fromkeys(map(os.path.dirname, paths)))
+        return f"mkdir -p {folders} && printf '%s\\n' {record} | tee {shlex.join(paths)} > /dev/null"
+
+    def note(self, results: Iterable[str], entries: Mapping[str, Any]) -> None:
+        """Change entries of the records of some results, in memory."""
+        for result in results:
+            path = self.path(result)
+            file = self.root / result
+            made_at = int(file.stat().st_mtime if file.exists() else time.time())
+            self._stored_when_noted.setdefault(path, read(path))
+            self._notes[path] = {"at": made_at, "files": [str(file)], **self._record(result), **entries}
+
+    @property
+    def has_unsaved_notes(self) -> bool:
+        """Whether :meth:`save` has anything to write."""
+        return bool(self._notes)
+
+    def save(self) -> None:
+        """Write the noted records, except those that are read-only or that a job has replaced meanwhile."""
+        for path, record in self._notes.items():
+            if read(path) == self._stored_when_noted[path]:
+                with suppress(OSError):
+                    write_record(path, record, record["at"])
+        self._notes.clear()
+        self._stored_when_noted.clear()
+
+    def write(self, results: Iterable[str], settings: Mapping[str, Any]) -> None:
+        """Record at once that some existing results were made with these settings."""
+        self.note(results, {"with": settings})
+        self.save()
+
+    def restore_times(self, dataset: str) -> bool:
+        """Give copied results (``cp -r``, ``scp``) their original times, and return whether that was done."""
+        times = self._original_times(dataset)
+        try:
+            for path, made_at in times.items():
+                with suppress(FileNotFoundError):
+                    os.utime(path / ".snakemake_timestamp" if path.is_dir() else path, (made_at, made_at))
+        except OSError:  # they belong to another user
+            return False
+        return bool(times)
+
+    def assume_original_times(self, dataset: str) -> dict[Path, float]:
+        """Return the times that :meth:`restore_times` would set, and let :meth:`modified` use them."""
+        times = self._original_times(dataset)
+        self._assumed_times |= times
+        return times
+
+    def modified(self, path: str) -> float:
+        """Return when a result was last written; an ``OSError`` means that it is missing."""
+        return self._assumed_times.get(Path(path)) or os.path.getmtime(path)
+
+    def _original_times(self, dataset: str) -> dict[Path, float]:
+        """Return when each result and record was made; nothing unless copying has changed their times."""
+        records = {path: read(path) for path in (self.root / dataset / FOLDER).rglob("*.json")}
+        dated = {path: record for path, record in records.items() if "at" in record}
+        if all(path.stat().st_mtime - record["at"] <= _CLOCK_TOLERANCE for path, record in dated.items()):
+            return {}
+        times = {}
+        for path, record in dated.items():
+            for file in map(Path, (*record["files"], path)):
+                # The rule `encoder` copies the files of this folder beside it, and keeps no record.
+                copies = file.parent.glob("*.safetensors") if file.name == "together" else ()
+                for existing in filter(Path.exists, (file, *copies)):
+                    times[existing] = record["at"]
+        return times
+
+    def _record(self, result: str) -> Document:
+        path = self.path(result)
+        return self._notes.get(path) or read(path)
+
+    def _complete(self, job: Job, touch: bool) -> None:
+        """Note what the record of existing results lacks, because an earlier release has made them."""
+        if touch:
+            self.note(job.results, {"with": job.depends, "code": job.code, "pending": False})
+            return
+        recorded = self.settings(job)
+        if not recorded or ("videos" in job.depends and "videos" not in recorded):
+            self.note(job.results, {"with": merged(job.read_provenance(), recorded) or job.depends})
+        if job.code and self._record(job.results[0]).get("code", {}).get("release") != job.code["release"]:
+            self.note(job.results, {"code": job.code})  # an upgrade is no edit, but edits after it are
+
+    def _read_defaults(self, dataset: str) -> Mapping[str, Any]:
+        """Return the values of the settings that the records of a data set leave out, by dotted key."""
         return unrecorded(release_of(self.root / dataset))
 
 
 def read(path: Path) -> dict[str, Any]:
-    """A record; empty if there is none that can be read."""
+    """Read a record; return an empty one if the file is missing or damaged."""
     try:
         record = json.loads(path.read_text(encoding="utf-8"))
     except (OSError, ValueError):
@@ -183,15 +278,41 @@ def read(path: Path) -> dict[str, Any]:
 
 
 def write_record(path: Path, record: Mapping[str, Any], time: float) -> None:
-    """Write a record with the time of what it is about."""
+    """Write a record.
+
+    Args:
+        path: its file.
+        record: its entries.
+        time: the modification time for the file, in seconds since 1970; that of the result.
+    """
     path.parent.mkdir(parents=True, exist_ok=True)
-    with full_disk_named(path):
-        path.write_text(json.dumps(record, sort_keys=True, ensure_ascii=False) + "\n", encoding="utf-8")
-    os.utime(path, (time, time))
+    # Not atomic_path, which waits for the disk: a run may write thousands of records at its start.
+    temporary = path.with_name(f".{path.name}.part")
+    with full_disk_named(path, temporary):
+        temporary.write_text(json.dumps(record, sort_keys=True, ensure_ascii=False) + "\n", encoding="utf-8")
+    os.utime(temporary, (time, time))
+    temporary.replace(path)
+
+
+def _keys_to_name(changed: Collection[str], recorded: Document) -> list[str]:
+    """Choose which of the changed keys explain a rerun. A new version of a stage repeats nothing."""
+    video_keys = [key for key in changed if key.startswith("videos.")]
+    setting_keys = [key for key in changed if not key.startswith(("videos.", "version"))]
+    # One change, such as other views, can make a job read further keys. The record lacks those, so they
+    # were compared with their defaults, though the user has not touched them.
+    recorded_keys = flat(recorded) if setting_keys else {}
+    certain_keys = [key for key in setting_keys if key in recorded_keys]
+    return video_keys[:1] + (certain_keys or setting_keys)
 
 
 def in_words(key: str, then: Any, now: Any) -> str:
-    """A difference as a person reads it."""
+    """Describe a changed setting for the user.
+
+    Args:
+        key: the dotted key in a record.
+        then: the recorded value.
+        now: the current value.
+    """
     if key == "videos.number":
         return f"{then:,} videos → {now:,}"
     if key == "videos.rows":
@@ -203,6 +324,7 @@ def in_words(key: str, then: Any, now: Any) -> str:
     if key == "videos.files":
         return "a file of its videos was changed"
     if isinstance(then, list) and isinstance(now, list) and max(len(then), len(now)) > 4:
-        more, fewer = len(set(now) - set(then)), len(set(then) - set(now))
-        return f"{key}: {more} more, {fewer} fewer"
+        added = set(now) - set(then)
+        removed = set(then) - set(now)
+        return f"{key}: {len(added)} more, {len(removed)} fewer"
     return f"{key} {then} → {now}"

@@ -55,6 +55,7 @@ class VideoLists:
     def __init__(self, config: Config, look: bool = True) -> None:
         self.config = config
         self.look = look
+        self._with_current_roles: set[str] = set()
         self.listing = cache(self._listing)
         self.pretrained = cache(self._pretrained)
         self.shards = cache(self._shards)
@@ -87,9 +88,15 @@ class VideoLists:
         gc.freeze()
         return listing
 
+    def use_current_roles(self, dataset: str) -> None:
+        """Pretrain on today's training videos, even where :mod:`cocon.workflow.rounds` keeps former ones."""
+        self._with_current_roles.add(dataset)
+
     def _pretrained(self, dataset: str) -> list[Video]:
         """The same videos, with the roles that count for the pretraining."""
         videos = self.listing(dataset).pretrained
+        if dataset in self._with_current_roles:
+            return videos
         if self.splits_independent(dataset) or self.listing(dataset).untrimmed:
             return videos
         return as_pretrained(
@@ -103,7 +110,7 @@ class VideoLists:
             shards[video.shard(len(shards))].append(video)
         return shards
 
-    def _states(self, dataset: str) -> Mapping[str, FileState] | None:
+    def _states(self, dataset: str) -> dict[str, FileState] | None:
         """The state of each file, unless it does not count."""
         videos, _, pretrained, untrimmed = self.listing(dataset)
         listed = [*videos, *pretrained] if untrimmed else videos
@@ -119,6 +126,18 @@ class VideoLists:
                 for file in Footage.of(path).files if now.size == then.size else ():
                     os.utime(file, ns=(then.modified, then.modified))
         self.files.cache_clear()
+
+    def assume_original_times(self, dataset: str) -> None:
+        """Identify the videos as after :meth:`restore_times`, without touching their files."""
+        original = {
+            path: then.modified for path, then, now in self._changes(dataset) if now.size == then.size
+        }
+        if not original:
+            return
+        states = self.files(dataset) or {}
+        for video in [*self.videos(dataset), *self.listing(dataset).pretrained]:
+            if video.path in original:
+                states[video.id] = states[video.id]._replace(modified=original[video.path])
 
     def _changes(self, dataset: str) -> Iterator[tuple[Path, FileState, FileState]]:
         """The files whose state is not the one in the written table, with that and the present one."""

@@ -9,9 +9,24 @@ from cocon.registry.backends import backend_named
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import view_named
 from cocon.workflow.extraction import backend_of
+from cocon.workflow.project import Project
+
+#: up to this many videos, the classifiers of features get their basic memory and time
+_BASIC_VIDEOS = 50_000
 
 
-@dataclass(frozen=True)
+def scaled_by_videos(project: Project, dataset: str, amount: int) -> int:
+    """Scale the memory or time of a job that holds the features of all videos.
+
+    Args:
+        project: the project.
+        dataset: the data set of the job.
+        amount: what the job gets for up to 50,000 videos. Beyond that, it grows in proportion.
+    """
+    return max(amount, amount * len(project.lists.videos(dataset)) // _BASIC_VIDEOS)
+
+
+@dataclass
 class Gpus:
     """The GPUs that jobs may have.
 

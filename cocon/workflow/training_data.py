@@ -14,7 +14,7 @@ from cocon.config import merged
 from cocon.config.keys_read import Document
 from cocon.registry.views import view_named
 from cocon.workflow import extraction, observed
-from cocon.workflow.jobs import Job
+from cocon.workflow.jobs import IsForced, Job
 from cocon.workflow.lists import identity_of_training
 from cocon.workflow.project import Project
 
@@ -66,15 +66,34 @@ class TrainingData:
         records, start = self.project.records, training.inputs["start"]
         if not all(map(os.path.exists, [*outputs, *start])) or any(map(self._newer, start)):
             return False
-        if records.reasons(training):
+        if records.reasons(training) or records.is_pending(training):
             return False
         noted = records.settings(training)
         if _RELISTED in noted or self._newer(self.table):
             return True
         if not any(map(records.reasons, self._listing_jobs())):
             return False
-        records.write(training.results, noted | {_RELISTED: True})  # the list may be changed back
+        records.note(training.results, {"with": noted | {_RELISTED: True}})  # the list may be changed back
         return True
+
+    def is_made_again(self, is_forced: IsForced) -> bool:
+        """Return whether the command line forces the table or any shard that the training reads."""
+        config = self.project.config
+        owner = config.owner_of_shards(self.dataset)
+        passes = extraction.passes(config.recipe_of(owner), config.views_of(owner))
+        for view in self.views:
+            extracted_together = next((views for views in passes if view in views), (view,))
+            rule = "extract_persons" if len(extracted_together) > 1 else "extract"
+            if view in self._observed:
+                rule = "extract_signals"
+            shards = [
+                shard
+                for name in extracted_together
+                for shard in self.project.paths.shards(self.dataset, name)
+            ]
+            if is_forced([rule], shards):
+                return True
+        return is_forced(["index_for_pretraining"], [self.table])
 
     def read_provenance(self, training: Job) -> Document:
         """:meth:`depends` of a training whose record lacks it, from the table and the shards that it read."""
@@ -126,6 +145,6 @@ class TrainingData:
     def _newer(self, path: str) -> bool:
         """Whether a file was written after the training."""
         try:
-            return os.path.getmtime(path) > os.path.getmtime(self.result)
+            return self.project.records.modified(path) > self.project.records.modified(self.result)
         except OSError:
             return False

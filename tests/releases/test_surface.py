@@ -11,10 +11,10 @@ from cocon.config import PROGRAM, flat
 from cocon.config.compat.defaults import FORMER, frozen_recipes
 from cocon.config.load import load_config
 from cocon.versions import __version__
-from cocon.workflow.compat.rules import rule_of
+from cocon.wiring.patches.rule_names import rule_of
 from tests.releases.surface import RECORDED, shipped_recipes, surface
 
-ADVICE = "give it a line in cocon/compat/names.py or cocon/workflow/compat/rules.py, or offer it again"
+ADVICE = "give it a line in cocon/compat/names.py or cocon/wiring/patches/rule_names.py, or offer it again"
 #: values of jobs are chosen anew in each release: no result depends on them
 _OF_JOBS = "jobs."
 

@@ -420,6 +420,7 @@ def test_a_test_video_trains_nothing(copied: Finished) -> None:
     assert copied.plan(TARGET) == ONE_TEST_VIDEO
     assert copied.plan("export_mine") == {"export": 1, "export_mine": 1}
     assert copied.plan("pretrain_mine", "--forcerun", "pretrain_stage2")["index_for_pretraining"] == 1
+    assert "Nothing to be done" in copied.run("pretrain_mine")  # unlike a dry run, it notes the other list
     write_table(copied.folder, ROWS)
     for shard in (copied.folder / "results/mine/shards").rglob("*.h5"):
         shard.touch()

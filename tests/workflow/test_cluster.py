@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 from snakemake.rules import ResourceList
 
-from cocon.workflow.cluster import join_options
+from cocon.wiring.patches.cluster import join_options
 
 OURS = "--signal=USR1@300"
 

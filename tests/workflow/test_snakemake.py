@@ -1,46 +1,42 @@
-"""What the workflow uses of Snakemake beyond its language is there."""
+"""Snakemake's internals are changed in one package, which notices when one of them is gone."""
 
-import functools
-import inspect
 import re
 from pathlib import Path
+from types import SimpleNamespace
 
-from snakemake.api import Workflow
-from snakemake.dag import DAG
-from snakemake.scheduling.job_scheduler import JobScheduler
-from snakemake.settings.types import (
-    ConfigSettings,
-    DAGSettings,
-    DeploymentSettings,
-    OutputSettings,
-    ResourceSettings,
-)
+import pytest
 
-PARTS = {
-    "scheduler": JobScheduler,
-    "dag": DAG,
-    "config_settings": ConfigSettings,
-    "dag_settings": DAGSettings,
-    "deployment_settings": DeploymentSettings,
-    "output_settings": OutputSettings,
-    "resource_settings": ResourceSettings,
+from cocon.errors import ConfigError
+from cocon.wiring.patches import cluster, options, planning, scheduler
+
+PATCHES = {
+    "_build_dag": lambda other: planning.around_planning(other, print, print),
+    "update_checkpoint_dependencies": lambda other: planning.after_replanning(other, print),
+    "rerun_triggers": lambda other: planning.set_rerun_triggers(SimpleNamespace(dag_settings=other), []),
+    "get_outputs_with_changes": lambda other: planning.list_changes_by(other, print),
+    "iocache.mtime": lambda other: planning.assume_times(other, {}),
+    "set_until_jobs": options.keep_waiting_targets,
+    "postprocess_after_update": options.request_last_outputs,
+    "targetfiles": lambda other: options.redirect_target_files(other, print),
+    "clean": options.delete_hidden_shards,
+    "job_rate_limiter": lambda other: scheduler.remove_rate_limit(SimpleNamespace(scheduler=other)),
+    "run_job": lambda other: cluster.supervise(other, 60, print),
 }
 
 
-source_of = functools.cache(inspect.getsource)
+@pytest.mark.parametrize("name", PATCHES)
+def test_a_snakemake_without_a_patched_name_is_refused(name: str) -> None:
+    with pytest.raises(ConfigError, match=rf"does not work with Snakemake \d.*, which has no \w+\.{name}"):
+        PATCHES[name](SimpleNamespace())
 
 
-def has(owner: type, name: str) -> bool:
-    """Whether its instances have this attribute."""
-    return hasattr(owner, name) or bool(re.search(rf"^\s+(self\.)?{name}\b.*[:=]", source_of(owner), re.M))
+def test_local_jobs_have_no_rate_limit() -> None:
+    workflow = SimpleNamespace(scheduler=SimpleNamespace(job_rate_limiter=object()))
+    scheduler.remove_rate_limit(workflow)
+    assert workflow.scheduler.job_rate_limiter is None
 
 
-def test_attributes_of_its_workflow_exist(repository: Path) -> None:
+def test_the_rules_leave_snakemake_s_workflow_alone(repository: Path) -> None:
     files = [repository / "Snakefile", *(repository / "workflow" / "rules").glob("*.smk")]
     text = "\n".join(re.sub(r"#.*", "", path.read_text()) for path in files)
-    used = set(re.findall(r"(?<![\w./])workflow\.(\w+)(?:\.(\w+))?", text))
-    assert ("scheduler", "job_rate_limiter") in used
-    for name, part in used:
-        assert has(Workflow, name), name
-        assert not part or has(PARTS[name], part), f"{name}.{part}"
-    assert not has(Workflow, "something_else")
+    assert set(re.findall(r"(?<![\w./])workflow\.(\w+)", text)) == {"basedir"}

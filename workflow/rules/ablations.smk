@@ -3,18 +3,20 @@
 
 rule relations:
     input:
-        unpack(inputs(ablations.relations)),
+        unpack(inputs(ablations.relations, reads=["manifest", "views"])),
     output:
         f"{RUN}evaluation/{{pretraining}}/relations_split{{split}}.json",
     log:
         f"{RUN}logs/evaluation/relations_{{pretraining}}_split{{split}}.log",
     benchmark:
         f"{RUN}benchmarks/evaluation/relations_{{pretraining}}_split{{split}}.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=4000, runtime=10),
     params:
         **parameters(ablations.relations),
-        features=by_view,
+        features=BINDINGS.files_by_view,
     message:
         "Comparing the classes of {wildcards.dataset} in all views of {wildcards.pretraining}"
     shell:
@@ -25,18 +27,20 @@ rule relations:
 
 rule neighbours:
     input:
-        unpack(inputs(ablations.neighbours)),
+        unpack(inputs(ablations.neighbours, reads=["manifest", "views"])),
     output:
         f"{RUN}evaluation/{{pretraining}}/neighbours_split{{split}}.json",
     log:
         f"{RUN}logs/evaluation/neighbours_{{pretraining}}_split{{split}}.log",
     benchmark:
         f"{RUN}benchmarks/evaluation/neighbours_{{pretraining}}_split{{split}}.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=4000, runtime=10),
     params:
         **parameters(ablations.neighbours),
-        features=by_view,
+        features=BINDINGS.files_by_view,
     message:
         "Measuring the similarity within classes of {wildcards.dataset} for {wildcards.pretraining}"
     shell:
@@ -47,13 +51,15 @@ rule neighbours:
 
 rule frame_size:
     input:
-        unpack(inputs(ablations.frame_size)),
+        unpack(inputs(ablations.frame_size, reads=["manifest", "shards"])),
     output:
         PATHS.frame_size(),
     log:
         f"{RESULTS}/{{dataset}}/logs/evaluation/frame_size_split{{split}}.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/evaluation/frame_size_split{{split}}.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=2000, runtime=10),
         disk_mb=DISK_MB,
@@ -68,7 +74,12 @@ rule frame_size:
 
 rule compare:
     input:
-        unpack(inputs(ablations.compare)),
+        unpack(
+            inputs(
+                ablations.compare,
+                reads=["manifest", "metrics", "scores", "relations", "neighbours", "sizes"],
+            )
+        ),
     output:
         json=f"{RESULTS}/{{dataset}}/ablation_{{ablation}}.json",
         table=report(
@@ -83,6 +94,8 @@ rule compare:
         f"{RESULTS}/{{dataset}}/benchmarks/ablation_{{ablation}}.tsv"
     wildcard_constraints:
         dataset=values.datasets_of(CONFIG, CONFIG.ablations),
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=4000, runtime=60),
     params:
@@ -96,7 +109,7 @@ rule compare:
 
 rule curves:
     input:
-        unpack(inputs(ablations.curves)),
+        unpack(inputs(ablations.curves, reads=["logs"])),
     output:
         report(
             f"{RESULTS}/{{dataset}}/ablation_{{ablation}}.svg",
@@ -110,6 +123,8 @@ rule curves:
         f"{RESULTS}/{{dataset}}/benchmarks/curves_{{ablation}}.tsv"
     wildcard_constraints:
         dataset=values.datasets_of(CONFIG, ablations.with_curves(CONFIG)),
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=1000, runtime=10),
     params:

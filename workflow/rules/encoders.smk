@@ -3,7 +3,7 @@
 
 rule initialise:
     input:
-        unpack(inputs(encoders.initialise)),
+        unpack(inputs(encoders.initialise, reads=[])),
     output:
         f"{RUN}pretrain/random/{{view}}.safetensors",
     log:
@@ -12,11 +12,13 @@ rule initialise:
         f"{RUN}benchmarks/pretrain/random_{{view}}.tsv"
     wildcard_constraints:
         view=TRAINED_VIEWS,
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
         **parameters(encoders.initialise),
-        folder=folder_of_output,
+        folder=output_folder,
     message:
         "Initialising the encoder of {wildcards.view} at random for {wildcards.dataset}"
     shell:
@@ -24,9 +26,10 @@ rule initialise:
         " && {params.record}"
 
 
+# `videos` is the table of the training videos.
 rule pretrain_stage1:
     input:
-        unpack(inputs(encoders.pretrain_stage1)),
+        unpack(inputs(encoders.pretrain_stage1, reads=["videos", "shards"])),
     output:
         encoder=f"{RUN}pretrain/stage1/{{view}}.safetensors",
         curve=f"{RUN}pretrain/stage1/{{view}}.log.jsonl",
@@ -36,6 +39,8 @@ rule pretrain_stage1:
         f"{RUN}benchmarks/pretrain/stage1_{{view}}.tsv"
     wildcard_constraints:
         view=TRAINED_VIEWS,
+    conda:
+        snakemake_environment
     threads: bind_wildcards(GPUS.threads, job=JOBS.pretrain_stage1, count=JOBS.pretrain_stage1.gpus)
     resources:
         **resources_of_training(JOBS.pretrain_stage1),
@@ -43,7 +48,7 @@ rule pretrain_stage1:
         **parameters(encoders.pretrain_stage1),
         nodes=JOBS.pretrain_stage1.nodes,
         processes=JOBS.pretrain_stage1.gpus,
-        folder=folder_of_output,
+        folder=output_folder,
     message:
         "Pretraining {wildcards.view} of {wildcards.dataset} alone (stage 1)"
     shell:
@@ -53,10 +58,11 @@ rule pretrain_stage1:
         " --output-dir {params.folder:q} --log {output.curve:q} > {log:q} 2>&1 && {params.record}"
 
 
-# The views differ between data sets, but a rule's outputs are fixed: the encoders go into a folder.
+# `start` are the encoders of stage 1, or random ones. The trained encoders go into a folder, because the
+# views differ between data sets and the outputs of a rule are fixed.
 rule pretrain_stage2:
     input:
-        unpack(inputs(encoders.pretrain_stage2)),
+        unpack(inputs(encoders.pretrain_stage2, reads=["videos", "shards", "start"])),
     output:
         encoders=directory(f"{RUN}pretrain/{{pretraining}}/together"),
         curve=f"{RUN}pretrain/{{pretraining}}/log.jsonl",
@@ -66,6 +72,8 @@ rule pretrain_stage2:
         f"{RUN}benchmarks/pretrain/{{pretraining}}.tsv"
     wildcard_constraints:
         pretraining=values.any_of(PRESETS),
+    conda:
+        snakemake_environment
     threads: bind_wildcards(GPUS.threads, job=JOBS.pretrain_stage2, count=JOBS.pretrain_stage2.gpus)
     resources:
         **resources_of_training(JOBS.pretrain_stage2),
@@ -97,6 +105,8 @@ rule encoder:
         pretraining=values.any_of(PRESETS),
         view=TRAINED_VIEWS,
     localrule: True
+    conda:
+        snakemake_environment
     resources:
         **growing(runtime=10),
         mem_mb=500,
@@ -110,19 +120,21 @@ rule encoder:
 
 rule export:
     input:
-        unpack(inputs(encoders.export)),
+        unpack(inputs(encoders.export, reads=["encoders", "shards", "summary"])),
     output:
         directory(f"{RESULTS}/{{dataset}}/export/{{pretraining}}"),
     log:
         f"{RESULTS}/{{dataset}}/logs/export_{{pretraining}}.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/export_{{pretraining}}.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=4000, runtime=10),
     params:
         **parameters(encoders.export),
         more=lambda wildcards, input: cli_options(
-            shards=folder_of_shards(wildcards, input), summary=input.summary
+            shards=shards_folder(wildcards, input), summary=input.summary
         ),
     message:
         "Exporting the encoders {wildcards.pretraining} of {wildcards.dataset}"

@@ -1,17 +1,17 @@
 # From encoders to metrics: features are computed once, every protocol reads them; fine-tuning reads shards.
 
-EVALUATION = f"{RUN}evaluation/{{pretraining}}"
-
 
 rule features:
     input:
-        unpack(inputs(evaluation.features)),
+        unpack(inputs(evaluation.features, reads=["manifest", "shards", "encoder"])),
     output:
         f"{RUN}features/{{pretraining}}/{{view}}.h5",
     log:
         f"{RUN}logs/features/{{pretraining}}_{{view}}.log",
     benchmark:
         f"{RUN}benchmarks/features/{{pretraining}}_{{view}}.tsv"
+    conda:
+        snakemake_environment
     threads: bind_wildcards(GPUS.threads_of_features)
     resources:
         **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.features)),
@@ -30,7 +30,7 @@ rule features:
 
 rule evaluate_features:
     input:
-        unpack(inputs(evaluation.evaluate_features)),
+        unpack(inputs(evaluation.evaluate_features, reads=["manifest", "features"])),
     output:
         metrics=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.json",
         scores=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.npz",
@@ -40,8 +40,10 @@ rule evaluate_features:
         f"{RUN}benchmarks/evaluation/{{protocol}}_{{pretraining}}_{{view}}_split{{split}}.tsv"
     wildcard_constraints:
         protocol=values.any_of(values.protocols_with_input(CONFIG, FEATURES)),
+    conda:
+        snakemake_environment
     resources:
-        **growing(mem_mb=4000, runtime=60),
+        **resources_of_probe(),
     params:
         **parameters(evaluation.evaluate_features),
     message:
@@ -53,7 +55,7 @@ rule evaluate_features:
 
 rule finetune:
     input:
-        unpack(inputs(evaluation.finetune)),
+        unpack(inputs(evaluation.finetune, reads=["manifest", "shards", "encoder"])),
     output:
         metrics=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.json",
         scores=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.npz",
@@ -65,6 +67,8 @@ rule finetune:
     wildcard_constraints:
         protocol=values.any_of(values.protocols_with_input(CONFIG, FRAMES)),
         view=TRAINED_VIEWS,
+    conda:
+        snakemake_environment
     threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
     resources:
         **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.finetune)),
@@ -84,10 +88,10 @@ rule finetune:
         " --output {output.metrics:q} > {log:q} 2>&1 && {params.record}"
 
 
-# From scores, or from joined features and the labels of their videos, depending on the protocol.
+# `views` has a file per view: its scores or its features, depending on the protocol.
 rule ensemble:
     input:
-        unpack(inputs(evaluation.ensemble)),
+        unpack(inputs(evaluation.ensemble, reads=["manifest", "views"])),
     output:
         metrics=f"{EVALUATION}/{{name}}/{{protocol}}_split{{split}}.json",
         scores=f"{EVALUATION}/{{name}}/{{protocol}}_split{{split}}.npz",
@@ -97,8 +101,10 @@ rule ensemble:
         f"{RUN}benchmarks/evaluation/{{protocol}}_{{pretraining}}_{{name}}_split{{split}}.tsv"
     wildcard_constraints:
         name=values.any_of(ENSEMBLES),
+    conda:
+        snakemake_environment
     resources:
-        **growing(mem_mb=4000, runtime=60),
+        **resources_of_probe(),
     params:
         **parameters(evaluation.ensemble),
     message:

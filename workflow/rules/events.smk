@@ -1,14 +1,9 @@
 # Untrimmed recordings: features of every time step, which no label changes, and their classifier.
 
-from cocon.registry.protocols import STEPS
-from cocon.registry.views import ENSEMBLES
-from cocon.shards.signals import SHARD
-from cocon.workflow import observed
-
 
 rule extract_signals:
     input:
-        unpack(inputs(observed.extract_signals)),
+        unpack(inputs(observed.extract_signals, reads=[])),
     output:
         stored(PATHS.shard(shard=SHARD)),
     log:
@@ -17,6 +12,8 @@ rule extract_signals:
         f"{RESULTS}/{{dataset}}/benchmarks/extract/{{view}}_{SHARD}.tsv"
     wildcard_constraints:
         view=values.any_of(values.observed(CONFIG)),
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=4000, runtime=60),
         disk_mb=DISK_MB,
@@ -31,7 +28,7 @@ rule extract_signals:
 
 rule instants:
     input:
-        unpack(inputs(event_jobs.instants)),
+        unpack(inputs(event_jobs.instants, reads=["manifest", "shards", "encoder"])),
     output:
         PATHS.instants(encoders="{encoders}"),
     log:
@@ -48,6 +45,8 @@ rule instants:
                 *values.published_views(CONFIG),
             ]
         ),
+    conda:
+        snakemake_environment
     resources:
         **growing(
             mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.features), runtime=JOBS.features.runtime_minutes
@@ -66,13 +65,15 @@ rule instants:
 
 rule index_events:
     input:
-        unpack(inputs(event_jobs.index_events)),
+        unpack(inputs(event_jobs.index_events, reads=[])),
     output:
         PATHS.event_table(),
     log:
         f"{RESULTS}/{{dataset}}/logs/index_events.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/index_events.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
@@ -85,8 +86,8 @@ rule index_events:
 
 rule segmentation:
     input:
-        unpack(inputs(event_jobs.segmentation)),
-        after=bind_wildcards(model_first),
+        unpack(inputs(event_jobs.segmentation, reads=["table", "instants"])),
+        after=bind_wildcards(extra_inputs.model_first),
     output:
         metrics=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.json",
         scores=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.npz",
@@ -105,6 +106,8 @@ rule segmentation:
                 *ENSEMBLES,
             ]
         ),
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=4000, runtime=60),
     params:
@@ -118,7 +121,7 @@ rule segmentation:
 
 rule events:
     input:
-        unpack(inputs(event_jobs.events)),
+        unpack(inputs(event_jobs.events, reads=["table", "instants"])),
     output:
         PATHS.events(),
     log:
@@ -126,13 +129,15 @@ rule events:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/events.tsv"
     priority: 1  # the longest job after a change of the table
+    conda:
+        snakemake_environment
     threads: event_jobs.THREADS
     resources:
         **growing(mem_mb=4000, runtime=60),
         disk_mb=DISK_MB,
     params:
         **parameters(event_jobs.events),
-        folder=folder_of_output,
+        folder=output_folder,
     message:
         "Learning the timelines of {wildcards.dataset}"
     shell:

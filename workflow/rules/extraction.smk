@@ -1,20 +1,21 @@
 # From official lists, a table or a renderer to the manifest of a data set, and on to its shards.
 
-# Every clip is declared, and outputs have wildcards or none: further rendered data sets have rules of their
-# own.
+# A rule lists every rendered clip as an output, which rules out wildcards. So each demo has its own rules.
 for name, suffix in values.rendering(CONFIG).items():
 
     rule:
         name:
             f"render{suffix}"
         input:
-            unpack(inputs(extraction.render, dataset=name)),
+            unpack(inputs(extraction.render, reads=[], dataset=name)),
         output:
             videos=checked(extraction.rendered)(PROJECT, name),
         log:
             f"{RESULTS}/{name}/logs/render.log",
         benchmark:
             f"{RESULTS}/{name}/benchmarks/render.tsv"
+        conda:
+            snakemake_environment
         threads: JOBS.render.threads
         resources:
             **growing(mem_mb=JOBS.render.memory_mb),
@@ -31,13 +32,15 @@ for name, suffix in values.rendering(CONFIG).items():
         name:
             f"render_pairs{suffix}"
         input:
-            unpack(inputs(extraction.render_pairs, dataset=name)),
+            unpack(inputs(extraction.render_pairs, reads=[], dataset=name)),
         output:
             table=PATHS.pairs(name),
         log:
             f"{RESULTS}/{name}/logs/render_pairs.log",
         benchmark:
             f"{RESULTS}/{name}/benchmarks/render_pairs.tsv"
+        conda:
+            snakemake_environment
         threads: JOBS.render.threads
         resources:
             **growing(mem_mb=JOBS.render.memory_mb),
@@ -50,16 +53,18 @@ for name, suffix in values.rendering(CONFIG).items():
             "cocon render --persons 2 {params.options:q} --processes {threads} > {log:q} 2>&1 && {params.record}"
 
 
-# Of one split, or of all: a change of one split of your own table does not affect the results of the others.
+# The table of videos. A split can have its own, so that changing it leaves the other splits' results alone.
 rule index:
     input:
-        unpack(inputs(extraction.index)),
+        unpack(inputs(extraction.index, reads=["videos"])),
     output:
         PATHS.manifest(suffix="{suffix}"),
     log:
         f"{RESULTS}/{{dataset}}/logs/index{{suffix}}.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/index{{suffix}}.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
@@ -75,13 +80,15 @@ rule index:
 # of the time of training.)
 rule index_for_pretraining:
     input:
-        unpack(inputs(extraction.index_for_pretraining)),
+        unpack(inputs(extraction.index_for_pretraining, reads=["videos"])),
     output:
         PATHS.training_videos(suffix="{suffix}"),
     log:
         f"{RESULTS}/{{dataset}}/logs/index_for_pretraining{{suffix}}.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/index_for_pretraining{{suffix}}.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
@@ -92,10 +99,10 @@ rule index_for_pretraining:
         "cocon index {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"
 
 
-# Local, since the nodes of a cluster may have no network; they read the cache.
+# This runs on the login node, since the other nodes of a cluster may have no network. They read the cache.
 rule download:
     input:
-        unpack(inputs(extraction.download)),
+        unpack(inputs(extraction.download, reads=[])),
     output:
         PATHS.download(),
     log:
@@ -105,6 +112,8 @@ rule download:
     wildcard_constraints:
         view=values.any_of(values.published_views(CONFIG)),
     localrule: True
+    conda:
+        snakemake_environment
     resources:
         mem_mb=4000,
     params:
@@ -121,23 +130,28 @@ rule download:
 #
 # Each job lists the videos of its shard by itself, and refuses if they are not those of the plan.
 
-# PYTHONPATH for a Python without the project installed; a user's own entries stay behind it.
+# The Python of a backend finds our code by PYTHONPATH. The folder is a parameter and no part of the command,
+# so that moving it does not count as a change of the code.
+CODE_FOLDER = code_for_others()
 EXTRACT = (
-    f"PYTHONPATH={quote(code_for_others())}${{{{PYTHONPATH:+:$PYTHONPATH}}}}"
+    "PYTHONPATH={params.code:q}${{PYTHONPATH:+:$PYTHONPATH}}"
     " cocon lease --gpus {resources.gpu} -- {params.python} -m view_extractors"
 )
 
 
 rule extract_in_one_pass:
     input:
-        bind_wildcards(inputs_of_one_pass),
+        videos=bind_wildcards(extraction.rendered),
+        models=bind_wildcards(extra_inputs.one_pass_models),
     output:
         temp(touch(PATHS.one_pass())),
     log:
         f"{RESULTS}/{{dataset}}/logs/extract/all_{{shard}}.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/extract/all_{{shard}}.tsv"
-    threads: bind_wildcards(threads_of_one_pass)
+    conda:
+        snakemake_environment
+    threads: bind_wildcards(extra_inputs.one_pass_threads)
     resources:
         **growing(mem_mb=JOBS.extract.memory_with(0)),
         runtime=JOBS.extract.runtime_minutes,
@@ -145,8 +159,9 @@ rule extract_in_one_pass:
     params:
         listing=bind_wildcards(extraction.listing),
         table=f"{RESULTS}/{{dataset}}/logs/extract/all_{{shard}}.videos.csv",
+        code=CODE_FOLDER,
         python="python",
-        arguments=bind_wildcards(arguments_of_one_pass),
+        arguments=bind_wildcards(extra_inputs.one_pass_arguments),
     message:
         "Extracting all views of {wildcards.dataset} in one pass, shard {wildcards.shard}"
     shell:
@@ -156,8 +171,8 @@ rule extract_in_one_pass:
 
 rule extract:
     input:
-        unpack(inputs(extraction.extract)),
-        one_pass=bind_wildcards(after_one_pass),
+        unpack(inputs(extraction.extract, reads=["videos", "model"])),
+        one_pass=bind_wildcards(extra_inputs.after_one_pass),
     output:
         stored(PATHS.shard()),
     log:
@@ -178,7 +193,8 @@ rule extract:
         listing=bind_wildcards(extraction.listing),
         table=f"{RESULTS}/{{dataset}}/logs/extract/{{view}}_{{shard}}.videos.csv",
         command=bind_view(extraction.command),
-        python=bind_view(extraction.python, conda=USES_CONDA),
+        code=CODE_FOLDER,
+        python=bind_view(extraction.python),
     message:
         "Extracting {wildcards.view} of {wildcards.dataset}, shard {wildcards.shard}"
     shell:
@@ -192,8 +208,8 @@ ruleorder: extract_persons > extract
 
 rule extract_persons:
     input:
-        unpack(inputs(extraction.extract)),
-        one_pass=bind_wildcards(after_one_pass),
+        unpack(inputs(extraction.extract, reads=["videos", "model"])),
+        one_pass=bind_wildcards(extra_inputs.after_one_pass),
     output:
         mask=stored(PATHS.shard(view="mask")),
         pose=stored(PATHS.shard(view="pose")),
@@ -214,7 +230,8 @@ rule extract_persons:
         **parameters(extraction.extract),
         listing=bind_wildcards(extraction.listing),
         table=f"{RESULTS}/{{dataset}}/logs/extract/mask_pose_{{shard}}.videos.csv",
-        python=bind_view(extraction.python, conda=USES_CONDA),
+        code=CODE_FOLDER,
+        python=bind_view(extraction.python),
         mask=bind_view(extraction.settings_of_extraction, view="mask"),
     message:
         "Extracting mask and pose of {wildcards.dataset} in one pass, shard {wildcards.shard}"
@@ -227,7 +244,7 @@ rule extract_persons:
 
 rule score_shards:
     input:
-        unpack(inputs(extraction.score_shards)),
+        unpack(inputs(extraction.score_shards, reads=["shards"])),
     output:
         PATHS.scores_of_shards(),
     log:
@@ -236,6 +253,8 @@ rule score_shards:
         f"{RESULTS}/{{dataset}}/benchmarks/scores.tsv"
     wildcard_constraints:
         dataset=values.any_of(values.rendered(CONFIG)),
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=4000, runtime=60),
         disk_mb=DISK_MB,
@@ -250,7 +269,7 @@ rule score_shards:
 
 rule score_backends:
     input:
-        unpack(inputs(extraction.score_backends)),
+        unpack(inputs(extraction.score_backends, reads=["videos", "manifest", "pairs"])),
     output:
         PATHS.scores_of_backends(),
     log:
@@ -259,6 +278,8 @@ rule score_backends:
         f"{RESULTS}/{{dataset}}/benchmarks/backends.tsv"
     wildcard_constraints:
         dataset=values.any_of(values.rendered(CONFIG)),
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=8000, runtime=240),
         gpu=bind_wildcards(GPUS.of_job),

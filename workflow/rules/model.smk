@@ -1,12 +1,14 @@
 # The model: one folder that labels new videos and embeds them for search.
 
-from cocon.config.schema.jobs import GpuJob
-from cocon.workflow.model import model as model_job
-
 
 rule model:
     input:
-        unpack(inputs(model_job)),
+        unpack(
+            inputs(
+                model.model,
+                reads=["manifest", "shards", "encoders", "features", "summary", "metrics", "events"],
+            )
+        ),
     output:
         directory(f"{RESULTS}/{{dataset}}/model"),
     log:
@@ -14,12 +16,14 @@ rule model:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/model.tsv"
     priority: 1  # it can be used while the report is computed
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=GpuJob()), runtime=60),
         gpu=bind_wildcards(GPUS.of_job),
         disk_mb=DISK_MB,
     params:
-        **parameters(model_job),
+        **parameters(model.model),
     message:
         "Fitting the model of {wildcards.dataset}"
     shell:

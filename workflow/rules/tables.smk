@@ -3,13 +3,15 @@
 
 rule audit:
     input:
-        unpack(inputs(tables.audit)),
+        unpack(inputs(tables.audit, reads=["manifest", "shards", "features"])),
     output:
         PATHS.audit(),
     log:
         f"{RESULTS}/{{dataset}}/logs/audit.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/audit.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=4000, runtime=120),
         disk_mb=DISK_MB,
@@ -24,7 +26,7 @@ rule audit:
 
 rule summary:
     input:
-        unpack(inputs(tables.summary)),
+        unpack(inputs(tables.summary, reads=["metrics", "audit"])),
     output:
         json=f"{RESULTS}/{{dataset}}/summary.json",
         table=report(
@@ -37,6 +39,8 @@ rule summary:
         f"{RESULTS}/{{dataset}}/logs/summary.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/summary.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
@@ -50,7 +54,7 @@ rule summary:
 
 rule paper_cells:
     input:
-        unpack(inputs(tables.paper_cells)),
+        unpack(inputs(tables.paper_cells, reads=["metrics"])),
     output:
         json=f"{RESULTS}/{{dataset}}/paper.json",
         table=f"{RESULTS}/{{dataset}}/paper.csv",
@@ -58,6 +62,8 @@ rule paper_cells:
         f"{RESULTS}/{{dataset}}/logs/paper.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/paper.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
@@ -71,7 +77,7 @@ rule paper_cells:
 
 rule reproduce_paper:
     input:
-        unpack(inputs(tables.reproduce_paper)),
+        unpack(inputs(tables.reproduce_paper, reads=["cells"])),
     output:
         json=f"{RESULTS}/paper.json",
         table=report(f"{RESULTS}/paper.csv", caption="../report/paper.rst", category="Accuracy"),
@@ -79,6 +85,8 @@ rule reproduce_paper:
         f"{RESULTS}/paper.log",
     benchmark:
         f"{RESULTS}/paper.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
@@ -92,7 +100,7 @@ rule reproduce_paper:
 
 rule page:
     input:
-        unpack(inputs(tables.page)),
+        unpack(inputs(tables.page, reads=["manifest", "summary", "audit", "events", "shards", "truth"])),
     output:
         report(
             f"{RESULTS}/{{dataset}}/report.html",
@@ -104,12 +112,14 @@ rule page:
         f"{RESULTS}/{{dataset}}/logs/report.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/report.tsv"
+    conda:
+        snakemake_environment
     resources:
         **growing(mem_mb=4000, runtime=60),
         disk_mb=DISK_MB,
     params:
         **parameters(tables.page),
-        results=folder_of_output,
+        results=output_folder,
     message:
         "Writing the report of {wildcards.dataset}"
     shell:

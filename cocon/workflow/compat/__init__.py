@@ -1,1 +1,1 @@
-"""The workflows of earlier releases: former names of ``rules``, and results without ``records``."""
+"""Support for projects that were made by the workflows of earlier releases."""

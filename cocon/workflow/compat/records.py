@@ -22,16 +22,21 @@ from cocon.workflow.jobs import FOLDER, Records, write_record
 _FIRST = {"rgb": {"codec": "dct"}, "mask": {"backend": "blazepose"}, "pose": {"backend": "blazepose"}}
 
 
-def take_over(records: Records, dataset: str, metadata: Path) -> None:
+def take_over(records: Records, dataset: str, metadata: Path, *, dry_run: bool = False) -> None:
     """Give a data set's results records, and note the release whose defaults count, if that was never done.
 
     Args:
         records: where they go.
         dataset: its results.
         metadata: Snakemake's folder of that name; without it the results are taken as they are.
+        dry_run: note the records in memory only.
     """
     folder = records.root / dataset
     if not folder.is_dir() or (folder / FOLDER).exists() or (folder / FILE).exists():
+        return
+    if dry_run:
+        for output, (settings, end, _) in _noted(metadata, folder).items():
+            records.note([os.path.relpath(output, records.root)], {"at": end, "with": settings})
         return
     with contextlib.suppress(OSError, OutputError):  # somebody else's results
         # First, since a folder with records and without it counts as one of today.

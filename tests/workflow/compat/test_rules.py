@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from cocon.workflow.compat.rules import group_as_named, overwrite_as_named
+from cocon.wiring.patches.rule_names import group_as_named, overwrite_as_named
 
 
 @pytest.mark.parametrize(

@@ -1,8 +1,10 @@
-"""What Snakemake and its SLURM executor need on top of a profile; neither has a hook for it."""
+"""Patches of Snakemake and its SLURM executor, for what a profile cannot express."""
 
 import re
 from collections.abc import Callable, Iterable
 from typing import Any
+
+from cocon.wiring.patches import internal, replace
 
 #: the resource with the options for sbatch that a rule cannot do without
 _OWN_OPTIONS = "sbatch_options"
@@ -11,17 +13,21 @@ _REFUSAL = re.compile(r"SLURM sbatch failed\. The error message was '(.*?)'\.\n 
 
 
 def join_options(rules: Iterable[Any]) -> None:
-    """Add the own options of Snakemake's rules to the ``slurm_extra`` of the site, wherever that is set."""
+    """Add the ``sbatch_options`` of rules to the ``slurm_extra`` of the user's profile.
+
+    If a rule set ``slurm_extra`` itself, either its own value or the user's would be lost.
+    """
     for rule in rules:
         if _OWN_OPTIONS in rule.resources:
-            rule.expand_resources = _with_own_options(rule.expand_resources)
+            replace(rule, "expand_resources", _with_own_options(internal(rule, "expand_resources")))
 
 
 def _with_own_options(expand: Callable[..., Any]) -> Callable[..., Any]:
     def expand_and_join(*arguments: Any, **named: Any) -> Any:
         resources = expand(*arguments, **named)
         values = dict(resources.items())
-        site, own = values.get("slurm_extra", ""), values.pop(_OWN_OPTIONS)
+        site = values.get("slurm_extra", "")
+        own = values.pop(_OWN_OPTIONS, "")
         # sbatch takes the last --signal: a site may move the time of ours, but not replace it.
         in_order = (own, site) if re.search(r"--signal[= ](SIG)?USR1@", site) else (site, own)
         return type(resources)(fromdict=values | {"slurm_extra": " ".join(in_order).strip()})
@@ -33,18 +39,19 @@ def supervise(executor: Any, minutes: int, tell: Callable[[str], object]) -> Non
     """Keep groups of jobs within a time limit, and say why a job was not submitted.
 
     Args:
-        executor: Snakemake's, for a cluster.
-        minutes: that a group asks for at most, unless one of its jobs has more by itself. Snakemake adds up
-            their times.
-        tell: gets the reasons. Snakemake drops those of a group, and ``cocon run`` shows only a job's log.
+        executor: Snakemake's executor for the cluster.
+        minutes: the longest time that a group requests, unless one of its jobs needs more. Snakemake would
+            add up the times of its jobs.
+        tell: prints a reason. Snakemake drops those of a group, and ``cocon run`` shows only a job's log.
     """
-    submit, print_error = executor.run_job, executor.print_job_error
+    submit = internal(executor, "run_job")
+    print_error = internal(executor, "print_job_error")
 
     def run_job(job: Any) -> None:
         try:
             if job.is_group() and (total := job.resources.get("runtime")):
                 allowed = max(minutes, *(member.resources.get("runtime", 0) for member in job))
-                job._resources["runtime"] = min(total, allowed)
+                internal(job, "_resources")["runtime"] = min(total, allowed)
             submit(job)
         except Exception as error:
             # The executor's own handler fails for a group, in a thread, and the run would wait for ever.
@@ -58,4 +65,5 @@ def supervise(executor: Any, minutes: int, tell: Callable[[str], object]) -> Non
             tell(f"{submitted.job.name}: {msg}")
         print_error(submitted, msg, **named)
 
-    executor.run_job, executor.print_job_error = run_job, print_job_error
+    replace(executor, "run_job", run_job)
+    replace(executor, "print_job_error", print_job_error)

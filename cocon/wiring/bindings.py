@@ -1,0 +1,151 @@
+"""Turns the plain functions of :mod:`cocon.workflow` into the inputs and parameters of rules."""
+
+import inspect
+import os
+from collections.abc import Callable, Collection
+from functools import cache
+from typing import Any
+
+from cocon.wiring import checked
+from cocon.wiring.session import Session
+from cocon.workflow.jobs import Job
+
+RuleFunction = Callable[..., Any]
+"""A function that Snakemake calls for each job, with its wildcards and, by name, its input or output."""
+
+
+class Bindings:
+    """Adapts functions to the rules of a session.
+
+    The parameters of an adapted function are filled by name: from the job's wildcards, from the ``fixed``
+    keywords of the rule, and with ``project``, ``config``, ``session`` and ``conda`` (whether it is used).
+    """
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._check_section = cache(checked(session.config.check))
+        self._job_function = cache(self._bind_job)
+
+    def from_wildcards(self, function: Callable[..., Any], **fixed: Any) -> RuleFunction:
+        """Return a function of the wildcards that calls ``function``."""
+        session = self._session
+        parameters = inspect.signature(function).parameters
+        call = checked(function)
+
+        def call_with(wildcards: Any) -> Any:
+            values = {
+                "project": session.project,
+                "config": session.config,
+                "session": session,
+                "conda": session.machine.uses_conda,
+                **dict(wildcards.items()),
+                **fixed,
+            }
+            for kind in ("dataset", "ablation"):
+                if kind in values:  # a faulty section of the configuration stops only the jobs that need it
+                    self._check_section(f"{kind}s.{values[kind]}")
+            return call(**{name: values[name] for name in parameters if name in values})
+
+        return with_signature(call_with)
+
+    def per_view(self, function: Callable[..., Any], **fixed: Any) -> RuleFunction:
+        """Like :meth:`from_wildcards`, but call the function only once for all shards of a view."""
+        bound = self.from_wildcards(function, **fixed)
+        cached = cache(lambda items: bound(dict(items)))
+
+        def call_with(wildcards: Any) -> Any:
+            return cached(tuple((name, value) for name, value in wildcards.items() if name != "shard"))
+
+        return with_signature(call_with)
+
+    def inputs(self, function: Callable[..., Job], reads: Collection[str], **fixed: Any) -> RuleFunction:
+        """Return the input function of a rule, for Snakemake's ``unpack``.
+
+        Args:
+            function: returns the job, whose ``inputs`` are the files by kind.
+            reads: the kinds of files that the rule reads. Its jobs may have no others.
+            **fixed: arguments of the function that are no wildcards.
+        """
+        job_function = self._job_function(function, **fixed)
+        workflow = self._session.workflow
+        reruns = self._session.reruns
+
+        def files_by_kind(wildcards: Any) -> dict[str, Any]:
+            job = job_function(wildcards)
+            undeclared = [kind for kind, paths in job.inputs.items() if paths and kind not in reads]
+            assert not undeclared, f"add {undeclared} to `reads` of the rule {function.__name__}"
+            files = dict(job.inputs)
+            files["shards"] = self.stored(job.inputs.get("shards", []))
+            files["changed"] = reruns.marker_if_changed(job)
+            if workflow.is_main_process and not workflow.touch:
+                files |= {kind: [] for kind in job.spare_inputs(reruns.is_forced)}
+            return files
+
+        return with_signature(files_by_kind)
+
+    def parameters(self, function: Callable[..., Job], **fixed: Any) -> dict[str, RuleFunction]:
+        """Return a rule's ``options``, the folder of its ``shards``, and the command for its ``record``."""
+        job_function = self._job_function(function, **fixed)
+
+        @with_signature
+        def options(wildcards: Any) -> Any:
+            return job_function(wildcards).options
+
+        @with_signature
+        def record(wildcards: Any, output: Any) -> str:
+            return self._session.project.records.command(job_function(wildcards), output)
+
+        self._session.reruns.register(record, job_function)
+        return {"options": options, "shards": shards_folder, "record": record}
+
+    def stored(self, paths: str | list[str]) -> Any:
+        """Return one or several shards as files of a rule; with ``shard_storage``, as objects in it."""
+        if not self._session.config.shard_storage:
+            return paths
+        if isinstance(paths, str):
+            return self._session.storage(paths)
+        return [self._session.storage(path) for path in paths]
+
+    def files_by_view(self, wildcards: Any, input: Any) -> list[str]:
+        """Return the inputs of the kind ``views`` as arguments of the form VIEW=FILE."""
+        views = self._session.config.views_of(wildcards.dataset)
+        return [f"{view}={file}" for view, file in zip(views, input.views, strict=True)]
+
+    def growing(self, **resources: int | RuleFunction) -> dict[str, RuleFunction]:
+        """Return resources that are doubled at a job's second attempt, and tripled at its third."""
+        return {name: self._grow(name, amount) for name, amount in resources.items()}
+
+    def _grow(self, name: str, amount: int | RuleFunction) -> RuleFunction:
+        def amount_at(wildcards: Any, attempt: int) -> int:
+            first: int = amount(wildcards) if callable(amount) else amount
+            if name == "runtime":  # the limit of `jobs.features` also applies to rules without their own
+                return min(attempt * first, self._session.config.jobs.features.runtime_minutes)
+            return attempt * first
+
+        return with_signature(amount_at)
+
+    def _bind_job(self, function: Callable[..., Job], **fixed: Any) -> RuleFunction:
+        """Build each job once, for its inputs, options and record together."""
+        return self.from_wildcards(cache(function), **fixed)
+
+
+def with_signature(function: RuleFunction) -> RuleFunction:
+    """Store a function's signature on it; Snakemake asks for that often, which costs more than the calls."""
+    function.__signature__ = inspect.signature(function)  # type: ignore[attr-defined]
+    return function
+
+
+@with_signature
+def shards_folder(wildcards: Any, input: Any) -> str:
+    """Return the folder that has a subfolder of shards per view, or "" if the job reads no shards."""
+    return str(os.path.dirname(os.path.dirname(input.shards[0]))) if input.shards else ""
+
+
+def output_folder(wildcards: Any, output: Any) -> str:
+    """Return the folder of a job's first output."""
+    return str(os.path.dirname(output[0]))
+
+
+@with_signature
+def snakemake_environment(wildcards: Any) -> None:
+    """Choose no conda environment: the job runs the ``cocon`` that is installed beside Snakemake."""

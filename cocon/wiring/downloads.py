@@ -1,0 +1,158 @@
+"""Lets targets wait for the download of a public data set.
+
+The jobs of a data set follow from its lists of videos. Its download, the rule ``get``, is therefore a
+checkpoint: Snakemake plans the other jobs when it has finished. A target is named ``<verb>_<dataset>``.
+"""
+
+from collections import defaultdict
+from collections.abc import Callable
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+from snakemake.logging import logger
+
+from cocon.config.schema import Hmdb51Dataset, Ucf101Dataset
+from cocon.errors import CoConError, ConfigError
+from cocon.machine.host import available_cores
+from cocon.text.terminal import printable
+from cocon.wiring import checked
+from cocon.wiring.machine import Machine
+from cocon.wiring.patches import options
+from cocon.workflow import downloads
+from cocon.workflow.project import Project
+
+
+class Downloads:
+    """The downloads of one run.
+
+    Args:
+        workflow: Snakemake's workflow.
+        project: the project of the run.
+        machine: where its jobs are executed.
+        checkpoints: the Snakefile's ``checkpoints``.
+    """
+
+    def __init__(self, workflow: Any, project: Project, machine: Machine, checkpoints: Any) -> None:
+        self._workflow = workflow
+        self._project = project
+        self._config = project.config
+        self._machine = machine
+        self._checkpoints = checkpoints
+        self._downloader_by_folder: dict[Path, str] = {}  # several data sets may share their videos
+        self._postponed_files: dict[str, list[str]] = defaultdict(list)
+        self._room_checks: list[Callable[[], object]] = []
+        # The answer must stay the same when Snakemake plans again after the download.
+        self._downloader = cache(self._find_downloader)
+        self._announce_once = cache(self._announce)
+
+    @property
+    def are_awaited(self) -> bool:
+        """Whether any target of the run waits for a download."""
+        return bool(self._downloader_by_folder)
+
+    def target_inputs(self, verb: str, dataset: str, files: Any) -> list[Callable[[Any], Any]]:
+        """Return the input functions of a target: first the downloads that it needs, then its files.
+
+        Args:
+            verb: the first word of the target, such as ``eval``.
+            dataset: the data set of the target.
+            files: what the target makes, or an input function that returns it.
+        """
+
+        @checked
+        def receipts(wildcards: Any) -> list[str]:
+            self._config.check(f"datasets.{dataset}")
+            awaited = self._awaited_by(verb, dataset)
+            for name in downloads.read_by(self._config, verb, dataset):
+                if awaited and not self._downloader(name):
+                    self._project.lists.videos(name)  # reports other missing videos before a long download
+            self._announce_once(verb, dataset)
+            return [self._project.paths.received(name) for name in awaited]
+
+        def results(wildcards: Any) -> Any:
+            self._wait(verb, dataset)
+            return files(wildcards) if callable(files) else files
+
+        return [receipts, results]
+
+    def postponed_files(self, dataset: str) -> list[str]:
+        """Return the files of the command line that are planned after the download of a data set."""
+        for file in self._postponed_files[dataset]:
+            if target := downloads.target_of(self._config, file):
+                self._announce_once(*target)
+                self._wait(*target)
+        return self._postponed_files[dataset]
+
+    def before_planning(self) -> None:
+        """Make the options that select jobs work before a download."""
+        dag = self._workflow.dag
+        options.redirect_target_files(dag, self._postpone)
+        if self._workflow.dag_settings.until or self._workflow.dag_settings.omit_from:
+            options.keep_waiting_targets(dag)
+            options.request_last_outputs(dag)
+
+    def after_planning(self) -> None:
+        """Raise a ``ConfigError`` if ``--touch`` is given before a download."""
+        if self._workflow.touch and self.are_awaited and options.waiting_targets(self._workflow.dag):
+            targets = " ".join(f"get_{name}" for name in self._downloader_by_folder.values())
+            raise ConfigError(
+                "--touch has nothing to mark before the videos are there", f"`cocon run {targets}` gets them"
+            )
+
+    def check_room(self) -> None:
+        """Raise a ``CoConError`` if the announced downloads and results do not fit on the disk."""
+        for check in self._room_checks:
+            check()
+
+    def _find_downloader(self, dataset: str) -> str | None:
+        """Return the data set whose download brings the videos of this one, or None if none is needed."""
+        if not self._workflow.is_main_process or not downloads.is_awaited(self._config, dataset):
+            return None
+        section = self._config.datasets[dataset]
+        assert isinstance(section, Hmdb51Dataset | Ucf101Dataset)
+        return self._downloader_by_folder.setdefault(section.videos, dataset)
+
+    def _awaited_by(self, verb: str, dataset: str) -> list[str]:
+        """Return the data sets whose downloads a target waits for."""
+        downloaders = map(self._downloader, downloads.read_by(self._config, verb, dataset))
+        return [name for name in downloaders if name]
+
+    def _wait(self, verb: str, dataset: str) -> None:
+        """Make Snakemake call the present input function again after the downloads of a target."""
+        for name in self._awaited_by(verb, dataset):
+            self._checkpoints.get.get(dataset=name)
+
+    def _postpone(self, file: str) -> Any:
+        """If a file needs a download, make it an input of that download's target and return this rule."""
+        target = downloads.target_of(self._config, file)
+        awaited = self._awaited_by(*target) if target else []
+        if not awaited or not any(rule.is_producer(file) for rule in self._workflow.rules):
+            return None
+        self._postponed_files[awaited[0]].append(file)
+        return self._workflow.get_rule(f"get_{awaited[0]}")
+
+    def _announce(self, verb: str, dataset: str) -> None:
+        """Before the first run of a public data set, say what it downloads and how long it takes."""
+        workflow = self._workflow
+        new_datasets = downloads.new_to(self._config, verb, dataset)
+        if not workflow.is_main_process or workflow.touch or not new_datasets:
+            return
+        from cocon.planning.notice import Notice  # imports OpenCV, which other runs need not wait for
+
+        cores = None
+        if not self._machine.is_cluster():
+            cores = min(available_cores(), workflow.resource_settings.cores or available_cores())
+        gpus = self._machine.gpus.here if self._machine.gpus.of_job() else 0
+        conda_prefix = None
+        if self._machine.uses_conda:
+            conda_prefix = Path(workflow.deployment_settings.conda_prefix or ".snakemake/conda")
+        listings = {}
+        for name in new_datasets:
+            if not self._downloader(name):
+                with suppress(CoConError):  # missing videos are reported after the notice
+                    listings[name] = self._project.lists.listing(name)
+        notice = Notice(self._config, verb, dataset, cores, gpus, conda_prefix, listings)
+        self._room_checks.append(notice.check_room)
+        logger.warning(printable("\n".join(notice.lines()), keep="\n"))

@@ -1,0 +1,64 @@
+"""Inputs and arguments of rules that depend on the command line, and not only on the configuration."""
+
+import os
+from functools import cache
+
+from cocon.datasets.public.get import is_lacking
+from cocon.wiring.session import Session
+from cocon.workflow import events, model, one_pass
+
+
+def lost_videos(session: Session, dataset: str) -> list[str]:
+    """Return the input that repeats a download, if its receipt exists but its videos are gone."""
+    if not session.workflow.is_main_process or not os.path.exists(session.project.paths.received(dataset)):
+        return []
+    return session.reruns.marker() if is_lacking(session.config.datasets[dataset]) else []
+
+
+def model_first(session: Session, dataset: str, pretraining: str) -> list[str]:
+    """Return the inputs that let the model go before the probes of other encoders, after a changed table.
+
+    At other times there are none, since they would repeat the probes that happened to finish first.
+    """
+    project = session.project
+    if pretraining == session.config.recipe_of(dataset).evaluation.delivered:
+        return []
+    if f"model_{dataset}" not in session.workflow.dag_settings.targets:
+        return []
+    if not session.reruns.marker_if_changed(events.index_events(project, dataset)):
+        return []
+    return events.evaluated(project, dataset) + model.own_probes(project, dataset)
+
+
+@cache
+def _one_pass_views(session: Session, dataset: str, shard: str) -> list[str]:
+    """Return the views that are decoded together: only on one machine, and for targets that need them all."""
+    asked = session.workflow.dag_settings
+    needs_all_views = any(f"{verb}_{dataset}" in asked.targets for verb in ("extract", "eval", "model"))
+    if not needs_all_views or session.is_partial or asked.allowed_rules or session.machine.is_cluster():
+        return []
+    return one_pass.choose_views(session.project, session.machine.gpus, dataset, shard)
+
+
+def after_one_pass(session: Session, dataset: str, shard: str, view: str = "pose") -> list[str]:
+    """Return the input by which the extraction of a view waits for the pass over all views, if any."""
+    if view not in _one_pass_views(session, dataset, shard):
+        return []
+    return [session.project.paths.one_pass(dataset, shard)]
+
+
+def one_pass_models(session: Session, dataset: str, shard: str) -> list[str]:
+    """Return the receipts of the pretrained models that the pass over all views of a shard needs."""
+    views = session.config.published_views_of(dataset).keys() & _one_pass_views(session, dataset, shard)
+    return [session.project.paths.download(dataset, view) for view in sorted(views)]
+
+
+def one_pass_arguments(session: Session, dataset: str, shard: str) -> list[str]:
+    """Return the arguments of ``view-extractors`` for the pass over all views of a shard."""
+    return one_pass.arguments(session.project, dataset, shard, _one_pass_views(session, dataset, shard))
+
+
+def one_pass_threads(session: Session, dataset: str) -> int:
+    """Return enough threads for a pass that a data set with few shards keeps all cores busy."""
+    cores: int = session.workflow.resource_settings.cores or 1
+    return max(session.config.jobs.extract.threads_with(0), cores // session.config.shard_count(dataset))

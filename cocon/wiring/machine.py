@@ -1,0 +1,75 @@
+"""Where the jobs of a run are executed: on this machine or on a cluster, and with how many GPUs."""
+
+import os
+from typing import Any
+
+from snakemake.logging import logger
+from snakemake.settings.types import DeploymentMethod
+
+from cocon.machine.gpu import Survey, find_gpus
+from cocon.machine.host import gpu_count
+from cocon.wiring.patches.planning import plans_for_cluster
+from cocon.workflow.gpu_start import GpuWork, prepare_gpus
+from cocon.workflow.project import Project
+from cocon.workflow.resources import Gpus
+
+
+class Machine:
+    """The machine or cluster on which Snakemake's ``workflow`` runs the jobs of a ``project``.
+
+    Attributes:
+        gpus: tells the rules how many GPUs, threads and megabytes their jobs request.
+    """
+
+    def __init__(self, workflow: Any, project: Project) -> None:
+        self._workflow = workflow
+        self._project = project
+        self._survey: Survey | None = None
+        self.gpus = Gpus(project.config, gpu_count(), self.is_cluster)
+
+    def is_cluster(self) -> bool:
+        """Return whether jobs go to a cluster, or this is one of them. It is known once planning begins."""
+        return plans_for_cluster(self._workflow)
+
+    @property
+    def uses_conda(self) -> bool:
+        """Whether backends run in conda environments of their own, as with ``--sdm conda``."""
+        return DeploymentMethod.CONDA in self._workflow.deployment_settings.deployment_method
+
+    def count_gpus(self, *, ask_torch: bool) -> None:
+        """Let as many local jobs have a GPU at a time as there are GPUs, unless ``--resources`` is given.
+
+        Args:
+            ask_torch: count only the GPUs that torch can use, which takes seconds. Otherwise all visible
+                devices count.
+        """
+        if self.is_cluster():
+            return
+        config = self._project.config
+        if ask_torch and config.device != "cpu" and not config.container:  # a container has its own torch
+            self._ask_torch()
+        if "gpu" not in self._workflow.global_resources:
+            self._workflow.register_resource("gpu", max(1, self.gpus.here))
+
+    def _ask_torch(self) -> None:
+        survey = find_gpus()
+        backends_have_own_torch = self.uses_conda or self._project.config.interpreters
+        if not survey.cards and self.gpus.here and backends_have_own_torch:
+            logger.warning(
+                survey.warning
+            )  # theirs may work where ours does not, so each job tries for itself
+            return
+        self._survey = survey
+        self.gpus.here = len(survey.cards) * int(os.environ.get("SLURM_JOB_NUM_NODES", "1"))
+
+    def check_gpus(self) -> None:
+        """Name the device of the run.
+
+        Raises:
+            ConfigError: a planned job could not use it.
+        """
+        if self._survey is None:
+            return
+        jobs = [job for job in self._workflow.dag.needrun_jobs() if job.resources.get("gpu")]
+        work = [GpuWork(job.rule.name, dict(job.wildcards.items())) for job in jobs]
+        prepare_gpus(self._project, self._survey, work, logger)

@@ -1,0 +1,115 @@
+"""Patches of how Snakemake plans a run, that is, how it builds its graph of jobs (the DAG)."""
+
+import gc
+import inspect
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+from snakemake.api import DAGApi
+from snakemake.io import IOFile
+from snakemake.logging import logger
+from snakemake_interface_logger_plugins.common import LogEvent
+from snakemake_interface_storage_plugins.io import Mtime
+
+from cocon.datasets.manifest import no_collection
+from cocon.wiring.patches import internal, replace
+
+
+def around_planning(workflow: Any, before: Callable[[], None], after: Callable[[], None]) -> None:
+    """Call two functions around the planning.
+
+    While the Snakefile is read, neither the executor nor the targets are known. Snakemake's first hook,
+    ``onstart``, comes after the planning, and not at all in a dry run.
+
+    Args:
+        workflow: Snakemake's workflow.
+        before: is called when all options are known, and no job is planned yet.
+        after: is called when the jobs are planned.
+    """
+    build_dag = internal(workflow, "_build_dag")
+
+    def build_with_hooks() -> None:
+        before()
+        with no_collection():  # the jobs live until the end, so the garbage collector would find nothing
+            build_dag()
+            gc.freeze()
+        after()
+
+    replace(workflow, "_build_dag", build_with_hooks)
+
+
+def after_replanning(dag: Any, prepare: Callable[[], None]) -> None:
+    """Call ``prepare`` when a download has added jobs, for which Snakemake does not repeat ``onstart``."""
+    update = internal(dag, "update_checkpoint_dependencies")
+
+    async def update_and_prepare(jobs: Any = None) -> Any:
+        former_count = len(dag)
+        updated = await update(jobs)
+        if len(dag) > former_count:
+            prepare()
+            table, counts = dag.stats()
+            logger.info(table, extra={"event": LogEvent.RUN_INFO, "stats": counts})
+        return updated
+
+    replace(dag, "update_checkpoint_dependencies", update_and_prepare)
+
+
+def set_rerun_triggers(workflow: Any, triggers: Iterable[Any]) -> None:
+    """Choose what Snakemake itself compares, which a Snakefile cannot do otherwise.
+
+    Its notes of parameters and commands change with every release, and would repeat all jobs. For the same
+    reason, it need not warn that a copied project lacks these notes.
+    """
+    replace(workflow.dag_settings, "rerun_triggers", frozenset(triggers))
+    replace(workflow, "log_missing_metadata_info", lambda: None)
+
+
+def list_changes_by(dag: Any, has_changed: Callable[[Any, str], bool]) -> None:
+    """Answer ``--list-changes`` by ``has_changed(job, kind)``, where the kind is code, input or params.
+
+    Snakemake's own answer lists the parameters of an unchanged project, and misses edited Python code.
+    """
+
+    async def changed_outputs(change_type: Any, include_needrun: bool = True) -> list[str]:
+        jobs = [job for job in dag.jobs if include_needrun or not dag.needrun(job)]
+        return [file for job in jobs if has_changed(job, str(change_type)) for file in job.output]
+
+    replace(dag, "get_outputs_with_changes", changed_outputs)
+
+
+def assume_times(workflow: Any, times: Mapping[Path, float]) -> None:
+    """Plan as if files had these modification times, so that a dry run of a copied project touches none."""
+    cache = internal(workflow, "iocache.mtime")
+    for path, time in times.items():
+        cache[str(path)] = Mtime(local=time)
+
+
+def forget_interruption(workflow: Any, files: Iterable[Path]) -> None:
+    """Do what ``--cleanup-metadata`` does: Snakemake would take files that we put back for incomplete."""
+    for file in files:
+        internal(workflow, "persistence.cleanup_metadata")(IOFile(str(file), next(iter(workflow.rules))))
+
+
+def command_was_edited(workflow: Any, rule: Any, file: str) -> bool:
+    """Return whether a rule's shell command differs from the one that Snakemake noted for a file."""
+    recorded = internal(workflow, "persistence.code")(IOFile(file, rule))
+    return bool(recorded and recorded != rule.shellcmd)
+
+
+def plans_for_cluster(workflow: Any) -> bool:
+    """Return whether the jobs go to a cluster, or would do so without ``--dry-run``."""
+    if not workflow.dryrun:
+        return bool(workflow.non_local_exec or workflow.remote_exec)
+    if workflow.resource_settings.nodes is None:  # a cluster requires --jobs
+        return False
+    # A dry run hides the executor. In newer versions, one that is not local leaves this trace.
+    if "pseudo_executor" in inspect.signature(DAGApi.execute_workflow).parameters:
+        return bool(internal(workflow, "execution_settings.use_threads"))
+    return True
+
+
+def ignores_handlers(workflow: Any) -> bool:
+    """Return whether Snakemake ignores ``onstart`` of this Snakefile, as newer versions do in modules."""
+    modifier = internal(workflow, "modifier")
+    return hasattr(modifier, "is_main_snakefile") and not modifier.is_main_snakefile()

@@ -1,0 +1,198 @@
+"""Decides which jobs Snakemake repeats, says why, and keeps an interrupted run from leaving stale results.
+
+Snakemake itself only compares the times of files. A job whose record names other settings than the
+configuration gets one more input, a marker file that is newer than every result.
+
+In this module, a ``node`` is a job in Snakemake's graph, and a ``job`` is our description of it.
+"""
+
+import sys
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator
+from pathlib import Path
+from time import time_ns
+from typing import Any
+
+from snakemake.logging import logger
+from snakemake.settings.types import RerunTrigger
+
+from cocon.text.terminal import printable
+from cocon.wiring.patches import internal, options, planning
+from cocon.workflow import backups
+from cocon.workflow.compat.records import take_over
+from cocon.workflow.jobs import Job, read
+from cocon.workflow.project import Project
+
+_MARKER = Path(".snakemake/settings_changed")
+_SNAKEMAKE_METADATA = Path(".snakemake/metadata")
+
+
+class Reruns:
+    """The repeated jobs of a ``project`` in one run of Snakemake's ``workflow``.
+
+    Attributes:
+        datasets: the data sets of all jobs that were considered so far, up to date or not.
+    """
+
+    def __init__(self, workflow: Any, project: Project) -> None:
+        self._workflow = workflow
+        self._project = project
+        self._records = project.records
+        self._job_functions: dict[object, Callable[[Any], Job]] = {}
+        self._records_at_start: dict[Any, dict[str, Any]] = {}
+        self._said: set[str] = set()
+        self._datasets_with_named_files: set[str] = set()
+        self._wants_to_ignore_settings = False
+        self.datasets: set[str] = set()
+
+    def register(self, record_parameter: object, job_function: Callable[[Any], Job]) -> None:
+        """Note the function from wildcards to a job, for the rule that has this ``params.record``."""
+        self._job_functions[record_parameter] = job_function
+
+    def before_planning(self) -> None:
+        """Apply ``--rerun-triggers``, ``--list-changes``, and a forced table for pretraining."""
+        triggers = set(self._workflow.dag_settings.rerun_triggers)
+        self._wants_to_ignore_settings = RerunTrigger.PARAMS not in triggers
+        if triggers == set(RerunTrigger) and "--rerun-triggers" not in sys.argv:
+            triggers = set()  # Snakemake's default without a profile, which would repeat all after an upgrade
+        self._records.repeats_edited_code = RerunTrigger.CODE in triggers
+        triggers -= {RerunTrigger.PARAMS, RerunTrigger.INPUT}  # the records stand in for these two
+        planning.set_rerun_triggers(self._workflow, {RerunTrigger.MTIME, *triggers})
+        planning.list_changes_by(self._workflow.dag, self._has_changed)
+        for dataset in self._project.config.datasets:
+            if self.is_forced(["index_for_pretraining"], [self._project.paths.training_videos(dataset)]):
+                self._project.lists.use_current_roles(dataset)
+
+    def repair(self, dataset: str) -> None:
+        """Put the results of a data set in order after a killed run, an upgrade, or copying."""
+        self._settle_backups(dataset)
+        take_over(self._records, dataset, _SNAKEMAKE_METADATA)
+        if self._records.restore_times(dataset):
+            self._project.lists.restore_times(dataset)
+
+    def assume_repaired(self, dataset: str) -> None:
+        """Plan as after :meth:`repair` of an upgraded or copied data set, without changing any file."""
+        take_over(self._records, dataset, _SNAKEMAKE_METADATA, dry_run=True)
+        if times := self._records.assume_original_times(dataset):
+            planning.assume_times(self._workflow, times)
+            self._project.lists.assume_original_times(dataset)
+
+    def is_forced(self, rule_names: Collection[str], files: Collection[str]) -> bool:
+        """Return whether the command line repeats any of some files, which these rules make."""
+        dag = self._workflow.dag
+        forced_rules = {rule.name for rule in internal(dag, "forcerules")}
+        if forced_rules.intersection(rule_names) or internal(dag, "forcefiles").intersection(files):
+            return True
+        if not self._records.repeats_edited_code:
+            return False
+        rules = [rule for rule in self._workflow.rules if rule.name in rule_names]
+        for file in files:
+            producers = [rule for rule in rules if rule.is_producer(file)]
+            if producers and all(
+                planning.command_was_edited(self._workflow, rule, file) for rule in producers
+            ):
+                return True
+        return False
+
+    def marker_if_changed(self, job: Job) -> list[str]:
+        """Return the input that repeats a job, and say why; an empty list if its record is up to date."""
+        if not self._workflow.is_main_process:
+            return []
+        if job.dataset in self._project.config.datasets:
+            self.datasets.add(job.dataset)
+        reasons = self._records.reasons(job, touch=self._workflow.touch)
+        if reasons:
+            self._explain(job, reasons)
+        elif self._records.is_pending(job):
+            self._say_once(f"{job.dataset}: a rerun was interrupted, and is continued; --touch cancels it")
+        else:
+            return []
+        return self.marker()
+
+    def marker(self) -> list[str]:
+        """Return an input that is newer than every result, and so repeats any job."""
+        _MARKER.parent.mkdir(exist_ok=True)
+        _MARKER.write_text(str(time_ns()))  # Snakemake also compares the content of a small input
+        return [str(_MARKER)]
+
+    def after_planning(self) -> None:
+        """Refuse a ``--forcerun`` without effect, and warn of the results of other code that will stay."""
+        dag = self._workflow.dag
+        forced = self._workflow.dag_settings.forcerun
+        if forced and not any(dag.needrun_jobs()):
+            raise options.nothing_selected("--forcerun", map(str, forced))
+
+        folders: set[str] = set()
+        rules_by_dataset = defaultdict(set)
+        for node, job in self._with_jobs(node for node in dag.jobs if not dag.needrun(node)):
+            if edited := self._records.edited_code(job):
+                folders.update(edited)
+                rules_by_dataset[job.dataset].add(node.rule.name)
+        for dataset, rules in sorted(rules_by_dataset.items()):
+            logger.warning(
+                f"results of {dataset} are from other code, since {' and '.join(sorted(folders))} changed\n"
+                f"  hint: `--forcerun {' '.join(sorted(rules))}` repeats them, and `--touch` accepts them"
+            )
+
+    def before_jobs(self) -> None:
+        """Note that forced jobs and all jobs after them are pending, and back up finished trainings."""
+        dag = self._workflow.dag
+        nodes = [node for node in dag.needrun_jobs() if node not in self._records_at_start]
+        # Nothing but the command line repeats these, so the next command would not know of them.
+        forced = [node for node in nodes if dag.reason(node).forced or self._is_repeated_for_code(node)]
+        pending = set(dag.bfs(dag.depending, *forced))
+        for _, job in self._with_jobs(pending.intersection(nodes)):
+            self._records.mark_pending(job)
+        self._records.save()
+        for node, job in self._with_jobs(nodes):
+            self._records_at_start[node] = read(self._records.path(job.results[0]))
+            if job.is_training:
+                backups.back_up(self._records, job, [Path(file) for file in node.output])
+
+    def after_jobs(self) -> None:
+        """Put back the trainings that were not replaced, and keep unfinished jobs planned."""
+        for dataset in self.datasets:
+            self._settle_backups(dataset)
+        # If a run is stopped just as a job ends, Snakemake deletes its outputs, but it has a new record.
+        for node, job in self._with_jobs(self._records_at_start):
+            has_new_record = read(self._records.path(job.results[0])) != self._records_at_start[node]
+            if has_new_record and not self._workflow.dag.finished(node):
+                self._records.mark_pending(job)
+        self._records.save()
+
+    def _settle_backups(self, dataset: str) -> None:
+        planning.forget_interruption(self._workflow, backups.settle(self._records, dataset))
+
+    def _with_jobs(self, nodes: Iterable[Any]) -> Iterator[tuple[Any, Job]]:
+        """Yield the nodes that keep a record, each with its job."""
+        for node in nodes:
+            record_parameter = node.rule.params.get("record")
+            if callable(record_parameter) and record_parameter in self._job_functions:
+                yield node, self._job_functions[record_parameter](node.wildcards)
+
+    def _is_repeated_for_code(self, node: Any) -> bool:
+        return self._records.repeats_edited_code and self._has_changed(node, "code")
+
+    def _has_changed(self, node: Any, kind: str) -> bool:
+        """Return whether the ``code`` of a node has changed; for any other kind, its settings or videos."""
+        jobs = [job for _, job in self._with_jobs([node])]
+        if kind != "code":
+            return any(self._records.reasons(job) for job in jobs)
+        if any(self._records.edited_code(job) for job in jobs):
+            return True
+        return any(planning.command_was_edited(self._workflow, node.rule, file) for file in node.output)
+
+    def _explain(self, job: Job, reasons: list[str]) -> None:
+        self._say_once(f"{job.title}: {', '.join(reasons)}")
+        if "videos" in job.depends and job.dataset not in self._datasets_with_named_files:
+            self._datasets_with_named_files.add(job.dataset)
+            if files := self._project.lists.changed_files(job.dataset):
+                self._say_once(f"files of {job.dataset}: {files}")
+        if self._wants_to_ignore_settings:
+            self._wants_to_ignore_settings = False
+            logger.warning("--rerun-triggers cannot ignore changed settings; `--touch` accepts them")
+
+    def _say_once(self, line: str) -> None:
+        if line not in self._said:
+            self._said.add(line)
+            logger.info(printable(line), extra={"why_again": True})

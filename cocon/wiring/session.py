@@ -1,0 +1,210 @@
+"""One invocation of Snakemake: what happens before its planning, before its first job, and at its end."""
+
+import logging
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from snakemake.logging import logger
+
+from cocon.config.compat.defaults import kept_keys
+from cocon.config.compat.releases import keep_release, release_for
+from cocon.config.ignored import notices
+from cocon.errors import OutputError
+from cocon.files import check_folder
+from cocon.machine.host import put_commands_on_path
+from cocon.machine.preloader import preload_jobs
+from cocon.machine.slurm import cancel_orphans, keep_configuration
+from cocon.machine.storage import keep_bucket, why_no_room
+from cocon.text.terminal import printable
+from cocon.wiring import checked
+from cocon.wiring.downloads import Downloads
+from cocon.wiring.machine import Machine
+from cocon.wiring.patches import cluster, internal, options, planning, rule_names, scheduler
+from cocon.wiring.reruns import Reruns
+from cocon.wiring.settings import read_settings
+from cocon.workflow import extraction
+from cocon.workflow.locks import RunLocks
+from cocon.workflow.plain_errors import PlainErrors
+from cocon.workflow.project import Project
+
+
+class Session:
+    """The state of one invocation of Snakemake. Its methods stand in the order in which they are called.
+
+    Every job on a cluster reads the Snakefile again. Only the main process, which the user has started,
+    checks, locks and reports anything.
+
+    Args:
+        workflow: the Snakefile's ``workflow``.
+        document: the Snakefile's ``config``, as Snakemake has merged it.
+        checkpoints: the Snakefile's ``checkpoints``.
+        storage: the Snakefile's ``storage``.
+
+    Attributes:
+        config: the validated configuration.
+        default_datasets: the data set that is evaluated when no target is given, if there is one.
+        project: the videos, paths and records of the configuration.
+    """
+
+    @checked
+    def __init__(self, workflow: Any, document: Mapping[str, Any], checkpoints: Any, storage: Any) -> None:
+        self.workflow = workflow
+        self.storage = storage
+        put_commands_on_path()
+        PlainErrors(lambda: [rule.name for rule in workflow.rules]).install()
+        if workflow.is_main_process:
+            check_folder(Path(".snakemake/iocache"))  # in another user's folder, Snakemake gives a traceback
+            _forward_messages()
+
+        self.config, self.default_datasets = read_settings(workflow, document)
+        self.project = Project(self.config, look=workflow.is_main_process)
+        extraction.set_aside_faulty_demos(self.project)
+        self.machine = Machine(workflow, self.project)
+        self.downloads = Downloads(workflow, self.project, self.machine, checkpoints)
+        self.reruns = Reruns(workflow, self.project)
+        self._locks = RunLocks(Path.cwd())
+        self._ignores_handlers = planning.ignores_handlers(workflow)
+
+    @checked
+    def finish_rules(self) -> None:
+        """Install the patches; the Snakefile calls this after its last rule."""
+        cluster.join_options(self.workflow.rules)
+        rule_names.overwrite_as_named(self.workflow, logger.warning)
+        if self.workflow.is_main_process:
+            self._report_settings()
+            planning.around_planning(self.workflow, self._before_planning, self._after_planning)
+
+    @property
+    def _is_real_run(self) -> bool:
+        """Whether results may be changed: not by a dry run, ``--summary``, ``--list-changes`` and so on."""
+        return internal(self.workflow, "executor_plugin") is not None and not self.workflow.dryrun
+
+    def _report_settings(self) -> None:
+        """Name the keys that nothing reads, and the defaults of earlier releases that still apply."""
+        for line in notices(self.config):
+            logger.warning(f"config: {line}")
+        for dataset in self.config.datasets:
+            if keys := kept_keys(self.config, dataset):
+                values = ", ".join(f"{key}: {kept} (today {today})" for key, (kept, today) in keys.items())
+                hint = f"`cocon run eval_{dataset} --new-defaults` takes today's"
+                logger.info(f"{dataset} keeps the defaults that it was made with: {values}; {hint}")
+
+    @checked
+    def _before_planning(self) -> None:
+        self.machine.count_gpus(ask_torch=self._is_real_run)
+        if self._is_real_run and self.machine.is_cluster():
+            keep_configuration(Path(".snakemake/slurm_commands"))
+        rule_names.group_as_named(self.workflow)
+        options.delete_hidden_shards(self.workflow.dag)
+        self.downloads.before_planning()
+        self.reruns.before_planning()
+        for dataset in self.config.datasets:
+            if self._is_real_run and not self._locks.is_in_use(dataset):
+                self.reruns.repair(dataset)
+            else:
+                self.reruns.assume_repaired(dataset)
+
+    @checked
+    def _after_planning(self) -> None:
+        self.downloads.after_planning()
+        self.reruns.after_planning()
+        if not self._is_real_run:
+            return
+        if any(self.workflow.dag.needrun_jobs()) or self.project.records.has_unsaved_notes:
+            self._lock()
+            self.project.records.save()
+        if self._ignores_handlers or self.workflow.execution_settings.no_hooks:
+            self._prepare_results()  # on_start will not be called
+
+    def _lock(self) -> None:
+        """Keep other runs away from the data sets of the plan, and from what all data sets share."""
+        rules = {job.rule.name for job in self.workflow.dag.needrun_jobs()}
+        writes_videos = any(rule == "get" or rule.startswith("render") for rule in rules)
+        if writes_videos or self.machine.is_cluster() or self.machine.uses_conda or self.config.shard_storage:
+            self._locks.lock_shared_files()
+        for dataset in sorted(self.reruns.datasets):
+            self._locks.lock_dataset(dataset)
+
+    @checked
+    def on_start(self) -> None:
+        """Check that the planned jobs can run, and prepare for them."""
+        if reason := why_no_room(self.config.results):
+            raise OutputError(reason)
+        self.downloads.check_room()
+        self._prepare_jobs()
+        if self.downloads.are_awaited:
+            planning.after_replanning(self.workflow.dag, self._prepare_jobs)
+        if self.config.shard_storage:
+            keep_bucket(self.storage, self.config.shard_storage)
+        if self.machine.is_cluster():
+            cancel_orphans(Path.cwd())
+            executor = internal(self.workflow, "scheduler._executor")
+            cluster.supervise(executor, self.config.jobs.features.runtime_minutes, logger.error)
+        else:
+            scheduler.remove_rate_limit(self.workflow)
+            if not self.config.container:
+                preload_jobs()
+
+    @checked
+    def _prepare_jobs(self) -> None:
+        """Prepare for the jobs that are known; a download adds more, and then this is called again."""
+        self._lock()
+        if not self.workflow.touch:
+            self._fetch_models()
+            self.machine.check_gpus()
+        self._prepare_results()
+
+    def _fetch_models(self) -> None:
+        """Say which weights and pretrained models are downloaded, and stop if they are out of reach."""
+        jobs = [
+            (job.rule.name, job.wildcards.get("dataset"), job.wildcards.get("view"))
+            for job in self.workflow.dag.needrun_jobs()
+        ]
+        for line in extraction.announce_models(self.config, jobs):
+            logger.warning(printable(line))
+        if self.machine.is_cluster() or self.config.container:
+            return  # their jobs may have another cache and another network
+        if not self.machine.uses_conda:
+            extraction.check_environments(self.config, jobs)
+        extraction.fetch_weights(self.config, jobs, conda=self.machine.uses_conda)
+
+    def _prepare_results(self) -> None:
+        """Note the release whose defaults apply, and guard the results against an interruption."""
+        for dataset in self.reruns.datasets:
+            keep_release(self.config.results / dataset, release_for(self.config, dataset))
+        if not self.workflow.touch:
+            self.reruns.before_jobs()
+
+    @checked
+    def on_error(self) -> None:
+        """Put back what failed or interrupted jobs should have replaced, and name a full disk."""
+        if reason := why_no_room(self.config.results):
+            logger.error(reason)
+        self.reruns.after_jobs()
+
+    @checked
+    def on_success(self) -> None:
+        """Delete the replaced results, and print the new ones."""
+        self.reruns.after_jobs()
+        # `cocon run` prints them itself, also when there was nothing to do.
+        under_cocon_run = "cocon" in self.workflow.output_settings.log_handler_settings
+        if not under_cocon_run and not self.is_partial:
+            from cocon.commands.summary import say_results  # the planning need not wait for its imports
+
+            say_results(self.config, self.workflow.dag_settings.targets)
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether an option leaves out some of the jobs that the targets need."""
+        asked = self.workflow.dag_settings
+        return bool(self.workflow.touch or asked.until or asked.omit_from)
+
+
+def _forward_messages() -> None:
+    """Send our log messages to Snakemake's logger, unless ``cocon run`` shows them already."""
+    messages = logging.getLogger("cocon")
+    if not messages.handlers:
+        messages.parent = logger
+        messages.propagate = True
+        messages.setLevel(logging.INFO)

@@ -1,0 +1,52 @@
+"""Reads the configuration of a run from the files and options that Snakemake was given."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from snakemake.logging import logger
+
+from cocon.config.load import load_config
+from cocon.config.schema import Config
+from cocon.config.under_snakemake import config_files
+from cocon.errors import ConfigError
+from cocon.workflow.compat.standalone import was_made_standalone
+
+
+def read_settings(workflow: Any, document: Mapping[str, Any]) -> tuple[Config, list[str]]:
+    """Return the configuration, and a list with the data set that is evaluated when no target is given.
+
+    Args:
+        workflow: Snakemake's workflow.
+        document: what Snakemake has merged from ``config.yaml``, ``--configfile`` and ``--config``.
+
+    Raises:
+        ConfigError: the settings are not valid.
+    """
+    # The oldest supported Snakemake lacks this option.
+    replaces = getattr(workflow.config_settings, "replace_workflow_config", False)
+    files = config_files(workflow.configfiles, workflow.overwrite_configfiles, replaces)
+    standalone = _standalone_settings(workflow, files)
+    try:
+        config = load_config(*files, overrides=document, lenient=True)
+    except ConfigError:
+        if standalone is None:
+            raise
+        config = standalone
+    if standalone is not None and was_made_standalone(standalone, config):
+        config = standalone
+    if config is standalone and workflow.is_main_process:
+        logger.info("--configfile is read without the bundled config.yaml, as up to release 0.9.0")
+    return config, list((standalone or config).listed_datasets)[:1]
+
+
+def _standalone_settings(workflow: Any, files: list[Path]) -> Config | None:
+    """Return the settings of ``--configfile`` by themselves, where 0.9.0 would have read them so."""
+    given_files = [Path(file).absolute() for file in workflow.overwrite_configfiles]
+    given_keys = workflow.config_settings.overwrite_config
+    if Path("config.yaml").exists() or "recipes" not in given_keys or given_files in ([], files):
+        return None
+    try:
+        return load_config(*given_files, overrides=given_keys, lenient=True)
+    except ConfigError:
+        return None

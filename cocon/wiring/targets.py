@@ -1,0 +1,46 @@
+"""The targets of the command line, such as ``eval_<data set>``."""
+
+from typing import Any
+
+from cocon.wiring.bindings import Bindings
+from cocon.wiring.session import Session
+from cocon.workflow import ablations, encoders, extraction, model, tables, wildcards
+
+
+def inputs_by_target(session: Session, bindings: Bindings) -> dict[str, Any]:
+    """Return the files or input functions of every target, by its name."""
+    config = session.config
+    project = session.project
+    bind = bindings.from_wildcards
+    after_downloads = session.downloads.target_inputs
+    targets: dict[str, Any] = {}
+
+    for name in config.datasets:
+        files_by_verb = {
+            "eval": bind(tables.target, dataset=name),
+            "pretrain": bind(encoders.target, dataset=name),
+            "model": bind(model.target, dataset=name),
+            "extract": bindings.stored(extraction.target(project, name)),
+            "export": f"{project.paths.dataset(name)}/export/{config.recipe_of(name).evaluation.chosen}",
+        }
+        for verb, files in files_by_verb.items():
+            targets[f"{verb}_{name}"] = after_downloads(verb, name, files)
+    for name, ablation in config.ablations.items():
+        targets[f"ablation_{name}"] = after_downloads(
+            "ablation", ablation.dataset, ablations.target(project, name)
+        )
+    for name in wildcards.published(config):
+        targets[f"get_{name}"] = [
+            project.paths.received(name),
+            bind(session.downloads.postponed_files, dataset=name),
+        ]
+    for name in wildcards.rendered(config):
+        targets[f"score_{name}"] = project.paths.scores_of_backends(name)
+
+    # A data set or an ablation with faulty settings keeps its targets, which report the fault.
+    for name in config.faulty("datasets"):
+        for verb in ("eval", "pretrain", "extract", "export", "model", "get", "score"):
+            targets[f"{verb}_{name}"] = bind(config.check, key=f"datasets.{name}")
+    for name in config.faulty("ablations"):
+        targets[f"ablation_{name}"] = bind(config.check, key=f"ablations.{name}")
+    return targets
