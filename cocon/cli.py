@@ -57,6 +57,7 @@ _UNLISTED = (
     "signals",
     "instants",
     "events",
+    "motifs",
     "segmentation",
     "lease",
     "launch",

@@ -19,6 +19,7 @@ STAGES: dict[str, int] = {
     "features": 1,
     "instants": 3,
     "events": 5,
+    "motifs": 1,
     "segmentation": 4,
     "linear": 1,
     "retrieval": 1,

@@ -167,6 +167,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # keypoint tracks or sensors of untrimmed recordings, as --view sets them: {gyro: {files: gyro, rate: 50,
     # training_only: false}} [for any name: files, rate, training_only]
     observed: {}
+    # number of recurring behaviours that are found while the table has no event; null: none [integer 2 to 99 or null]
+    motifs: null
     max_hours: 10  # largest number of hours that are extracted: half a sample, then chunks with events [number > 0]
     columns:  # how the table is read, where its names are unusual; --column sets it
       video: ''  # the column with the video

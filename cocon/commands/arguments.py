@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from cocon.config.schema.datasets import MOST_MOTIFS
 from cocon.errors import ConfigError
 from cocon.files import VIDEO_SUFFIXES, output_file
 from cocon.registry.published_models import PINNED
@@ -210,6 +211,13 @@ def _names_model(word: str) -> bool:
     owner, suffix = word.partition("/")[0], Path(word).suffix.lower()
     on_hub = re.fullmatch(r"\w[\w.-]*/[\w.-]+(@\S+)?", word) and suffix not in VIDEO_SUFFIXES
     return word in PINNED or bool(on_hub and owner != "results" and not os.path.exists(owner))
+
+
+def motif_count(text: str) -> int:
+    """Parse the value of ``--motifs``."""
+    if not text.isdecimal() or not 2 <= int(text) <= MOST_MOTIFS:
+        raise argparse.ArgumentTypeError(f"give a number from 2 to {MOST_MOTIFS}, not '{text}'")
+    return int(text)
 
 
 def _positive(text: str) -> int:

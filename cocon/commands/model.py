@@ -31,6 +31,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--summary", type=Path, help="summary.json, for the accuracies in the card")
     add("--metrics", type=Path, nargs="+", default=[], metavar="FILE", help="accuracies, without --summary")
     add("--events", type=Path, help="events.json of `cocon events`, for timelines of untrimmed recordings")
+    add("--motifs", type=Path, help="motifs.json of `cocon motifs`, in the place of --events")
     add("--settings", default="{}", help="JSON or a file: clip, mirror, ensemble_views, linear, ...")
     add("--output", type=output_folder, required=True, help="the output folder; an earlier model is replaced")
     add_device(parser)
@@ -45,6 +46,8 @@ def run(args: argparse.Namespace) -> None:
         return
     if missing:
         raise ConfigError(f"a new model needs {' and '.join(missing)} as well", "see `cocon model --help`")
+    if args.events and args.motifs:
+        raise ConfigError("a model has either classes or motifs", "leave out --events or --motifs")
     if args.summary:
         warn_if_given(args, "--metrics", "the summary has the accuracies")
     from cocon.inference.saved_model.write import ModelSettings, write_model
@@ -61,6 +64,7 @@ def run(args: argparse.Namespace) -> None:
         split=args.split,
         summary=args.summary,
         events=args.events,
+        motifs=args.motifs,
         metrics=args.metrics,
         shard_count=args.shard_count,
         machine=Machine(args.device, args.threads),
@@ -74,7 +78,7 @@ def _add_onnx(args: argparse.Namespace) -> None:
     from cocon.inference.saved_model.load import model_folder
     from cocon.inference.saved_model.onnx_export import write_onnx
 
-    unread = "--frozen --features --split --summary --metrics --events --settings --shard-count"
+    unread = "--frozen --features --split --summary --metrics --events --motifs --settings --shard-count"
     warn_if_given(args, f"{unread} --device --threads", "without --encoders no model is fitted")
     config = read_config(folder := model_folder(args.output))
     if EVENTS not in config.files:

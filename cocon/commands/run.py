@@ -17,9 +17,18 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.commands.arguments import CONFIG, add_columns, add_views, columns_of, model_names, views_of
+from cocon.commands.arguments import (
+    CONFIG,
+    add_columns,
+    add_views,
+    columns_of,
+    model_names,
+    motif_count,
+    views_of,
+)
 from cocon.commands.run_folder import Choices, chosen_keys, describe_folder
 from cocon.commands.run_progress import Progress, errors_held_back, register
+from cocon.commands.run_table import has_unknown_time
 from cocon.commands.summary import say_results
 from cocon.config import PROGRAM
 from cocon.config.compat.releases import FILE, keep_release
@@ -34,6 +43,7 @@ from cocon.machine.preloader import preload_jobs
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.text.messages import level
 from cocon.text.terminal import say
+from cocon.workflow.motifs import USUAL_MOTIFS
 from cocon.workflow.recipe_choice import PUBLISHED_MODELS
 
 log = logging.getLogger(__name__)
@@ -55,6 +65,7 @@ options of Snakemake (`snakemake --help` lists all):
 examples:
   cocon run videos/                                 everything, for your own videos
   cocon run videos/ --table labels.csv              with the labels of some of them
+  cocon run recordings/                             long recordings without labels: their motifs
   cocon run recordings/ --table actions.xlsx        with labels and times from a table
   cocon run tracks/ --table events.csv --rate 30    keypoint tracks or a sensor, without videos
   cocon run eval_hmdb51 --cores 8"""
@@ -93,6 +104,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "background unless a recording is plainly annotated in part)",
     )
     parser.add_argument(
+        "--motifs",
+        type=motif_count,
+        metavar="K",
+        help=f"for recordings without labels: the number of recurring behaviours to find (default: "
+        f"{USUAL_MOTIFS}); later runs keep it",
+    )
+    parser.add_argument(
         "--recipe",
         metavar="NAME",
         help="for a new folder of videos: small, for up to some hundred clips on a laptop (the default); "
@@ -116,8 +134,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--new-defaults",
         action="store_true",
-        help="take the current defaults for results that were made with those of an earlier release; what "
-        "depends on them is computed again",
+        help="take the current defaults for results that were made with those of an earlier release, and "
+        "the time step that the first labels after motifs need; what depends on them is computed again",
     )
     parser.set_defaults(others=[])
 
@@ -151,6 +169,8 @@ def run(args: argparse.Namespace) -> None:
         unmarked=args.unmarked,
         columns=columns_of(args),
         views=views_of(args),
+        motifs=args.motifs,
+        new_defaults=args.new_defaults,
     )
     config = _with_settings_of_targets(snakemake, options, choices)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
@@ -216,6 +236,8 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
             say(f"  find similar moments: cocon search VIDEO --in {project}")
         if uses_unlabelled(config.datasets[name]):
             _say_what_to_label(folder)
+        elif is_untrimmed(config.datasets[name]) and has_unknown_time(folder):
+            say(f"  mark your own events: cocon suggest {project} --output label.html")
 
 
 def _say_how_to_predict(config: Config, name: str, model: str) -> None:
@@ -360,6 +382,8 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
             )
         if choices.unmarked and not (is_untrimmed(section) or "untrimmed" in keys):
             raise ConfigError(f"--unmarked is for a table with times, and {name} is a data set of clips")
+        if choices.motifs and not is_untrimmed(section):
+            raise ConfigError(f"--motifs is for recordings, and {name} is a data set of clips")
         if models is not None and list(models) != list(section.published_models):
             overrides[name]["published_models"] = list(models)
             log.warning(

@@ -21,8 +21,10 @@ from cocon.datasets.own.untrimmed.rows import has_times
 from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
 from cocon.text.terminal import say
-from cocon.workflow.new_project import start_project, targets_of
+from cocon.workflow.motifs import motifs_to_find
+from cocon.workflow.new_project import check_motifs_possible, start_project, targets_of
 from cocon.workflow.subjects import Subjects
+from cocon.workflow.time_step import finer_step_keys
 
 
 @dataclass(frozen=True)
@@ -38,6 +40,8 @@ class Choices:
         unmarked: what the unmarked time of recordings is; None: as the settings say.
         columns: the keys of ``columns`` that change.
         views: tracks and sensors that are added or changed.
+        motifs: the number of motifs; None: as the settings say.
+        new_defaults: whether a project that was begun without labels takes the time step that they need.
     """
 
     recipe: str | None = None
@@ -48,6 +52,8 @@ class Choices:
     unmarked: str | None = None
     columns: Mapping[str, Any] = field(default_factory=dict)
     views: GivenViews = field(default_factory=GivenViews)
+    motifs: int | None = None
+    new_defaults: bool = False
 
 
 def describe_folder(
@@ -91,6 +97,7 @@ def describe_folder(
             published_models=choices.published_models,
             subjects=choices.subjects,
             views=choices.views,
+            motifs=choices.motifs,
             download=not choices.dry_run,
         )
         written = " and ".join(str(path) for path in new if path.exists())
@@ -101,6 +108,9 @@ def describe_folder(
             f"{settings} has no data set for the folder {folder}",
             "rename it, or work in another folder: it is never overwritten",
         )
+    if choices.new_defaults and not choices.dry_run:
+        _keep_finer_step(settings, name, config, choices)
+        config = load_config(files[0], settings, *files[1:], lenient=True)
     targets, section = _targets(name, config, choices), config.datasets[name]
     if not choices.dry_run:
         _keep(settings, name, chosen_keys(section, choices))
@@ -138,6 +148,8 @@ def chosen_keys(section: Dataset, choices: Choices) -> dict[str, Any]:
         observed = choices.views.on_top_of(section.observed)
         if observed != section.model_dump(mode="json", exclude_none=True)["observed"]:
             keys["observed"] = observed
+    if isinstance(section, FolderDataset) and choices.motifs not in (None, section.motifs):
+        keys["motifs"] = choices.motifs
     return keys
 
 
@@ -168,6 +180,19 @@ def _keep(settings: Path, name: str, keys: Mapping[str, Any]) -> None:
             say(f"{settings}: {change}")
 
 
+def _keep_finer_step(settings: Path, name: str, config: Config, choices: Choices) -> None:
+    """Write a finer time step into the settings, if the first labels of a project need one."""
+    section = _chosen_section(name, config, choices)
+    recordings = listing_of(section).untrimmed
+    if not (recordings and (changes := finer_step_keys(config, name, recordings))):
+        return
+    for dotted_key, value in flat(changes).items():
+        keys = ["recipes", section.recipe, *dotted_key.split(".")]
+        while not set_value(settings, keys, value):  # the file lacks this section, so its parent gets it
+            value = {keys.pop(): value}
+    say(f"{settings}: now with a finer time step")
+
+
 def _has_own_table(files: Sequence[Path], settings: Path, name: str, usual: Path) -> bool:
     """Whether existing settings name another table than the one that is written for them."""
     if not settings.exists():
@@ -186,17 +211,26 @@ def _data_set_of(folder: Path, config: Config) -> str | None:
     return None
 
 
-def _targets(name: str, config: Config, choices: Choices) -> list[str]:
-    """The model, and the report or, without labels, the encoders."""
+def _chosen_section(name: str, config: Config, choices: Choices) -> FolderDataset:
+    """Return the settings of a data set with the changes of the command line."""
     config.check(f"datasets.{name}")
-    section, evaluation = config.datasets[name], config.recipe_of(name).evaluation
-    assert isinstance(section, FolderDataset)
-    section = FolderDataset.model_validate(
+    section = config.datasets[name]
+    return FolderDataset.model_validate(
         section.model_dump(exclude_unset=True) | chosen_keys(section, choices)
     )
+
+
+def _targets(name: str, config: Config, choices: Choices) -> list[str]:
+    """Review the table, and return the targets: report, model and, without labels, exported encoders."""
+    section = _chosen_section(name, config, choices)
     listing = listing_of(section)
+    if choices.motifs:
+        check_motifs_possible(name, section, listing)
     review_table(config, name, section, listing)
     targets = targets_of(name, section, listing)
+    lacks_labels = f"eval_{name}" not in targets or motifs_to_find(section, listing)
     # export_<name> would start a training that a recipe of random encoders does not ask for.
-    exported = f"eval_{name}" not in targets and evaluation.chosen == evaluation.delivered
-    return [*[f"export_{name}"] * (exported and not section.in_place_of_videos), *targets]
+    evaluation = config.recipe_of(name).evaluation
+    if lacks_labels and evaluation.chosen == evaluation.delivered and not section.in_place_of_videos:
+        return [f"export_{name}", *targets]
+    return targets

@@ -33,7 +33,7 @@ STAGES = {
     "score_shards score_backends",
     "encoders": "initialise pretrain_stage1 pretrain_stage2 encoder export",
     "accuracies": "features evaluate_features finetune ensemble relations neighbours frame_size compare",
-    "timelines": "instants segmentation events",
+    "timelines": "instants segmentation events motifs",
     "report": "audit summary page curves paper_cells reproduce_paper",
     "model": "model",
 }

@@ -1,6 +1,7 @@
 """What ``cocon run`` says about the table of a folder, and checks of it, before anything is planned."""
 
 import math
+import shlex
 import statistics
 import textwrap
 from collections.abc import Sequence
@@ -9,14 +10,15 @@ from pathlib import Path
 from cocon.classifiers.costs import cost_of, followed
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.findings import named, without_file
-from cocon.datasets.manifest import Video, read_manifest
+from cocon.datasets.manifest import TRAIN, Video, read_manifest
 from cocon.datasets.own.folder_table import unlisted
 from cocon.datasets.own.layout import layout_to_train
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
 from cocon.datasets.own.unobeyed import refuse_unobeyed
-from cocon.datasets.own.untrimmed.events import NONE, Event
+from cocon.datasets.own.untrimmed.events import NONE, Event, read_events
 from cocon.datasets.own.untrimmed.listing import Untrimmed
+from cocon.datasets.own.untrimmed.recording import length
 from cocon.datasets.preview import preview
 from cocon.datasets.registry import Listing
 from cocon.errors import DatasetError
@@ -25,7 +27,8 @@ from cocon.registry.protocols import STEP
 from cocon.shards.ranges import chunk_of
 from cocon.text.terminal import aligned, duration, printable, say
 from cocon.text.words import counted
-from cocon.workflow.time_step import frame_of, needed_step
+from cocon.workflow.motifs import motifs_to_find
+from cocon.workflow.time_step import finer_step_keys, frame_of, needed_step
 
 
 def review_table(config: Config, name: str, section: FolderDataset, listing: Listing) -> None:
@@ -43,12 +46,15 @@ def review_table(config: Config, name: str, section: FolderDataset, listing: Lis
     if listing.untrimmed:
         for shown in preview(layout_to_train(section.videos), Path(f"{name}.regions.jpg")):
             say(shown)
-        say(f"{section.table}: {listing.untrimmed.summary}")
+        if motifs := motifs_to_find(section, listing):
+            say(f"No event is marked, so the run looks for {motifs} motifs: behaviours that recur")
+        else:
+            say(f"{section.table}: {listing.untrimmed.summary}")
         if listing.has_events:
             say(textwrap.indent(_by_class(listing.untrimmed.events), "  "))
             if listing.untrimmed.second_opinions:
                 say(_agreement(section, listing.untrimmed))
-            say(_time_step(config, name, listing.untrimmed))
+            say(_time_step(config, name, section, listing.untrimmed))
         for view in section.observed:
             say(_observed(view, listing.untrimmed))
         if not (results / "shards").exists() and config.views_of(name):
@@ -58,6 +64,16 @@ def review_table(config: Config, name: str, section: FolderDataset, listing: Lis
     idle = [video.id for video in videos if video.label and not any(video.splits.values())]
     if idle and uses_unlabelled(section):
         say(f"{section.table}: the labels of {named(idle)} are not used; the split 'train' uses them")
+
+
+def has_unknown_time(results: Path) -> bool:
+    """Return whether a tenth or more of the training time of finished recordings is not annotated."""
+    if not (results / "pretraining.csv").exists():  # each of several splits has a table of its own
+        return False
+    stretches = read_manifest(results / "pretraining.csv")
+    trained = sum(length(stretch.span) for stretch in stretches if TRAIN in stretch.splits.values())
+    annotated = sum(row.end - row.start for row in read_events(results / "events.csv") if row.split == TRAIN)
+    return annotated <= 0.9 * trained
 
 
 def _by_class(events: Sequence[Event]) -> str:
@@ -93,7 +109,7 @@ def _observed(view: str, listed: Untrimmed) -> str:
     return printable(line)
 
 
-def _time_step(config: Config, name: str, listed: Untrimmed) -> str:
+def _time_step(config: Config, name: str, section: FolderDataset, listed: Untrimmed) -> str:
     """Which step is taken and why; if the table needs a finer one, what that would compute."""
     seconds, needed = config.recipe_of(name).evaluation.time_step, needed_step(listed)
     line = f"Time step: {seconds:.2g} s" + " (one frame)" * math.isclose(
@@ -103,6 +119,13 @@ def _time_step(config: Config, name: str, listed: Untrimmed) -> str:
         return f"{line}, since {printable(needed.reason)}"
     if seconds < needed.seconds:
         return f"{line}, as the settings say"
+    if finer_step_keys(config, name, listed) and Path(f"{name}.yaml").exists():
+        command = ["cocon", "run", str(section.videos), "--table", str(section.table), "--new-defaults"]
+        return (
+            f"{line}, chosen before there were labels; but {printable(needed.reason)}, which needs "
+            f"{needed.seconds:.2g} s. This command takes that step, keeps your labels, and extracts and "
+            f"pretrains again:\n  {printable(shlex.join(command))}"
+        )
     return (
         f"{line}, as the settings say; but {printable(needed.reason)}, which needs {needed.seconds:.2g} s. "
         f"The same command in a new folder takes that step: it extracts {duration(listed.seconds[1])} "

@@ -15,6 +15,7 @@ from cocon.config.schema import Config
 from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
+from cocon.evaluation.motifs.result import current_motifs, format_motifs
 from cocon.evaluation.paper import Setting, whole_table
 from cocon.evaluation.summary import (
     Summary,
@@ -113,7 +114,9 @@ def say_results(config: Config, targets: Collection[str]) -> bool:
         names = list(config.datasets)[:1]
     for name in names:
         folder = config.results / name
-        if is_untrimmed(config.datasets[name]):
+        if motifs := current_motifs(folder):
+            tables = format_motifs(motifs)
+        elif is_untrimmed(config.datasets[name]):
             from cocon.classifiers.timelines.files import EVALUATION
             from cocon.evaluation.timelines.result import read_evaluation
             from cocon.evaluation.timelines.summary import format_evaluation

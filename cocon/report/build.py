@@ -18,6 +18,7 @@ from cocon.report.sections import (
     duplicates,
     feature_space,
     labels,
+    motifs,
     nearest_classes,
     nearest_videos,
     observed,
@@ -35,6 +36,7 @@ from cocon.text.words import counted, listed
 #: in their order on the page: module, anchor, title, and title in the list of sections
 _SECTIONS = (
     (timelines, "timelines", "Timelines", "Timelines"),
+    (motifs, "motifs", "Motifs", "Motifs"),
     (accuracy, "headline", "Result", "Result"),
     (duplicates, "duplicates", "Duplicates between training and test videos", "Duplicates"),
     (labels, "labels", "Labels: what to do next", "Labels"),
@@ -106,6 +108,8 @@ def render_section(module: ModuleType, inputs: Inputs) -> Markup:
     missing, shown = Missing(), Markup()
     if module in _OF_TESTS and (inputs.summary.no_accuracy or not inputs.settings.recipe.evaluation.of_clips):
         return shown
+    if module is accuracy and inputs.motifs:
+        return shown
     if module in _OF_VIDEOS and not inputs.has_videos:
         return shown
     template = _TEMPLATES.get_template(f"{module.__name__.rpartition('.')[2]}.html.jinja")
@@ -123,9 +127,9 @@ def render(inputs: Inputs) -> str:
     """
     script, sections = asset("report.js"), list(_SECTIONS)
     if inputs.events:  # the timelines are the result
-        sections[1] = (accuracy, "probes", "What each view and the pretraining add", "Probes")
+        sections[2] = (accuracy, "probes", "What each view and the pretraining add", "Probes")
         if inputs.settings.recipe.evaluation.of_clips:
-            sections[1] = (accuracy, "clips", "The marked ranges as clips", "Clips")
+            sections[2] = (accuracy, "clips", "The marked ranges as clips", "Clips")
     return _TEMPLATES.get_template("report.html.jinja").render(
         inputs=inputs,
         sections=[(*names, body) for module, *names in sections if (body := render_section(module, inputs))],

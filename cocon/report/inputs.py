@@ -15,6 +15,7 @@ from cocon.datasets.manifest import TEST, Video, in_order, read_manifest
 from cocon.errors import CoConError, DatasetError
 from cocon.evaluation.accuracy_table import Accuracy, is_published, ordered
 from cocon.evaluation.audit import Audit, read_audit
+from cocon.evaluation.motifs.result import Motifs, current_motifs
 from cocon.evaluation.scores import read_scores
 from cocon.evaluation.summary import Summary, read_summary
 from cocon.evaluation.timelines.result import Evaluation, read_evaluation
@@ -171,8 +172,15 @@ class Inputs:
     def events(self) -> Evaluation | None:
         """The evaluation of timelines; None for results without one, or with one that is damaged."""
         with self.missing["summary"].on_failure("The timelines cannot be shown"):
-            if (path := self.results / "events" / EVALUATION).exists():
+            if (path := self.results / "events" / EVALUATION).exists() and not self.motifs:
                 return read_evaluation(path)
+        return None
+
+    @cached_property
+    def motifs(self) -> Motifs | None:
+        """The motifs of recordings without labels; None for other results, or if their file is damaged."""
+        with self.missing["summary"].on_failure("The motifs cannot be shown"):
+            return current_motifs(self.results)
         return None
 
     def audit(self) -> Audit | None:

@@ -1,7 +1,7 @@
 """Small pictures of keypoints and of the channels of a sensor, as data URIs of SVG."""
 
 import base64
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from html import escape
 
 import numpy as np
@@ -25,6 +25,25 @@ def stretch(sketch: Sketch, start: float, end: float, count: int = 4) -> list[st
     corner_2, size_2 = sketch.box(1, shown)
     points_TP2 = (sketch.values_NPD[shown] - corner_2) / size_2 * side
     return [_picture(side, side, _skeleton(sketch, points_P2)) for points_P2 in points_TP2]
+
+
+def stacked_skeletons(sketch: Sketch, rows: Sequence[int], aspect: float) -> str:
+    """Return one picture with a frame for each sample, one below the other. All show the same place.
+
+    Args:
+        sketch: the keypoints of a recording.
+        rows: the numbers of the samples.
+        aspect: the ratio of a frame's width to its height.
+    """
+    width = _WIDTH / 2
+    height = width / aspect
+    corner_2, size_2 = sketch.box(aspect, rows)
+    frames = []
+    for number, row in enumerate(rows):
+        drawing = "".join(_skeleton(sketch, (sketch.values_NPD[row] - corner_2) / size_2[0] * width))
+        # An inner svg clips its content, so that no point reaches into the next frame.
+        frames.append(f'<svg y="{number * height:.1f}" height="{height:.1f}">{drawing}</svg>')
+    return _picture(width, len(rows) * height, frames)
 
 
 def curves(sketch: Sketch, rows: range) -> str:

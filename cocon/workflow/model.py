@@ -9,6 +9,7 @@ from cocon.workflow.encoders import check_training
 from cocon.workflow.evaluated import cells_of, features_read, joined_views
 from cocon.workflow.evaluation import classifier_keys, features_of_all
 from cocon.workflow.jobs import Job, changed_keys
+from cocon.workflow.motifs import motif_files
 from cocon.workflow.project import Project
 
 
@@ -41,6 +42,9 @@ def model(project: Project, dataset: str) -> Job:
     table = {key: keys[key] for key in ("columns", "unmarked") if untrimmed and key in keys}
     mirror = mirror_settings(recipe, views)
     protocols = {name: evaluation.section(name) for name in ("linear", "retrieval")}
+    motifs = motif_files(project, dataset)
+    # When the labels are taken away again, no input is newer, and yet the motifs become the classes.
+    kind_of_classes = {"classes": "motifs" if motifs else "labels"} if "motifs" in keys else {}
     return project.job(
         f"{paths.dataset(dataset)}/model",
         f"model of {dataset}",
@@ -51,7 +55,7 @@ def model(project: Project, dataset: str) -> Job:
             "features": list(features.values()),
             "summary": summary,
             "metrics": probes,
-            "events": timelines,
+            "events": timelines or motifs,
         },
         {
             "version": STAGES["model"],
@@ -61,6 +65,7 @@ def model(project: Project, dataset: str) -> Job:
             "evaluation": fusion | {name: protocol_settings(section) for name, section in protocols.items()},
             **clip_settings(recipe.clip, trained, without={"predicted_blocks"}),
             **mirror,
+            **kind_of_classes,
         },
         frozen=[view for view in views if view not in trained],
         features=[f"{view}={file}" for view, file in features.items()],
@@ -68,6 +73,7 @@ def model(project: Project, dataset: str) -> Job:
         summary=summary,
         metrics=probes,
         events=timelines,
+        motifs=motifs,
         settings={"clip": changed_keys(recipe.clip), **fusion, **mirror, **sample}
         | ({"table": table} if table else {})
         | ({"observed": keys["observed"]} if "observed" in keys else {})
@@ -94,8 +100,16 @@ def target(project: Project, dataset: str) -> list[str]:
     splits = project.lists.splits(dataset)[:1] if uses_unlabelled(config.datasets[dataset]) else ()
     instants = [paths.instants(dataset, view) for view in events.views_of_steps(config, dataset)]
     for_labels = (
-        [*instants, paths.event_table(dataset)] if instants else features_read(paths, dataset, splits)
+        [*instants, paths.event_table(dataset), paths.manifest(dataset)]
+        if instants
+        else features_read(paths, dataset, splits)
     )
     timelines = events.evaluated(project, dataset)
     summary = [paths.summary(dataset)] if timelines else []
-    return [f"{paths.dataset(dataset)}/model", *for_labels, *timelines, *summary]
+    return [
+        f"{paths.dataset(dataset)}/model",
+        *for_labels,
+        *timelines,
+        *summary,
+        *motif_files(project, dataset),
+    ]

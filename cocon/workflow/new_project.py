@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -15,10 +15,10 @@ from cocon.config.schema import Columns, Config, FolderDataset, Recipe
 from cocon.config.schema.datasets import ONLY_FOR_RECORDINGS, ObservedView
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import TRAIN, Video
-from cocon.datasets.own.folder_table import table_from_folder, table_from_videos
+from cocon.datasets.own.folder_table import FolderTable, table_from_folder, table_from_videos
 from cocon.datasets.own.unlabelled import has_report
 from cocon.datasets.own.untrimmed.observed import with_own_files
-from cocon.datasets.own.untrimmed.rows import has_times
+from cocon.datasets.own.untrimmed.rows import has_times, read_table
 from cocon.datasets.own.untrimmed.time_step import TimeStep
 from cocon.datasets.registry import Listing, listing_of
 from cocon.errors import ConfigError
@@ -26,8 +26,10 @@ from cocon.files import write_text
 from cocon.files.hub import check_available
 from cocon.machine.gpu import find_gpus
 from cocon.registry.protocols import STEP
+from cocon.signals.matching import signal_files
 from cocon.text.words import counted
 from cocon.workflow.compat.choices import former_choice
+from cocon.workflow.motifs import USUAL_MOTIFS, motifs_to_find
 from cocon.workflow.new_settings import NewSettings
 from cocon.workflow.observed import OF_SIGNALS, holds_signals, name_of_view
 from cocon.workflow.recipe_choice import (
@@ -58,6 +60,7 @@ def start_project(
     subjects: Subjects | None = None,
     download: bool = True,
     views: GivenViews | None = None,
+    motifs: int | None = None,
 ) -> list[str]:
     """Write the settings of a new data set and, unless the user has one, the table of its videos.
 
@@ -77,6 +80,8 @@ def start_project(
         subjects: what the videos show; None decides by a few frames.
         download: whether networks may be downloaded or looked up online.
         views: tracks and sensors beside the videos. A folder without videos may hold such files itself.
+        motifs: the number of motifs to find. If it is given, the videos are recordings however short they
+            are, and subfolders are no classes.
 
     Returns:
         The targets to make (see :func:`targets_of`), or an empty list if existing settings were kept.
@@ -111,19 +116,23 @@ def start_project(
     if writes_settings:
         chooser.check_recipe()
         if is_signals:
-            chooser.choose_signals(views)
+            chooser.choose_signals(views, wants_motifs=bool(motifs))
+        elif motifs:
+            chooser.choose_recordings(views, "you have asked for motifs")
         else:
             existing_table = None if writes_table else table
             chooser.choose_listing(views, existing_table, user_gave_table, isinstance(videos, Path))
+        if not is_signals:
             chooser.choose_pretrained_models(published_models, overwrite)
     if writes_table:
-        generated_table = generated_table or table_from_folder(folder, by_content=True)
+        generated_table = generated_table or _generate_table(folder, with_classes=not motifs)
         generated_table.write(generated_path)
         tell(generated_table.describe(generated_path))
     if not writes_settings:
         return []
 
     listing = listing_of(new.section)
+    chooser.choose_motifs(listing, motifs)
     chooser.choose_training(listing, subjects, user_named_recipe=bool(recipe))
     targets = targets_of(name, new.section, listing)
     description = _describe(new)
@@ -142,9 +151,33 @@ def targets_of(name: str, section: FolderDataset, listing: Listing) -> list[str]
         section: its settings.
         listing: its videos and events.
     """
-    if listing.has_events or has_report(section, listing.videos):
+    if listing.has_events or motifs_to_find(section, listing) or has_report(section, listing.videos):
         return [f"eval_{name}", f"model_{name}"]
     return [f"model_{name}"]
+
+
+def check_motifs_possible(name: str, section: FolderDataset, listing: Listing) -> None:
+    """Raise ConfigError unless a data set has recordings without events, as ``--motifs`` needs.
+
+    Args:
+        name: the name of the data set.
+        section: its settings.
+        listing: its videos and events.
+    """
+    hint = "leave out --motifs, or work in another folder and without a table"
+    if not section.untrimmed:
+        raise ConfigError(f"--motifs is for recordings, and {name} is a data set of clips", hint)
+    if listing.has_events:
+        raise ConfigError(f"--motifs is for recordings without labels, and {section.table} has some", hint)
+
+
+def _generate_table(folder: Path, with_classes: bool) -> FolderTable:
+    """Return the table of a folder's videos, with its subfolders as the classes or without any label."""
+    table = table_from_folder(folder, by_content=with_classes)
+    if with_classes:
+        return table
+    rows = tuple(replace(row, label="", split=TRAIN) for row in table.rows)
+    return replace(table, rows=rows, labels=(), without_test=())
 
 
 def _first_keys(recipe: str | None, columns: Mapping[str, Any] | None, is_signals: bool) -> dict[str, Any]:
@@ -195,16 +228,29 @@ class _Chooser:
             known = ", ".join(self.config.recipes)
             raise ConfigError(f"there is no recipe '{self.new.recipe}'", f"there are: {known}")
 
-    def choose_signals(self, views: GivenViews) -> None:
-        """Take the folder's tracks or sensor files as the recordings."""
+    def choose_signals(self, views: GivenViews, wants_motifs: bool) -> None:
+        """Take the folder's tracks or sensors as the recordings; raises ConfigError if they are clips."""
         new = self.new
         reason = "The folder has no videos, so its tracks or channels are the recordings."
         observed = views.on_top_of({name_of_view(new.folder): ObservedView()})
         new.choose_for_dataset(reason, untrimmed=True, observed=observed)
-        with with_own_files(new.section):
-            if has_times(new.section):
-                return
-        raise ConfigError(ONLY_FOR_RECORDINGS, "give --table a file with the columns video,start,end,label")
+        hint = "give --table a file with the columns video,start,end,label"
+        if new.section.table:
+            with with_own_files(new.section):
+                # A table without any label may still name the groups.
+                if not has_times(new.section) and any(row.label for row in read_table(new.section).rows):
+                    raise ConfigError(ONLY_FOR_RECORDINGS, hint)
+        elif not wants_motifs and len({path.parent for path in signal_files(new.folder)}) > 1:
+            hint += f"; or, if the subfolders are no classes, add --motifs {USUAL_MOTIFS}"
+            raise ConfigError(ONLY_FOR_RECORDINGS, hint)
+
+    def choose_recordings(self, views: GivenViews, cause: str) -> None:
+        """Take the videos as whole recordings, with these tracks and sensors; ``cause`` is a clause."""
+        reason = f"The videos are stored whole, as recordings, since {cause}."
+        self.new.choose_for_dataset(reason, untrimmed=True)
+        if views:
+            reason = "You have given these tracks or sensors."
+            self.new.choose_for_dataset(reason, observed=views.on_top_of({}))
 
     def choose_listing(
         self, views: GivenViews, table: Path | None, user_gave_table: bool, user_gave_folder: bool
@@ -221,11 +267,7 @@ class _Chooser:
         uses_whole_folder = user_gave_folder and is_chosen("use_unlabelled", self.results)
         section = new.section.model_copy(update={"table": table})
         if uses_whole_folder and (sign := sign_of_recordings(section)):
-            reason = f"The videos are stored whole, as recordings, since {sign}."
-            new.choose_for_dataset(reason, untrimmed=True)
-            if views:
-                reason = "You have given these tracks or sensors."
-                new.choose_for_dataset(reason, observed=views.on_top_of({}))
+            self.choose_recordings(views, sign)
             return
         if views:
             raise ConfigError(ONLY_FOR_RECORDINGS)
@@ -252,6 +294,16 @@ class _Chooser:
         self.new.choose_for_dataset(reason, published_models=list(models))
         if self.download and not overwrite:
             check_available(models)
+
+    def choose_motifs(self, listing: Listing, count: int | None) -> None:
+        """Let recordings without events get motifs: as many as the user asks for, or the usual number."""
+        if count:
+            check_motifs_possible(self.new.name, self.new.section, listing)
+        elif listing.untrimmed and not listing.has_events and is_chosen("motifs", self.results):
+            count = USUAL_MOTIFS
+        if count:
+            reason = "Until a table has events, the model finds this many recurring behaviours by itself."
+            self.new.choose_for_dataset(reason, motifs=count)
 
     def choose_training(self, listing: Listing, subjects: Subjects | None, user_named_recipe: bool) -> None:
         """Choose all that depends on the listed videos: recipe, views, shards, time step and batches.

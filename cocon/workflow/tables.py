@@ -7,6 +7,7 @@ from typing import Any
 
 from cocon.config.keys_read import protocol_settings, shown_in_report
 from cocon.datasets.own.unlabelled import has_classes, why_no_accuracy
+from cocon.evaluation.motifs.result import NO_ACCURACY
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import PHOTOGRAPH
 from cocon.versions import STAGES
@@ -14,6 +15,7 @@ from cocon.workflow import events
 from cocon.workflow.encoders import check_training
 from cocon.workflow.evaluated import Cell, cells_of, cells_of_paper, joined_views, setting_of
 from cocon.workflow.jobs import Job, changed_keys
+from cocon.workflow.motifs import motif_files
 from cocon.workflow.project import Project
 
 
@@ -54,6 +56,9 @@ def audit(project: Project, dataset: str) -> Job:
 
 def summary(project: Project, dataset: str) -> Job:
     """All metrics of a data set, and the setting in which published figures can be compared with them."""
+    if motif_files(project, dataset):
+        job = _summary(project, project.paths.summary(dataset), dataset, [], no_accuracy=NO_ACCURACY)
+        return replace(job, inputs={**job.inputs, "audit": []})
     project.lists.check_labels(dataset)
     cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
     more: dict[str, Any] = {"seen": project.lists.seen(dataset), "encoders": project.paths.trainings(dataset)}
@@ -115,7 +120,7 @@ def page(project: Project, dataset: str) -> Job:
             "manifest": paths.manifest(dataset),
             "summary": paths.summary(dataset),
             "audit": _audited(project, dataset),
-            "events": events.evaluated(project, dataset),
+            "events": _timelines(project, dataset),
             "shards": paths.all_shards(dataset),
             "truth": paths.truth_figures(dataset),
         },
@@ -129,9 +134,16 @@ def page(project: Project, dataset: str) -> Job:
     )
 
 
+def _timelines(project: Project, dataset: str) -> list[str]:
+    """Return the evaluation of timelines, or the motifs and the table that shows that there is no event."""
+    if motifs := motif_files(project, dataset):
+        return [*motifs, project.paths.event_table(dataset)]
+    return events.evaluated(project, dataset)
+
+
 def target(project: Project, dataset: str) -> list[str]:
     """What ``eval_<dataset>`` is for."""
     cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
     check_training(project, dataset, {cell.pretraining for cell in cells})
     report = f"{project.paths.dataset(dataset)}/report.html"
-    return [report, project.paths.summary(dataset), *events.evaluated(project, dataset)]
+    return [report, project.paths.summary(dataset), *_timelines(project, dataset)]

@@ -6,7 +6,7 @@ from typing import Any
 
 from cocon.config import flat
 from cocon.config.reading import read_file
-from cocon.config.schema import Recipe
+from cocon.config.schema import Config, FolderDataset, Recipe
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.untrimmed.listing import Untrimmed
 from cocon.datasets.own.untrimmed.time_step import TimeStep, frame_seconds, time_step_of
@@ -43,6 +43,28 @@ def step_for(listed: Untrimmed | None, stored: Path | None, name: str) -> TimeSt
     keys = flat(read_file(stored, str(stored))[0] or {})
     recipe = f"recipes.{keys.get(f'datasets.{name}.recipe')}"
     return TimeStep(float(keys.get(f"{recipe}.evaluation.time_step", STEP)), "the stored frames have it")
+
+
+def finer_step_keys(config: Config, name: str, listed: Untrimmed) -> dict[str, Any]:
+    """Return the changes of its recipe that a project needs for its first labels, if they are too quick.
+
+    There are none unless the project was begun without labels, and nobody has chosen its time step since.
+
+    Args:
+        config: the configuration.
+        name: the name of the data set.
+        listed: its recordings, with the labels.
+    """
+    section = config.datasets[name]
+    recipe = config.recipe_of(name, kept_defaults=False)
+    if not (isinstance(section, FolderDataset) and section.motifs):
+        return {}
+    seconds = needed_step(listed).seconds
+    if seconds >= STEP or "time_step" in recipe.evaluation.model_fields_set:
+        return {}
+    if section.in_place_of_videos:
+        return {"evaluation": {"time_step": seconds}}
+    return keys_of_step(recipe, seconds)
 
 
 def keys_of_step(recipe: Recipe, seconds: float) -> dict[str, Any]:

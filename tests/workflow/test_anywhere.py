@@ -1,5 +1,6 @@
 """Without a clone, installed from a wheel: ``cocon run`` on videos, and the small installation."""
 
+import csv
 import itertools
 import os
 import re
@@ -16,9 +17,12 @@ import yaml
 from packaging.requirements import Requirement
 
 from cocon.cli import main
+from cocon.files import write_csv
 from cocon.renderer.clip import write_video
 from tests.releases.archives import unpacked
 from tests.tiny import RECIPE
+from tests.workflow import test_observed
+from tests.workflow.test_events import film
 
 #: what a wheel is made of
 SOURCES = ("cocon", "view_extractors", "config", "workflow", "profiles")
@@ -132,10 +136,83 @@ def test_from_a_folder_of_videos_to_the_report(installed: Path, tmp_path: Path) 
     assert f"report: {report}\n" in second
 
 
-def test_the_small_installation_draws_a_timeline_and_says_how_to_train(wheel: Path, tmp_path: Path) -> None:
-    packages, programs = install(wheel, tmp_path / "small"), tmp_path / "small" / "bin"
+@pytest.fixture(scope="module")
+def programs(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The programs of the small installation, which only predicts."""
+    environment = tmp_path_factory.mktemp("small")
+    packages = install(wheel, environment)
     link_requirements(metadata.PathDistribution(next(packages.glob("cocon-*"))), packages, "predict")
     assert not {"torch", "snakemake"} & set(os.listdir(packages))
+    return environment / "bin"
+
+
+def read_rows(table: str) -> list[dict[str, str]]:
+    return list(csv.DictReader(Path(table).read_text(encoding="utf-8-sig").splitlines()))
+
+
+def mark_excerpts(starts: list[int], count: int) -> None:
+    """Answer the first rows of next.csv in labels.csv. The subject shakes for 3 s from each of the starts."""
+    rows = read_rows("next.csv")
+    for excerpt in rows[:count]:
+        excerpt["label"] = "none of the classes"
+        for onset in starts:
+            start = max(onset, float(excerpt["start"]))
+            end = min(onset + 3, float(excerpt["end"]))
+            if start < end:
+                rows.append(excerpt | {"start": str(start), "end": str(end), "label": "shake"})
+    write_csv(Path("labels.csv"), rows, list(rows[0]))
+
+
+@pytest.mark.e2e
+@pytest.mark.parametrize("kind", ["videos", "tracks"])
+def test_from_no_labels_over_motifs_to_a_model_of_marked_excerpts(
+    kind: str, installed: Path, programs: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def cocon(arguments: str, installation: Path = installed) -> str:
+        return ended(installation / "cocon", *arguments.split(), folder=tmp_path)
+
+    def seconds_by_class() -> dict[str, float]:
+        cocon("predict new --model results/rec/model --timeline --summary bouts.csv", programs)
+        return {row["label"]: float(row["total_duration"]) for row in read_rows("bouts.csv")}
+
+    def costly_files() -> dict[Path, int]:
+        patterns = ("shards/*/*.h5", "pretrain/*/*.safetensors", "instants/*.npz")
+        return {path: path.stat().st_mtime_ns for pattern in patterns for path in results.glob(pattern)}
+
+    monkeypatch.chdir(tmp_path)
+    Path("short.yaml").write_text(test_observed.SETTINGS.replace("[cmc]", "[stage1]"))
+    results = Path("results/rec")
+    starts = [4, 13, 20, 30, 37]
+    for seed, name in enumerate(["rec/a", "rec/b", "rec/c", "new/d"]):
+        Path(name).parent.mkdir(exist_ok=True)
+        if kind == "videos":
+            film(f"{name}.mp4", 44, dict.fromkeys(starts, "jump"), seed)
+        else:
+            test_observed.write_tracks(f"{name}.csv", starts, seconds=44)
+
+    rate = "--rate 20" if kind == "tracks" else ""
+    said = cocon(f"run rec/ {rate} --configfile short.yaml")
+    assert "motifs in 2 min 12 s of 3 recordings" in said
+    assert "cocon suggest results/rec --output label.html" in said
+    report = (results / "report.html").read_text()
+    assert 'alt="An example of motif_02"' in report
+    assert 'class="missing"' not in report
+    assert "Frame accuracy" not in report
+    seconds = seconds_by_class()
+    assert sum(seconds[label] for label in seconds if label.startswith("motif_")) == pytest.approx(44, abs=1)
+
+    before = costly_files()
+    cocon("suggest results/rec -n 16 --output next.csv")
+    mark_excerpts(starts, 16)
+    cocon("run rec/ --table labels.csv --configfile short.yaml")
+    assert costly_files() == before
+    assert "motif_01" not in (results / "report.html").read_text()
+    assert seconds_by_class()["shake"] == pytest.approx(15, abs=3)
+
+
+def test_the_small_installation_draws_a_timeline_and_says_how_to_train(
+    programs: Path, tmp_path: Path
+) -> None:
     project = unpacked("0.7.0", tmp_path / "project")
     assert main(["model", "--output", str(project / "results" / "rec")]) == 0
 

@@ -8,6 +8,7 @@ import os
 
 from cocon.config.schema.jobs import GpuJob
 from cocon.machine.host import code_for_others
+from cocon.evaluation.motifs.result import MOTIFS
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS
 from cocon.registry.protocols import FEATURES, FRAMES, STEPS
 from cocon.registry.views import ENSEMBLES, SKELETON
@@ -18,6 +19,7 @@ from cocon.wiring.session import Session
 from cocon.wiring.targets import inputs_by_target
 from cocon.workflow import ablations, encoders, evaluation, extraction, model, observed, tables
 from cocon.workflow import events as event_jobs
+from cocon.workflow import motifs as motif_jobs
 from cocon.workflow import wildcards as values
 from cocon.workflow.jobs import cli_options
 from cocon.workflow.resources import scaled_by_videos

@@ -143,3 +143,25 @@ rule events:
     shell:
         "cocon events --table {input.table:q} {params.options:q} --threads {threads} --output {params.folder:q}"
         " > {log:q} 2>&1 && {params.record}"
+
+
+rule motifs:
+    input:
+        unpack(inputs(motif_jobs.motifs, reads=["instants"])),
+    output:
+        f"{RESULTS}/{{dataset}}/{MOTIFS}",
+    log:
+        f"{RESULTS}/{{dataset}}/logs/motifs.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/motifs.tsv"
+    conda:
+        snakemake_environment
+    resources:
+        **growing(mem_mb=4000, runtime=60),
+        disk_mb=DISK_MB,
+    params:
+        **parameters(motif_jobs.motifs),
+    message:
+        "Finding the motifs of {wildcards.dataset}"
+    shell:
+        "cocon motifs {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"

@@ -24,6 +24,7 @@ _CHOSEN_SINCE = {
     "mask": "0.8.0",
     "time_step": "0.8.0",
     "crops": "0.9.0",
+    "motifs": "0.10.0",
     "backends": "0.10.0",
 }
 

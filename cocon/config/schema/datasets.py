@@ -16,6 +16,8 @@ from cocon.registry.views import REGISTRY
 FIRST_VALIDATION_SUBJECT = 501
 #: values of pretrain_split that are no split: see _Dataset.pretrained_on
 EACH, COMMON, ALL = "each", "common", "all"
+#: The names of motifs have two digits, so that they sort by their number.
+MOST_MOTIFS = 99
 ONLY_FOR_RECORDINGS = "tracks and sensors are for recordings with a table of events, and not for clips"
 
 
@@ -322,6 +324,12 @@ class FolderDataset(_Dataset):
         description="keypoint tracks or sensors of untrimmed recordings, as `--view` sets them: "
         "{gyro: {files: gyro, rate: 50, training_only: false}}",
     )
+    motifs: int | None = Field(
+        None,
+        ge=2,
+        le=MOST_MOTIFS,
+        description="number of recurring behaviours that are found while the table has no event; null: none",
+    )
     max_hours: float = Field(
         10,
         gt=0,
@@ -371,7 +379,7 @@ class FolderDataset(_Dataset):
     @property
     def idle(self) -> dict[str, str]:
         """Also the keys of recordings in a data set of clips, and the other way round."""
-        keys = ("from_picture",) if self.untrimmed else ("unmarked", "max_hours")
+        keys = ("from_picture",) if self.untrimmed else ("unmarked", "motifs", "max_hours")
         return super().idle | dict.fromkeys(keys, f"untrimmed is {str(self.untrimmed).lower()}")
 
 

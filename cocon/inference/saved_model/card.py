@@ -6,6 +6,7 @@ from statistics import mean
 
 from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of, followed
 from cocon.evaluation.metrics import TRADEOFFS, Result
+from cocon.evaluation.motifs.result import NO_ACCURACY, Motifs
 from cocon.evaluation.summary import Summary, seen_sentence
 from cocon.evaluation.timelines.result import Evaluation
 from cocon.evaluation.timelines.summary import (
@@ -37,6 +38,7 @@ def model_card(
     summary: Summary | None,
     fast: Sequence[str] = (),
     timelines: Evaluation | None = None,
+    motifs: Motifs | None = None,
 ) -> str:
     """The text of ``README.md``.
 
@@ -47,6 +49,7 @@ def model_card(
         summary: of the evaluation, if there was one.
         fast: the views of its fast classifier, if it has one.
         timelines: the same of a model of untrimmed recordings.
+        motifs: what a model of recordings without labels has found.
     """
     labels = labels_used([info.network for info in encoders], [info.extra for info in encoders])
     own = f"trained here ({config.pretraining}) {labels}"
@@ -75,18 +78,25 @@ def model_card(
                 f" Their labels are those of your table; {count:,} more were labelled by the model itself."
             )
         use = 'cocon.load("model").predict("new/")  # or: cocon predict new/ --model model'
-    if timelines:
+    marks_events = bool(timelines or motifs)
+    if marks_events:
         purpose = f"It marks in recordings when these happen: {', '.join(map(_text, config.classes))}."
         use = 'cocon.load("model").timeline("new.mp4")  # or: cocon predict new/ --model model --timeline'
-    if timelines and config.needed:
+    if marks_events and config.needed:
         folders = {name: f"new_{name}/" for name, view in config.observed.items() if view.role == "view"}
         use = f'cocon.load("model").annotate("new/", timeline=True{f", views={folders}" if folders else ""})'
     shares = (
         "The shares are those of search and of whole clips."
-        if timelines
+        if marks_events
         else "A view without a share is not extracted."
     )
-    of_clips = f"## Accuracy on held-out videos\n\n{_accuracy(config, summary, own)}"
+    results = ""
+    if timelines:
+        results = _timelines(timelines)
+    elif motifs:
+        results = _motifs(motifs)
+    if config.labelled_videos or not marks_events:
+        results += f"## Accuracy on held-out videos\n\n{_accuracy(config, summary, own)}"
     versions = ", ".join(f"{program} {version}" for program, version in config.made_with.items())
     return f"""\
 ---
@@ -103,7 +113,7 @@ import cocon
 {use}
 ```
 
-{_timelines(timelines) if timelines else ""}{of_clips if config.labelled_videos or not timelines else ""}
+{results}
 {_speed(config, weights, fast)}
 ## Views
 
@@ -122,14 +132,21 @@ first use and compared with their hash. Nothing in this folder is executed. Made
 """
 
 
+def _table(rows: Sequence[Sequence[str]]) -> str:
+    """Return a Markdown table, whose headings are the first row."""
+    headings, *body = rows
+    lines = [headings, ["---"] * len(headings), *body]
+    return "\n".join(f"| {' | '.join(map(_text, cells))} |" for cells in lines)
+
+
+def _motifs(motifs: Motifs) -> str:
+    """Return the section of a model whose classes are motifs."""
+    paragraphs = ["## Motifs", f"{motifs.headline()}. {NO_ACCURACY}", _table(motifs.table())]
+    return "\n\n".join([*paragraphs, *map(_text, motifs.warnings)]) + "\n"
+
+
 def _timelines(evaluation: Evaluation) -> str:
-    """The section of a model of recordings; the rest of the card is about whole clips and search."""
-
-    def table(rows: Sequence[Sequence[str]]) -> str:
-        return "\n".join(
-            f"| {' | '.join(map(_text, row))} |" for row in [rows[0], ["---"] * len(rows[0]), *rows[1:]]
-        )
-
+    """Return the section of a model of recordings; the rest of the card is about whole clips and search."""
     classifiers = {"Timelines use": evaluation.delivered, "With `--fast` they use": evaluation.fast}
     views = [
         f"{name} {_text(', '.join(each.views))}: about {each.cost:.2f} s of a core per second of video."
@@ -140,7 +157,7 @@ def _timelines(evaluation: Evaluation) -> str:
         f"## Timelines of held-out time\n\n{held_out_in_words(evaluation)}. {caveat(evaluation)}".rstrip()
         + "\n\n"
         + "".join(
-            f"{table(rows)}\n\n"
+            f"{_table(rows)}\n\n"
             for rows in (overview(evaluation), *class_tables(evaluation.delivered.figures))
         )
         + f"{' '.join(views)} "

@@ -19,6 +19,7 @@ from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import CheckpointError, DatasetError
 from cocon.evaluation.fusion import fit_classifier, fit_similarity
+from cocon.evaluation.motifs.result import Motifs, read_motifs
 from cocon.evaluation.summary import read_results, read_summary
 from cocon.evaluation.timelines.result import Evaluation, read_evaluation
 from cocon.export.write import replaced_folder
@@ -78,6 +79,7 @@ def write_model(
     machine: Machine | None = None,
     events: Path | None = None,
     metrics: Sequence[Path] = (),
+    motifs: Path | None = None,
 ) -> ModelConfig:
     """Fit a model and write its folder.
 
@@ -99,6 +101,7 @@ def write_model(
         machine: device and threads, for features that are computed.
         events: the evaluation of timelines. The model takes its classes, and the classifiers beside it.
         metrics: files with a row of accuracies each, where there is no summary.
+        motifs: the file of motifs, in the place of ``events``. They become the classes.
 
     Raises:
         CoConError: an input is missing or does not belong to the others, or ``output`` is something else.
@@ -108,8 +111,10 @@ def write_model(
     if len(made_of.views) == 1:  # it is evaluated by its own protocol, not by an ensemble
         settings = settings.model_copy(update={"ensemble_views": "all"})
     timelines = read_evaluation(events) if events else None
-    examples = _examples(manifest, made_of, split, settings, timelines)
-    kept = output.with_name(f".{output.name}.features") if timelines and not examples.labelled else None
+    found_motifs = read_motifs(motifs) if motifs else None
+    step_result = timelines or found_motifs  # either comes with a classifier of time steps
+    examples = _examples(manifest, made_of, split, settings, step_result)
+    kept = output.with_name(f".{output.name}.features") if step_result and not examples.labelled else None
     tables = _features(made_of, examples, features or {}, kept)
     similarity, classifiers = _fitted(examples, tables, settings, made_of.clip) if tables else (None, {})
     thresholds = {name: examples.threshold_of(each) for name, each in classifiers.items()}
@@ -121,6 +126,8 @@ def write_model(
         if events and timelines:
             for name in (EVENTS, FAST_EVENTS)[: 2 if timelines.fast else 1]:
                 shutil.copyfile(events.with_name(name), folder / name)
+        elif motifs:
+            shutil.copyfile(motifs.with_name(EVENTS), folder / EVENTS)
         if similarity:
             np.savez(folder / SIMILARITY, allow_pickle=False, **similarity.arrays())
         for name, observed in made_of.observed.items():
@@ -128,10 +135,10 @@ def write_model(
         for name, classifier in classifiers.items():
             np.savez(folder / name, allow_pickle=False, **classifier.arrays())
         config = ModelConfig(
-            version=VERSION if timelines or settings.observed else 1,
+            version=VERSION if step_result or settings.observed else 1,
             dataset=dataset_name(manifest),
             pretraining=made_of.pretraining,
-            classes=(timelines or examples).classes,
+            classes=(step_result or examples).classes,
             views=tuple(made_of.views),
             extraction=made_of.extraction,
             clip=made_of.clip,
@@ -143,7 +150,7 @@ def write_model(
             pseudo_labelled_videos=len(in_all(tables, examples.unlabelled)),
             accuracy=[result.row() for result in results if result.task.pretraining == made_of.pretraining],
             timelines=timelines.delivered.figures.model_dump(mode="json") if timelines else {},
-            subject=subject_of(made_of.stored, made_of.clip) if timelines else None,
+            subject=subject_of(made_of.stored, made_of.clip) if step_result else None,
             observed={name: _observed(view) for name, view in settings.observed.items()},
             table=settings.table,
             files={path.name: sha256_of(path) for path in sorted(folder.iterdir())},
@@ -152,8 +159,9 @@ def write_model(
         write_config(folder, config)
         weights = (classifiers.get(CLASSIFIER) or similarity).weights if similarity else {}
         fast = list(classifiers[FAST_CLASSIFIER].weights) if FAST_CLASSIFIER in classifiers else []
-        write_text(folder / CARD, model_card(config, made_of.infos, weights, evaluated, fast, timelines))
-        if timelines and made_of.checkpoints:
+        card = model_card(config, made_of.infos, weights, evaluated, fast, timelines, found_motifs)
+        write_text(folder / CARD, card)
+        if step_result and made_of.checkpoints:
             _add_onnx(folder, config, output.with_name(f".{output.name}.onnx"))
     return config
 
@@ -169,7 +177,7 @@ def _examples(
     made_of: Ingredients,
     split: str | None,
     settings: ModelSettings,
-    timelines: Evaluation | None,
+    timelines: Evaluation | Motifs | None,
 ) -> Examples:
     videos = [video for video in read_manifest(manifest) if made_of.has(video.id)]
     if not videos:

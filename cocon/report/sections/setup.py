@@ -94,11 +94,12 @@ def _data(inputs: Inputs) -> Facts:
     videos, facts = inputs.videos.values(), {"Data set": inputs.title}
     if videos:
         labels, groups = {video.label for video in videos} - {""}, {video.group for video in videos}
-        if inputs.events:  # the manifest lists their chunks and marked ranges
+        if inputs.events or inputs.motifs:  # the manifest lists their chunks and marked ranges
             facts["Recordings"] = f"{len({range_of(video.id)[0] for video in videos}):,}"
         else:
             facts["Videos"] = f"{len(videos):,}"
-        facts["Classes"] = f"{len(inputs.events.classes if inputs.events else labels):,}"
+        if not inputs.motifs:
+            facts["Classes"] = f"{len(inputs.events.classes if inputs.events else labels):,}"
         facts["Groups"] = f"{len(groups):,}" if all(groups) else ""
     frames = [sum(row.frames for row in shards.videos.values()) for shards in inputs.shards.values()]
     return facts | {"Frames per view": f"{max(frames):,}" if any(frames) else ""}

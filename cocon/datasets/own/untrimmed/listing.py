@@ -48,6 +48,7 @@ class Untrimmed:
         summary: one line on what the unmarked time was taken for.
         second_opinions: what further observers say; it is not learned from.
         observed: the files of tracks and sensors, by the name of their view.
+        groups: the group of each recording to which the table gives one.
     """
 
     ranges: list[Video]
@@ -58,6 +59,7 @@ class Untrimmed:
     summary: str
     second_opinions: Sequence[SecondOpinion] = ()
     observed: Mapping[str, ObservedFiles] = field(default_factory=dict)
+    groups: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def signal_files(self) -> list[SignalFile]:
@@ -125,7 +127,10 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     )
     listed = [replace(chunk, splits=dict.fromkeys(splits, UNUSED)) for _, chunk in kept]
     summary = describe(settings, recordings, parts, events, seconds[1])
-    return Untrimmed(ranges, listed, stretches, events, seconds, summary, table.second_opinions, observed)
+    groups = {row.id: row.group for row in table.rows if row.group != row.id}
+    return Untrimmed(
+        ranges, listed, stretches, events, seconds, summary, table.second_opinions, observed, groups
+    )
 
 
 def annotated_time(

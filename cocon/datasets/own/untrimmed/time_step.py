@@ -25,6 +25,10 @@ _STEPS = 2.5
 _OF_POINTS = 0.025
 #: fewer short events or pauses may be slips of the hand
 _FEWEST = 3
+#: The durations of annotated time that count as an excerpt, and the gap between rows that does not end it, s.
+_SHORTEST_EXCERPT = 2.0
+_LONGEST_EXCERPT = 15.0
+_CARELESS = 0.051
 #: files whose frame rate is looked up, and their frames that tell
 _FILES, _FRAMES = 5, 24
 
@@ -42,29 +46,55 @@ def time_step_of(events: Sequence[Event], frame: float) -> TimeStep:
     for event in sorted(events):
         of_class[event.label].append(event)
     pauses = {(event.recording, event.start, event.end) for event in of_class.pop(NONE, ())}
-    needed, reason = min(
-        (need for own in of_class.values() for need in _needs(own, pauses)), default=(STEP, "")
-    )
-    seconds = frame * max(1, math.floor(needed / frame + 0.01))
+    edges = _edges_of_excerpts(events)
+    needs = [need for own in of_class.values() for need in _needs(own, pauses, edges)]
+    needed, reason = min(needs, default=(STEP, ""))
     if needed > 0.75 * STEP:
         return TimeStep(STEP, "no class is too quick for it")
+    seconds = frame * max(1, math.floor(needed / frame + 0.01))
     if seconds > 0.75 * STEP:
         return TimeStep(STEP, f"the videos have only {1 / frame:.3g} frames/s, although {reason}")
     return TimeStep(max(round(seconds, 8), 0.001), reason)
 
 
-def _needs(events: Sequence[Event], pauses: set[tuple[str, float, float]]) -> Iterator[tuple[float, str]]:
-    """The steps that the events of one class ask for, s, with the reasons."""
-    label, bouts = events[0].label, [events[0]]
-    for event in events[1:]:  # rows that touch are one event
-        if event.recording == bouts[-1].recording and event.start <= bouts[-1].end + 1e-3:
-            bouts[-1] = bouts[-1]._replace(end=max(event.end, bouts[-1].end))
+def _edges_of_excerpts(events: Sequence[Event]) -> set[tuple[str, float]]:
+    """Return the recording and the time at which each annotated excerpt begins or ends.
+
+    An excerpt is a few seconds of several rows, with unknown time around it. A single row is a whole event.
+    """
+    edges = set()
+    whole_events = {event[:3] for event in events}
+    for run in _joined(sorted(events), _CARELESS):
+        if _SHORTEST_EXCERPT <= run.end - run.start <= _LONGEST_EXCERPT and run[:3] not in whole_events:
+            edges |= {(run.recording, run.start), (run.recording, run.end)}
+    return edges
+
+
+def _joined(events: Sequence[Event], gap: float) -> list[Event]:
+    """Join sorted rows of one recording that overlap, or are at most ``gap`` seconds apart."""
+    joined = list(events[:1])
+    for event in events[1:]:
+        last = joined[-1]
+        if event.recording == last.recording and event.start <= last.end + gap:
+            joined[-1] = last._replace(end=max(event.end, last.end))
         else:
-            bouts.append(event)
+            joined.append(event)
+    return joined
+
+
+def _needs(
+    events: Sequence[Event], pauses: set[tuple[str, float, float]], edges: set[tuple[str, float]]
+) -> Iterator[tuple[float, str]]:
+    """The steps that the events of one class ask for, s, with the reasons."""
+    label = events[0].label
+    bouts = _joined(events, 1e-3)  # rows that touch are one event
     lengths = [bout.end - bout.start for bout in bouts]
     if len(bouts) >= _FEWEST and statistics.median(lengths) == 0:
         yield _OF_POINTS, f"the events of '{label}' are points"
         return
+    for number, bout in enumerate(bouts):
+        if (bout.recording, bout.start) in edges or (bout.recording, bout.end) in edges:
+            lengths[number] = math.inf  # it is cut off, and may have lasted for any time
     between = [b.start - a.end for a, b in pairwise(bouts) if (b.recording, a.end, b.start) in pauses]
     for what, seconds in (("events", lengths), ("pauses", between)):
         if (rank := max(_FEWEST - 1, len(bouts) // 4)) < len(seconds):

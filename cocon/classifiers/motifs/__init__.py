@@ -1,0 +1,1 @@
+"""Clusters the time steps of recordings into motifs: behaviours that recur, found without labels."""

@@ -1,0 +1,33 @@
+"""Find the behaviours that recur in recordings without labels, and fit a classifier of these motifs."""
+
+import argparse
+
+from cocon.commands.arguments import motif_count
+from cocon.commands.ensemble import parse_inputs
+from cocon.config.load import parse_settings
+from cocon.config.schema import FolderDataset
+from cocon.datasets.own.untrimmed.listing import list_untrimmed
+from cocon.evaluation.motifs.discovery import find_motifs, write_motifs
+from cocon.evaluation.motifs.result import format_motifs
+from cocon.features.steps.components import StepFeatures
+from cocon.files import output_file
+from cocon.text.terminal import say
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    add = parser.add_argument
+    add("--instants", nargs="+", required=True, metavar="VIEW=FILE", help="files of `cocon instants`")
+    add("--motifs", type=motif_count, required=True, metavar="K", help="the number of motifs")
+    add("--dataset", metavar="JSON", help="its section of config.yaml, if its table names groups")
+    add("--output", type=output_file, required=True, help="motifs.json; the classifier is written beside it")
+
+
+def run(args: argparse.Namespace) -> None:
+    """Write the motifs and their classifier, and print their table."""
+    files = parse_inputs(args.instants, "--instants")
+    features = {view: StepFeatures.read(file) for view, file in files.items()}
+    groups = list_untrimmed(parse_settings(args.dataset, FolderDataset)).groups if args.dataset else {}
+    motifs, classifier = find_motifs(features, args.motifs, groups)
+    write_motifs(args.output, motifs, classifier)
+    say(format_motifs(motifs))
