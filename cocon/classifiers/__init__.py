@@ -1,1 +1,1 @@
-"""The classifiers that a model delivers: a head for clips, and one for timelines."""
+"""The classifiers of a saved model: one that labels whole clips, and one that labels every time step."""

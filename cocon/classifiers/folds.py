@@ -1,4 +1,4 @@
-"""Folds of whole groups, with each class spread over them; for clips and for recordings."""
+"""Stratified cross-validation folds that keep groups together, for clips and for recordings."""
 
 import warnings
 from collections import Counter
@@ -10,13 +10,13 @@ FOLDS = 5
 
 
 def held_out_rows(labels: Sequence[int] | Sequence[str], groups: Sequence[str]) -> list[np.ndarray]:
-    """The rows that each fold holds out, by scikit-learn's ``StratifiedGroupKFold``.
+    """Return the row indices that each fold holds out, by scikit-learn's ``StratifiedGroupKFold``.
 
-    There are at most :data:`FOLDS`, none is empty, and there is none unless there can be two.
+    There are at most :data:`FOLDS` folds, and none is empty. If two are not possible, the list is empty.
 
     Args:
-        labels: the class of each row: of a clip, or of an event.
-        groups: of each row.
+        labels: the class of each row, which is a clip or an event.
+        groups: the group of each row.
     """
     from sklearn.model_selection import StratifiedGroupKFold  # not at the top: most commands need no extra
 
@@ -24,5 +24,5 @@ def held_out_rows(labels: Sequence[int] | Sequence[str], groups: Sequence[str]) 
     if folds < 2:
         return []
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore", UserWarning)  # of classes in fewer groups than folds
+        warnings.simplefilter("ignore", UserWarning)  # about classes that are in fewer groups than folds
         return [rows for _, rows in StratifiedGroupKFold(folds).split(groups, labels, groups) if len(rows)]

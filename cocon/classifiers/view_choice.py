@@ -1,25 +1,32 @@
-"""The views of the classifier of ``cocon predict --fast``; for clips and for recordings."""
+"""Chooses the views for ``cocon predict --fast``, in models of clips and of recordings."""
 
 from collections.abc import Callable, Mapping
 from typing import TypeVar
 
 ViewsT = TypeVar("ViewsT")
 
-#: its share of the delivered classifier's cost, and the score that it may lose, at most. They say what
-#: "fast" means, and are not tuned.
-_COST, _LOSS = 0.6, 0.1
+# These two define what "fast" means, and are not tuned.
+#: The fast classifier may cost this fraction of the default one.
+_MAX_COST_RATIO = 0.6
+#: Its score may be lower by this much.
+_MAX_LOSS = 0.1
 
 
 def fast_views(
     costs: Mapping[ViewsT, float], delivered: ViewsT, score: Callable[[ViewsT], float]
 ) -> ViewsT | None:
-    """The best of the sets of views that are cheap enough; None if there is none, or it loses too much.
+    """Return the best set of views that is cheap enough, or None if there is none or it loses too much.
 
     Args:
-        costs: of each set and of ``delivered``, see :func:`cocon.classifiers.costs.cost_of`.
-        delivered: the views of the ordinary classifier.
-        score: of a set on held-out groups, from 0 to 1. It is asked only about cheap ones and ``delivered``.
+        costs: the extraction cost of each candidate set, including ``delivered``.
+        delivered: the views of the default classifier.
+        score: returns the cross-validated score of a set, from 0 to 1. It is called only for the cheap sets
+            and for ``delivered``.
     """
-    scores = {views: score(views) for views, cost in costs.items() if cost <= _COST * costs[delivered]}
+    scores = {
+        views: score(views) for views, cost in costs.items() if cost <= _MAX_COST_RATIO * costs[delivered]
+    }
     best = max(scores, key=scores.__getitem__, default=None)
-    return best if best is not None and scores[best] >= score(delivered) - _LOSS else None
+    if best is not None and scores[best] >= score(delivered) - _MAX_LOSS:
+        return best
+    return None

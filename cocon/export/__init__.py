@@ -1,1 +1,1 @@
-"""Exports encoders as self-contained folders; the files of embeddings."""
+"""Exports encoders as self-contained folders, and writes files of embeddings."""

@@ -20,31 +20,34 @@ _LICENCE = "Not stated here. Ask those who trained these weights before you use 
 
 
 def model_card(config: EncoderConfig, results: Sequence[Result], name: str, licence: str) -> str:
-    """The text of ``README.md``.
+    """Return the text of the exported folder's ``README.md``.
 
     Args:
-        config: what was exported.
-        results: accuracies to show.
-        name: of the encoder.
-        licence: of the weights; empty: not decided.
+        config: the description of the exported encoder.
+        results: the accuracies to show.
+        name: the name of the encoder.
+        licence: the licence of the weights, or an empty string if none is stated.
     """
-    views, pooled = list(config.views), _POOLED[config.embedding]
-    blocks, frames, stride = config.clip.blocks, config.clip.frames_per_block, config.clip.stride
+    views = list(config.views)
+    pooled = _POOLED[config.embedding]
+    blocks = config.clip.blocks
+    frames = config.clip.frames_per_block
+    stride = config.clip.stride
     rate = "every frame" if stride == 1 else f"one in {stride} frames"
     if fps := config.views[views[0]].extraction.get("fps"):
         rate = f"{fps / stride:g} frames a second"
     exported = config.views.values()
     labels = labels_used([view.network for view in exported], [view.training for view in exported])
-    front = f"license: {licence}\n" if licence else ""
+    licence_line = f"license: {licence}\n" if licence else ""
     source = f"the view {views[0]}" if len(views) == 1 else f"{len(views)} views: {', '.join(views)}"
-    table = "\n".join(_row(view, of_view, config) for view, of_view in config.views.items())
+    table = "\n".join(_table_row(view, exported_view, config) for view, exported_view in config.views.items())
     versions = ", ".join(f"{program} {version}" for program, version in config.exported_with.items())
     accuracy = f"```\n{format_tables(results)}\n```" if results else "Not stated at the export."
     return f"""\
 ---
 library_name: cocon
 tags: [video, self-supervised, feature-extraction]
-{front}---
+{licence_line}---
 
 # {name}
 
@@ -69,9 +72,9 @@ and L2-normalised. `multi_view` is that of all views, side by side.
 
 ## Training
 
-- {_encoders(config)}
-- Pretraining `{config.pretraining}`: {_method(config.pretraining)}
-- {_run(config)}
+- {_describe_encoders(config)}
+- Pretraining `{config.pretraining}`: {_describe_method(config.pretraining)}
+- {_describe_training(config)}
 - Exported with {versions}
 
 ## Accuracy
@@ -91,63 +94,68 @@ and L2-normalised. `multi_view` is that of all views, side by side.
 """
 
 
-def _method(name: str) -> str:
-    """What a pretraining is, its loss and its source."""
+def _describe_method(name: str) -> str:
+    """Describe a pretraining, with its loss and its source."""
     if name not in PRETRAININGS:
         return "not known to this version"
     pretraining = PRETRAININGS[name]
     parts = [pretraining.description]
     if pretraining.terms:
         loss = ", ".join(TERMS[term].title for term in pretraining.terms)
-        first = "each view with L_cpc, then " if name in PRESETS and pretraining.start == STAGE1 else ""
-        parts.append(f"{first}{loss} ({pretraining.source})")
+        first_stage = "each view with L_cpc, then " if name in PRESETS and pretraining.start == STAGE1 else ""
+        parts.append(f"{first_stage}{loss} ({pretraining.source})")
     return f"{pretraining.title}: {'; '.join(parts)}"
 
 
-def _row(view: str, exported: ExportedView, config: EncoderConfig) -> str:
-    network, extraction = exported.network, exported.extraction
+def _table_row(view: str, exported: ExportedView, config: EncoderConfig) -> str:
+    network = exported.network
+    extraction = exported.extraction
     size = f"{config.model_dump()['clip']['crop'][view]} px of {extraction['short_side']}"
     backend = extraction.get("backend", "decoder")
     return f"| {view} | {network.title}, {network.width} | {network.features} | {size} | {backend} |"
 
 
-def _encoders(config: EncoderConfig) -> str:
+def _describe_encoders(config: EncoderConfig) -> str:
     entries = dict.fromkeys(view.network.encoder for view in config.views.values())
     named = [f"{ENCODERS[name].title} ({ENCODERS[name].source})" for name in entries]
-    return f"Encoder{'s' * (len(named) > 1)}: {'; '.join(named)}"
+    heading = "Encoders" if len(named) > 1 else "Encoder"
+    return f"{heading}: {'; '.join(named)}"
 
 
 def labels_used(networks: Iterable[Network], trainings: Iterable[Mapping[str, Any]]) -> str:
-    """Which labels encoders have seen, from their settings and the metadata of their trainings."""
+    """Return a phrase that says which labels the encoders have seen, to follow the word "learned"."""
     words = "without labels"
     if any(network.weights != "random" for network in networks):
         words = "from weights of rgb that were trained on the labels of Kinetics-400"
     choices = [training.get(key) for training in trainings for key in ("chosen_by", "start_chosen_by")]
-    return words + (", but labels of training videos chose the epoch" * (CHOSEN_BY["probe"] in choices))
+    if CHOSEN_BY["probe"] in choices:
+        words += ", but labels of training videos chose the epoch"
+    return words
 
 
-def _epoch(training: Mapping[str, Any]) -> str:
-    """The epoch of the weights, and how it was chosen."""
-    if "epoch" not in training:
-        return ""
-    of = f" of {training['epochs']}" if "epochs" in training else ""
-    chosen = f", chosen by {training['chosen_by']}" if "chosen_by" in training else ""
-    start = (
-        f", from encoders chosen by {training['start_chosen_by']}" if "start_chosen_by" in training else ""
-    )
-    return f"epoch {training['epoch']}{of}{chosen}{start}"
+def _describe_epoch(training: Mapping[str, Any]) -> str:
+    """Say which epoch the weights are from, and how it was chosen."""
+    text = f"epoch {training['epoch']}"
+    if "epochs" in training:
+        text += f" of {training['epochs']}"
+    if "chosen_by" in training:
+        text += f", chosen by {training['chosen_by']}"
+    if "start_chosen_by" in training:
+        text += f", from encoders chosen by {training['start_chosen_by']}"
+    return text
 
 
-def _run(config: EncoderConfig) -> str:
+def _describe_training(config: EncoderConfig) -> str:
+    """Name the training data, the epoch and the seed, as far as they were recorded."""
     training = next(iter(config.views.values())).training
     data = config.dataset or "not named"
     if "training_videos" in training:
         data += f", {training['training_videos']} videos"
     if "data_fingerprint" in training:
         data += f", fingerprint {training['data_fingerprint']}"
-    run = [
-        words
-        for words in (_epoch(training), f"seed {training['seed']}" if "seed" in training else "")
-        if words
-    ]
+    run = []
+    if "epoch" in training:
+        run.append(_describe_epoch(training))
+    if "seed" in training:
+        run.append(f"seed {training['seed']}")
     return f"Data: {data}; {', '.join(run)}" if run else f"Data: {data}"

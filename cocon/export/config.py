@@ -1,4 +1,4 @@
-"""``config.json`` of an exported encoder: all that its embeddings depend on."""
+"""The schema of an exported encoder's ``config.json``, which lists all that its embeddings depend on."""
 
 from __future__ import annotations
 
@@ -12,11 +12,18 @@ from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.registry.views import VIEWS, view_named
 
-NAME, CARD = "config.json", "README.md"
+NAME = "config.json"
+CARD = "README.md"
 FORMAT: Final = "cocon-encoder"
 VERSION = 1
 FOLDER = FolderFormat(
-    NAME, FORMAT, VERSION, "an", "exported encoder", "run `cocon export` first", "export the encoder again"
+    file=NAME,
+    format=FORMAT,
+    version=VERSION,
+    article="an",
+    noun="exported encoder",
+    origin="run `cocon export` first",
+    again="export the encoder again",
 )
 Pooling = Literal["encoder", "encoder_max", "context"]
 """The choice among the features of ``cocon features`` that an embedding uses."""
@@ -32,15 +39,15 @@ class Normalisation(Section):
 
     @classmethod
     def of(cls, view: str) -> Normalisation:
-        """The normalisation of a view in this version."""
+        """Return the normalisation that this release applies to a view."""
         return cls(mean=VIEWS[view].mean, std=VIEWS[view].std)
 
 
 class ExportedView(Section):
     """One view of the encoder."""
 
-    file: str = Field(description="its weights, safetensors")
-    sha256: str = Field(description="of that file, hexadecimal")
+    file: str = Field(description="the name of the safetensors file with its weights")
+    sha256: str = Field(description="the hexadecimal checksum of that file")
     network: Network
     normalisation: Normalisation
     extraction: dict[str, Any] = Field(description="attribute `parameters` of the shards it was trained on")
@@ -63,14 +70,15 @@ class EncoderConfig(Section):
 
 
 def read_config(folder: Path) -> EncoderConfig:
-    """The configuration of an exported encoder.
+    """Read and check the configuration in the folder of an exported encoder.
 
     Raises:
         CheckpointError: the file is missing, of a later version, or has another normalisation of a view than
             this version.
     """
     folder = Path(folder)
-    path, config = folder / NAME, FOLDER.validated(folder, FOLDER.read(folder), EncoderConfig)
+    path = folder / NAME
+    config = FOLDER.validated(folder, FOLDER.read(folder), EncoderConfig)
     for view, exported in config.views.items():
         if not view_named(view).is_picture or exported.normalisation != Normalisation.of(view):
             raise CheckpointError(

@@ -25,7 +25,7 @@ class Embedder(nn.Module):
         self.aggregator = network.aggregator if pooling == "context" else None
 
     def forward(self, x_BNCKHW: Tensor) -> Tensor:
-        """Features (B, D) of clips of N blocks of K frames, not normalised."""
+        """Return the unnormalised features (B, D) of clips of N blocks of K frames."""
         z_BNDSS = encode_blocks(self.encoder, x_BNCKHW)
         if self.aggregator is not None:
             return aggregate_blocks(self.aggregator, z_BNDSS).mean((2, 3))
@@ -35,9 +35,16 @@ class Embedder(nn.Module):
 def metadata(
     view: str, network: Network, clip: Clip, pooling: Pooling, extraction: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """The metadata in the file of a view's weights: everything else that an embedding depends on.
+    """Return the metadata for a view's file of weights: everything else that an embedding depends on.
 
     It is covered by a checksum, unlike ``config.json``, which users may edit.
+
+    Args:
+        view: the name of the view.
+        network: the settings of its network.
+        clip: the blocks, frames and crops of a window.
+        pooling: which features are the embedding.
+        extraction: the parameters of the shards that it was trained on.
     """
     document = clip.model_dump(mode="json")
     return {

@@ -21,17 +21,17 @@ SUFFIXES = (".h5", ".npz", ".csv")
 
 
 class VideoStatus(NamedTuple):
-    """The status of a video: ok, repaired (what is missing) or skipped (why)."""
+    """A video's status, which is ok, repaired or skipped, and the reason if it is not ok."""
 
     status: str
     reason: str
 
 
 def video_status(shards: Mapping[str, ShardSet], video: str) -> VideoStatus:
-    """The status in the first view in which the video is not ok."""
-    if lacking := [view for view, part in shards.items() if video not in part.videos]:
+    """Return a video's worst status in any view."""
+    if lacking := [view for view, view_shards in shards.items() if video not in view_shards.videos]:
         return VideoStatus("skipped", f"it is in no shard of {lacking[0]}")
-    infos = [part.videos[video] for part in shards.values()]
+    infos = [view_shards.videos[video] for view_shards in shards.values()]
     worst = next((info for info in infos if not info.usable), None)
     worst = worst or next((info for info in infos if info.status != "ok"), infos[0])
     return VideoStatus(worst.status, worst.reason)
@@ -42,9 +42,9 @@ class Embeddings:
     """One row per video, or per window of a video.
 
     Attributes:
-        ids: id of the video of each row, n of them.
-        start: where it begins in the video, float64 (n,), seconds.
-        end: where it ends.
+        ids: the video id of each of the n rows.
+        start: when each row begins in its video, float64 (n,), in seconds.
+        end: when each row ends, in seconds.
         views: L2-normalised embeddings by view, float32 (n, D).
         videos: status by id of every input video, including those without a row.
     """
@@ -62,8 +62,10 @@ class Embeddings:
 
     @property
     def skipped(self) -> dict[str, str]:
-        """Why videos have no row, by id."""
-        return {video: told.reason for video, told in self.videos.items() if told.status == "skipped"}
+        """The reason why each skipped video has no row, by id."""
+        return {
+            video: outcome.reason for video, outcome in self.videos.items() if outcome.status == "skipped"
+        }
 
 
 def check_output(path: Path) -> None:
@@ -105,13 +107,14 @@ def write_embeddings(
     with h5py.File(memory, "w") as file:
         file.attrs["format"] = FORMAT
         for name, array in arrays.items():
-            text = array.dtype.kind == "U"
-            file[name] = np.char.encode(array, "utf-8", "surrogateescape") if text else array
+            is_text = array.dtype.kind == "U"
+            file[name] = np.char.encode(array, "utf-8", "surrogateescape") if is_text else array
     with atomic_path(path) as temporary:
         temporary.write_bytes(memory.getbuffer())
 
 
 def _arrays(embeddings: Embeddings) -> dict[str, np.ndarray]:
+    """Return the named arrays that the HDF5 and npz formats share."""
     arrays = {"ids": np.array(embeddings.ids, np.str_), "start": embeddings.start, "end": embeddings.end}
     arrays |= embeddings.views
     if len(embeddings.views) > 1:
@@ -119,8 +122,8 @@ def _arrays(embeddings: Embeddings) -> dict[str, np.ndarray]:
     statuses = list(embeddings.videos.values())
     return arrays | {
         "video_ids": np.array(list(embeddings.videos), np.str_),
-        "video_status": np.array([told.status for told in statuses], np.str_),
-        "video_reason": np.array([told.reason for told in statuses], np.str_),
+        "video_status": np.array([outcome.status for outcome in statuses], np.str_),
+        "video_reason": np.array([outcome.reason for outcome in statuses], np.str_),
     }
 
 

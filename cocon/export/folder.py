@@ -21,7 +21,7 @@ class FolderFormat:
         file: the name of the JSON file.
         format: the value of its key ``format``.
         version: the highest value of its key ``version`` that this release reads.
-        article: of ``noun``.
+        article: "a" or "an", to go before ``noun``.
         noun: what messages call such a folder.
         origin: the hint that says where to get one.
         again: the hint for a damaged one.
@@ -36,8 +36,9 @@ class FolderFormat:
     again: str
 
     def read(self, folder: Path) -> dict[str, Any]:
-        """The content of the JSON file, if it is of this format and of no later version."""
-        path, what = folder / self.file, f"{self.article} {self.noun}"
+        """Read the JSON file, and check that it has this format and no later version."""
+        path = folder / self.file
+        what = f"{self.article} {self.noun}"
         if not path.is_file():
             fault = f"it has no {self.file}" if folder.is_dir() else "there is no such folder"
             raise CheckpointError(f"{folder} is not {what}: {fault}", self.origin)
@@ -51,7 +52,7 @@ class FolderFormat:
         return document
 
     def validated(self, folder: Path, document: dict[str, Any], schema: type[SchemaT]) -> SchemaT:
-        """What :meth:`read` returned, if this release knows all of its settings."""
+        """Validate the ``document`` that was read from ``folder`` against a pydantic ``schema``."""
         try:
             return schema.model_validate(document)
         except ValidationError as error:
@@ -68,12 +69,14 @@ class FolderFormat:
         """Raise ConfigError unless ``output`` is absent, empty, or such a folder."""
         # Other programs have a config.json as well, and the whole folder is replaced.
         path = output / self.file
-        ours = path.is_file() and f'"format": "{self.format}"'.encode() in path.read_bytes()
-        if output.exists() and not ours and (not output.is_dir() or any(output.iterdir())):
+        if path.is_file() and f'"format": "{self.format}"'.encode() in path.read_bytes():
+            return
+        is_empty_folder = output.is_dir() and not any(output.iterdir())
+        if output.exists() and not is_empty_folder:
             raise ConfigError(
                 f"{output} exists and is not {self.article} {self.noun}", "give another --output"
             )
 
 
-def _too_new(folder: Path, how: str) -> CheckpointError:
-    return CheckpointError(f"{folder} was written by a later release of cocon ({how})", "update cocon")
+def _too_new(folder: Path, detail: str) -> CheckpointError:
+    return CheckpointError(f"{folder} was written by a later release of cocon ({detail})", "update cocon")

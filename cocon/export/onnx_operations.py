@@ -1,6 +1,6 @@
-"""Operations of our encoders that torch's tracing exporter to ONNX lacks or gets wrong, in terms of others.
+"""Replacements for the operations of our encoders that torch's tracing ONNX exporter cannot handle.
 
-Its other exporter needs a further package. Only the first axis, that of the batch, may vary.
+Torch's other exporter would need a further package. Only the batch axis, which is the first, may vary.
 """
 
 import math
@@ -21,31 +21,36 @@ class ExportableOperations(TorchFunctionMode):
         return _REPLACED.get(func, func)(*args, **(kwargs or {}))
 
 
-def _adaptive_avg_pool2d(x_FCHW: Tensor, places: int) -> Tensor:
+def _adaptive_avg_pool2d(x_FCHW: Tensor, cells: int) -> Tensor:
+    """Average the maps on a square grid, even if its side does not divide theirs."""
     for axis in (2, 3):
         size = int(x_FCHW.shape[axis])
-        ends = [(place * size // places, math.ceil((place + 1) * size / places)) for place in range(places)]
-        x_FCHW = torch.stack([x_FCHW.narrow(axis, a, b - a).mean(axis) for a, b in ends], axis)
+        bounds = [(cell * size // cells, math.ceil((cell + 1) * size / cells)) for cell in range(cells)]
+        x_FCHW = torch.stack(
+            [x_FCHW.narrow(axis, start, stop - start).mean(axis) for start, stop in bounds], axis
+        )
     return x_FCHW
 
 
 def _gradient(x: Tensor, dim: int) -> tuple[Tensor]:
+    """Return central differences along an axis, and one-sided ones at its ends."""
     x = x.transpose(0, dim)
     return (torch.cat([x[1:2] - x[:1], (x[2:] - x[:-2]) / 2, x[-1:] - x[-2:-1]]).transpose(0, dim),)
 
 
 def _movedim(x: Tensor, source: int, destination: int) -> Tensor:
-    """The exporter writes a negative axis into the file."""
+    """Move an axis by non-negative indices, because the exporter would write a negative one as it is."""
     return x.movedim(source % x.dim(), destination % x.dim())
 
 
 def _triu_indices(rows: int, columns: int, offset: int, device: torch.device) -> Tensor:
+    """Return the indices of the upper triangle as a constant."""
     indices = np.triu_indices(int(rows), offset, int(columns))
-    return torch.tensor([each.tolist() for each in indices], device=device)
+    return torch.tensor([axis_indices.tolist() for axis_indices in indices], device=device)
 
 
 def _unflatten(x: Tensor, dim: int, sizes: Sequence[int]) -> Tensor:
-    """The exporter takes the size of the batch for a constant."""
+    """Unflatten by reshaping, because the exporter would take the batch size for a constant."""
     return x.reshape(*x.shape[:dim], *sizes, *x.shape[dim:][1:])
 
 

@@ -1,4 +1,4 @@
-"""From the parameters of training shards to the settings that extract new videos in the same way."""
+"""Derives from the parameters of training shards the settings that extract new videos in the same way."""
 
 import json
 import logging
@@ -18,7 +18,7 @@ log = logging.getLogger(__name__)
 
 
 def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
-    """The extraction settings, as JSON, that reproduce shards with these ``parameters``.
+    """Return the extraction settings, as JSON, that reproduce shards with these ``parameters``.
 
     Raises:
         CheckpointError: the parameters have a setting or a later backend version that this program lacks.
@@ -57,6 +57,9 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
         log.warning(
             "the encoder was trained on %s of version %d of %s; new videos are extracted with version %d, "
             "which corrects it. Train and export the encoder again for the same in both",
-            *(view, trained_with, backend or view, version),
+            view,
+            trained_with,
+            backend or view,
+            version,
         )
     return json.dumps(settings.in_use())

@@ -5,7 +5,7 @@ import os
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from cocon.data.clips import crop_size
 from cocon.errors import CheckpointError, ConfigError, ShardError
@@ -24,8 +24,8 @@ from cocon.shards.writer import VERSIONS
 from cocon.training.network_file import EncoderInfo, load_network, to_bytes
 from cocon.training.provenance import provenance
 
-#: metadata of a checkpoint on its training, without the extraction
-_TRAINING = (
+#: The keys of a checkpoint's metadata that describe its training.
+_TRAINING_KEYS = (
     "epoch",
     "epochs",
     "chosen_by",
@@ -35,6 +35,12 @@ _TRAINING = (
     "training_videos",
     "data_fingerprint",
 )
+
+
+class _Checkpoint(NamedTuple):
+    path: Path
+    network: ViewNetwork
+    info: EncoderInfo
 
 
 def export(
@@ -53,29 +59,32 @@ def export(
     Args:
         checkpoints: one encoder per view.
         output: the folder to write; one that an export wrote is replaced.
-        shards: folder with one folder of shards per view, for checkpoints without extraction metadata; for
-            others, to compare.
-        shard_count: shards of a view in ``shards``; None: all that are there.
-        pooling: which features an embedding is.
-        dataset: name of the training data.
-        summary: accuracies for the card.
-        licence: of the weights, chosen by the publisher.
+        shards: a folder with one folder of shards per view. It supplies the extraction settings that a
+            checkpoint lacks, and is compared with those that it has.
+        shard_count: the number of shards per view; None means all that are there.
+        pooling: which features are the embedding.
+        dataset: the name of the training data.
+        summary: a ``summary.json`` with accuracies for the model card.
+        licence: the licence that the publisher has chosen for the weights.
 
     Raises:
         CoConError: a checkpoint is no encoder, two have the same view or do not belong together, how a view
             was extracted is unknown or contradictory, or the output folder is not an export.
     """
     FOLDER.check_replaceable(output)
-    loaded = _load(checkpoints)
-    _, _, first = next(iter(loaded.values()))
+    loaded = _load_checkpoints(checkpoints)
+    first = next(iter(loaded.values())).info
     pretraining = first.pretraining
-    results = _results(summary, pretraining, list(loaded))
+    results = _card_results(summary, pretraining, list(loaded))
     extraction = {
-        view: _extraction(path, info, shards, shard_count) for view, (path, _, info) in loaded.items()
+        view: _extraction_parameters(path, info, shards, shard_count)
+        for view, (path, _, info) in loaded.items()
     }
     crop = {view: crop_size(info.clip, view) for view, (_, _, info) in loaded.items()}
     clip = first.clip.model_copy(update={"crop": crop})
-    followed = _followed(clip.follows, extraction, shards, shard_count) if clip.follows else {}
+    followed = (
+        _followed_view_parameters(clip.follows, extraction, shards, shard_count) if clip.follows else {}
+    )
     with replaced_folder(output) as folder:
         views = {}
         for view, (_, network, info) in loaded.items():
@@ -89,7 +98,7 @@ def export(
                 network=info.network,
                 normalisation=Normalisation.of(view),
                 extraction=extraction[view],
-                training={key: info.extra[key] for key in _TRAINING if key in info.extra},
+                training={key: info.extra[key] for key in _TRAINING_KEYS if key in info.extra},
             )
         config = EncoderConfig(
             pretraining=pretraining,
@@ -106,9 +115,9 @@ def export(
     return config
 
 
-def _load(paths: Sequence[Path]) -> dict[str, tuple[Path, ViewNetwork, EncoderInfo]]:
-    """Path, network and metadata of the checkpoints by view, in the order of the views."""
-    loaded: dict[str, tuple[Path, ViewNetwork, EncoderInfo]] = {}
+def _load_checkpoints(paths: Sequence[Path]) -> dict[str, _Checkpoint]:
+    """Load one checkpoint per view, in the registry's order, and check that they belong together."""
+    loaded: dict[str, _Checkpoint] = {}
     for path in paths:
         network, info = load_network(path)
         if info.view not in VIEWS:
@@ -118,10 +127,10 @@ def _load(paths: Sequence[Path]) -> dict[str, tuple[Path, ViewNetwork, EncoderIn
             )
         if info.view in loaded:
             raise CheckpointError(
-                f"{loaded[info.view][0]} and {path} are both encoders of the view '{info.view}'",
+                f"{loaded[info.view].path} and {path} are both encoders of the view '{info.view}'",
                 "give one per view",
             )
-        loaded[info.view] = (path, network, info)
+        loaded[info.view] = _Checkpoint(path, network, info)
     first_path, _, first = next(iter(loaded.values()))
     for path, _, info in loaded.values():
         if info.pretraining != first.pretraining:
@@ -129,63 +138,70 @@ def _load(paths: Sequence[Path]) -> dict[str, tuple[Path, ViewNetwork, EncoderIn
                 f"{first_path} was pretrained as '{first.pretraining}', {path} as '{info.pretraining}'",
                 "export each pretraining into its own folder",
             )
-        clips = [each.clip.model_dump(mode="json", exclude={"crop"}) for each in (first, info)]
+        clips = [encoder.clip.model_dump(mode="json", exclude={"crop"}) for encoder in (first, info)]
         if different := differences(*clips):
             listed = ", ".join(f"{key} {change}" for key, change in different.items())
             raise CheckpointError(f"{first_path} and {path} were trained on different clips: {listed}")
     return {view: loaded[view] for view in VIEWS if view in loaded}
 
 
-def _extraction(path: Path, info: EncoderInfo, folder: Path | None, count: int | None) -> dict[str, Any]:
-    """The parameters of the shards that an encoder was trained on."""
-    known: dict[str, Any] | None = info.extra.get("extraction")
+def _extraction_parameters(
+    path: Path, info: EncoderInfo, folder: Path | None, count: int | None
+) -> dict[str, Any]:
+    """Return the checked parameters of the shards that an encoder was trained on."""
+    parameters: dict[str, Any] | None = info.extra.get("extraction")
     if folder is not None:
         shards = ShardSet.of_folder(folder / info.view, count)
         if shards.view != info.view:
             raise ShardError(f"the shards in {folder / info.view} hold the view '{shards.view}'")
-        found = common_parameters(shards.shards)
-        known = found if known is None else known
-        different = differences(known, found)
-        if listed := ", ".join(f"{k} {change}" for k, change in different.items() if k not in VERSIONS):
+        shard_parameters = common_parameters(shards.shards)
+        if parameters is None:
+            parameters = shard_parameters
+        different = differences(parameters, shard_parameters)
+        listed = ", ".join(f"{key} {change}" for key, change in different.items() if key not in VERSIONS)
+        if listed:
             raise CheckpointError(
                 f"{path} was not trained on shards like those in {folder / info.view}: {listed}",
                 "leave --shards out: the file records how its views were extracted",
             )
-    if known is None:
+    if parameters is None:
         raise CheckpointError(
             f"{path} does not record how the view '{info.view}' was extracted",
             "pass the folder of the shards it was trained on as --shards",
         )
-    settings_of(info.view, known)
-    crop, short_side = crop_size(info.clip, info.view), int(known["short_side"])
+    settings_of(info.view, parameters)  # raises if this release cannot extract in that way
+    crop = crop_size(info.clip, info.view)
+    short_side = int(parameters["short_side"])
     if crop > short_side:
         raise CheckpointError(
             f"{path} needs crops of {crop} px, but '{info.view}' is extracted with {short_side} px"
         )
-    return known
+    return parameters
 
 
-def _results(summary: Path | None, pretraining: str, views: Sequence[str]) -> list[Result]:
-    """The rows of this pretraining, and those of random encoders to compare with."""
+def _card_results(summary: Path | None, pretraining: str, views: Sequence[str]) -> list[Result]:
+    """Return the summary's results of this pretraining, and those of random encoders for comparison."""
     if summary is None:
         return []
     results = read_summary(summary).results
     kept = []
     for name in dict.fromkeys(["random", pretraining]):
         rows = [result for result in results if result.task.pretraining == name]
-        single = {row.task.view for row in rows} - set(ENSEMBLES)
+        single_views = {row.task.view for row in rows} - set(ENSEMBLES)
         # Only an ensemble of exactly these views says something about them.
-        joined = {ENSEMBLE: single, ENSEMBLE_TRAINED: single & set(VIEWS)}
-        kept += [row for row in rows if row.task.view in views or joined.get(row.task.view) == set(views)]
+        ensemble_views = {ENSEMBLE: single_views, ENSEMBLE_TRAINED: single_views & set(VIEWS)}
+        kept += [
+            row for row in rows if row.task.view in views or ensemble_views.get(row.task.view) == set(views)
+        ]
     if not any(result.task.pretraining == pretraining for result in kept):
         raise ConfigError(f"{summary} has no accuracy of '{pretraining}' for {', '.join(views)}")
     return kept
 
 
-def _followed(
+def _followed_view_parameters(
     view: str, extraction: Mapping[str, dict[str, Any]], folder: Path | None, count: int | None
 ) -> dict[str, Any]:
-    """The parameters of the shards of the view that the crops followed in training."""
+    """Return the extraction parameters of the view that the crops followed in training."""
     if view in extraction:
         return extraction[view]
     if folder is None:
@@ -199,7 +215,7 @@ def _followed(
 
 @contextlib.contextmanager
 def replaced_folder(final: Path) -> Iterator[Path]:
-    """A folder that gets its name when it is complete; it replaces an existing one."""
+    """Yield a temporary folder that replaces ``final`` once the block has finished without an error."""
     final.parent.mkdir(parents=True, exist_ok=True)
     temporary = final.with_name(f".{final.name}.{os.getpid()}.tmp")
     old = final.with_name(f".{final.name}.{os.getpid()}.old")

@@ -1,1 +1,1 @@
-"""The head that labels whole clips."""
+"""The classifier that labels whole clips."""

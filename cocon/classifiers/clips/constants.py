@@ -8,38 +8,38 @@ given. To try another value, compare ``python -m benchmarks.few_labels RESULTS -
 
 # ---- Ridge regression and the weights of the views
 
-#: of ridge regression on rows of length 1. It gains 2.0 and 1.1 over 1, and 0.1 does the same.
+#: Ridge penalty, for rows of length 1. It gains 2.0 and 1.1 over a penalty of 1; 0.1 does as well.
 PENALTY = 0.3
 #: A weight is this power of the accuracy above chance. One number per view cannot overfit as a search would.
 #: It gains 2.2 ± 1.0 and 0 over equal weights.
 WEIGHT_POWER = 3
-#: Over the root of the number of videos, it is added to each accuracy: half the largest standard error.
-#: With suggested labels it gains 3.0 ± 1.0 and 0.9.
+#: This value divided by the square root of the number of videos is added to each view's accuracy, which evens
+#: out the weights. It is half the largest standard error. With suggested labels it gains 3.0 ± 1.0 and 0.9.
 EVENING_OUT = 0.25
-#: Mean cosine of standardised features of appearance above which videos count as filmed in one place. It
-#: gains nothing on these sets. Where rendered rooms tell the class in training alone, retrieval without
-#: it has 72 %, and the skeleton alone 100.
+#: Videos count as filmed in one place if the mean cosine of their standardised appearance exceeds this. It
+#: gains nothing on these sets. But on rendered videos whose room reveals the class only in training,
+#: retrieval without it reaches 72 %, where the skeleton alone reaches 100 %.
 SAME_PLACE = 0.5
 
 # ---- While most videos have no label
 
-#: Times as much evening-out: with a few dozen labels, views win and lose by chance. It gains 0.5 and 0.4.
+#: Multiplies EVENING_OUT, because with a few dozen labels views win and lose by chance. It gains 0.5 and 0.4.
 EVENING_OUT_OF_FEW = 4
 #: Weight of a view that mostly shows the place, as long as labels are too few to tell. It gains 0 and 1.0.
 OF_PLACES = 0.4
 #: Weight of a view that was made to describe what is done, before there is any label. With suggested labels
 #: it gains 1.0 ± 0.7 and nothing.
 OF_ACTIONS = 2.0
-#: Principal components in which suggestions compare videos; the others are mostly what is a video's own. With
-#: all, the labels cover 2 % fewer of JHMDB's classes, and as many of UT-Interaction's.
+#: Suggestions compare videos in this many principal components; the others are mostly peculiar to one video.
+#: With all components, the labels cover 2 % fewer of JHMDB's classes, and as many of UT-Interaction's.
 COMPARED_COMPONENTS = 50
 
 # ---- Self-training
 
-#: rounds of soft labels; the second gains 0.2 and 0.8
+#: Rounds of soft labelling. The second gains 0.2 and 0.8.
 SOFT_ROUNDS = 2
-#: inverse temperature of scores with a deviation of 1; it gains 1.0 and 0.2 over 4
+#: Inverse softmax temperature, for scores with a standard deviation of 1. It gains 1.0 and 0.2 over 4.
 SHARPNESS = 2.0
-#: How firmly the classes of soft labels are held to the expected frequencies. It gains 1.8 and 0.8 over not
-#: at all. With 1, exactly, suggested labels of unequal classes lose 6 ± 1.4 on UT-Interaction.
+#: How firmly soft labels are held to the expected class frequencies, from 0 to 1. It gains 1.8 and 0.8 over
+#: 0. With 1, suggested labels of unequal classes lose 6 ± 1.4 on UT-Interaction.
 FIRMNESS = 0.7

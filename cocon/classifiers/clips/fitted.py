@@ -1,4 +1,7 @@
-"""The fitted ensemble of views as a model stores it: a classifier and a similarity."""
+"""The two fitted ensembles of views that a model stores: a classifier, and a similarity for retrieval.
+
+Axes: N videos, D features of a view, C classes.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -13,7 +16,7 @@ ByView = Mapping[str, np.ndarray]
 
 
 class Probe(NamedTuple):
-    """The share of a view in a classifier, and its linear layer."""
+    """One view's part of a classifier: its weight in the ensemble, its scaler and its linear layer."""
 
     share: float
     scaler: Scaler
@@ -26,11 +29,10 @@ class LinearEnsemble:
     """A linear classifier on the features of several views.
 
     Attributes:
-        probes: by view.
-        joint: True: one softmax of the sum of the views' logits, on features of length 1. False: the
-            weighted mean of a softmax per view.
-        held_out: by id, the probabilities (C,) of training videos from fits without their groups; empty in
-            a loaded classifier.
+        probes: the linear layer of each view.
+        joint: if true, features are scaled to length 1, and one softmax is taken of the summed logits.
+            Otherwise the result is the weighted mean of one softmax per view.
+        held_out: the cross-validated probabilities (C,) of the training videos, by id. They are not stored.
     """
 
     probes: Mapping[str, Probe]
@@ -39,21 +41,22 @@ class LinearEnsemble:
 
     @property
     def weights(self) -> dict[str, float]:
-        """The share of each view that it needs; they add up to 1."""
+        """The weight of each view that the classifier reads. The weights add up to 1."""
         return {view: probe.share for view, probe in self.probes.items()}
 
     def probabilities(self, x: ByView) -> np.ndarray:
-        """The probabilities of the classes, float32 (N, C), from features (N, D) by view."""
+        """Return the class probabilities, float32 (N, C), given the features (N, D) of each view."""
         parts = []
         for view, (share, scaler, weight_DC, bias_C) in self.probes.items():
-            z_ND = scaler.unit(x[view]) if self.joint else scaler.standard(x[view])
-            logits_NC = z_ND @ weight_DC + bias_C
-            parts.append(logits_NC if self.joint else share * softmax(logits_NC))
+            if self.joint:
+                parts.append(scaler.unit(x[view]) @ weight_DC + bias_C)
+            else:
+                parts.append(share * softmax(scaler.standard(x[view]) @ weight_DC + bias_C))
         total_NC = np.sum(parts, axis=0)
         return np.asarray(softmax(total_NC) if self.joint else total_NC, np.float32)
 
     def arrays(self) -> dict[str, np.ndarray]:
-        """All that :meth:`from_arrays` needs, by name."""
+        """Return the named arrays that :meth:`from_arrays` restores the classifier from."""
         arrays = {"joint": np.array([self.joint])}
         for view, probe in self.probes.items():
             arrays |= _scaler_arrays(view, probe.share, probe.scaler)
@@ -62,7 +65,7 @@ class LinearEnsemble:
 
     @classmethod
     def from_arrays(cls, arrays: Mapping[str, np.ndarray]) -> Self:
-        """The inverse of :meth:`arrays`; raises KeyError if one is missing."""
+        """Restore a classifier from the result of :meth:`arrays`. Raise KeyError if one is missing."""
         probes = {
             view: Probe(share, scaler, arrays[f"{view}.weight"], arrays[f"{view}.bias"])
             for view, (share, scaler) in _scalers_in(arrays).items()
@@ -75,29 +78,31 @@ class Similarity:
     """The similarity of retrieval: the weighted mean of the views' cosines.
 
     Attributes:
-        views: the share and the scaler of each.
+        views: the weight and the scaler of each view.
     """
 
     views: Mapping[str, tuple[float, Scaler]]
 
     @property
     def weights(self) -> dict[str, float]:
-        """The share of each view that it needs; they add up to 1."""
+        """The weight of each view that is compared. The weights add up to 1."""
         return {view: share for view, (share, _) in self.views.items()}
 
     def embed(self, x: ByView) -> np.ndarray:
-        """Rows float32 (N, E) whose dot products are the similarities, from features (N, D) by view."""
+        """Return embeddings, float32 (N, E), whose dot products are the similarities of the videos."""
         parts = [scaler.unit(x[view]) * share**0.5 for view, (share, scaler) in sorted(self.views.items())]
         return np.hstack(parts).astype(np.float32)
 
     def arrays(self) -> dict[str, np.ndarray]:
-        """All that :meth:`from_arrays` needs, by name."""
-        parts = (_scaler_arrays(view, *fitted) for view, fitted in self.views.items())
-        return {name: array for part in parts for name, array in part.items()}
+        """Return the named arrays that :meth:`from_arrays` restores the similarity from."""
+        arrays: dict[str, np.ndarray] = {}
+        for view, (share, scaler) in self.views.items():
+            arrays |= _scaler_arrays(view, share, scaler)
+        return arrays
 
     @classmethod
     def from_arrays(cls, arrays: Mapping[str, np.ndarray]) -> Self:
-        """The inverse of :meth:`arrays`; raises KeyError if one is missing."""
+        """Restore a similarity from the result of :meth:`arrays`. Raise KeyError if one is missing."""
         return cls(_scalers_in(arrays))
 
 
@@ -110,7 +115,10 @@ def _scaler_arrays(view: str, share: float, scaler: Scaler) -> dict[str, np.ndar
 
 
 def _scalers_in(arrays: Mapping[str, np.ndarray]) -> dict[str, tuple[float, Scaler]]:
+    """Read the weight and the scaler of each view from stored arrays."""
     views = [name.removesuffix(".share") for name in arrays if name.endswith(".share")]
-    return {
-        v: (float(arrays[f"{v}.share"][0]), Scaler(arrays[f"{v}.mean"], arrays[f"{v}.scale"])) for v in views
-    }
+    scalers = {}
+    for view in views:
+        share = float(arrays[f"{view}.share"][0])
+        scalers[view] = (share, Scaler(arrays[f"{view}.mean"], arrays[f"{view}.scale"]))
+    return scalers

@@ -10,18 +10,25 @@ from cocon.classifiers.clips.scaling import Scaler
 from cocon.config.schema import Linear
 
 log = logging.getLogger(__name__)
-#: the logit of a class without a training video
+#: The logit of a class without a training video.
 IMPOSSIBLE = -1e9
 
 
 def fit_logistic(
     x_ND: np.ndarray, labels: Sequence[int], classes: int, settings: Linear
 ) -> tuple[Scaler, np.ndarray, np.ndarray]:
-    """Logistic regression on standardised features: the scaler, and the logits' weight (D, C) and bias (C,).
+    """Standardise the features and fit a logistic regression.
 
-    A class without a training video has the probability 0.
+    Args:
+        x_ND: the features of the training videos.
+        labels: their class indices.
+        classes: the number of classes, C. One without a training video gets the probability 0.
+        settings: the regularisation and the iteration limit.
+
+    Returns:
+        The scaler, and the weight (D, C) and the bias (C,) of the logits.
     """
-    # Not at the top: the tables of an ablation need no extra.
+    # Imported here, so that the tables of an ablation can be made without scikit-learn.
     from sklearn.exceptions import ConvergenceWarning
     from sklearn.linear_model import LogisticRegression
     from sklearn.preprocessing import StandardScaler
@@ -33,14 +40,16 @@ def fit_logistic(
         classifier.fit(standard.fit_transform(x_ND), labels)
     if any(issubclass(warning.category, ConvergenceWarning) for warning in caught):
         log.warning("logistic regression did not converge in %d iterations", settings.max_iterations)
-    weight_DC, bias_C = np.zeros((x_ND.shape[1], classes)), np.full(classes, IMPOSSIBLE)
+    weight_DC = np.zeros((x_ND.shape[1], classes))
+    bias_C = np.full(classes, IMPOSSIBLE)
     bias_C[classifier.classes_] = 0
     fitted = classifier.classes_[-len(classifier.coef_) :]  # of two classes, the first has the logit 0
-    weight_DC[:, fitted], bias_C[fitted] = classifier.coef_.T, classifier.intercept_
+    weight_DC[:, fitted] = classifier.coef_.T
+    bias_C[fitted] = classifier.intercept_
     return Scaler(standard.mean_, 1 / standard.scale_), weight_DC, bias_C
 
 
 def softmax(logits_NC: np.ndarray) -> np.ndarray:
-    """Probabilities (N, C) whose rows add up to 1."""
+    """Convert logits into probabilities, (N, C), whose rows add up to 1."""
     powers_NC = np.exp(logits_NC - logits_NC.max(1, keepdims=True))
     return np.asarray(powers_NC / powers_NC.sum(1, keepdims=True))

@@ -1,4 +1,4 @@
-"""The classifiers of clips that a model holds: the videos they learn from, their fit, their thresholds."""
+"""Selects the training videos of a saved model, fits its clip classifiers, and chooses their thresholds."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -17,8 +17,8 @@ from cocon.datasets.manifest import TRAIN, Video, splits_of
 from cocon.features.clips.table import Features
 from cocon.files import fingerprint
 
-#: assumed share of a recording that shows none of the classes, when a threshold is chosen
-_UNKNOWN = 0.25
+#: The threshold is chosen as if this fraction of a recording showed none of the classes.
+_UNKNOWN_FRACTION = 0.25
 
 
 @dataclass(frozen=True)
@@ -26,9 +26,10 @@ class Examples:
     """The videos that a model learns from.
 
     Attributes:
-        labelled: of the classifier: all that have a label and a role; none with fewer than two classes.
-        gallery: of the similarity and of the choice of views: the training videos of one split.
-        unlabelled: ids, for self-training.
+        labelled: the videos that the classifier is fitted on, which are all with a label and a role in a
+            split. Empty if they have fewer than two classes.
+        gallery: the training videos of one split, on which the similarity is fitted and views are chosen.
+        unlabelled: the ids of the videos for self-training.
     """
 
     labelled: Sequence[Video]
@@ -37,7 +38,14 @@ class Examples:
 
     @classmethod
     def of(cls, videos: Sequence[Video], split: str | None, sample: int, self_training: bool) -> Self:
-        """By a split, or the first. Without classes, the gallery is a ``sample`` of so many videos."""
+        """Select the examples from a manifest.
+
+        Args:
+            videos: all videos of the manifest.
+            split: the split whose training videos are the gallery; None means the first.
+            sample: the size of the gallery if there are fewer than two classes.
+            self_training: whether to include unlabelled videos.
+        """
         labelled = [video for video in videos if video.label and any(video.splits.values())]
         if len({video.label for video in labelled}) < 2:
             taking_part = [video for video in videos if any(video.splits.values())] or videos
@@ -49,27 +57,27 @@ class Examples:
 
     @cached_property
     def classes(self) -> tuple[str, ...]:
-        """Sorted."""
+        """The class names, sorted."""
         return tuple(sorted({video.label for video in self.labelled}))
 
     @cached_property
     def labels(self) -> dict[str, int]:
-        """The number of the class, by id."""
-        number = {name: index for index, name in enumerate(self.classes)}
-        return {video.id: number[video.label] for video in self.labelled}
+        """The class index of each labelled video, by id."""
+        class_indices = {name: index for index, name in enumerate(self.classes)}
+        return {video.id: class_indices[video.label] for video in self.labelled}
 
     @property
     def gallery_labels(self) -> dict[str, int]:
-        """Those of the gallery."""
+        """The class index of each labelled video in the gallery, by id."""
         return {video.id: self.labels[video.id] for video in self.gallery if video.id in self.labels}
 
     @property
     def groups(self) -> dict[str, str]:
-        """By id, of the labelled videos and the gallery."""
+        """The group of each labelled video and of each video in the gallery, by id."""
         return {video.id: video.group for video in (*self.labelled, *self.gallery)}
 
     def threshold_of(self, classifier: LinearEnsemble) -> float:
-        """See :func:`choose_threshold`; of a classifier that has learned from these videos."""
+        """Return the open-set threshold of a classifier that was fitted on these examples."""
         held_out_NC = np.reshape(list(classifier.held_out.values()), (-1, len(self.classes)))
         return choose_threshold(held_out_NC, np.array([self.labels[video] for video in classifier.held_out]))
 
@@ -77,27 +85,30 @@ class Examples:
 def fit_weighted(
     examples: Examples, features: Mapping[str, Features], framing: str, switches: ClassifierSwitches
 ) -> list[LinearEnsemble]:
-    """The classifier on weighted views, and then the fast one if there is one.
+    """Fit the default classifier on weighted views, followed by the fast one if any qualifies.
 
     Args:
-        examples: of two classes or more.
-        features: by view.
-        framing: of the clip, by which the cheapest views are chosen.
-        switches: of the evaluation.
+        examples: training videos of at least two classes.
+        features: the features of each view.
+        framing: the value of ``clip.framing``, which affects what views cost.
+        switches: say whether views may be left out.
     """
 
     def training_set(labels: Mapping[str, int]) -> TrainingSet:
         return TrainingSet(features, labels, examples.groups, examples.unlabelled, switches)
 
-    training, known, classes = training_set(examples.labels), examples.gallery_labels, len(examples.classes)
-    if not switches.cheapest_views or len(set(known.values())) < 2:
-        return [training.classifier(classes)]
-    chosen = choose_views(training if known == examples.labels else training_set(known), framing)
-    return [training.classifier(classes, chosen[name]) for name in (DELIVERED, FAST) if name in chosen]
+    training = training_set(examples.labels)
+    gallery_labels = examples.gallery_labels
+    class_count = len(examples.classes)
+    if not switches.cheapest_views or len(set(gallery_labels.values())) < 2:
+        return [training.classifier(class_count)]
+    gallery = training if gallery_labels == examples.labels else training_set(gallery_labels)
+    chosen = choose_views(gallery, framing)
+    return [training.classifier(class_count, chosen[name]) for name in (DELIVERED, FAST) if name in chosen]
 
 
 def choose_threshold(p_NC: np.ndarray, labels_N: np.ndarray) -> float:
-    """The score below which a timeline says "none of the classes", from held-out probabilities.
+    """Return the score below which a timeline says "none of the classes", from held-out probabilities.
 
     It is an open-set threshold: the one that most often accepts a correctly classified video and rejects
     one of an unknown class. Unknown classes are simulated by removing each video's own class.
@@ -105,12 +116,12 @@ def choose_threshold(p_NC: np.ndarray, labels_N: np.ndarray) -> float:
     candidates_T = np.arange(0, 100) / 100
     if p_NC.shape[1] < 3 or not len(p_NC):  # with one class struck out, the other one would be certain
         return 0.7
-    right_N = np.where(p_NC.argmax(1) == labels_N, p_NC.max(1), -1.0)
+    correct_scores_N = np.where(p_NC.argmax(1) == labels_N, p_NC.max(1), -1.0)
     others_NC = np.maximum(p_NC, 1e-30, dtype=np.float64)
     others_NC[np.arange(len(p_NC)), labels_N] = 0
-    unknown_N = others_NC.max(1) / others_NC.sum(1)
-    accepted_T = (right_N >= candidates_T[:, None]).mean(1)
-    rejected_T = (unknown_N < candidates_T[:, None]).mean(1)
-    share_T = (1 - _UNKNOWN) * accepted_T + _UNKNOWN * rejected_T
+    unknown_scores_N = others_NC.max(1) / others_NC.sum(1)
+    accepted_T = (correct_scores_N >= candidates_T[:, None]).mean(1)
+    rejected_T = (unknown_scores_N < candidates_T[:, None]).mean(1)
+    accuracy_T = (1 - _UNKNOWN_FRACTION) * accepted_T + _UNKNOWN_FRACTION * rejected_T
     # A recording is less certain than cut clips, so the lowest of the nearly equal thresholds is taken.
-    return float(candidates_T[np.argmax(share_T >= share_T.max() - 0.01)])
+    return float(candidates_T[np.argmax(accuracy_T >= accuracy_T.max() - 0.01)])

@@ -19,21 +19,22 @@ def fit_per_view(
     shares: Mapping[str, float],
     settings: Linear,
 ) -> LinearEnsemble:
-    """Fit on the training videos of a split, and on its folds for their held-out probabilities.
+    """Fit a classifier on the training videos of a split, and cross-validate it on them.
 
     Args:
-        split: with training videos of two classes or more.
-        groups: by id; without one, a video is a group of its own.
-        features: by view.
-        shares: of the views that it reads; they add up to 1.
-        settings: of the logistic regressions.
+        split: has training videos of at least two classes.
+        groups: the group of each video id; a video without one stands alone.
+        features: the features of each view.
+        shares: the weights of the views to use, which add up to 1.
+        settings: the settings of the logistic regressions.
     """
 
     def fitted(train: Mapping[str, int]) -> LinearEnsemble:
         probes = {}
         for view, share in shares.items():
             ids = [video for video in train if video in features[view].rows]
-            x_ND, labels_N = features[view].vectors(ids), [train[video] for video in ids]
+            x_ND = features[view].vectors(ids)
+            labels_N = [train[video] for video in ids]
             probes[view] = Probe(share, *fit_logistic(x_ND, labels_N, len(split.classes), settings))
         return LinearEnsemble(probes, joint=False)
 
@@ -41,4 +42,4 @@ def fit_per_view(
     for fold in folds_of(split, groups, features):
         x = {view: features[view].vectors(list(fold.test)) for view in shares}
         held_out |= zip(fold.test, fitted(fold.train).probabilities(x), strict=True)
-    return LinearEnsemble(fitted(split.train).probes, False, held_out)
+    return LinearEnsemble(fitted(split.train).probes, joint=False, held_out=held_out)

@@ -9,29 +9,41 @@ from collections.abc import Sequence
 from cocon.classifiers.clips.weighting import HeldOut, Shares
 from cocon.classifiers.costs import cheapest_views, cost_of, followed
 
-#: views below this fraction of the largest weight are left out if they add nothing
+#: Views below this fraction of the largest weight are left out if they add nothing.
 _WEAK = 0.2
-#: accuracy that cheaper views may lose, with one standard error of that loss added
+#: Cheaper views may lose this much accuracy, including one standard error of the loss.
 _MARGIN = 0.02
 
 
 def without_weak(held_out: HeldOut, views: Sequence[str]) -> Shares:
-    """The shares of those views that are worth having."""
-    every = held_out.shares(views)
-    strong = held_out.shares(view for view in views if every[view] >= _WEAK * max(every.values()))
+    """Return the weights of the views, leaving out the weak ones unless that costs accuracy."""
+    all_shares = held_out.shares(views)
+    strong_shares = held_out.shares(
+        view for view in views if all_shares[view] >= _WEAK * max(all_shares.values())
+    )
     # A weak view may be the only one that tells two classes apart.
-    needed = strong == every or held_out.accuracy(every) > held_out.accuracy(strong) + held_out.noise
-    return every if needed else strong
+    if strong_shares == all_shares:
+        return all_shares
+    if held_out.accuracy(all_shares) > held_out.accuracy(strong_shares) + held_out.noise:
+        return all_shares
+    return strong_shares
 
 
 def without_costly(held_out: HeldOut, views: Sequence[str], framing: str) -> Shares:
-    """The shares of the cheapest views that are shown to do as well as all, with this ``clip.framing``."""
-    every, crops = without_weak(held_out, views), followed(framing)
+    """Return the weights of the cheapest views that demonstrably do as well as all.
 
-    def assured(some: tuple[str, ...]) -> float:
-        shares = without_weak(held_out, some)
-        doubt = held_out.error_of_difference(shares, every) if len(some) < len(views) else 0
-        return held_out.accuracy(shares) - doubt
+    Args:
+        held_out: cross-validates any ensemble of the views.
+        views: the candidates.
+        framing: the value of ``clip.framing``, which affects what views cost.
+    """
+    all_shares = without_weak(held_out, views)
+    crops = followed(framing)
 
-    cheapest = without_weak(held_out, cheapest_views(views, assured, _MARGIN, **crops))
-    return min(every, cheapest, key=lambda shares: cost_of(shares, **crops))
+    def accuracy_lower_bound(subset: tuple[str, ...]) -> float:
+        shares = without_weak(held_out, subset)
+        standard_error = held_out.error_of_difference(shares, all_shares) if len(subset) < len(views) else 0
+        return held_out.accuracy(shares) - standard_error
+
+    cheapest = without_weak(held_out, cheapest_views(views, accuracy_lower_bound, _MARGIN, **crops))
+    return min(all_shares, cheapest, key=lambda shares: cost_of(shares, **crops))

@@ -2,6 +2,8 @@
 
 The predictions need no further fit (Rifkin and Lippert 2007, "Notes on regularized least squares"), so every
 view and every ensemble can be cross-validated on all training videos in a moment.
+
+Axes: N videos, L fitted videos among them, G videos of one group, D features, C classes.
 """
 
 from typing import NamedTuple
@@ -25,26 +27,44 @@ class Ridge(NamedTuple):
 
 
 def fit_ridge(x_ND: np.ndarray, labels_N: np.ndarray, classes: int, groups_N: np.ndarray) -> Ridge:
-    """Fit on rows of length 1 or less, with the class number (or a soft label) and the group of each."""
+    """Fit a ridge regression with a bias, and compute its leave-one-group-out scores.
+
+    Args:
+        x_ND: the features, as rows of length 1 or less.
+        labels_N: the class indices (N,), or soft labels (N, C).
+        classes: the number of classes.
+        groups_N: the group index of each row.
+    """
     y_NC = _targets(labels_N, classes)
     x_ND = np.hstack([x_ND, np.ones((len(x_ND), 1), x_ND.dtype)])
-    solve = _by_videos if len(x_ND) < x_ND.shape[1] else _by_features
-    weight_DC, held_out_NC = solve(x_ND, y_NC, _members(groups_N))
+    solve = _fit_dual if len(x_ND) < x_ND.shape[1] else _fit_primal
+    weight_DC, held_out_NC = solve(x_ND, y_NC, _rows_by_group(groups_N))
     return Ridge(weight_DC[:-1], weight_DC[-1], held_out_NC)
 
 
 def held_out_scores(
     kernel_NN: np.ndarray, labels_N: np.ndarray, classes: int, groups_N: np.ndarray
 ) -> np.ndarray:
-    """``held_out_NC`` of :func:`fit_ridge`, from the dot products of its rows."""
-    return _dual(kernel_NN + 1.0, _targets(labels_N, classes), _members(groups_N))[1]
+    """Return the leave-one-group-out scores, (N, C), given the dot products of the rows.
+
+    The other arguments are those of :func:`fit_ridge`.
+    """
+    return _solve_dual(kernel_NN + 1.0, _targets(labels_N, classes), _rows_by_group(groups_N))[1]
 
 
 def kernel_scores(
     kernel_NN: np.ndarray, rows_L: np.ndarray, labels_L: np.ndarray, classes: int
 ) -> np.ndarray:
-    """The scores (N, C) of all videos by a fit on some rows; a fitted row has those of a fit without it."""
-    kernel_NL, y_LC = kernel_NN[:, rows_L] + 1.0, _targets(labels_L, classes)
+    """Fit on some videos and return the scores of all, (N, C). Fitted videos get leave-one-out scores.
+
+    Args:
+        kernel_NN: the dot products of all videos' features.
+        rows_L: the indices of the videos to fit on.
+        labels_L: their class indices (L,), or soft labels (L, C).
+        classes: the number of classes.
+    """
+    kernel_NL = kernel_NN[:, rows_L] + 1.0
+    y_LC = _targets(labels_L, classes)
     inverse_LL = np.linalg.inv(kernel_NL[rows_L] + PENALTY * np.eye(len(rows_L)))
     dual_LC = inverse_LL @ y_LC
     scores_NC = np.asarray(kernel_NL @ dual_LC)
@@ -53,45 +73,53 @@ def kernel_scores(
 
 
 def _targets(labels_N: np.ndarray, classes: int) -> np.ndarray:
-    """Centred indicators (N, C) of class numbers (N,), or of soft labels (N, C)."""
-    return np.asarray((np.eye(classes)[labels_N] if labels_N.ndim == 1 else labels_N) - 1 / classes)
+    """Convert class indices (N,) or soft labels (N, C) into targets (N, C) whose rows add up to 0."""
+    p_NC = np.eye(classes)[labels_N] if labels_N.ndim == 1 else labels_N
+    return np.asarray(p_NC - 1 / classes)
 
 
-def _members(groups_N: np.ndarray) -> list[np.ndarray]:
+def _rows_by_group(groups_N: np.ndarray) -> list[np.ndarray]:
     members = np.split(np.argsort(groups_N, kind="stable"), np.cumsum(np.bincount(groups_N))[:-1])
     return [rows for rows in members if len(rows)]
 
 
-def _by_videos(x_ND: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
-    """The dual form, for fewer videos than features."""
+def _fit_dual(x_ND: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
+    """Return the weights and the held-out scores by the dual form, for fewer videos than features."""
     x_ND = x_ND.astype(float)
-    dual_NC, held_out_NC = _dual(x_ND @ x_ND.T, y_NC, groups)
+    dual_NC, held_out_NC = _solve_dual(x_ND @ x_ND.T, y_NC, groups)
     return x_ND.T @ dual_NC, held_out_NC
 
 
-def _dual(gram_NN: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
+def _solve_dual(
+    gram_NN: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return the dual coefficients and the held-out scores, both (N, C)."""
     inverse_NN = np.linalg.inv(gram_NN + PENALTY * np.eye(len(gram_NN)))
-    dual_NC, held_out_NC = inverse_NN @ y_NC, y_NC.copy()
+    dual_NC = inverse_NN @ y_NC
+    held_out_NC = y_NC.copy()
     for rows in groups:
         held_out_NC[rows] -= np.linalg.solve(inverse_NN[np.ix_(rows, rows)], dual_NC[rows])
     return dual_NC, held_out_NC
 
 
-def _by_features(
+def _fit_primal(
     x_ND: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]
 ) -> tuple[np.ndarray, np.ndarray]:
-    """The primal form: beside the features, memory does not grow with the square of the videos."""
-    size = x_ND.shape[1]
-    gram_DD, moments_DC = PENALTY * np.eye(size), np.zeros((size, y_NC.shape[1]))
+    """Return the weights and the held-out scores by the primal form, which needs no N x N matrix."""
+    feature_count = x_ND.shape[1]
+    gram_DD = PENALTY * np.eye(feature_count)
+    moments_DC = np.zeros((feature_count, y_NC.shape[1]))
     for first in range(0, len(x_ND), _BATCH):
         x_BD = x_ND[first : first + _BATCH].astype(float)
         gram_DD += x_BD.T @ x_BD
         moments_DC += x_BD.T @ y_NC[first : first + _BATCH]
     inverse_DD = np.linalg.inv(gram_DD)
-    weight_DC, held_out_NC = inverse_DD @ moments_DC, np.empty_like(y_NC)
+    weight_DC = inverse_DD @ moments_DC
+    held_out_NC = np.empty_like(y_NC)
     for rows in groups:
-        x_GD, y_GC = x_ND[rows].astype(float), y_NC[rows]
-        if len(rows) > size:
+        x_GD = x_ND[rows].astype(float)
+        y_GC = y_NC[rows]
+        if len(rows) > feature_count:
             held_out_NC[rows] = x_GD @ np.linalg.solve(gram_DD - x_GD.T @ x_GD, moments_DC - x_GD.T @ y_GC)
         else:
             rest_GG = np.eye(len(rows)) - x_GD @ inverse_DD @ x_GD.T

@@ -1,7 +1,9 @@
 """Self-training: a classifier labels the unlabelled videos, and learns from them too.
 
-All get soft labels, which are even for doubtful videos and for those of no class. They are drawn towards the
-expected frequencies: by confidence alone, the easy classes would swallow the others.
+Every unlabelled video gets a soft label, which is nearly uniform if the video is ambiguous or shows no class.
+The labels are pulled towards the expected class frequencies, or the easy classes would swallow the others.
+
+Axes: N videos, of which L are labelled and U are not; K classes that have a labelled video.
 """
 
 from collections.abc import Sequence
@@ -14,14 +16,15 @@ from cocon.classifiers.clips.ridge import kernel_scores
 from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.manifest import TEST, TRAIN, Video
 
-#: labelled and unlabelled videos together, at most: time grows with the cube
+#: The limit on labelled and unlabelled videos together, because the time grows with their cube.
 _MOST_VIDEOS = 4000
 
 
 def unlabelled_ids(videos: Sequence[Video], split: str) -> list[str]:
-    """The training videos of a split that have no label.
+    """Return the ids of the unlabelled training videos of a split.
 
-    Those of a group that is kept for the test are left out: they show its persons or its recording.
+    Videos of a group that is reserved for the test are left out, because they show its persons or its
+    recording.
     """
     roles = {(video.group, video.splits.get(split)) for video in videos if video.group and video.label}
     return [
@@ -34,12 +37,12 @@ def unlabelled_ids(videos: Sequence[Video], split: str) -> list[str]:
 
 
 def sample_of(unlabelled: Sequence[str], labelled: int) -> list[str]:
-    """The unlabelled videos that are learned from beside so many labelled ones; the same in any order."""
+    """Sample as many unlabelled ids as fit beside ``labelled`` videos, independently of their order."""
     return sorted_by_hash(unlabelled, "self-training")[: max(_MOST_VIDEOS - labelled, 0)]
 
 
 def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray) -> np.ndarray:
-    """The soft labels of the unlabelled videos, (N - L, K), over the K classes that have a labelled one.
+    """Return the soft labels of the unlabelled videos, (U, K).
 
     No video is scored with its own pseudo-label, so a wrong one can be taken back.
 
@@ -48,19 +51,24 @@ def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray) -> np.ndarray:
         labels_L: class numbers, of two classes or more.
     """
     _, labels_L, counts_K = np.unique(labels_L, return_inverse=True, return_counts=True)
-    count, known, even = len(labels_L), len(counts_K), counts_K.mean()
+    labelled_count = len(labels_L)
+    class_count = len(counts_K)
+    mean_count = counts_K.mean()
     # The classes' frequencies are those of the labels, evened out as far as chance explains their spread.
-    spread = ((counts_K - even) ** 2 / even).sum() / (known - 1)
-    frequencies_K = (even + (1 - 1 / max(spread, 1)) * (counts_K - even)) / count
-    rows, targets_RK = np.arange(count), labels_L
+    spread = ((counts_K - mean_count) ** 2 / mean_count).sum() / (class_count - 1)
+    frequencies_K = (mean_count + (1 - 1 / max(spread, 1)) * (counts_K - mean_count)) / labelled_count
+    rows = np.arange(labelled_count)
+    targets_RK = labels_L
     for _ in range(SOFT_ROUNDS):
-        soft_UK = _balanced(kernel_scores(kernel_NN, rows, targets_RK, known)[count:], frequencies_K)
-        rows, targets_RK = np.arange(len(kernel_NN)), np.r_[np.eye(known)[labels_L], soft_UK]
+        scores_UK = kernel_scores(kernel_NN, rows, targets_RK, class_count)[labelled_count:]
+        soft_UK = _balanced(scores_UK, frequencies_K)
+        rows = np.arange(len(kernel_NN))
+        targets_RK = np.r_[np.eye(class_count)[labels_L], soft_UK]
     return soft_UK
 
 
 def _balanced(scores_UK: np.ndarray, frequencies_K: np.ndarray) -> np.ndarray:
-    """A softmax whose classes are drawn towards these frequencies.
+    """Return a softmax of the scores whose class totals are pulled towards these frequencies.
 
     This is Sinkhorn's iteration for unbalanced transport (Chizat et al. 2018, arXiv 1607.05816).
     """

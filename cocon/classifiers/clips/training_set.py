@@ -1,5 +1,9 @@
-"""Fits the classifier that a model delivers: ridge regression on the weighted views, calibrated."""
+"""Fits the default clip classifier: a calibrated ridge regression on the weighted views.
 
+Axes: N videos, of which the first L are labelled; D features; C classes.
+"""
+
+import math
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Self
@@ -17,26 +21,26 @@ from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.labelled_split import Split
 from cocon.features.clips.table import Features, in_all
 
-#: that calibration chooses from; scores of ridge regression lie between about 0 and 1
+#: The candidates for calibration. Scores of ridge regression lie between about 0 and 1.
 _INVERSE_TEMPERATURES = np.geomspace(0.5, 60, 97)
 
 
 class TrainingSet:
-    """The videos that ``weighted`` learns from: those of them that every view has.
+    """The standardised training features of the ensemble ``weighted``. Videos that lack a view are dropped.
 
     Args:
-        features: by view.
-        labels: class number by id; of two classes or more.
-        groups: by id; without one, a video is a group of its own.
+        features: the features of each view.
+        labels: the class index of each video id, with at least two classes.
+        groups: the group of each video id; a video without one stands alone.
         unlabelled: ids of videos to learn from by self-training; never test videos.
-        switches: of the evaluation; without them, weak views are left out.
+        switches: can ask to keep all views. By default weak views are left out.
 
     Attributes:
         ids: the labelled videos.
-        unlabelled: the others, or a sample of them.
+        unlabelled: the unlabelled videos, or a sample of them.
         held_out: cross-validates on the labelled videos.
         prunes: whether views may be left out, see :mod:`cocon.classifiers.clips.pruning`.
-        shares: of the views in the ensemble of all.
+        shares: the weight of each view in the ensemble.
 
     Raises:
         DatasetError: features are not finite.
@@ -50,7 +54,8 @@ class TrainingSet:
         unlabelled: Sequence[str] = (),
         switches: ClassifierSwitches | None = None,
     ) -> None:
-        self.features, self.ids = features, in_all(features, list(labels))
+        self.features = features
+        self.ids = in_all(features, list(labels))
         self.unlabelled = sample_of(in_all(features, unlabelled), len(self.ids))
         x = {view: table.vectors([*self.ids, *self.unlabelled]) for view, table in features.items()}
         self._scalers = {view: Scaler.fit(x_ND) for view, x_ND in x.items()}
@@ -58,12 +63,12 @@ class TrainingSet:
         self._labels_L = np.array([labels[video] for video in self.ids])
         groups_L = np.unique([groups.get(video) or video for video in self.ids], return_inverse=True)[1]
         self._groups_L = usable_groups(self._labels_L, groups_L)
-        z = {view: z_ND[: len(self.ids)] for view, z_ND in self._z.items()}
-        few = len(self.unlabelled) > len(self.ids)
-        self.held_out = HeldOut(z, self._labels_L, self._groups_L, few)
+        labelled_z = {view: z_ND[: len(self.ids)] for view, z_ND in self._z.items()}
+        has_few_labels = len(self.unlabelled) > len(self.ids)
+        self.held_out = HeldOut(labelled_z, self._labels_L, self._groups_L, has_few_labels)
         # Few labels cannot show that a view is useless; nor can suggested ones, which are no random sample.
-        self.prunes = not (few or (switches and switches.keep_views))
-        self.shares = self.shares_of(list(z))
+        self.prunes = not (has_few_labels or (switches and switches.keep_views))
+        self.shares = self.shares_of(list(labelled_z))
 
     @classmethod
     def of(
@@ -74,12 +79,16 @@ class TrainingSet:
         unlabelled: Sequence[str],
         switches: ClassifierSwitches | None = None,
     ) -> Self:
-        """That of a split; raises DatasetError if too few of its videos or classes are in all views."""
+        """Build the training set of a split. The other arguments are those of the class.
+
+        Raises:
+            DatasetError: too few of the split's videos or classes have all views.
+        """
         split.available(set(in_all(features, [*split.train, *split.test])))
         return cls(features, split.train, groups, unlabelled, switches)
 
     def shares_of(self, views: Sequence[str]) -> Shares:
-        """The shares in the ensemble of some of the views."""
+        """Return the weights in an ensemble of only these views."""
         return without_weak(self.held_out, views) if self.prunes else self.held_out.shares(views)
 
     @cached_property
@@ -89,49 +98,60 @@ class TrainingSet:
         return pseudo_labels(x_ND @ x_ND.T, self._labels_L)
 
     def classifier(self, classes: int, shares: Mapping[str, float] | None = None) -> LinearEnsemble:
-        """Ridge regression on labels and pseudo-labels, with a softmax calibrated on held-out groups.
+        """Fit a ridge regression on labels and pseudo-labels, and calibrate it on held-out groups.
 
         Args:
             classes: number of classes; one without a video gets the probability 0.
-            shares: of the views that it reads; None: :attr:`shares`.
+            shares: the weights of the views to use; by default :attr:`shares`.
         """
-        shares, labels_L, count = shares or self.shares, self._labels_L, len(self.ids)
-        targets_NC = np.zeros((count + len(self.unlabelled), classes))
-        targets_NC[np.arange(count), labels_L] = 1
+        shares = shares or self.shares
+        labels_L = self._labels_L
+        labelled_count = len(self.ids)
+        targets_NC = np.zeros((labelled_count + len(self.unlabelled), classes))
+        targets_NC[np.arange(labelled_count), labels_L] = 1
         if self.unlabelled:
-            targets_NC[count:, np.unique(labels_L)] = self._pseudo_labels
+            targets_NC[labelled_count:, np.unique(labels_L)] = self._pseudo_labels
         groups_N = np.r_[self._groups_L, np.full(len(self.unlabelled), self._groups_L.max() + 1)]
         ridge = fit_ridge(concatenate_weighted(self._z, shares), targets_NC, classes, groups_N)
+
         absent_C = np.where(np.bincount(labels_L, minlength=classes), 0, IMPOSSIBLE)
-        scores_LC = ridge.held_out_NC[:count] + absent_C
+        scores_LC = ridge.held_out_NC[:labelled_count] + absent_C
         scale = _calibrated(scores_LC, labels_L)
+
+        # Split the regression into one linear layer per view.
         ends = np.cumsum([self._z[view].shape[1] for view in shares])
-        weights, bias_C = np.split(ridge.weight_DC, ends[:-1]), scale * (ridge.bias_C + absent_C)
+        weights = np.split(ridge.weight_DC, ends[:-1])
+        bias_C = scale * (ridge.bias_C + absent_C)
         probes = {
             view: Probe(share, self._scalers[view], scale * share**0.5 * weight_DC, share * bias_C)
             for (view, share), weight_DC in zip(shares.items(), weights, strict=True)
         }
         held_out_LC = softmax(scale * scores_LC).astype(np.float32)
-        return LinearEnsemble(probes, True, dict(zip(self.ids, held_out_LC, strict=True)))
+        return LinearEnsemble(probes, joint=True, held_out=dict(zip(self.ids, held_out_LC, strict=True)))
 
 
 def training_weights(
     features: Mapping[str, Features], labels: Mapping[str, int], groups: Mapping[str, str]
 ) -> dict[str, float]:
-    """The shares of the views that ``weighted`` learns; equal ones without videos of two classes."""
+    """Return the learned weights of the views, or equal ones if there are fewer than two classes.
+
+    The arguments are those of :class:`TrainingSet`.
+    """
     if len({labels[video] for video in in_all(features, list(labels))}) < 2:
         return dict.fromkeys(features, 1 / len(features))
     return TrainingSet(features, labels, groups).shares
 
 
 def _calibrated(scores_NC: np.ndarray, labels_N: np.ndarray) -> float:
-    """The inverse temperature of least cross-entropy (Guo et al. 2017, arXiv 1706.04599).
+    """Return the inverse temperature that minimises cross-entropy (Guo et al. 2017, arXiv 1706.04599).
 
     Targets are smoothed as by Platt (1999): a few videos that are all right do not justify certainty.
     """
-    step = -(-len(labels_N) // 5000)
-    scores_NC, labels_N = scores_NC[::step], labels_N[::step]
-    rows, smoothing = np.arange(len(labels_N)), 1 / (len(labels_N) + 2)
+    step = math.ceil(len(labels_N) / 5000)  # a sample of this size is enough
+    scores_NC = scores_NC[::step]
+    labels_N = labels_N[::step]
+    rows = np.arange(len(labels_N))
+    smoothing = 1 / (len(labels_N) + 2)
     rival_N = np.where(np.arange(scores_NC.shape[1]) == labels_N[:, None], -np.inf, scores_NC).argmax(1)
 
     def cross_entropy(scale: float) -> float:

@@ -1,4 +1,4 @@
-"""Which views a model pays for, and the fewer ones of its fast classifier."""
+"""Chooses the views of a model's default and fast clip classifiers, by their accuracy and their cost."""
 
 from cocon.classifiers.clips.pruning import without_costly
 from cocon.classifiers.clips.training_set import TrainingSet
@@ -8,20 +8,23 @@ from cocon.classifiers.view_choice import fast_views
 
 
 def choose_views(training: TrainingSet, framing: str) -> dict[str, Shares]:
-    """The shares of the views in the ensemble of all, in the delivered classifier, and in a fast one.
+    """Return the weights of the views in the classifiers ``ALL_VIEWS``, ``DELIVERED`` and ``FAST``.
 
     There is no fast classifier if all that are cheap enough lose too much.
 
     Args:
-        training: the videos that decide; no test video.
+        training: the videos on which accuracy is cross-validated. It holds no test video.
         framing: ``clip.framing``, which may add to what trained views cost.
     """
-    held_out, views, crops = training.held_out, list(training.features), followed(framing)
+    held_out = training.held_out
+    views = list(training.features)
+    crops = followed(framing)
     delivered = without_costly(held_out, views, framing) if training.prunes else training.shares
     chosen = {ALL_VIEWS: training.shares, DELIVERED: delivered}
-    sets = {some: training.shares_of(some) for some in view_sets(views, **crops)}
-    sets[tuple(delivered)] = delivered
-    costs = {some: cost_of(some, **crops) for some in sets}
-    if fast := fast_views(costs, tuple(delivered), lambda some: held_out.accuracy(sets[some])):
-        chosen[FAST] = sets[fast]
+    shares_by_subset = {subset: training.shares_of(subset) for subset in view_sets(views, **crops)}
+    shares_by_subset[tuple(delivered)] = delivered
+    costs = {subset: cost_of(subset, **crops) for subset in shares_by_subset}
+    fast = fast_views(costs, tuple(delivered), lambda subset: held_out.accuracy(shares_by_subset[subset]))
+    if fast:
+        chosen[FAST] = shares_by_subset[fast]
     return chosen

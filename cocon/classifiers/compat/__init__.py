@@ -1,1 +1,1 @@
-"""The classifiers and scores of timelines that 0.6.0 and 0.7.0 stored: they keep their answers."""
+"""Reads timeline classifiers and scores that earlier releases stored, so that they keep their answers."""

@@ -1,4 +1,4 @@
-"""Opens ``events.npz`` of 0.6.0 and 0.7.0."""
+"""Adapts the timeline classifiers (``events.npz``) of 0.6.0 and 0.7.0 to today's code."""
 
 from collections.abc import Mapping, Sequence
 
@@ -6,7 +6,7 @@ import numpy as np
 
 from cocon.features.steps.tracks import Chunk, Track, joined_frames
 
-#: what their files leave out; those of 0.7.0 only the last three
+#: Values that these releases did not store. Files of 0.7.0 lack only the last three.
 _UNSTORED = {
     "kernel": '{"gamma": 0.4, "windows": [[1, 5, 13, 31], [3, 7, 15], [7]]}',
     "familiar": "{}",
@@ -18,11 +18,11 @@ _UNSTORED = {
 
 
 def completed(arrays: Mapping[str, np.ndarray]) -> dict[str, np.ndarray]:
-    """The arrays of such a file, with those that it lacks."""
+    """Return the arrays of an old file together with those that it lacks."""
     unstored = {name: np.array(value) for name, value in _UNSTORED.items()}
     return {**unstored, "shares": np.ones_like(arrays["bias_C"]), **arrays}
 
 
 def former_tracks(chunks: Sequence[Chunk], step: float) -> list[Track]:
-    """The time steps are the frames, however far apart, and only a detector sees a still subject."""
+    """Join chunks into tracks as these releases did: without resampling, and without thumbnails."""
     return joined_frames([chunk._replace(thumbnails_SHW=None) for chunk in chunks], gap=5 * step)

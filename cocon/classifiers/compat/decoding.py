@@ -1,4 +1,9 @@
-"""The decoding of 0.6.0, a threshold per class, and that of 0.7.0, which adds the order of events."""
+"""Decodes events as models of 0.6.0 and 0.7.0 do.
+
+0.6.0 applies a threshold to each class, and 0.7.0 adds a model of the order of events. Two classes are rivals
+if they cannot happen at the same time. The events of a class are an array (E, 2) of starts and ends in
+seconds.
+"""
 
 from collections.abc import Sequence
 from typing import Self
@@ -12,14 +17,14 @@ from cocon.classifiers.timelines.files import Record
 from cocon.classifiers.timelines.intervals import holding, merged, runs_of
 from cocon.features.steps.presence import ABSENT
 
-#: s; rival events with less between them follow each other at once
+#: Rival events with fewer seconds between them are made to touch.
 _TOUCH = 0.2
-#: times that a track is decoded to replace events that are too short; then they are dropped
+#: A track is decoded up to this many times to replace events that are too short. Then they are dropped.
 _ATTEMPTS = 8
 
 
 class FormerDecoding(Record):
-    """How scores become events. Tuples have a value per class."""
+    """The stored parameters that turn scores into events. The flat tuples have one value per class."""
 
     smoothing: float = Field(ge=0, description="standard deviation of the Gaussian filter, in time steps")
     thresholds: tuple[float, ...] = Field(description="score above which a time step shows the class")
@@ -32,7 +37,7 @@ class FormerDecoding(Record):
     )
 
     def _overridden(self, threshold: float | None, shortest: float | None) -> Self:
-        """With a user's values for all classes; below a threshold there is background in any case."""
+        """Return a copy with the user's values for all classes. A threshold also turns the background on."""
         given = {"thresholds": threshold, "shortest": shortest}
         changed: dict[str, object] = {
             key: (value,) * len(self.points) for key, value in given.items() if value is not None
@@ -42,7 +47,7 @@ class FormerDecoding(Record):
         return self.model_copy(update=changed)
 
     def rivals(self, number: int) -> list[int]:
-        """The classes that a class excludes."""
+        """Return the indices of the classes that cannot overlap with this one."""
         return [
             other
             for other in range(len(self.thresholds))
@@ -52,72 +57,101 @@ class FormerDecoding(Record):
         ]
 
     def of_class(self, curve: Curve, number: int, thresholds: Sequence[float]) -> list[np.ndarray]:
-        """For each of some thresholds the events of one class, (E, 2), s; a moment ends when it starts."""
-        p_N, rival_N = curve.p_NC[:, number], curve.p_NC[:, self.rivals(number)].max(1, initial=NEVER)
-        found = []
+        """Return the events of one class for each threshold. A point event ends when it starts.
+
+        Args:
+            curve: the scores of all classes.
+            number: the index of the class.
+            thresholds: the scores above which the class is detected, unless a rival scores higher.
+        """
+        p_N = curve.p_NC[:, number]
+        rival_N = curve.p_NC[:, self.rivals(number)].max(1, initial=NEVER)
+        events = []
         for threshold in thresholds:
-            above_E2 = _positive(curve.times_N, p_N - np.maximum(rival_N, threshold))
+            above_E2 = _positive_intervals(curve.times_N, p_N - np.maximum(rival_N, threshold))
             events_E2 = merged(above_E2, self.pauses[number])
             if self.points[number]:
                 spans = [curve.between(*event) for event in events_E2]
                 peaks_E = curve.times_N[[span.start + p_N[span].argmax() for span in spans]]
-                found.append(np.stack([peaks_E, peaks_E], axis=1))
+                events.append(np.stack([peaks_E, peaks_E], axis=1))
             else:
-                found.append(events_E2[events_E2[:, 1] - events_E2[:, 0] >= max(self.shortest[number], 1e-3)])
-        return found
+                events.append(
+                    events_E2[events_E2[:, 1] - events_E2[:, 0] >= max(self.shortest[number], 1e-3)]
+                )
+        return events
 
     def events(
         self, curve: Curve, threshold: float | None = None, shortest: float | None = None
     ) -> list[np.ndarray]:
-        """The events of every class, (E, 2) each, s. Those of rival classes do not overlap."""
+        """Return the events of every class. Those of rival classes do not overlap.
+
+        Args:
+            curve: the scores.
+            threshold: overrides the thresholds of all classes.
+            shortest: overrides their minimum durations, in seconds.
+        """
         if threshold is not None or shortest is not None:
             return self._overridden(threshold, shortest).events(curve)
         if not self.transitions:
-            return self._one_by_one(curve)
+            return self._decode_by_thresholds(curve)
         parts = [
-            self._in_order(self.transitions, curve, slice(*ends))
+            self._decode_with_transitions(self.transitions, curve, slice(*ends))
             for ends in runs_of(curve.p_NC[:, 0] > NEVER)
         ]
-        found = [np.concatenate(of_class) for of_class in zip(*parts, strict=True)]
+        events = [np.concatenate(class_parts) for class_parts in zip(*parts, strict=True)]
         for number in np.flatnonzero(self.points).tolist():
             empty_N = (curve.presence_N == ABSENT) & (number not in self.transitions.unattended)
             attended = curve._replace(p_NC=np.where(empty_N[:, None], curve.p_NC.clip(None, 0), curve.p_NC))
-            found[number] = self.of_class(attended, number, [self.thresholds[number]])[0]
-        return found
+            events[number] = self.of_class(attended, number, [self.thresholds[number]])[0]
+        return events
 
-    def _in_order(self, transitions: Transitions, curve: Curve, track: slice) -> list[np.ndarray]:
-        """The events of one track. One that is too short is ruled out, and its neighbours take its time."""
-        times_N, margins_NC = curve.times_N[track], self._margins(curve.p_NC[track])
+    def _decode_with_transitions(
+        self, transitions: Transitions, curve: Curve, track: slice
+    ) -> list[np.ndarray]:
+        """Decode one track with transitions. The neighbours of an event that is too short take its time."""
+        times_N = curve.times_N[track]
+        margins_NC = self._margins(curve.p_NC[track])
         for _ in range(_ATTEMPTS):
-            found = transitions.events(
+            events = transitions.events(
                 times_N, curve.p_NC[track], margins_NC, curve.presence_N[track] == ABSENT
             )
-            short = [np.diff(e_E2)[:, 0] < least for e_E2, least in zip(found, self.shortest, strict=True)]
-            if not any(map(np.any, short)):
+            too_short = [
+                np.diff(events_E2)[:, 0] < min_seconds
+                for events_E2, min_seconds in zip(events, self.shortest, strict=True)
+            ]
+            if not any(map(np.any, too_short)):
                 break
-            for number, (events_E2, short_E) in enumerate(zip(found, short, strict=True)):
+            for number, (events_E2, short_E) in enumerate(zip(events, too_short, strict=True)):
                 margins_NC[holding(events_E2[short_E], times_N) >= 0, number] = RULED_OUT
         return [
-            e_E2[~short_E & (e_E2[:, 1] > e_E2[:, 0])] for e_E2, short_E in zip(found, short, strict=True)
+            events_E2[~short_E & (events_E2[:, 1] > events_E2[:, 0])]
+            for events_E2, short_E in zip(events, too_short, strict=True)
         ]
 
     def _margins(self, p_NC: np.ndarray) -> np.ndarray:
-        """Scores less thresholds. Rivals share that of the best of them, which so wins by its score alone."""
-        thresholds_C, margins = np.array(self.thresholds), []
+        """Return scores minus thresholds, (N, C).
+
+        Rivals all use the threshold of the one that scores highest, so that it wins by its score alone.
+        """
+        thresholds_C = np.array(self.thresholds)
+        margins = []
         for number, p_N in enumerate(p_NC.T):
             contest_K = np.array([number, *self.rivals(number)])
             margins.append(p_N - thresholds_C[contest_K[p_NC[:, contest_K].argmax(1)]])
         return np.stack(margins, axis=1)
 
-    def _one_by_one(self, curve: Curve) -> list[np.ndarray]:
-        found = [self.of_class(curve, number, [own])[0] for number, own in enumerate(self.thresholds)]
-        for number, events_E2 in enumerate(found):
+    def _decode_by_thresholds(self, curve: Curve) -> list[np.ndarray]:
+        """Threshold each class separately, as 0.6.0 did, and then resolve the overlaps of rivals."""
+        events = [
+            self.of_class(curve, number, [threshold])[0] for number, threshold in enumerate(self.thresholds)
+        ]
+        for number, events_E2 in enumerate(events):
             for other in self.rivals(number):
                 if other > number:
-                    _let_meet(events_E2, found[other])
+                    _let_meet(events_E2, events[other])
         return [
-            e_E2 if point else e_E2[e_E2[:, 1] > e_E2[:, 0]]
-            for e_E2, point in zip(found, self.points, strict=True)
+            events_E2 if is_point else events_E2[events_E2[:, 1] > events_E2[:, 0]]
+            for events_E2, is_point in zip(events, self.points, strict=True)
         ]
 
 
@@ -133,8 +167,8 @@ def _let_meet(first_E2: np.ndarray, second_F2: np.ndarray) -> None:
         last = event
 
 
-def _positive(times_T: np.ndarray, values_T: np.ndarray) -> np.ndarray:
-    """When a curve is above 0. It is linear between its points, and not above 0 at the first and the last."""
+def _positive_intervals(times_T: np.ndarray, values_T: np.ndarray) -> np.ndarray:
+    """Return the intervals in which a piecewise linear curve is positive. Its ends must not be."""
     before = np.flatnonzero(np.diff(values_T > 0))
-    part = values_T[before] / (values_T[before] - values_T[before + 1])
-    return np.reshape(times_T[before] + part * (times_T[before + 1] - times_T[before]), (-1, 2))
+    fractions = values_T[before] / (values_T[before] - values_T[before + 1])
+    return np.reshape(times_T[before] + fractions * (times_T[before + 1] - times_T[before]), (-1, 2))

@@ -12,25 +12,26 @@ from cocon.classifiers.timelines.classifier import Head
 from cocon.features.steps.tracks import Track
 
 _PREFIX = "network."
-#: the weights of each residual layer; their dilations are 1, 2, 4, ...
-_OF_LAYERS = "dilated", "dilated_bias", "mixing", "mixing_bias"
+#: The names of the weights of each residual layer. The dilations of the layers are 1, 2, 4, ...
+_LAYER_WEIGHTS = "dilated", "dilated_bias", "mixing", "mixing_bias"
 
 
 @dataclass(frozen=True)
 class HeadWithNetwork(Head):
-    """A head, and the weights of its network by name."""
+    """A head whose class scores are averaged with those of a network with these named weights."""
 
     weights: Mapping[str, np.ndarray]
 
     @property
     def reach(self) -> int:
-        """Its own, pooled, time steps to either side that count."""
-        return max(super().reach, self.inputs.centred // 2 + (1 << len(self.weights["dilated"])) - 1)
+        """The number of pooled time steps to either side that a score depends on."""
+        network_reach = (1 << len(self.weights["dilated"])) - 1
+        return max(super().reach, self.inputs.centred // 2 + network_reach)
 
     def _scores(self, track: Track, rows: np.ndarray) -> np.ndarray:
         z_TD = np.hstack([track.components[view] for view in self.kernel.scales], dtype=np.float32)
         h_TW = _convolved(z_TD, self.weights["input"], self.weights["input_bias"])
-        layers = zip(*(self.weights[name] for name in _OF_LAYERS), strict=True)
+        layers = zip(*(self.weights[name] for name in _LAYER_WEIGHTS), strict=True)
         for layer, (dilated, dilated_bias, mixing, mixing_bias) in enumerate(layers):
             h_TW += _convolved(_convolved(h_TW, dilated, dilated_bias, 2**layer).clip(0), mixing, mixing_bias)
         logits_BC = _convolved(h_TW, self.weights["output"], self.weights["output_bias"])[rows]
@@ -40,19 +41,21 @@ class HeadWithNetwork(Head):
         return p_BO
 
     def arrays(self) -> dict[str, np.ndarray]:
-        """All that :func:`read_head` needs, by name."""
+        """Return the named arrays that :func:`read_head` restores the head from."""
         return super().arrays() | {_PREFIX + name: array for name, array in self.weights.items()}
 
 
 def read_head(arrays: Mapping[str, np.ndarray]) -> Head:
-    """A head of any release, from its arrays."""
+    """Restore a head of any release from its arrays, with its network if it has one."""
     head = Head.from_arrays(arrays)
-    weights = {name.removeprefix(_PREFIX): a for name, a in arrays.items() if name.startswith(_PREFIX)}
+    weights = {
+        name.removeprefix(_PREFIX): array for name, array in arrays.items() if name.startswith(_PREFIX)
+    }
     return HeadWithNetwork(**vars(head), weights=weights) if weights else head
 
 
 def _convolved(x_TD: np.ndarray, weight_WDK: np.ndarray, bias_W: np.ndarray, dilation: int = 1) -> np.ndarray:
-    """A convolution along time with one tap or three, padded with zeros, (T, W)."""
+    """Convolve along time with a kernel of size 1 or 3 and zero padding, and return (T, W)."""
     taps_KDW = np.ascontiguousarray(weight_WDK.T)
     y_TW: np.ndarray = x_TD @ taps_KDW[len(taps_KDW) // 2]
     y_TW += bias_W

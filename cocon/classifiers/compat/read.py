@@ -14,15 +14,16 @@ from cocon.classifiers.timelines.decoding import Decoder, Decoding
 
 
 def read_classifier(arrays: Mapping[str, np.ndarray]) -> StepClassifier:
-    """From the arrays of ``events.npz``; raises KeyError or ValueError if they are damaged."""
+    """Restore a classifier from the arrays of ``events.npz``; damaged ones raise KeyError or ValueError."""
     decoding = read_decoding(str(arrays["decoding"]))
     if "step" in arrays:
         return StepClassifier.from_arrays(arrays, decoding, read_head)
+    # The file is from 0.6.0 or 0.7.0.
     return replace(StepClassifier.from_arrays(completed(arrays), decoding, read_head), sampling=former_tracks)
 
 
 def read_decoding(text: str) -> Decoder:
-    """A decoding from its JSON; raises ValueError if that is damaged."""
+    """Parse the JSON of a decoding. Raise ValueError if it is damaged."""
     if "exclusive" in json.loads(text):
         return Decoding.model_validate_json(text)
     return FormerDecoding.model_validate_json(text)

@@ -1,1 +1,1 @@
-"""One vector per clip, or per window of it."""
+"""Features for labelling and retrieving clips: one vector per clip, or per window of it."""

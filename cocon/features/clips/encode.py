@@ -1,4 +1,4 @@
-"""Runs a network on whole videos, in half-overlapping windows; the features of a frozen encoder."""
+"""Computes the features of videos by running a frozen encoder on half-overlapping windows."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -31,8 +31,8 @@ from cocon.training.devices import autocast
 
 Window = tuple[str, np.ndarray]
 T = TypeVar("T")
-#: windows of a video, with their crops, that are read together, at most: memory does not grow with its length
-_TOGETHER = 64
+#: At most this many cropped windows are read at once, so that memory does not grow with a video's length.
+_WINDOWS_PER_READ = 64
 
 
 def encode_videos(
@@ -48,13 +48,13 @@ def encode_videos(
     half: bool = False,
     mirror: bool = True,
 ) -> Features:
-    """Features of all videos that are not skipped, averaged over their windows.
+    """Return the features of all videos that were not skipped, averaged over their windows.
 
     Args:
         network: The encoder with its aggregator; put into evaluation mode.
         shards: Frames of the network's view.
         video_ids: The videos; those that the extraction skipped are left out.
-        clip: What a window is.
+        clip: The blocks, frames and crop of a window.
         pretraining: Name of what the network was trained with, kept with the features.
         device: Where to compute.
         batch_size: Windows per forward pass.
@@ -65,18 +65,22 @@ def encode_videos(
     Raises:
         DatasetError: No video is left, or features are not finite numbers.
     """
-    ids, half = videos_to_encode(shards, video_ids), half and device.type == "cuda"
-    encoded, mirrored = _encoder_of(network, clip, device, half), mirror and clip.pooling == "temporal"
+    ids = videos_to_encode(shards, video_ids)
+    half = half and device.type == "cuda"
+    encode = _feature_function(network, clip, device, half)
+    mirrored = mirror and clip.pooling == "temporal"
     outputs = apply_to_windows(
-        encoded, shards, ids, clip, device=device, batch_size=batch_size, workers=workers, mirrored=mirrored
+        encode, shards, ids, clip, device=device, batch_size=batch_size, workers=workers, mirrored=mirrored
     )
-    x_NE, windows_N = np.empty((len(ids), 0), np.float32), np.empty(len(ids), int)
+    x_NE = np.empty((len(ids), 0), np.float32)
+    windows_N = np.empty(len(ids), int)
     pixels = batch_size * clip.frames * crop_size(clip, shards.view) ** 2
     with divided_threads(device, pixels), sized_by("--batch-size (jobs.features.batch_size)"):
         for row, y_WE in enumerate(outputs):
-            if not row:
+            if row == 0:  # only now is the number of features known
                 x_NE = np.empty((len(ids), y_WE.shape[1]), np.float32)
-            x_NE[row], windows_N[row] = y_WE.mean(0, np.float64), len(y_WE)
+            x_NE[row] = y_WE.mean(0, np.float64)
+            windows_N[row] = len(y_WE)
     features = Features.of_vectors(ids, x_NE, shards.view, pretraining, clip.pooling)
     for name in features.arrays:
         what = f"the {pretraining} features ({name}) of the view {shards.view}"
@@ -99,15 +103,15 @@ def window_features(
     device: torch.device | None = None,
     batch_size: int = 16,
 ) -> Iterator[np.ndarray]:
-    """The features of every window of videos, in any view.
+    """Compute the features of every window of the videos, in any view.
 
     Args:
         view: a trained view, the skeleton, or a pretrained model.
-        shards: of that view; of ``pose`` for the skeleton.
+        shards: the shards of that view, or those of ``pose`` for the skeleton.
         video_ids: the videos; none may have been skipped.
-        clip: what a window is.
-        network: of a trained view; put into evaluation mode.
-        mirror: whether a mirrored video has the same features: of the skeleton, and of ``temporal`` pooling.
+        clip: the blocks, frames and crop of a window.
+        network: the encoder, if the view is trained. It is put into evaluation mode.
+        mirror: whether the skeleton and ``temporal`` pooling give a mirrored video the same features.
         device: where the network computes; None: on the CPU.
         batch_size: windows per forward pass.
 
@@ -118,19 +122,20 @@ def window_features(
     if network is None:
         return (frozen_windows(view, shards, video, clip, mirror) for video in video_ids)
     device = device or torch.device("cpu")
-    encoded, mirrored = _encoder_of(network, clip, device, half=False), mirror and clip.pooling == "temporal"
+    encode = _feature_function(network, clip, device, half=False)
+    mirrored = mirror and clip.pooling == "temporal"
     return apply_to_windows(
-        encoded, shards, video_ids, clip, device=device, batch_size=batch_size, mirrored=mirrored
+        encode, shards, video_ids, clip, device=device, batch_size=batch_size, mirrored=mirrored
     )
 
 
-def _encoder_of(
+def _feature_function(
     network: ViewNetwork, clip: Clip, device: torch.device, half: bool
 ) -> Callable[[Tensor], Tensor]:
-    """A function from network input to the arrays of :class:`Features` side by side, (B, 3 D) or (B, 5 D)."""
+    """Return a function from clips to the concatenated arrays of :class:`Features`, (B, 3 D or 5 D)."""
     network = network.to(device).eval()
 
-    def encoded(x_BNCKHW: Tensor) -> Tensor:
+    def encode(x_BNCKHW: Tensor) -> Tensor:
         with autocast(device, "fp16" if half else "off"):
             z_BNDSS = network.encode(x_BNCKHW)
             context_BDSS = network.context(z_BNDSS)
@@ -141,23 +146,28 @@ def _encoder_of(
             parts += [z_BNDSS.std(1).mean((2, 3)), late_BD - early_BD]
         return torch.cat(parts, 1)
 
-    return encoded
+    return encode
 
 
 class _Windows(Dataset[tuple[str, np.ndarray]]):
-    """The windows of a video, uint8 (W, T, C, crop, crop), in several items where it has many."""
+    """A data set of video ids with their windows, uint8 (W, T, C, crop, crop).
+
+    A long video is divided into several items.
+    """
 
     def __init__(self, shards: ShardSet, video_ids: Sequence[str], clip: Clip, corners: bool) -> None:
-        self.shards, self.clip, self.corners = shards, clip, corners
+        self.shards = shards
+        self.clip = clip
+        self.corners = corners
         counts = {video: len(eval_windows(shards.videos[video].frames, clip)) for video in video_ids}
         crops = 5 if corners else 1
-        together = max(1, _TOGETHER // crops)
+        windows_per_item = max(1, _WINDOWS_PER_READ // crops)
         self._parts = [
-            (video, slice(first, first + together))
+            (video, slice(first, first + windows_per_item))
             for video, count in counts.items()
-            for first in range(0, count, together)
+            for first in range(0, count, windows_per_item)
         ]
-        self.most = min(together, max(counts.values(), default=0)) * crops
+        self.max_item_length = min(windows_per_item, max(counts.values(), default=0)) * crops
 
     def __len__(self) -> int:
         return len(self._parts)
@@ -202,10 +212,10 @@ def apply_to_windows(
         crop by crop. Where windows are mirrored, an output is the mean of both.
     """
     windows = _Windows(shards, video_ids, clip, crops == 10)
-    item_bytes = windows.most * clip_bytes(clip, [shards.view])
+    item_bytes = windows.max_item_length * clip_bytes(clip, [shards.view])
     loader = Loader(windows, workers=number_of_workers(workers, device, item_bytes, at_most=True))
 
-    def computed(batch: list[Window]) -> tuple[list[str], PendingCopy]:
+    def run_batch(batch: list[Window]) -> tuple[list[str], PendingCopy]:
         x_u8_BTCHW = _uploaded([window for _, window in batch], device)
         with torch.inference_mode():
             outputs = apply(to_network_input(x_u8_BTCHW, shards.view, clip))
@@ -214,32 +224,33 @@ def apply_to_windows(
                 outputs = (outputs + apply(normalise(x_BTCHW, shards.view, clip))) / 2
             return [video for video, _ in batch], PendingCopy(outputs.float())
 
-    batches = _one_late(map(computed, prefetched(_batched(loader, batch_size))))
-    rows = (row for videos, late in batches for row in zip(videos, late.tensor().numpy(), strict=True))
-    for _, of_video in groupby(rows, key=itemgetter(0)):
-        # As bytes in one buffer: small arrays that outlive their batch fragment the heap, and memory grows.
+    batches = _with_lookahead(map(run_batch, prefetched(_batched(loader, batch_size))))
+    rows = (row for videos, pending in batches for row in zip(videos, pending.tensor().numpy(), strict=True))
+    for _, video_rows in groupby(rows, key=itemgetter(0)):
+        # One buffer of bytes, because small arrays that outlive their batch would fragment the heap.
         gathered = bytearray()
-        for _, output in of_video:
+        for _, output in video_rows:
             gathered += output.tobytes()
         yield np.frombuffer(gathered, np.float32).reshape(-1, *output.shape)
 
 
 def _uploaded(windows: Sequence[np.ndarray], device: torch.device) -> Tensor:
-    """Windows as one tensor on the device."""
+    """Stack the windows and start copying them to the device."""
     shape = (len(windows), *windows[0].shape)
     host = torch.empty(shape, dtype=torch.uint8, pin_memory=device.type == "cuda")
     np.stack(windows, out=host.numpy())
     return host.to(device, non_blocking=True)
 
 
-def _one_late(items: Iterable[T]) -> Iterator[T]:
-    """The items, each after the next one has been made."""
+def _with_lookahead(items: Iterable[T]) -> Iterator[T]:
+    """Yield each item only after the next one has been produced."""
     for item, _ in pairwise(chain(items, [None])):
         assert item is not None
         yield item
 
 
 def _batched(videos: Iterable[tuple[str, np.ndarray]], batch_size: int) -> Iterator[list[Window]]:
+    """Regroup the windows of consecutive videos into batches."""
     batch: list[Window] = []
     for video, windows_WTCHW in videos:
         # A copy, so that a worker's shared memory is released.

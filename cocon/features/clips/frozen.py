@@ -15,13 +15,13 @@ from cocon.shards import ShardSet
 
 
 def frozen_windows(view: str, shards: ShardSet, video_id: str, clip: Clip, mirror: bool) -> np.ndarray:
-    """The features of every window of a video, float32 (W, D).
+    """Return the features of every window of a video, float32 (W, D).
 
     Args:
         view: the skeleton, or a pretrained model, whose vectors are averaged over a window.
-        shards: of that model; of ``pose`` for the skeleton.
+        shards: the shards of that model, or those of ``pose`` for the skeleton.
         video_id: the video; it must not have been skipped.
-        clip: what a window is.
+        clip: the blocks and frames of a window.
         mirror: whether the skeleton's features are the same for a mirrored video.
     """
     info = shards.videos[video_id]
@@ -43,15 +43,22 @@ def frozen_features(
     pretraining: str,
     mirror: bool = True,
 ) -> Features:
-    """Features of all videos that are not skipped, averaged over their windows; see :func:`frozen_windows`.
+    """Return the features of all videos that were not skipped, averaged over their windows.
 
-    ``pretraining`` names the encoders that these features are evaluated with.
+    Args:
+        view: the skeleton, or a pretrained model.
+        shards: the shards of that model, or those of ``pose`` for the skeleton.
+        video_ids: the videos.
+        clip: the blocks and frames of a window.
+        pretraining: the name of the encoders that these features are evaluated with.
+        mirror: whether the skeleton's features are the same for a mirrored video.
 
     Raises:
         DatasetError: No video is left.
     """
     ids = videos_to_encode(shards, video_ids)
-    means, counts = [], []
+    means = []
+    counts = []
     for video in ids:
         x_WD = frozen_windows(view, shards, video, clip, mirror)
         means.append(x_WD.mean(0, np.float64))

@@ -1,4 +1,4 @@
-"""Keeps the features of videos beside a result, so that a changed table encodes only its new ranges."""
+"""Caches the features of videos in a file, so that after a change of the table only new ones are encoded."""
 
 import contextlib
 from collections.abc import Callable, Mapping, Sequence
@@ -15,19 +15,25 @@ from cocon.features.clips.table import Features, read_features, write_features
 def with_reused(
     path: Path, keys: Mapping[str, str], compute: Callable[[Sequence[str]], Features]
 ) -> Features:
-    """The features of videos; those that the file ``path`` has are not computed, and then it has all.
+    """Return the features of videos, computing only those that are not cached, and update the cache.
 
     Args:
-        path: a file of features whose ids are keys; it may be missing or damaged.
-        keys: by id, the fingerprint of all that a video's features depend on.
-        compute: the features of some ids, in their order.
+        path: the cache, a file of features with keys in place of ids. It may be missing or damaged.
+        keys: for each video id, a fingerprint of everything that its features depend on.
+        compute: returns the features of the given ids, in their order.
     """
     tables = []
     with contextlib.suppress(DatasetError):
         tables.append(read_features(path))
-    if new := [video for video, key in keys.items() if not (tables and key in tables[0].rows)]:
-        tables.append(replace(compute(new), ids=[keys[video] for video in new]))
-    rows = [next((t, t.rows[key]) for t in tables if key in t.rows) for key in keys.values()]
+    cached_keys = tables[0].rows if tables else {}
+    new_ids = [video for video, key in keys.items() if key not in cached_keys]
+    if new_ids:
+        tables.append(replace(compute(new_ids), ids=[keys[video] for video in new_ids]))
+
+    rows = []
+    for key in keys.values():
+        table = tables[0] if key in cached_keys else tables[-1]
+        rows.append((table, table.rows[key]))
     arrays: dict[str, Any] = {
         name: np.array([getattr(table, name)[row] for table, row in rows])
         for name in (*tables[-1].arrays, "windows")

@@ -1,4 +1,4 @@
-"""Which videos get features."""
+"""Selects the videos whose features are computed."""
 
 import logging
 from collections.abc import Iterable, Sequence
@@ -12,12 +12,14 @@ log = logging.getLogger(__name__)
 
 
 def labelled_ids(videos: Sequence[Video]) -> list[str]:
-    """The videos that any split trains or tests a classifier with."""
-    return [v.id for v in videos if v.label and not {TRAIN, TEST}.isdisjoint(v.splits.values())]
+    """Return the ids of the labelled videos that any split trains or tests on."""
+    return [
+        video.id for video in videos if video.label and not {TRAIN, TEST}.isdisjoint(video.splits.values())
+    ]
 
 
 def usable_videos(shards: ShardSet, video_ids: Iterable[str]) -> list[str]:
-    """Those of ``video_ids`` that the extraction did not skip, in the given order.
+    """Return the ids of the videos that the extraction did not skip, in the given order.
 
     Videos that are in no shard are left out too, with a warning; coverage accounts for both.
     """
@@ -35,7 +37,7 @@ def usable_videos(shards: ShardSet, video_ids: Iterable[str]) -> list[str]:
 
 
 def videos_to_encode(shards: ShardSet, video_ids: Sequence[str]) -> list[str]:
-    """As :func:`usable_videos`; raises DatasetError if no video is left."""
+    """Return the result of :func:`usable_videos`, or raise DatasetError if it is empty."""
     if ids := usable_videos(shards, video_ids):
         return ids
     raise DatasetError(

@@ -27,13 +27,21 @@ _DIVERGED = "the pretraining diverged: look at its loss, and lower the learning 
 
 @dataclass(frozen=True)
 class Features:
-    """Features of n videos, each (n, D) float32, averaged over the windows of a video.
+    """The features of n videos in one view, as float32, averaged over the windows of each video.
 
-    ``encoder`` and ``encoder_max`` are mean and maximum of z over blocks and locations; ``context`` is
-    the spatial mean of the aggregator's last state over all blocks. ``windows`` (n,) counts windows.
-    With ``clip.pooling: temporal``, ``temporal`` (n, 2 D) has the deviation and the trend of z over blocks.
-    The skeleton and pretrained models have one array, ``encoder``; the other two are (n, 0).
-    ``settings`` records how they were computed.
+    The skeleton and pretrained models fill only ``encoder``; the next two arrays are then (n, 0).
+
+    Attributes:
+        ids: the video of each row.
+        encoder: the mean of the encoder's output over blocks and locations, (n, D).
+        encoder_max: its maximum over blocks and locations, (n, D).
+        context: the spatial mean of the aggregator's state after the last block, (n, D).
+        windows: the number of windows of each video, (n,).
+        view: the name of the view.
+        pretraining: the name of the encoder's pretraining.
+        settings: a record of how the features were computed.
+        temporal: with ``clip.pooling: temporal``, the deviation and the trend of the encoder's output over
+            blocks, (n, 2 D).
     """
 
     ids: list[str]
@@ -50,17 +58,37 @@ class Features:
     def of_vectors(
         cls, ids: Sequence[str], x_ND: np.ndarray, view: str, pretraining: str, pooling: str = "plain"
     ) -> Self:
-        """The inverse of :meth:`vectors`, with one window a video; ``pooling`` is that of the clip."""
-        size, temporal = x_ND.shape[1], view_named(view).is_encoded and pooling == "temporal"
-        if view_named(view).is_encoded:
-            size //= len(ARRAYS) + 2 * temporal
-        mean_ND, max_ND, context_ND, rest_NE = np.hsplit(x_ND, [size, 2 * size, 3 * size])
-        arrays = mean_ND, max_ND, context_ND, np.ones(len(ids), int)
-        return cls(list(ids), *arrays, view, pretraining, temporal=rest_NE if temporal else None)
+        """Split concatenated features into their arrays, counting one window per video.
+
+        Args:
+            ids: the video of each row.
+            x_ND: the features, as :meth:`vectors` returns them.
+            view: the name of the view.
+            pretraining: the name of the encoder's pretraining.
+            pooling: the value of ``clip.pooling``.
+        """
+        is_encoded = view_named(view).is_encoded
+        has_temporal = is_encoded and pooling == "temporal"
+        size = x_ND.shape[1]
+        if has_temporal:
+            size //= len(ARRAYS) + 2
+        elif is_encoded:
+            size //= len(ARRAYS)
+        mean_ND, max_ND, context_ND, temporal_NE = np.hsplit(x_ND, [size, 2 * size, 3 * size])
+        return cls(
+            ids=list(ids),
+            encoder=mean_ND,
+            encoder_max=max_ND,
+            context=context_ND,
+            windows=np.ones(len(ids), int),
+            view=view,
+            pretraining=pretraining,
+            temporal=temporal_NE if has_temporal else None,
+        )
 
     @property
     def arrays(self) -> tuple[str, ...]:
-        """The names of the arrays that it has."""
+        """The names of the attributes that hold features."""
         return ARRAYS if self.temporal is None else (*ARRAYS, "temporal")
 
     @cached_property
@@ -69,7 +97,7 @@ class Features:
         return {video: row for row, video in enumerate(self.ids)}
 
     def select(self, name: str, ids: Sequence[str]) -> np.ndarray:
-        """The rows of the array called ``name`` for ``ids``, (len(ids), D).
+        """Return the rows of these videos in the array called ``name``, (len(ids), D).
 
         Raises:
             DatasetError: A feature is not a finite number.
@@ -79,7 +107,7 @@ class Features:
         return values
 
     def vectors(self, ids: Sequence[str]) -> np.ndarray:
-        """The arrays side by side for ``ids``, (len(ids), sum of their D); errors as of :meth:`select`."""
+        """Return all features of these videos, concatenated. Raise DatasetError if one is not finite."""
         return np.hstack([self.select(name, ids) for name in self.arrays])
 
 
@@ -112,8 +140,8 @@ def read_features(path: Path) -> Features:
     Raises:
         DatasetError: The file is missing, damaged, or no file of features.
     """
-    again = "give a file of features; if this is one, delete it and run `cocon features` again"
-    with reading(path, "file of features", DatasetError, missing="run `cocon features` first", damaged=again):
+    hint = "give a file of features; if this is one, delete it and run `cocon features` again"
+    with reading(path, "file of features", DatasetError, missing="run `cocon features` first", damaged=hint):
         with Path(path).open("rb") as handle:
             _check_sum(handle)
         with h5py.File(path, "r", locking=False) as file:  # some network file systems have no locks
@@ -130,7 +158,13 @@ def read_features(path: Path) -> Features:
 def read_views(
     files: Mapping[str, Path], manifest: Path, split: str, *, need_test: bool = True
 ) -> tuple[dict[str, Features], Split]:
-    """The features of one pretraining by view, and the split that they are evaluated on.
+    """Read the features of several views, and the split that they are evaluated on.
+
+    Args:
+        files: the file of each view, all from one pretraining.
+        manifest: the table of the videos.
+        split: the name of the split.
+        need_test: whether the split must have test videos.
 
     Raises:
         DatasetError: A file is missing, or of another view, pretraining or manifest than it should be.
@@ -158,14 +192,24 @@ def check_view(given: str, found: str) -> None:
 
 
 def split_for(tables: Mapping[Path, Features], manifest: Path, name: str, *, need_test: bool = True) -> Split:
-    """The labelled videos of a split; features of videos that the manifest does not list are refused."""
+    """Read the labelled videos of a split, and check that the features belong to this manifest.
+
+    Args:
+        tables: the features, by the file that they were read from.
+        manifest: the table of the videos.
+        name: the name of the split.
+        need_test: whether the split must have test videos.
+
+    Raises:
+        DatasetError: There are features of a video that the manifest does not list.
+    """
     videos = read_manifest(manifest)
     ids = {video.id for video in videos}
     for path, table in tables.items():
-        if strange := [video for video in table.ids if video not in ids]:
+        if unlisted := [video for video in table.ids if video not in ids]:
             raise DatasetError(
-                f"{path} has features of {len(strange)} videos that are not in the manifest, "
-                f"for example '{strange[0]}'",
+                f"{path} has features of {len(unlisted)} videos that are not in the manifest, "
+                f"for example '{unlisted[0]}'",
                 "pass the manifest that they were computed with, or run `cocon features` again",
             )
     return labelled_split(videos, name, need_test=need_test)
@@ -176,16 +220,16 @@ def _user_block(digest: str) -> bytes:
 
 
 def _check_sum(handle: IO[bytes]) -> None:
-    """Compare the checksum in the user block with the rest of the file; a file without one is HDF5."""
+    """Raise ValueError unless the file has the right checksum, or is plain HDF5 without one."""
     block = handle.read(_BLOCK)
     if block.startswith(_MAGIC):
-        found = hashlib.file_digest(handle, "sha256").hexdigest()  # type: ignore[arg-type]
-        if block != _user_block(found):
+        digest = hashlib.file_digest(handle, "sha256").hexdigest()  # type: ignore[arg-type]
+        if block != _user_block(digest):
             raise ValueError("its checksum is wrong")
     elif not block.startswith(_HDF5):
         raise ValueError("it has another header")
 
 
 def in_all(features: Mapping[str, Features], ids: Iterable[str]) -> list[str]:
-    """Those of the videos that every view has."""
+    """Return the ids that have features in every view, in the given order."""
     return [video for video in ids if all(video in table.rows for table in features.values())]

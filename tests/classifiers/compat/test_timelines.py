@@ -3,7 +3,7 @@ from itertools import product
 import numpy as np
 import pytest
 
-from cocon.classifiers.compat.decoding import FormerDecoding, _positive
+from cocon.classifiers.compat.decoding import FormerDecoding, _positive_intervals
 from cocon.classifiers.compat.transitions import Transitions
 from cocon.classifiers.timelines.curve import Curve, TrackScores
 
@@ -45,4 +45,7 @@ def test_in_models_of_0_6_0_classes_that_never_overlap_exclude_each_other() -> N
 
 
 def test_boundaries_lie_between_the_points_of_a_curve() -> None:
-    assert _positive(np.arange(5.0), np.array([-1, 3, -1, 1, -1.0])).tolist() == [[0.25, 1.75], [2.5, 3.5]]
+    assert _positive_intervals(np.arange(5.0), np.array([-1, 3, -1, 1, -1.0])).tolist() == [
+        [0.25, 1.75],
+        [2.5, 3.5],
+    ]

@@ -140,7 +140,7 @@ def test_long_videos_are_read_in_parts(
     ids = usable_videos(shards, shards.videos)
     whole = outputs(shards, ids, crops=crops)
     monkeypatch.setattr(encode, "read_windows", spy := Mock(wraps=read_windows))
-    monkeypatch.setattr(encode, "_TOGETHER", together)
+    monkeypatch.setattr(encode, "_WINDOWS_PER_READ", together)
     for parts, windows in zip(outputs(shards, ids, crops=crops), whole, strict=True):
         np.testing.assert_array_equal(np.sort(parts, axis=0), np.sort(windows, axis=0))
     assert max(len(read_windows(*call.args, **call.kwargs)) for call in spy.call_args_list) == together
