@@ -96,8 +96,13 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         verbose: bool = True,
         interpreters: Mapping[str, PathLike] | None = None,
     ) -> None:
-        self.workdir, self.recipe, self.published_models = workdir, recipe, published_models
-        self.settings, self.device, self.n_jobs, self.verbose = settings, device, n_jobs, verbose
+        self.workdir = workdir
+        self.recipe = recipe
+        self.published_models = published_models
+        self.settings = settings
+        self.device = device
+        self.n_jobs = n_jobs
+        self.verbose = verbose
         self.interpreters = interpreters
 
     def fit(
@@ -141,14 +146,15 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                 "columns are those of a table", 'call fit("videos/", table="events.csv", columns=...)'
             )
         require_training()
-        given, labels = _training_data(videos, y, groups, table)
-        machine, sources = self._machine({}), self.published_models
+        training_videos, labels = _training_data(videos, y, groups, table)
+        machine = self._machine({})
+        sources = self.published_models
         overrides = merged({"device": self.device}, self.settings or {})
         if machine.interpreters:
             overrides = merged(overrides, {"interpreters": _as_json(machine.interpreters)})
         with trained(
             Path(self.workdir).absolute(),
-            given,
+            training_videos,
             Path(table).absolute() if table else None,
             columns=columns,
             recipe=self.recipe,
@@ -159,31 +165,32 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             views=GivenViews.of(views, rate, training_views),
         ) as (folder, interpreters):
             config = read_config(folder)
-            typed = [label for label in labels if type(label) in (bool, int, float)]
-            noted = _as_json({"labels": typed, "recipe": self.recipe, "settings": self.settings})
-            if noted != config.estimator:
-                write_config(folder, config.model_copy(update={"estimator": noted}))
-            backends = {known.get("backend") for known in config.extraction.values()}
+            non_text_labels = [label for label in labels if type(label) in (bool, int, float)]
+            parameters = _as_json(
+                {"labels": non_text_labels, "recipe": self.recipe, "settings": self.settings}
+            )
+            if parameters != config.estimator:
+                write_config(folder, config.model_copy(update={"estimator": parameters}))
+            backends = {extraction.get("backend") for extraction in config.extraction.values()}
             used = {backend: python for backend, python in interpreters.items() if backend in backends}
             return self._open(folder, labels, used)
 
     def predict(self, videos: Videos) -> np.ndarray:
-        """The likeliest class of each video, (N,); None, with a warning, for one that cannot be read.
+        """Return the likeliest class of each video, (N,); an unreadable one gets None and a warning.
 
         Examples:
             >>> cocon.load("run/results/videos/model").predict("new/a.mp4").tolist()
             ['jump']
         """
         p_NC = self.predict_proba(videos)
-        labels_N, unreadable_N = self.classes_[p_NC.argmax(1)], np.isnan(p_NC[:, 0])
-        return (
-            np.where(unreadable_N, np.array(None), labels_N.astype(object))
-            if unreadable_N.any()
-            else labels_N
-        )
+        labels_N = self.classes_[p_NC.argmax(1)]
+        unreadable_N = np.isnan(p_NC[:, 0])
+        if unreadable_N.any():
+            return np.where(unreadable_N, np.array(None), labels_N.astype(object))
+        return labels_N
 
     def predict_proba(self, videos: Videos) -> np.ndarray:
-        """The probabilities of ``classes_``, (N, C); NaN, with a warning, for a video that cannot be read.
+        """Return the probabilities of ``classes_``, (N, C); an unreadable video gets NaN and a warning.
 
         Raises:
             ConfigError: the training videos had no classes.
@@ -199,7 +206,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         return np.array(rows, np.float32 if all(result.usable for result in results) else np.float64)
 
     def score(self, X: Videos, y: Iterable[Any], sample_weight: Sequence[float] | None = None) -> float:
-        """The accuracy; a video that cannot be read counts as wrong.
+        """Return the accuracy; a video that cannot be read counts as wrong.
 
         Examples:
             >>> cocon.load("run/results/videos/model").score(["new/a.mp4", "gone.mp4"], ["jump", "walk"])
@@ -208,7 +215,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         predicted = self.predict(X).tolist()
         pairs = zip(predicted, per_video(y, "labels", len(predicted)), strict=True)
         return float(
-            np.average([one is not None and one == true for one, true in pairs], weights=sample_weight)
+            np.average([label is not None and label == true for label, true in pairs], weights=sample_weight)
         )
 
     def evaluate(
@@ -228,10 +235,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             videos: without ``y`` a folder with a folder per class, or a table with a column ``label``.
             y: a label per video.
             table: the events of the folder ``videos``, to score timelines.
-            columns: as of :meth:`fit`; None: as in training.
+            columns: unusual names in that table, as for :meth:`fit`; None: as in training.
             unmarked: what the table's unmarked time is, as ``--unmarked`` says; None: as in training.
-            views: as of :meth:`timeline`.
-            rate: the same.
+            views: the folders of tracks or sensors, as for :meth:`timeline`.
+            rate: their rows per second; None: as in training.
 
         Returns:
             ``n``, ``accuracy`` with its 95 % ``interval``, ``balanced_accuracy``, and by label ``classes``:
@@ -243,7 +250,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> metrics["accuracy"], metrics["classes"]["jump"]["precision"]
             (0.5, 1.0)
         """
-        model, listed = self._model, self._listed(videos, views, rate)
+        model = self._model
+        listed = self._listed(videos, views, rate)
         if table is not None:
             if y is not None or not isinstance(videos, str | os.PathLike):
                 raise ConfigError(_TABLE, 'call evaluate("new/", table="events.csv")')
@@ -270,14 +278,14 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         views: Folders | None = None,
         rate: Rates | None = None,
     ) -> list[Segment]:
-        """What happens when in one video: ``start`` and ``end`` (s), ``label`` and ``score``, in order.
+        """Return the segments of one video in order: ``start`` and ``end`` (s), ``label`` and ``score``.
 
         Args:
-            video: of any length.
+            video: the path of a video of any length.
             threshold: score below which the label is None, "none of the classes"; None: the model's.
-            min_duration: of a segment, s; None: the model's.
+            min_duration: the shortest segment, s; None: the model's.
             views: the folders or files of its tracks or sensors, by the names that they had in training.
-            rate: as of :meth:`fit`; None: as in training.
+            rate: rows per second of files without times; None: as in training.
 
         Raises:
             CoConError: the video cannot be read, or the training videos had no classes.
@@ -307,16 +315,16 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         views: Folders | None = None,
         rate: Rates | None = None,
     ) -> Results:
-        """What ``cocon predict`` gives: per video its path, label, scores or segments, and its fault, if any.
+        """Return each video's label, scores or segments, and any fault, as ``cocon predict`` does.
 
         Args:
-            videos: any number.
+            videos: any number of files, folders or tables.
             timeline: segments along each video, instead of a label of the whole.
-            threshold: as of :meth:`timeline`.
-            min_duration: the same.
+            threshold: the score below which a segment has no class; None: the model's.
+            min_duration: the shortest segment, s; None: the model's.
             fast: use the model's second classifier, of cheaper views.
-            views: as of :meth:`timeline`.
-            rate: the same.
+            views: the folders of tracks or sensors, as for :meth:`timeline`.
+            rate: their rows per second; None: as in training.
 
         Examples:
             >>> model = cocon.load("run/results/videos/model")
@@ -328,7 +336,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         return _results(self._model, listed, self._labels, timeline, threshold, min_duration, fast)
 
     def embed(self, videos: Videos) -> np.ndarray:
-        """A vector per video, float32 (N, E); their dot products are the similarities of search.
+        """Return a vector per video, float32 (N, E); their dot products are the similarities of search.
 
         A video that cannot be read has NaN, with a warning. This works without classes as well.
 
@@ -337,17 +345,18 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> round(float(vectors[0] @ vectors[0]), 3)
             1.0
         """
-        space, listed = space_of_model(self._model), listed_videos(videos)
+        space = space_of_model(self._model)
+        listed = listed_videos(videos)
         embeddings = space.embed(unique_videos(listed))
         _warn_if_unreadable(embeddings.skipped)
-        found = dict(zip(embeddings.ids, embeddings.multi_view, strict=True))
+        vectors = dict(zip(embeddings.ids, embeddings.multi_view, strict=True))
         missing = np.full(sum(space.widths.values()), np.nan)
-        return np.array([found.get(video.id, missing) for video in listed], np.float32)
+        return np.array([vectors.get(video.id, missing) for video in listed], np.float32)
 
     def search(
         self, query: PathLike, place: PathLike | None = None, k: int = 10, *, rank: str | None = None
     ) -> Hits:
-        """:func:`search` with this model; without a ``place``, in the videos that it was trained on.
+        """Run :func:`search` with this model; without a ``place``, in its training videos.
 
         Examples:
             >>> hits = cocon.load("run/results/videos/model").search("videos/walk/3.mp4", k=1)
@@ -370,7 +379,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
 
     @staticmethod
     def list_videos(videos: Videos) -> list[str]:
-        """The videos of files, folders and tables, in the order of the rows of results.
+        """Return the videos of files, folders and tables, in the order of the rows of results.
 
         Examples:
             >>> cocon.VideoClassifier.list_videos("new/")
@@ -405,7 +414,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         state = {"interpreters": None} | state
         folder = state.pop("folder_", None)  # a pickle of 0.5.0 only names it
         super().__setstate__(state)
-        if folder and self._open(folder, self._labels.values())._model.config.checksum != state["_checksum"]:
+        if not folder:
+            return
+        self._open(folder, self._labels.values())
+        if self._model.config.checksum != state["_checksum"]:
             raise CheckpointError(f"{folder} holds another model than the pickled one", "fit it again")
 
     @property
@@ -414,34 +426,42 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         return self._copy.open(self._machine(self._interpreters))
 
     def _listed(self, videos: Videos, views: Folders | None, rate: Rates | None) -> list[Video]:
+        """Return the videos, each with its files of tracks and sensors."""
         listed = listed_videos(videos, self._model.config.reads_signals)
         return with_signals(listed, self._model, GivenViews.of(views, rate))
 
     def _machine(self, interpreters: Mapping[str, Path]) -> Machine:
-        own = {backend: _executable(python) for backend, python in (self.interpreters or {}).items()}
+        """Return the device, threads and interpreters to use; the estimator's own take precedence."""
+        user_interpreters = {
+            backend: _executable(python) for backend, python in (self.interpreters or {}).items()
+        }
         threads = None if self.n_jobs in (None, 0, -1) else self.n_jobs
         if threads and threads < 0:
             threads = max(1, available_cores() + 1 + threads)
-        return Machine(self.device, threads, {**interpreters, **own}, quiet=not self.verbose)
+        return Machine(self.device, threads, {**interpreters, **user_interpreters}, quiet=not self.verbose)
 
     def _open(
         self, folder: PathLike, labels: Iterable[Any] = (), interpreters: Mapping[str, Path] | None = None
     ) -> Self:
         """Load a model; its classes get the types that they have among ``labels``, or had in its fit."""
-        copy = ModelCopy.of(folder := model_folder(Path(folder)))
+        folder = model_folder(Path(folder))
+        copy = ModelCopy.of(folder)
         config = copy.open(self._machine(interpreters or {})).config
         self.close()
         self._copy: ModelCopy = copy
-        self._folder, self._interpreters = folder.absolute(), interpreters or {}
-        given = {str(label).strip(): label for label in (*config.estimator.get("labels", ()), *labels)}
-        self._labels = {name: given.get(name, name) for name in config.classes}
+        self._folder = folder.absolute()
+        self._interpreters = interpreters or {}
+        typed_labels = {str(label).strip(): label for label in (*config.estimator.get("labels", ()), *labels)}
+        self._labels = {name: typed_labels.get(name, name) for name in config.classes}
         labels = list(self._labels.values())
-        mixed = len({isinstance(label, str) for label in labels}) > 1  # numpy would make texts of all
-        named_C = np.array(labels, object if mixed else None)
-        self._columns = np.arange(len(labels)) if mixed else np.argsort(named_C)
+        # numpy would make texts of all.
+        has_mixed_types = len({isinstance(label, str) for label in labels}) > 1
+        named_C = np.array(labels, object if has_mixed_types else None)
+        self._columns = np.arange(len(labels)) if has_mixed_types else np.argsort(named_C)
         self.classes_: np.ndarray = named_C[self._columns]
-        of_timelines = [{"view": ENSEMBLE, "protocol": "timeline", **config.timelines}]
-        self.metrics_ = config.accuracy + of_timelines * bool(config.timelines)
+        self.metrics_ = list(config.accuracy)
+        if config.timelines:
+            self.metrics_.append({"view": ENSEMBLE, "protocol": "timeline", **config.timelines})
         return self
 
 
@@ -489,8 +509,8 @@ def zero_shot(
         videos: one path or several, of files, folders or tables.
         labels: two or more names or descriptions, in English.
         timeline: segments along each video, instead of a label of the whole.
-        threshold: as of :meth:`VideoClassifier.timeline`; None: 0.5.
-        min_duration: the same.
+        threshold: the score below which a segment has no class; None: 0.5.
+        min_duration: the shortest segment, s.
         published_model: a pretrained model with a text encoder, downloaded at its first use.
         device: ``auto``, ``cpu`` or ``cuda``.
 
@@ -501,8 +521,8 @@ def zero_shot(
     """
     if isinstance(labels, str):
         raise ConfigError("the labels are one text", 'give a list, for instance ["waving", "sitting down"]')
-    listed, source = listed_videos(videos), published_model
-    source = os.path.abspath(source) if os.path.isdir(source) else source
+    listed = listed_videos(videos)
+    source = os.path.abspath(published_model) if os.path.isdir(published_model) else published_model
     with published_features([source], Machine(device, quiet=False)) as features:
         labeller = zero_shot_labeller(labels, features)
         return _results(labeller, listed, {name: name for name in labels}, timeline, threshold, min_duration)
@@ -517,7 +537,7 @@ def search(
     encoder: PathLike | None = None,
     device: str = "auto",
 ) -> Hits:
-    """The videos or moments that are most like an example or a text, as ``cocon search`` finds them.
+    """Return the videos or moments that are most like an example or a text, as ``cocon search`` does.
 
     Args:
         query: a video, a range of one (``"clip.mp4@12-15.5"``), or an English text.
@@ -549,27 +569,28 @@ def _results(
     min_duration: float | None = None,
     fast: bool = False,
 ) -> Results:
-    """A result for each video, also one that is given twice; ``labels`` are the classes by their names."""
+    """Return a result for each video, also for a repeated one; ``labels`` maps names to classes."""
     check_decoding(threshold, min_duration)
     if not timeline and (threshold is not None or min_duration is not None):
         raise ConfigError("threshold and min_duration are options of a timeline", "add timeline=True")
     results = predictor(model, timeline, fast)(unique_videos(videos))
-    found = {result.video: result.renamed(labels).decoded(threshold, min_duration) for result in results}
-    log_warnings(found.values())
-    return Results([found[video.id] for video in videos], timeline)
+    by_video = {result.video: result.renamed(labels).decoded(threshold, min_duration) for result in results}
+    log_warnings(by_video.values())
+    return Results([by_video[video.id] for video in videos], timeline)
 
 
 def _training_data(
     videos: Videos, y: Iterable[Any] | None, groups: Iterable[Any] | None, table: PathLike | None
 ) -> tuple[Path | list[Video], list[Any]]:
-    """A folder, or videos with their labels and groups; and the different labels as they were given."""
+    """Return a folder or the videos with their labels and groups, and the distinct labels as given."""
     if y is None and isinstance(videos, str | os.PathLike) and os.path.isdir(videos):
         if groups is not None:
             raise ConfigError("groups need labels as well", "call fit(paths, labels, groups=groups)")
         return Path(videos).absolute(), []
     if table is not None:
         raise ConfigError(_TABLE, 'call fit("videos/", table="events.csv")')
-    listed, labels = listed_videos(videos), []
+    listed = listed_videos(videos)
+    labels = []
     if y is not None:
         labels = per_video(y, "labels", len(listed))
         listed = [replace(video, label=_text(label)) for video, label in zip(listed, labels, strict=True)]
@@ -584,11 +605,12 @@ def _text(value: Any) -> str:
 
 
 def _as_json(value: Any) -> Any:
+    """Return a value as it would be read back from JSON."""
     return json.loads(json.dumps(value, default=str))
 
 
 def _executable(python: PathLike) -> Path:
-    """Absolute, since the training has another working folder; a bare name is looked up in PATH."""
+    """Make a path absolute, since the training runs in another folder; a bare name is left to PATH."""
     return Path(python).absolute() if os.sep in os.fspath(python) else Path(python)
 
 

@@ -31,7 +31,7 @@ _SHARDS = "folder with one folder of shards per view"
 
 
 def add_columns(parser: argparse.ArgumentParser) -> None:
-    """``--column``; see :func:`columns_of`."""
+    """Declare ``--column``, which :func:`columns_of` reads."""
     parser.add_argument(
         "--column",
         action="append",
@@ -43,7 +43,7 @@ def add_columns(parser: argparse.ArgumentParser) -> None:
 
 
 def columns_of(args: argparse.Namespace) -> dict[str, Any]:
-    """The keys of ``columns`` that ``--column`` gives; one without a name has its default."""
+    """Return the keys of ``columns`` that ``--column`` sets; an empty name restores the default."""
     from cocon.config.schema import Columns
 
     keys: dict[str, Any] = {}
@@ -61,7 +61,7 @@ def columns_of(args: argparse.Namespace) -> dict[str, Any]:
 
 
 def videos_of(args: argparse.Namespace, signals: bool = False) -> list[Video]:
-    """The videos of the files, folders and tables that are named; tables are read as ``--column`` says."""
+    """Return the videos of the named files, folders and tables; ``--column`` applies to the tables."""
     from cocon.config.schema import Columns
     from cocon.datasets.inputs import videos_from
 
@@ -72,7 +72,7 @@ def videos_of(args: argparse.Namespace, signals: bool = False) -> list[Video]:
 
 
 def add_shards(parser: argparse.ArgumentParser, *, required: bool = True, help: str = _SHARDS) -> None:
-    """``--shards`` and ``--shard-count``."""
+    """Declare ``--shards`` and ``--shard-count``."""
     parser.add_argument("--shards", type=Path, required=required, help=help)
     parser.add_argument(
         "--shard-count",
@@ -83,7 +83,7 @@ def add_shards(parser: argparse.ArgumentParser, *, required: bool = True, help: 
 
 
 def add_device(parser: argparse.ArgumentParser, *, threads: str = "threads of this process") -> None:
-    """``--device`` and ``--threads``, of commands that run networks; ``threads`` describes their use."""
+    """Declare ``--device`` and ``--threads``; ``threads`` is the help text of the latter."""
     parser.add_argument(
         "--device",
         choices=("auto", "cpu", "cuda"),
@@ -94,12 +94,12 @@ def add_device(parser: argparse.ArgumentParser, *, threads: str = "threads of th
 
 
 def add_batch_size(parser: argparse.ArgumentParser) -> None:
-    """``--batch-size``, of commands that only run networks."""
+    """Declare ``--batch-size``, for commands that run networks without training them."""
     parser.add_argument("--batch-size", type=int, default=16, help="windows per forward pass of our encoders")
 
 
 def add_inference(parser: argparse.ArgumentParser) -> None:
-    """``--batch-size``, ``--workers``, ``--device`` and ``--threads``, of commands that encode shards."""
+    """Declare ``--batch-size``, ``--workers``, ``--device`` and ``--threads``, to encode shards."""
     add_batch_size(parser)
     parser.add_argument(
         "--workers",
@@ -113,7 +113,7 @@ def add_inference(parser: argparse.ArgumentParser) -> None:
 
 
 def add_interpreters(parser: argparse.ArgumentParser) -> None:
-    """``--interpreter``, of commands that extract views; they can also call :func:`warn_if_given`."""
+    """Declare ``--interpreter``, and prepare the parser for :func:`warn_if_given`."""
     parser.add_argument(
         "--interpreter",
         nargs=2,
@@ -126,7 +126,7 @@ def add_interpreters(parser: argparse.ArgumentParser) -> None:
 
 
 def machine_of(args: argparse.Namespace) -> Machine:
-    """What ``--device``, ``--threads`` and ``--interpreter`` say."""
+    """Return the choices of ``--device``, ``--threads`` and ``--interpreter``."""
     from cocon.inference.views.extraction import Machine
 
     interpreters = {name: Path(python) for name, python in args.interpreter}
@@ -134,7 +134,13 @@ def machine_of(args: argparse.Namespace) -> Machine:
 
 
 def warn_if_given(args: argparse.Namespace, options: str, reason: str) -> None:
-    """Warn of each of some options, separated by spaces, that is given although nothing will read it."""
+    """Warn of options that were given although nothing will read them.
+
+    Args:
+        args: the parsed arguments, with the parser's ``get_default`` as ``default_of``.
+        options: the options to check, separated by spaces.
+        reason: why they are ignored, as a clause.
+    """
     for option in options.split():
         name = option.removeprefix("--").replace("-", "_")
         if getattr(args, name) != args.default_of(name):
@@ -142,7 +148,7 @@ def warn_if_given(args: argparse.Namespace, options: str, reason: str) -> None:
 
 
 def add_dataset(parser: argparse.ArgumentParser) -> None:
-    """The name of a data set, ``--config`` and ``--configfile``."""
+    """Declare the name of a data set, ``--config`` and ``--configfile``."""
     parser.add_argument("dataset", metavar="NAME", help="of a data set of the configuration")
     parser.add_argument("--config", type=Path, default=CONFIG, metavar="FILE", help="default: %(default)s")
     parser.add_argument(
@@ -156,7 +162,7 @@ def add_dataset(parser: argparse.ArgumentParser) -> None:
 
 
 def configuration(args: argparse.Namespace) -> Config:
-    """The merged configuration of these files.
+    """Return the configuration that ``--config`` and ``--configfile`` give together.
 
     Raises:
         ConfigError: when they cannot be used, or lack the data set.
@@ -174,7 +180,7 @@ def configuration(args: argparse.Namespace) -> Config:
 
 
 def add_views_of_split(parser: argparse.ArgumentParser) -> None:
-    """Arguments of commands that compare the test videos of a split by the features of several views."""
+    """Declare the arguments of commands that compare a split's test videos in several views."""
     add = parser.add_argument
     add("--manifest", required=True, type=Path, help="table of the videos")
     add("--features", required=True, nargs="+", metavar="VIEW=FILE", help="features of the same encoders")
@@ -184,7 +190,7 @@ def add_views_of_split(parser: argparse.ArgumentParser) -> None:
 
 
 def model_names(text: str) -> list[str]:
-    """The value of ``--published-models``: names that are separated by commas, or none."""
+    """Parse the value of ``--published-models``: names that are separated by commas, or "none"."""
     names = [name.strip() for name in text.split(",")]
     if not all(names) or ("none" in names and len(names) > 1):
         raise argparse.ArgumentTypeError("give none, or names that are separated by commas")
@@ -192,7 +198,7 @@ def model_names(text: str) -> list[str]:
 
 
 def with_joined_model_names(arguments: Sequence[str]) -> list[str]:
-    """A command line in which ``--published-models a b`` has become ``--published-models a,b``.
+    """Return the command line with ``--published-models a b`` turned into ``--published-models a,b``.
 
     argparse would also take the videos or targets that follow the option for its values.
     """
@@ -206,9 +212,11 @@ def with_joined_model_names(arguments: Sequence[str]) -> list[str]:
 
 
 def _names_model(word: str) -> bool:
+    """Return whether a word looks like a pretrained model, and not like a video or a target."""
     if os.path.exists(word):
         return Path(word, "config.json").is_file()
-    owner, suffix = word.partition("/")[0], Path(word).suffix.lower()
+    owner = word.partition("/")[0]
+    suffix = Path(word).suffix.lower()
     on_hub = re.fullmatch(r"\w[\w.-]*/[\w.-]+(@\S+)?", word) and suffix not in VIDEO_SUFFIXES
     return word in PINNED or bool(on_hub and owner != "results" and not os.path.exists(owner))
 
@@ -233,6 +241,7 @@ def _workers(text: str) -> Workers:
     return "auto" if text == "auto" else int(text)
 
 
+# argparse names the type in its message about a wrong value.
 _positive.__name__ = "positive number"
 _workers.__name__ = "number, or auto"
 
@@ -245,7 +254,7 @@ class EncodedViews(tuple[str, ...]):
 
 
 def add_views(parser: argparse.ArgumentParser, *, training: bool = False) -> None:
-    """``--view``, ``--rate`` and for a ``training`` also ``--training-view``; see :func:`views_of`."""
+    """Declare the options for tracks and sensors, which :func:`views_of` reads."""
     add = partial(parser.add_argument_group("keypoint tracks and sensors").add_argument, action="append")
     about = "a file of DeepLabCut, SLEAP or a sensor for each recording, as tracks=dlc/; may be repeated"
     add("--view", metavar="NAME=FOLDER", help=about)
@@ -257,19 +266,19 @@ def add_views(parser: argparse.ArgumentParser, *, training: bool = False) -> Non
 
 
 def views_of(args: argparse.Namespace) -> GivenViews:
-    """What these options say; raises ConfigError if one is not understood."""
+    """Return the tracks and sensors of the command line; raises ConfigError for a malformed option."""
     from cocon.datasets.given_views import GivenViews
 
     def folders(option: str) -> dict[str, Path]:
-        found: dict[str, Path] = {}
+        by_name: dict[str, Path] = {}
         for given in getattr(args, option.replace("-", "_"), None) or ():
             name, _, folder = given.partition("=")
-            if not folder or name in found:
+            if not folder or name in by_name:
                 raise ConfigError(
                     f"--{option} {given} needs a name of its own", "write NAME=FOLDER, as tracks=dlc/"
                 )
-            found[name] = Path(os.path.expanduser(folder))
-        return found
+            by_name[name] = Path(os.path.expanduser(folder))
+        return by_name
 
     rates = {}
     for given in getattr(args, "rate", None) or ():

@@ -38,21 +38,21 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the findings, and print their numbers."""
-    settings, files = (
-        parse_settings(args.settings, EnsembleSettings),
-        parse_inputs(args.features, "--features"),
-    )
+    settings = parse_settings(args.settings, EnsembleSettings)
+    files = parse_inputs(args.features, "--features")
     videos = read_manifest(args.manifest)
     shards = ShardSet.of_folder(args.shards / args.view, args.shard_count)
     shards.check_videos(videos)
     splits = [labelled_split(videos, name, need_test=False) for name in args.splits]
     audit = Audit(find_duplicates(shards, [split for split in splits if split.test]))
-    for name, found in audit.duplicates.items():
-        counts = f"{len(found.copies):,} are copies, {len(found.same_scene):,} more may show the same scene"
+    for name, duplicates in audit.duplicates.items():
+        copies = len(duplicates.copies)
+        counts = f"{copies:,} are copies, {len(duplicates.same_scene):,} more may show the same scene"
         say(f"split {name}, test videos that match a training video: {counts}")
     if files:
         features, split = read_views(files, args.manifest, args.splits[0], need_test=False)
-        groups, unlabelled = {v.id: v.group for v in videos}, unlabelled_ids(videos, split.name)
+        groups = {video.id: video.group for video in videos}
+        unlabelled = unlabelled_ids(videos, split.name)
         issues, curve, used = check_labels(split, groups, features, settings, unlabelled)
         audit = Audit(audit.duplicates, issues, curve, (used, len(split.train)))
         say(f"possible label errors: {len(issues):,}")

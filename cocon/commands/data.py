@@ -21,7 +21,7 @@ _EXAMPLES = """examples:
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon data``."""
+    """Declare the arguments of ``cocon data``."""
     parser.epilog = _EXAMPLES
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
@@ -82,8 +82,9 @@ def _get(args: argparse.Namespace) -> None:
     else:
         settings = configuration(args).datasets[args.dataset]
     receipt = get(settings, own=args.own, keep=args.keep)
-    there, listed = (f"{receipt[key]:,}" for key in ("videos", "listed"))
-    log.info("%s: %s of %s videos are in %s", args.dataset, there, listed, settings.videos)
+    present = f"{receipt['videos']:,}"
+    listed = f"{receipt['listed']:,}"
+    log.info("%s: %s of %s videos are in %s", args.dataset, present, listed, settings.videos)
     if args.output:
         write_json(args.output, receipt)
 

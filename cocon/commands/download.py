@@ -13,7 +13,7 @@ from cocon.text.terminal import printable, say
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon download``."""
+    """Declare the arguments of ``cocon download``."""
     add = parser.add_argument
     about = f"{', '.join(PINNED)}, owner/name or owner/name@revision on the Hugging Face Hub, or a folder"
     add("source", metavar="MODEL", help=about)
@@ -25,7 +25,8 @@ def run(args: argparse.Namespace) -> None:
     """Fetch and prepare the model, and print where it is."""
     settings = parse_settings(args.settings, PublishedExtraction)
     check_available([args.source])
-    files, model = model_files(args.source), published_model(args.source)
+    files = model_files(args.source)
+    model = published_model(args.source)
     prepare(json.dumps(settings.in_use() | {"model": files.source}))
     size = sum(size for size, _ in files.states.values())
     if args.output:

@@ -99,6 +99,7 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _space(args: argparse.Namespace) -> EmbeddingSpace:
+    """Return what computes the embeddings: an exported encoder, a model or pretrained models."""
     from cocon.inference.embedding import space_of_model, space_of_published
     from cocon.inference.saved_model.load import Model
 

@@ -56,26 +56,44 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the row of metrics, and the fused scores next to it."""
-    inputs, settings = parse_inputs(args.inputs), parse_settings(args.settings, EnsembleSettings)
+    inputs = parse_inputs(args.inputs)
+    settings = parse_settings(args.settings, EnsembleSettings)
     frozen = {view: 1.0 for view in inputs if view_named(view).is_frozen}
-    protocol, weights = args.protocol, view_weights(inputs, frozen | settings.ensemble)
-    if not PROTOCOLS[protocol].fuses_features(settings.ensemble_views):
-        loaded = {view: ClassScores.load(path) for view, path in inputs.items()}
-        for view, of_view in loaded.items():
-            check_view(view, of_view.task.view)
-        fused = fuse_probabilities(loaded, weights)
-        write_result(
-            replace(fused, task=replace(fused.task, view=args.view)), args.output, settings.bootstrap, weights
-        )
-        return
+    protocol = args.protocol
+    weights = view_weights(inputs, frozen | settings.ensemble)
+    if PROTOCOLS[protocol].fuses_features(settings.ensemble_views):
+        _fuse_features(args, inputs, settings, weights)
+    else:
+        _fuse_scores(args, inputs, settings, weights)
+
+
+def _fuse_scores(
+    args: argparse.Namespace, inputs: dict[str, Path], settings: EnsembleSettings, weights: dict[str, float]
+) -> None:
+    """Average the class probabilities of the views, and write the result."""
+    scores = {view: ClassScores.load(path) for view, path in inputs.items()}
+    for view, view_scores in scores.items():
+        check_view(view, view_scores.task.view)
+    fused = fuse_probabilities(scores, weights)
+    task = replace(fused.task, view=args.view)
+    write_result(replace(fused, task=task), args.output, settings.bootstrap, weights)
+
+
+def _fuse_features(
+    args: argparse.Namespace, inputs: dict[str, Path], settings: EnsembleSettings, weights: dict[str, float]
+) -> None:
+    """Run the protocol on the joined features of the views, and write the result."""
+    protocol = args.protocol
     if args.manifest is None or args.split is None:
         raise ConfigError(f"the ensemble of {protocol} needs the labels", "give --manifest and --split")
     tables, split = read_views(inputs, args.manifest, args.split)
-    pretraining, section = next(iter(tables.values())).pretraining, settings.of(protocol)
+    pretraining = next(iter(tables.values())).pretraining
+    section = settings.of(protocol)
     task = Task(
         dataset_name(args.manifest), pretraining, args.view, args.name or protocol, args.split, args.seed
     )
-    videos, method = read_manifest(args.manifest), settings.ensemble_views
+    videos = read_manifest(args.manifest)
+    method = settings.ensemble_views
     groups = {video.id: video.group for video in videos}
     unlabelled = unlabelled_ids(videos, args.split) if settings.self_training else []
     scores: Scores
@@ -90,9 +108,8 @@ def run(args: argparse.Namespace) -> None:
         if method == "weighted":
             weights = training_weights(tables, split.train, groups)
         elif method == "best" and len(tables) > 1:
-            weights = {
-                v: weights[v] for v in best_views(protocol, task, split, groups, tables, weights, section)
-            }
+            best = best_views(protocol, task, split, groups, tables, weights, section)
+            weights = {view: weights[view] for view in best}
         scores = fuse_features(
             protocol, task, split, {view: tables[view] for view in weights}, weights, section
         )
@@ -100,7 +117,7 @@ def run(args: argparse.Namespace) -> None:
 
 
 def parse_inputs(pairs: list[str], option: str = "--inputs") -> dict[str, Path]:
-    """``["rgb=a.npz", ...]``, given as the value of ``option``, as a mapping.
+    """Parse the values of an option, such as ``["rgb=a.npz"]``, into the files by view.
 
     Raises:
         ConfigError: A pair has no ``=``, or a view is given twice.

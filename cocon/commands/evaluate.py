@@ -33,7 +33,8 @@ def run(args: argparse.Namespace) -> None:
     """Write the row of metrics, and the scores next to it."""
     settings = parse_settings(args.settings, EvaluateSettings)
     check_output(args.output.with_suffix(".npz"))
-    features, row = read_features(args.features), args.name or args.protocol
+    features = read_features(args.features)
+    row = args.name or args.protocol
     task = Task(dataset_name(args.manifest), features.pretraining, features.view, row, args.split, args.seed)
     split = split_for({args.features: features}, args.manifest, args.split)
     scores = PROTOCOLS[args.protocol].load()(task, split, features, settings.of(args.protocol))

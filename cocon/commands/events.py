@@ -51,7 +51,9 @@ def run(args: argparse.Namespace) -> None:
     frame = 1 / args.frame_rate if args.frame_rate else None
     section = parse_settings(args.dataset, FolderDataset) if args.dataset else None
     listed = listing_of(section).untrimmed if section else None
-    frames = {row.recording: frame or STEP for row in rows} | frames_of(listed) if listed else frame
+    frames: dict[str, float] | float | None = frame
+    if listed:  # each recording has a frame rate of its own
+        frames = {row.recording: frame or STEP for row in rows} | frames_of(listed)
     evaluation, classifiers = train(
         rows, features, args.framing, args.events_first, frames, max(1, args.threads)
     )

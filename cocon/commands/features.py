@@ -67,7 +67,10 @@ def run(args: argparse.Namespace) -> None:
         videos = read_manifest(args.manifest)
         shards.check_videos(videos)
         ids = labelled_ids(videos)
-    compute = partial(partial(_encoded, encoder) if args.checkpoint else _frozen, args, settings, shards)
+    if args.checkpoint:
+        compute = partial(_encoded, encoder, args, settings, shards)
+    else:
+        compute = partial(_frozen, args, settings, shards)
     if args.reuse:
         features = with_reused(args.reuse, _keys(args, settings, videos_to_encode(shards, ids)), compute)
     else:
@@ -76,7 +79,7 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _keys(args: argparse.Namespace, settings: FeaturesSettings, ids: Sequence[str]) -> dict[str, str]:
-    """By id, the fingerprint of its frames, the encoder and the settings."""
+    """Return for each video a fingerprint of its frames, the encoder and the settings."""
     views = stored_views([args.view], settings.clip or Clip())
     tables = [ShardSet.of_folder(args.shards / view, args.shard_count).videos for view in views]
     encoder = sha256_of(args.checkpoint) if args.checkpoint else args.pretraining
@@ -87,6 +90,7 @@ def _keys(args: argparse.Namespace, settings: FeaturesSettings, ids: Sequence[st
 def _frozen(
     args: argparse.Namespace, settings: FeaturesSettings, shards: ShardSet, ids: Sequence[str]
 ) -> Features:
+    """Return the features of a view that needs no encoder."""
     clip = settings.clip or Clip()
     return frozen_features(args.view, shards, ids, clip, pretraining=args.pretraining, mirror=settings.mirror)
 
@@ -104,6 +108,7 @@ def _encoded(
     shards: ShardSet,
     ids: Sequence[str],
 ) -> Features:
+    """Return the features by a trained network, which ``encoder`` loads at its first call."""
     from cocon.features.clips.encode import encode_videos
     from cocon.training.devices import world
 

@@ -19,7 +19,7 @@ _PACKAGES = ("torch", "triton", "transformers", "nvidia-cudnn-cu13", "nvidia-cud
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """It has none."""
+    """Declare nothing: the command has no arguments."""
 
 
 def run(args: argparse.Namespace) -> None:
@@ -32,12 +32,13 @@ def run(args: argparse.Namespace) -> None:
     say(", ".join([f"cocon {__version__}", f"Python {platform.python_version()}", *installed]))
     say(f"{platform.platform()}, NVIDIA driver {driver_version() or 'not found'}")
     say(f"CUDA_VISIBLE_DEVICES: {os.environ.get('CUDA_VISIBLE_DEVICES', 'not set') or 'empty'}")
-    found, failed = find_gpus(again=True), 0
-    found.require()
-    if found.problem:
-        say(found.warning)
-    os.environ.update(found.environment())
-    for index, card in enumerate(found.cards):
+    gpus = find_gpus(again=True)
+    failed = 0
+    gpus.require()
+    if gpus.problem:
+        say(gpus.warning)
+    os.environ.update(gpus.environment())
+    for index, card in enumerate(gpus.cards):
         say(f"GPU {card.index}: {card}")
         for name, part in gpu_check.PARTS.items():
             verdict = gpu_check.verdict_of(name, index, str(card), again=True)

@@ -17,7 +17,7 @@ log = logging.getLogger(__name__)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon index``."""
+    """Declare the arguments of ``cocon index``."""
     add = parser.add_argument
     add("--settings", required=True, help="the data set's section of config.yaml, as JSON")
     add("--output", type=output_file, required=True, help="the manifest, a CSV file")
@@ -44,14 +44,15 @@ def run(args: argparse.Namespace) -> None:
         DatasetError: the lists are wrong, or not those that ``--expect`` identifies.
     """
     settings = parse_settings(args.settings, AnyDataset).root
-    listing, what = listing_of(settings), "the data set"
+    listing = listing_of(settings)
+    what = "the data set"
     videos = listing.videos
     if args.shard is not None:
         videos = [video for video in listing.stored if video.shard(args.shards) == args.shard]
         what = f"shard {args.shard} of {args.shards}"
     files = states_of(videos) if tracked(settings) and args.expect else None
-    found = table_of(videos, files, labels=True) if args.shard is None else members_of(videos, files)
-    if args.expect not in (None, as_text(found)):
+    identity = table_of(videos, files, labels=True) if args.shard is None else members_of(videos, files)
+    if args.expect not in (None, as_text(identity)):
         raise DatasetError(
             f"the list of videos or one of their files changed after the run was planned ({what})",
             "run the same command again; it plans with the new list",
@@ -70,8 +71,8 @@ def run(args: argparse.Namespace) -> None:
     # The files of a whole data set are not checked: there may be hundreds of thousands on a network, and
     # nothing compares their state. The few files of a shard are: those already missing do not count as
     # failures of its extraction.
-    look = settings.track_videos or args.shard is not None
-    facts = {video.id: glance(video.path) for video in videos} if look else {}
+    checks_files = settings.track_videos or args.shard is not None
+    facts = {video.id: glance(video.path) for video in videos} if checks_files else {}
     write_manifest(args.output, videos, facts)
     labels = {video.label for video in videos if video.label}
     log.info("%s: %s videos, %d classes", args.output, f"{len(videos):,}", len(labels))

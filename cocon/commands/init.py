@@ -9,7 +9,7 @@ from cocon.registry.views import VIEWS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon init``."""
+    """Declare the arguments of ``cocon init``."""
     parser.add_argument("--views", nargs="+", choices=EncodedViews(VIEWS), required=True)
     parser.add_argument(
         "--output-dir", type=output_folder, required=True, help="folder for <view>.safetensors"

@@ -52,11 +52,11 @@ def run(args: argparse.Namespace) -> None:
     if view_named(view).is_encoded != bool(args.checkpoint):
         raise ConfigError(f"--checkpoint is for the trained views, and each needs it: {', '.join(VIEWS)}")
     if view_named(view).is_observed:
-        _of_signals(args).write(args.output)
+        _signal_features(args).write(args.output)
         return
     shards = ShardSet.of_folder(args.shards / shards_of(view), args.shard_count)
     ids = videos_to_encode(shards, sorted(shards.videos))
-    fit_on = _of_training(ids, read_manifest(args.manifest))
+    fit_on = _training_chunks(ids, read_manifest(args.manifest))
     with contextlib.ExitStack() as stack:
         network = encoder = None
         if args.checkpoint:
@@ -73,24 +73,30 @@ def run(args: argparse.Namespace) -> None:
             fit_on,
             standardise=view != DIFFERENCES and not (network and network.settings.encoder == "convnet"),
         )
-    presence, thumbnails = (
-        {video: own for video in ids if (own := told(shards, video, step)) is not None}
-        for told in (presence_of, thumbnails_of)
-    )
+    presence = {}
+    thumbnails = {}
+    for video in ids:
+        if (presence_T := presence_of(shards, video, step)) is not None:
+            presence[video] = presence_T
+        if (thumbnails_SHW := thumbnails_of(shards, video, step)) is not None:
+            thumbnails[video] = thumbnails_SHW
     replace(features, presence=presence, step=step, thumbnails=thumbnails).write(args.output)
 
 
-def _of_signals(args: argparse.Namespace) -> StepFeatures:
-    shard, videos = SignalShard(args.shards, shards_of(args.view)), read_manifest(args.manifest)
-    chunks, layers = [video.id for video in videos if chunk_of(video.id)[0] in shard.videos], []
+def _signal_features(args: argparse.Namespace) -> StepFeatures:
+    """Return the features of a view of tracks or of a sensor."""
+    shard = SignalShard(args.shards, shards_of(args.view))
+    videos = read_manifest(args.manifest)
+    chunks = [video.id for video in videos if chunk_of(video.id)[0] in shard.videos]
+    layers = []
     if args.checkpoint:
         from cocon.training.network_file import load_layers
 
         layers = load_layers(args.checkpoint, args.view)
-    return stored_features(args.view, shard, chunks, _of_training(chunks, videos), layers)
+    return stored_features(args.view, shard, chunks, _training_chunks(chunks, videos), layers)
 
 
-def _of_training(chunks: Sequence[str], videos: Sequence[Video]) -> list[str]:
-    """The chunks of the recordings that are pretrained on, shuffled."""
+def _training_chunks(chunks: Sequence[str], videos: Sequence[Video]) -> list[str]:
+    """Return the chunks of the recordings that are pretrained on, in a fixed random order."""
     trained = {range_of(video.id)[0] for video in videos if TRAIN in video.splits.values()}
     return sorted([chunk for chunk in chunks if chunk_of(chunk)[0] in trained] or chunks, key=fingerprint)

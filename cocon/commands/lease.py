@@ -13,7 +13,7 @@ from cocon.machine.gpu_lease import become, take
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon lease``."""
+    """Declare the arguments of ``cocon lease``."""
     parser.add_argument(
         "--gpus", type=int, default=1, metavar="N", help="number of GPUs (default %(default)s)"
     )

@@ -73,6 +73,7 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _add_onnx(args: argparse.Namespace) -> None:
+    """Add the ONNX files to the existing model in ``--output``."""
     from cocon.classifiers.timelines.files import EVENTS
     from cocon.inference.saved_model.config import read_config
     from cocon.inference.saved_model.load import model_folder
@@ -80,7 +81,8 @@ def _add_onnx(args: argparse.Namespace) -> None:
 
     unread = "--frozen --features --split --summary --metrics --events --motifs --settings --shard-count"
     warn_if_given(args, f"{unread} --device --threads", "without --encoders no model is fitted")
-    config = read_config(folder := model_folder(args.output))
+    folder = model_folder(args.output)
+    config = read_config(folder)
     if EVENTS not in config.files:
         raise ConfigError(
             f"{folder} is a model of clips, and only those of recordings have ONNX files",

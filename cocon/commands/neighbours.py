@@ -22,12 +22,12 @@ def run(args: argparse.Namespace) -> None:
     """Write the figures of each view and print them."""
     tables, split = read_views(parse_inputs(args.features, "--features"), args.manifest, args.split)
     groups = groups_in(args.manifest)
-    found = {view: likeness(table, split, groups) for view, table in tables.items()}
-    views = {view: vars(of_view) for view, of_view in found.items()}
+    similarities = {view: likeness(table, split, groups) for view, table in tables.items()}
+    views = {view: vars(similarity) for view, similarity in similarities.items()}
     write_json(args.output, head_of(args, tables) | {"nearest": NEAREST, "views": views})
-    for view, of_view in found.items():
-        if of_view.share is None or of_view.chance is None:
+    for view, similarity in similarities.items():
+        if similarity.share is None or similarity.chance is None:
             say(f"{view}: no two test videos of one class can be compared")
         else:
-            figures = f"{100 * of_view.share:.1f} % ({100 * of_view.chance:.1f} by chance)"
+            figures = f"{100 * similarity.share:.1f} % ({100 * similarity.chance:.1f} by chance)"
             say(f"{view}: of the nearest videos, {figures} are of the same class")

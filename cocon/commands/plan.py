@@ -17,7 +17,7 @@ log = logging.getLogger(__name__)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon plan``."""
+    """Declare the arguments of ``cocon plan``."""
     add_dataset(parser)
     add = parser.add_argument
     add("--cpus", type=int, required=True, metavar="N", help="cores of all machines")

@@ -52,7 +52,8 @@ _EXAMPLES = """examples:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.formatter_class, parser.epilog = argparse.RawDescriptionHelpFormatter, _EXAMPLES
+    parser.formatter_class = argparse.RawDescriptionHelpFormatter
+    parser.epilog = _EXAMPLES
     add = parser.add_argument
     add("videos", nargs="*", metavar="VIDEO", help="video files, folders, tables; or an .npz of --output")
     add("--model", "--in", type=Path, metavar="FOLDER", help="results/<name>/model, or results/<name>")
@@ -95,10 +96,10 @@ def run(args: argparse.Namespace) -> None:
         return
     if len(args.labels or ()) == 1:
         args.labels = [label.strip() for label in args.labels[0].split(",")]
-    kept = any(Path(name).suffix.lower() == ".npz" for name in args.videos)
-    with head_start() if not kept and args.threads != 1 else contextlib.nullcontext():
+    reads_scores = any(Path(name).suffix.lower() == ".npz" for name in args.videos)
+    with head_start() if not reads_scores and args.threads != 1 else contextlib.nullcontext():
         _check(args)
-        with _from_kept_scores(args) if kept else _from_videos(args) as results:
+        with _from_kept_scores(args) if reads_scores else _from_videos(args) as results:
             _deliver(args, results)
     if failed := [result for result in results if not result.usable]:
         listed = "".join(f"\n    {result.video}: {result.reason}" for result in failed[:5])
@@ -107,6 +108,7 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _check(args: argparse.Namespace) -> None:
+    """Refuse options that contradict each other, and warn of those that nothing will read."""
     from cocon.inference.outputs.summary import check_bins
     from cocon.inference.scores import check_decoding
 
@@ -124,8 +126,8 @@ def _check(args: argparse.Namespace) -> None:
     check_decoding(args.threshold, args.min_duration)
     check_bins(args.bin_duration)
     columns_of(args)  # a mistake must show before a pretrained model is loaded
-    scored = args.evaluate and args.timeline
-    if bool(args.table) != scored or (scored and len(args.videos) > 1):
+    scores_timelines = args.evaluate and args.timeline
+    if bool(args.table) != scores_timelines or (scores_timelines and len(args.videos) > 1):
         raise ConfigError(
             "timelines are scored on one folder and its table of events",
             "cocon predict FOLDER --model MODEL --timeline --evaluate --table FILE",
@@ -146,7 +148,7 @@ def _check(args: argparse.Namespace) -> None:
 
 @contextlib.contextmanager
 def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
-    """The scores of the videos; with an output they are kept beside it until the block has succeeded."""
+    """Yield the results of the videos. Scores stay beside the output until the block has succeeded."""
     from cocon.datasets.inputs import videos_from
     from cocon.datasets.preview import preview
     from cocon.inference.labeller import zero_shot_labeller
@@ -165,8 +167,8 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         check_format(path, args.timeline)
     machine = machine_of(args)
     model = Model(args.model, machine, args.batch_size) if args.model else None
-    signals = bool(model and model.config.reads_signals and not args.labels)
-    videos = videos_from(args.videos, signals=signals) if args.table else videos_of(args, signals)
+    reads_signals = bool(model and model.config.reads_signals and not args.labels)
+    videos = videos_from(args.videos, signals=reads_signals) if args.table else videos_of(args, reads_signals)
     if args.fast and args.labels:
         raise ConfigError("--fast chooses among the classifiers of a model", "leave out --fast or --labels")
     if args.labels:
@@ -175,24 +177,31 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         )
     elif model:
         videos = with_signals(videos, model, views_of(args), args.table)
-    beside = next(iter(args.output), args.summary) or Path(Path(args.videos[0]).resolve().name or "videos")
+    output = args.output[0] if args.output else args.summary
+    beside = output or Path(Path(args.videos[0]).resolve().name or "videos")
     for line in preview(videos, beside.with_suffix(".regions.jpg")):
         log.info("%s", line)
     for path in args.output:
         check_format(path, args.timeline, videos)
     with model.features if model else _text_model(machine) as features:
         scorer = model if model and not args.labels else zero_shot_labeller(args.labels, features)
-        scoring = partial(predictor, scorer, args.timeline, args.fast)
+        make_predictor = partial(predictor, scorer, args.timeline, args.fast)
         classes = args.labels or (model.config.classes if model else ())
-        training = model.config.table if model else {}
+        table_settings = model.config.table if model else {}
         with own_files(videos):
-            evaluate = _evaluation(args, videos, classes, training) if args.evaluate else None
-        if output := next(iter(args.output), args.summary):
+            evaluate = _evaluation(args, videos, classes, table_settings) if args.evaluate else None
+        if output:
             job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
-            with kept_beside(output, job) as kept, resumed(videos, scoring(kept), output, job) as scored:
-                yield (results := _decoded(args, Results(scored, args.timeline)))
+            with (
+                kept_beside(output, job) as kept,
+                resumed(videos, make_predictor(kept), output, job) as scored,
+            ):
+                results = _decoded(args, Results(scored, args.timeline))
+                yield results
         else:
-            yield (results := _decoded(args, Results(list(scoring()(videos)), args.timeline)))
+            predict = make_predictor()
+            results = _decoded(args, Results(list(predict(videos)), args.timeline))
+            yield results
     if evaluate:
         with own_files(videos):
             say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
@@ -205,13 +214,14 @@ def _text_model(machine: Machine) -> FeatureExtractor:
 
 
 def _decoded(args: argparse.Namespace, results: Results) -> Results:
+    """Return the results, with their segments if they are timelines."""
     return results.decode(args.threshold, args.min_duration) if args.timeline else results
 
 
 def _evaluation(
     args: argparse.Namespace, videos: Sequence[Video], classes: Sequence[str], training: Mapping[str, object]
 ) -> Callable[[Results], str]:
-    """What compares results with the true labels. These are read now, so that a fault shows at once."""
+    """Return a function that scores results. The true labels are read now, so a fault shows at once."""
     from cocon.inference.metrics import classification_metrics, describe, true_labels
     from cocon.inference.timeline_metrics import timeline_metrics
     from cocon.inference.true_events import true_events
@@ -220,11 +230,14 @@ def _evaluation(
         annotated = true_events(Path(args.videos[0]), args.table, training, columns_of(args), args.unmarked)
         return lambda results: timeline_metrics(annotated, results, classes).describe()
     true = true_labels(videos, classes)
-    return lambda results: describe(classification_metrics(true, [each.label for each in results], classes))
+    return lambda results: describe(
+        classification_metrics(true, [result.label for result in results], classes)
+    )
 
 
 @contextlib.contextmanager
 def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
+    """Yield the results in a file of scores, decoded with the present options."""
     from cocon.inference.outputs.results import Results, check_format
 
     if len(args.videos) > 1 or args.model or args.labels or args.evaluate:
@@ -237,15 +250,17 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
         "the scores are read from a file",
     )
     results = Results.load(args.videos[0])
-    if results.timeline != args.timeline:
-        what, hint = ("timelines", "add") if results.timeline else ("whole videos", "leave out")
-        raise ConfigError(f"{args.videos[0]} has the scores of {what}", f"{hint} --timeline")
+    if results.timeline and not args.timeline:
+        raise ConfigError(f"{args.videos[0]} has the scores of timelines", "add --timeline")
+    if args.timeline and not results.timeline:
+        raise ConfigError(f"{args.videos[0]} has the scores of whole videos", "leave out --timeline")
     for path in args.output:
         check_format(path, args.timeline, results)
     yield _decoded(args, results)
 
 
 def _deliver(args: argparse.Namespace, results: Results) -> None:
+    """Write the results to the outputs or the terminal, followed by their summary and warnings."""
     from cocon.inference.outputs.results import KEPT, as_text, log_warnings
     from cocon.inference.outputs.summary import fixed_columns
 

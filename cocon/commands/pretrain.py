@@ -16,7 +16,7 @@ from cocon.registry.views import VIEWS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon pretrain``."""
+    """Declare the arguments of ``cocon pretrain``."""
     add = parser.add_argument
     add("--manifest", type=Path, required=True, help="table of videos")
     add_shards(parser)

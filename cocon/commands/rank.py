@@ -16,7 +16,7 @@ _NAMES = {"RANK": "SLURM_PROCID", "LOCAL_RANK": "SLURM_LOCALID", "WORLD_SIZE": "
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon rank``."""
+    """Declare the arguments of ``cocon rank``."""
     add = parser.add_argument
     add("--gpus", type=int, default=0, metavar="N", help="GPUs that the job must have on this node")
     add("command_line", nargs="+", metavar="COMMAND", help="the command to run, after --")
@@ -24,10 +24,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Replace this process by the command."""
-    for ours, theirs in _NAMES.items():
-        if theirs not in os.environ:
-            raise CoConError(f"{theirs} is not set", "'cocon launch' starts this command, with srun")
-        os.environ[ours] = os.environ[theirs]
+    for torch_name, slurm_name in _NAMES.items():
+        if slurm_name not in os.environ:
+            raise CoConError(f"{slurm_name} is not set", "'cocon launch' starts this command, with srun")
+        os.environ[torch_name] = os.environ[slurm_name]
     os.environ["MASTER_PORT"] = str(port_of_step())
     enter_step(args.gpus)
     become(args.command_line)

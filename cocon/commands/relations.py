@@ -24,12 +24,13 @@ def run(args: argparse.Namespace) -> None:
     """Write the relations and print how many classes agree."""
     settings = parse_settings(args.settings, RelationsSettings).relations
     tables, split = read_views(parse_inputs(args.features, "--features"), args.manifest, args.split)
-    found = relate(split, tables, settings)
-    write_json(args.output, head_of(args, tables) | found.document())
-    say(f"{found.agreeing} of {len(found.classes)} classes agree ({found.chance:.1f} by chance)")
+    relations = relate(split, tables, settings)
+    write_json(args.output, head_of(args, tables) | relations.document())
+    say(f"{relations.agreeing} of {len(relations.classes)} classes agree ({relations.chance:.1f} by chance)")
 
 
 def head_of(args: argparse.Namespace, tables: Mapping[str, Features]) -> dict[str, object]:
-    """The first entries of a result about all views of a split: what was evaluated."""
-    dataset, pretraining = dataset_name(args.manifest), next(iter(tables.values())).pretraining
+    """Return the entries of a result file that say what was evaluated."""
+    dataset = dataset_name(args.manifest)
+    pretraining = next(iter(tables.values())).pretraining
     return {"dataset": dataset, "pretraining": pretraining, "split": args.split, "seed": args.seed}

@@ -32,8 +32,8 @@ class Choices:
     """What the command line says about a folder's settings.
 
     Attributes:
-        recipe: None: that of the settings, or the default.
-        published_models: likewise.
+        recipe: the name of the recipe; None: as the settings say, or the default.
+        published_models: pretrained models to add as frozen views; None: as the settings say, or the default.
         dry_run: whether nothing will run, so that pretrained models need not be within reach.
         table: the user's table of the videos; None: that of the settings, or one is written.
         subjects: what the videos show; None: as the settings have it, or a few frames tell.
@@ -65,10 +65,10 @@ def describe_folder(
     ``use_unlabelled``, that table takes the place of the one that they name.
 
     Args:
-        folder: of videos.
-        choices: for new settings.
-        config: without these settings. If it has a data set of this folder, nothing is written.
-        files: of that configuration; the settings go on top of the first.
+        folder: the folder of the videos.
+        choices: the options of the command line.
+        config: the configuration so far. If it has a data set of this folder, nothing is written.
+        files: the files of that configuration; the settings go on top of the first.
 
     Returns:
         The targets to make, and the file with the settings.
@@ -81,10 +81,11 @@ def describe_folder(
     if name := _data_set_of(folder, config):
         return _targets(name, config, choices), []
     name = _name_of(folder, config)
-    table, settings = Path(f"{name}.csv"), Path(f"{name}.yaml")
+    table = Path(f"{name}.csv")
+    settings = Path(f"{name}.yaml")
     own_table = choices.table or _has_own_table(files, settings, name, table)
-    new = [path for path in ([settings] if own_table else [table, settings]) if not path.exists()]
-    if new:
+    missing_files = [path for path in ([settings] if own_table else [table, settings]) if not path.exists()]
+    if missing_files:
         start_project(
             config,
             name,
@@ -100,7 +101,7 @@ def describe_folder(
             motifs=choices.motifs,
             download=not choices.dry_run,
         )
-        written = " and ".join(str(path) for path in new if path.exists())
+        written = " and ".join(str(path) for path in missing_files if path.exists())
         say(f"You can edit {written}; the same command then uses your changes.\n")
     config = load_config(files[0], settings, *files[1:], lenient=True)
     if _data_set_of(folder, config) != name:
@@ -111,25 +112,30 @@ def describe_folder(
     if choices.new_defaults and not choices.dry_run:
         _keep_finer_step(settings, name, config, choices)
         config = load_config(files[0], settings, *files[1:], lenient=True)
-    targets, section = _targets(name, config, choices), config.datasets[name]
+    targets = _targets(name, config, choices)
+    section = config.datasets[name]
     if not choices.dry_run:
         _keep(settings, name, chosen_keys(section, choices))
     return targets, [settings]
 
 
 def _name_of(folder: Path, config: Config) -> str:
-    """Of the data set of a folder. That of a link is the link's, unless there are results of its target."""
-    own, target = (
-        re.sub(r"[^A-Za-z0-9]+", "_", os.path.basename(path)).strip("_") or "videos"
-        for path in (os.path.abspath(folder), os.path.realpath(folder))
-    )
-    # a folder called demo, or hmdb51
-    own, target = (f"{name}_videos" if name in config.listed_datasets else name for name in (own, target))
-    return target if not Path(f"{own}.yaml").exists() and _was_begun(target, folder, config) else own
+    """Return the name of a folder's data set. A link gives its own name, unless its target was run."""
+    name = _valid_name(os.path.abspath(folder), config)
+    target_name = _valid_name(os.path.realpath(folder), config)
+    if not Path(f"{name}.yaml").exists() and _was_begun(target_name, folder, config):
+        return target_name
+    return name
+
+
+def _valid_name(path: str, config: Config) -> str:
+    """Return the last part of a path as a name that no configured data set, such as demo, has."""
+    name = re.sub(r"[^A-Za-z0-9]+", "_", os.path.basename(path)).strip("_") or "videos"
+    return f"{name}_videos" if name in config.listed_datasets else name
 
 
 def _was_begun(name: str, folder: Path, config: Config) -> bool:
-    """Whether the settings of this name are for a folder or, if they were deleted, there are results."""
+    """Return whether the settings of this name are for the folder, or were deleted and left results."""
     if not (settings := Path(f"{name}.yaml")).exists():
         return (config.results / name).exists()
     videos = flat(read_file(settings, str(settings))[0] or {}).get(f"datasets.{name}.videos")
@@ -137,7 +143,7 @@ def _was_begun(name: str, folder: Path, config: Config) -> bool:
 
 
 def chosen_keys(section: Dataset, choices: Choices) -> dict[str, Any]:
-    """The keys of a data set that the command line changes, as far as it may.
+    """Return the keys of a data set that the command line changes, as far as it may.
 
     A project of clips becomes one of recordings with the first table that has times.
     """
@@ -154,6 +160,7 @@ def chosen_keys(section: Dataset, choices: Choices) -> dict[str, Any]:
 
 
 def _keys_of_table(section: FolderDataset, choices: Choices) -> dict[str, Any]:
+    """Return the changes that follow from ``--table``, ``--column`` and ``--unmarked``."""
     keys: dict[str, Any] = {}
     if (columns := section.columns.changed_by(choices.columns)) != section.columns:
         keys["columns"] = columns.model_dump(mode="json", exclude_defaults=True)
@@ -161,9 +168,8 @@ def _keys_of_table(section: FolderDataset, choices: Choices) -> dict[str, Any]:
         return keys
     if choices.table and not (section.table and section.table.resolve() == choices.table.resolve()):
         keys["table"] = str(choices.table)
-    if not section.untrimmed and has_times(
-        section.model_copy(update={"table": choices.table or section.table, "columns": columns})
-    ):
+    changed = section.model_copy(update={"table": choices.table or section.table, "columns": columns})
+    if not section.untrimmed and has_times(changed):
         keys["untrimmed"] = True
     if choices.unmarked not in (None, section.unmarked) and (section.untrimmed or "untrimmed" in keys):
         keys["unmarked"] = choices.unmarked
@@ -194,7 +200,7 @@ def _keep_finer_step(settings: Path, name: str, config: Config, choices: Choices
 
 
 def _has_own_table(files: Sequence[Path], settings: Path, name: str, usual: Path) -> bool:
-    """Whether existing settings name another table than the one that is written for them."""
+    """Return whether existing settings need no generated table, which would have the ``usual`` path."""
     if not settings.exists():
         return False
     section = load_config(files[0], settings, *files[1:], lenient=True).listed_datasets.get(name)
@@ -204,7 +210,7 @@ def _has_own_table(files: Sequence[Path], settings: Path, name: str, usual: Path
 
 
 def _data_set_of(folder: Path, config: Config) -> str | None:
-    """The data set whose videos are in a folder."""
+    """Return the name of the data set whose videos are in a folder, if there is one."""
     for name, section in config.listed_datasets.items():
         if isinstance(section, FolderDataset) and section.videos.resolve() == folder.resolve():
             return name

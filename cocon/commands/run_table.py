@@ -34,11 +34,18 @@ from cocon.workflow.time_step import finer_step_keys, frame_of, needed_step
 def review_table(config: Config, name: str, section: FolderDataset, listing: Listing) -> None:
     """Say what a table marks, which videos it lacks, and which of its labels are not used.
 
+    Args:
+        config: the configuration.
+        name: the name of the data set.
+        section: its settings, with the changes of the command line.
+        listing: its videos and events.
+
     Raises:
         DatasetError: a later table of a project names a file that does not exist, or a new project would
             pass over a region or a start.
     """
-    videos, results = listing.videos, config.results / name
+    videos = listing.videos
+    results = config.results / name
     if takes_any_table(section):
         _check_new_rows(videos, results / "manifest.csv")
     if not (results / "shards").exists():  # what was learned without them stays
@@ -77,17 +84,19 @@ def has_unknown_time(results: Path) -> bool:
 
 
 def _by_class(events: Sequence[Event]) -> str:
-    """A line for each class: its events, their time, and the recordings that show it."""
+    """Return a table with each class's number of events, their time, and the recordings that show it."""
     rows = [["class", "events", "time", "recordings"]]
     for label in sorted({event.label for event in events} - {NONE}):
-        own = [event for event in events if event.label == label]
-        seconds, recordings = sum(e.end - e.start for e in own), {event.recording for event in own}
+        class_events = [event for event in events if event.label == label]
+        seconds = sum(event.end - event.start for event in class_events)
+        recordings = {event.recording for event in class_events}
         time = duration(seconds) if seconds else "points"
-        rows.append([printable(label), f"{len(own):,}", time, f"{len(recordings):,}"])
+        rows.append([printable(label), f"{len(class_events):,}", time, f"{len(recordings):,}"])
     return aligned(rows)
 
 
 def _agreement(section: FolderDataset, listed: Untrimmed) -> str:
+    """Return how well the observers agree, as a table or a sentence."""
     from cocon.evaluation.timelines.agreement import agreement_of
     from cocon.evaluation.timelines.summary import format_agreement
 
@@ -110,11 +119,12 @@ def _observed(view: str, listed: Untrimmed) -> str:
 
 
 def _time_step(config: Config, name: str, section: FolderDataset, listed: Untrimmed) -> str:
-    """Which step is taken and why; if the table needs a finer one, what that would compute."""
-    seconds, needed = config.recipe_of(name).evaluation.time_step, needed_step(listed)
-    line = f"Time step: {seconds:.2g} s" + " (one frame)" * math.isclose(
-        seconds, frame_of(listed), rel_tol=0.05
-    )
+    """Return which time step is taken and why, and what to do if the table needs a finer one."""
+    seconds = config.recipe_of(name).evaluation.time_step
+    needed = needed_step(listed)
+    line = f"Time step: {seconds:.2g} s"
+    if math.isclose(seconds, frame_of(listed), rel_tol=0.05):
+        line += " (one frame)"
     if math.isclose(seconds, needed.seconds, rel_tol=0.05):
         return f"{line}, since {printable(needed.reason)}"
     if seconds < needed.seconds:
@@ -134,15 +144,17 @@ def _time_step(config: Config, name: str, section: FolderDataset, listed: Untrim
 
 
 def _forecast(config: Config, name: str, seconds: float, stored: float) -> str:
-    """How much of the recordings is extracted, and about how long that takes on this machine's cores."""
-    views, cores = [*config.views_of(name), *config.published_views_of(name)], available_cores()
-    share = duration(stored) + (f" of {duration(seconds)} (max_hours)" if stored < seconds - 1 else "")
+    """Return how much video is extracted, and about how long that takes on this machine."""
+    views = [*config.views_of(name), *config.published_views_of(name)]
+    cores = available_cores()
+    amount = duration(stored) + (f" of {duration(seconds)} (max_hours)" if stored < seconds - 1 else "")
     recipe = config.recipe_of(name)
-    more = max(1, STEP / 2 / recipe.evaluation.time_step)  # the costs are of two frames for a usual step
-    minutes = math.ceil(more * stored * cost_of(views, **followed(recipe.clip.framing)) / cores / 60)
+    # The costs are of two frames for a usual step.
+    frame_factor = max(1, STEP / 2 / recipe.evaluation.time_step)
+    minutes = math.ceil(frame_factor * stored * cost_of(views, **followed(recipe.clip.framing)) / cores / 60)
     needed = duration(60 * minutes) if minutes > 59 else f"{minutes} min"
     return (
-        f"Extracting {share} of video takes about {needed} "
+        f"Extracting {amount} of video takes about {needed} "
         f"on {counted(cores, 'core')} without a GPU; `cocon plan` measures it"
     )
 
@@ -152,7 +164,7 @@ def _check_new_rows(videos: Sequence[Video], manifest: Path) -> None:
     if manifest.is_file() and (missing := without_file(videos)):
         known = {video.path for video in read_manifest(manifest)}
         if wrong := [video for video in missing if video.path not in known]:
-            more = f", nor of {len(wrong) - 1:,} more rows" * (len(wrong) > 1)
+            more = f", nor of {len(wrong) - 1:,} more rows" if len(wrong) > 1 else ""
             raise DatasetError(
                 f"{wrong[0].origin}: there is no file {with_likely_file(wrong[0].path)}{more}",
                 "correct the column 'video'; its paths start from the folder of the videos",

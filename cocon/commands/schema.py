@@ -15,7 +15,7 @@ _OUTPUTS: dict[str, tuple[Callable[[], str], str]] = {
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon schema``."""
+    """Declare the arguments of ``cocon schema``."""
     for name, (_, text) in _OUTPUTS.items():
         parser.add_argument(f"--{name}", type=output_file, metavar="FILE", help=text)
 
@@ -28,6 +28,6 @@ def run(args: argparse.Namespace) -> None:
     """
     if not any(getattr(args, name) for name in _OUTPUTS):
         raise ConfigError("there is nothing to write", f"give {', '.join(f'--{name}' for name in _OUTPUTS)}")
-    for name, (text, _) in _OUTPUTS.items():
+    for name, (make_text, _) in _OUTPUTS.items():
         if path := getattr(args, name):
-            write_text(path, text())
+            write_text(path, make_text())

@@ -24,7 +24,7 @@ _EXAMPLES = """examples:
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon shards``."""
+    """Declare the arguments of ``cocon shards``."""
     parser.epilog = _EXAMPLES
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
@@ -83,21 +83,28 @@ def run(args: argparse.Namespace) -> None:
     elif args.status:
         status(paths)
     else:
-        from cocon.report.contact_sheet import write_sheet
+        _draw_sheet(args, paths)
 
-        if args.frames < 1 or args.height < 16:
-            raise ShardError("a sheet needs at least one column, and pictures of 16 px")
-        paths = [path for path in paths if Shard(path).codec != "embedding"]
-        if not paths:
-            raise ShardError("embeddings cannot be drawn", "`cocon shards info` describes them")
-        usable = (row.id for path in paths for row in Shard(path).videos.values() if row.usable)
-        if (video := args.video or next(usable, None)) is None:
-            raise ShardError("no video has a frame", "`cocon shards show --status` says why")
-        write_sheet(paths, video, args.output, columns=args.frames, height=args.height)
-        say(args.output)
+
+def _draw_sheet(args: argparse.Namespace, paths: Sequence[Path]) -> None:
+    """Write the contact sheet of the named video, or of the first that has a frame."""
+    from cocon.report.contact_sheet import write_sheet
+
+    if args.frames < 1 or args.height < 16:
+        raise ShardError("a sheet needs at least one column, and pictures of 16 px")
+    paths = [path for path in paths if Shard(path).codec != "embedding"]
+    if not paths:
+        raise ShardError("embeddings cannot be drawn", "`cocon shards info` describes them")
+    usable = (row.id for path in paths for row in Shard(path).videos.values() if row.usable)
+    video = args.video or next(usable, None)
+    if video is None:
+        raise ShardError("no video has a frame", "`cocon shards show --status` says why")
+    write_sheet(paths, video, args.output, columns=args.frames, height=args.height)
+    say(args.output)
 
 
 def _of_the_project() -> list[Path]:
+    """Return the only ``results/*/shards`` of the working folder; raises ShardError if none or several."""
     if len(folders := sorted(Path().glob("results/*/shards"))) != 1:
         raise ShardError("no shard is named", f"add {' or '.join(map(str, folders)) or 'files or folders'}")
     return folders
@@ -111,10 +118,10 @@ def shard_files(paths: Iterable[Path]) -> list[Path]:
     """
     files: list[Path] = []
     for path in paths:
-        found = sorted(path.rglob("[!.]*.h5")) if path.is_dir() else [path]
-        if not found:
+        matches = sorted(path.rglob("[!.]*.h5")) if path.is_dir() else [path]
+        if not matches:
             raise ShardError(f"there is no shard in {path}", "run the extraction first")
-        files += found
+        files += matches
     return files
 
 
@@ -147,21 +154,24 @@ def verify_all(paths: Sequence[Path]) -> None:
 
 
 def _count(rows: Sequence[VideoInfo]) -> str:
+    """Return the number of videos of each status, in words."""
     statuses = Counter(row.status for row in rows)
     parts = [f"{statuses[name]} {name}" for name in ("ok", "repaired", "skipped") if statuses[name]]
     return f"{len(rows)} videos ({', '.join(parts) or 'none'})"
 
 
 def _sources(rows: Sequence[VideoInfo]) -> str:
+    """Return the number and size of the files that a shard was made from, in words."""
     known = [row.source for row in rows if row.source.known]
     if not known:
         return "files that it does not describe"
-    total, read = sum(source.size for source in known), sum(bool(source.sha256) for source in known)
+    total = sum(source.size for source in known)
+    read = sum(bool(source.sha256) for source in known)
     return f"{len(known)} files of {total:,} bytes" + (f", {read} with a sha256" if read else "")
 
 
 def _document(shard: Shard) -> dict[str, Any]:
-    """What ``info --json`` prints of a shard."""
+    """Return what ``info --json`` prints about a shard."""
     return {
         "path": str(shard.path),
         "view": shard.view,
@@ -175,8 +185,10 @@ def _document(shard: Shard) -> dict[str, Any]:
 
 
 def _describe(shard: Shard) -> None:
+    """Print what ``info`` says about a shard."""
     rows = list(shard.videos.values())
-    frames, size = sum(row.frames for row in rows), shard.path.stat().st_size
+    frames = sum(row.frames for row in rows)
+    size = shard.path.stat().st_size
     say(printable(shard.path))
     say(f"  view        {printable(shard.view)}, coded as {shard.codec}\n  videos      {_count(rows)}")
     unchecked = ", frames without checksums" if shard.version == 2 else ""

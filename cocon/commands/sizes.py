@@ -31,6 +31,6 @@ def run(args: argparse.Namespace) -> None:
     shards.check_videos(videos)
     rows = [row for row in shards.videos.values() if row.usable and row.source_width and row.source_height]
     sizes = {row.id: (row.source_width, row.source_height) for row in rows}
-    found = classes_by_size(labelled_split(videos, args.split), sizes)
-    write_json(args.output, vars(found))
-    say(f"{found.sizes} sizes; {100 * found.top1:.1f} % of {found.n} test videos follow from them")
+    result = classes_by_size(labelled_split(videos, args.split), sizes)
+    write_json(args.output, vars(result))
+    say(f"{result.sizes} sizes; {100 * result.top1:.1f} % of {result.n} test videos follow from them")

@@ -23,7 +23,8 @@ from cocon.workflow.new_project import start_project
 
 log = logging.getLogger(__name__)
 
-NAME, SETTINGS = "videos", "fit.yaml"
+NAME = "videos"
+SETTINGS = "fit.yaml"
 #: a fit with up to this factor more or fewer videos than the one before keeps its number of shards
 _SIMILAR = 1.5
 
@@ -59,7 +60,7 @@ def trained(
 
     config = load_settings(workdir, changes=overrides)
     sources = published_models and [
-        os.path.abspath(each) if os.path.isdir(each) else each for each in published_models
+        os.path.abspath(source) if os.path.isdir(source) else source for source in published_models
     ]
     with file_lock(workdir / ".fit.lock"):
         if (workdir / config.results / NAME).exists() and not (workdir / SETTINGS).exists():
@@ -88,24 +89,31 @@ def trained(
 
 
 def origin_of(model: Path, dataset: str) -> dict[str, Any]:
-    """``recipe`` and, of a fit, ``workdir``, as far as the model's folder is still in its project."""
-    for workdir in model.parents[2:3]:
-        for name in (SETTINGS, f"{dataset}.yaml"):
-            if "recipe" in (section := _section(workdir / name, dataset)):
-                return {"recipe": section["recipe"]} | ({"workdir": workdir} if name == SETTINGS else {})
+    """Return the ``recipe`` of a model and, after a fit, its ``workdir``, if it is still in its project."""
+    if len(model.parents) < 3:
+        return {}
+    workdir = model.parents[2]  # <workdir>/results/<dataset>/model
+    if "recipe" in (section := _section(workdir / SETTINGS, dataset)):
+        return {"recipe": section["recipe"], "workdir": workdir}
+    if "recipe" in (section := _section(workdir / f"{dataset}.yaml", dataset)):
+        return {"recipe": section["recipe"]}
     return {}
 
 
 def _former_shards(workdir: Path, videos: int) -> dict[str, Any]:
-    """Folds differ by a few videos. With another number of shards, all would be extracted again."""
-    table, shards = (workdir / SETTINGS).with_suffix(".csv"), _section(workdir / SETTINGS, NAME).get("shards")
+    """Return settings that keep the last fit's number of shards, if it had about as many videos.
+
+    The folds of a cross-validation differ by a few videos. Another number would extract all of them again.
+    """
+    table = (workdir / SETTINGS).with_suffix(".csv")
+    shards = _section(workdir / SETTINGS, NAME).get("shards")
     former = len(table.read_bytes().splitlines()) - 1 if table.is_file() else 0
     similar = former / _SIMILAR <= videos <= former * _SIMILAR
     return {"datasets": {NAME: {"shards": shards}}} if shards and similar else {}
 
 
 def _section(settings: Path, dataset: str) -> dict[str, Any]:
-    """Empty if the file is missing, or is something else."""
+    """Return the keys of a data set in a file; nothing if the file is missing or is something else."""
     with contextlib.suppress(OSError, yaml.YAMLError, LookupError, TypeError, ValueError):
         return dict(yaml.safe_load(settings.read_bytes())["datasets"][dataset])
     return {}

@@ -20,21 +20,26 @@ class NewSettings:
     """The document of ``NAME.yaml``, which goes on top of ``config.yaml``.
 
     Args:
-        name: of its data set.
-        section: the keys of that data set that need no reason; ``recipe`` is one.
-        folder: of its videos.
-        table: of them, if they have one.
+        name: the name of the data set.
+        section: the keys of that data set that need no reason; ``recipe`` must be among them.
+        folder: the folder of its videos.
+        table: the table of its videos, if they have one.
         workdir: where the workflow runs, which the paths in the file start from.
     """
 
     def __init__(
         self, name: str, section: Mapping[str, Any], folder: Path, table: Path | None, workdir: Path
     ) -> None:
-        self.name, self.folder, self._table = name, folder, table
+        self.name = name
+        self.folder = folder
+        self._table = table
         if workdir != Path():
             folder = folder.absolute()
-            table = table and (Path(table.name) if table.parent == workdir else table.absolute())
-        paths = {"videos": str(folder)} | ({"table": str(table)} if table else {})
+            if table:
+                table = Path(table.name) if table.parent == workdir else table.absolute()
+        paths = {"videos": str(folder)}
+        if table:
+            paths["table"] = str(table)
         self._document: dict[str, Any] = {"datasets": {name: {**section, **paths}}}
         self._reasons: list[tuple[str, dict[str, Any]]] = []
 
@@ -55,22 +60,23 @@ class NewSettings:
         self._reasons.append((reason, flat(document)))
 
     def choose_for_dataset(self, reason: str, **keys: Any) -> None:
-        """The same for keys of the data set."""
+        """Set keys of the data set, and note the reason."""
         self.choose(reason, {"datasets": {self.name: keys}})
 
     def choose_for_recipe(self, reason: str, **sections: Mapping[str, Any]) -> None:
-        """The same for keys of its recipe, once that is chosen: ``clip={"stride": 2}``."""
+        """Set keys of the chosen recipe, such as ``clip={"stride": 2}``, and note the reason."""
         self.choose(reason, {"recipes": {self.recipe: sections}})
 
     def text(self, *, is_kept: bool) -> str:
-        """The file: reasons, keys and an example. If it ``is_kept``, later runs do not write it anew."""
+        """Return the text of the file. ``is_kept`` means that later runs do not write it anew."""
         head = (
             f"Settings for `cocon run {self.folder}`, yours to change. They override config.yaml, and "
             "--configfile and --config override them. The last line, without its #, is an example."
             if is_kept
             else "Settings of `fit`, which writes them anew each time; its `settings` change them."
         )
-        lines, values = [*_wrapped(head), "", "What was chosen, and why:"], flat(self._document)
+        lines = [*_wrapped(head), "", "What was chosen, and why:"]
+        values = flat(self._document)
         for reason, chosen in self._reasons:
             in_force = {key: value for key, value in chosen.items() if values.get(key) == value}
             if in_force or not chosen:
@@ -79,16 +85,23 @@ class NewSettings:
         return "".join(f"# {printable(line)}".rstrip() + "\n" for line in lines) + self._with_example()
 
     def _shown(self, key: str, value: Any) -> str:
+        """Return a key, without the prefix of its data set or recipe, and its value."""
         key = key.removeprefix(f"datasets.{self.name}.").removeprefix(f"recipes.{self.recipe}.")
         return f"{key} = {json.dumps(value, ensure_ascii=False, default=str)}"
 
     def _with_example(self) -> str:
-        """The keys. They end with an example that fits there: a section may stand only once."""
+        """Return the YAML, ending with a commented example.
+
+        A section may stand only once, so the example continues the sections that are already there.
+        """
         section = document = copy.deepcopy(self._document)
-        keys, depth, example = ["recipes", self.recipe, "pretraining", "stage2"], 0, "{learning_rate: 0.003}"
+        keys = ["recipes", self.recipe, "pretraining", "stage2"]
+        depth = 0
+        example = "{learning_rate: 0.003}"
         while depth < len(keys) and keys[depth] in section:
             section[keys[depth]] = section.pop(keys[depth])  # to the end
-            section, depth = section[keys[depth]], depth + 1
+            section = section[keys[depth]]
+            depth = depth + 1
         for key in reversed(keys[depth:]):
             example = f"{{{key}: {example}}}"
         text = yaml.safe_dump(document, sort_keys=False, allow_unicode=True)

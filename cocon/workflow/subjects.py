@@ -27,10 +27,13 @@ log = logging.getLogger(__name__)
 
 Subjects = Literal["persons", "other"]
 
-#: videos whose size is looked up, and in which persons are looked for
-_SIZED, _SEARCHED = 5, 48
-#: files, and frames of each, in which the subject is measured; the side of these frames, px
-_FILES, _FRAMES, _SIDE = 7, 12, 64
+#: The number of videos whose size is looked up, and of those that are searched for persons.
+_SIZED = 5
+_SEARCHED = 48
+#: The subject is measured in so many files, in so many frames of each, which are shrunk to this side, px.
+_FILES = 7
+_FRAMES = 12
+_SIDE = 64
 #: grey levels by which the subject differs from the median picture
 _CONTRAST = 25
 
@@ -43,17 +46,18 @@ def subjects_in(
     tell: Callable[[str], object],
     download: bool = True,
 ) -> Subjects | None:
-    """What a few frames show, in some seconds; None if the views or a named backend have decided.
+    """Return whether a few frames show persons, or None if the views or a named backend have decided.
 
     Args:
         config: the program's configuration, with the user's.
-        recipe: its name.
-        name: of the data set.
-        videos: of the data set.
+        recipe: the name of the recipe.
+        name: the name of the data set.
+        videos: its videos.
         tell: is given one line: what the videos show, and how to overrule it.
         download: whether the person detector may be fetched. Without it, persons are assumed.
     """
-    mask, pose = config.recipes[recipe].extraction.mask, config.recipes[recipe].extraction.pose
+    mask = config.recipes[recipe].extraction.mask
+    pose = config.recipes[recipe].extraction.pose
     if mask.backend == "motion":
         return "other"
     if "backend" in mask.model_fields_set | pose.model_fields_set or not {"mask", "pose"} & {*config.views}:
@@ -68,22 +72,25 @@ def subjects_in(
 
 
 def share_of_subject(videos: Sequence[Video]) -> float:
-    """The usual share of the picture that differs from its file's median picture, where any does; else 0."""
+    """Return the typical share of the picture that differs from its median over time; 0 if none does."""
     import cv2
 
-    paths, shares = list(dict.fromkeys(video.path for video in videos)), []
+    paths = list(dict.fromkeys(video.path for video in videos))
+    shares = []
     shrink = partial(cv2.resize, dsize=(_SIDE, _SIDE), interpolation=cv2.INTER_AREA)
-    for path in paths[:: -(-len(paths) // _FILES)]:
+    for path in paths[:: math.ceil(len(paths) / _FILES)]:
         with contextlib.suppress(VideoError):  # the extraction reports it
             grey_THW = np.mean(spread_frames(path, _FRAMES, shrink), axis=3)
             differences_THW = grey_THW - np.median(grey_THW, axis=0)
-            differences_THW -= np.median(differences_THW, axis=(1, 2), keepdims=True)  # of the light
+            differences_THW -= np.median(
+                differences_THW, axis=(1, 2), keepdims=True
+            )  # cancels changing light
             shares += (np.abs(differences_THW) > _CONTRAST).mean((1, 2)).tolist()
     return float(np.quantile([share for share in shares if share] or 0, 0.75))
 
 
 def short_side(videos: Sequence[Video]) -> float:
-    """The usual shorter side of the frames, px; infinite if none can be read."""
+    """Return the median shorter side of the frames, px; infinity if no video can be read."""
     sides: list[float] = []
     for video in _spread(videos, _SIZED):
         with contextlib.suppress(VideoError), open_video(video.path) as reader:
@@ -92,25 +99,25 @@ def short_side(videos: Sequence[Video]) -> float:
 
 
 def _found_in(videos: Sequence[Video], config: Config, download: bool) -> tuple[Subjects, str]:
-    """The subjects, and the evidence in words."""
+    """Return what the videos show, and the evidence in words."""
     try:
-        found = _look_at(videos, config, download)
+        counts = _look_at(videos, config, download)
     except CoConError as error:
         return "persons", f"The videos are taken to show persons, unchecked: {error.message}"
-    frames = f"{found['frames']} sampled frames"
-    counted = f"in {found['convincing']} of {frames}"
-    if found["persons"]:
+    frames = f"{counts['frames']} sampled frames"
+    counted = f"in {counts['convincing']} of {frames}"
+    if counts["persons"]:
         return "persons", f"The videos show persons (clearly {counted})"
     # It also misses persons who are very small, or seen from above.
-    finding = f"finds a person only {counted}" if found["convincing"] else f"finds nobody in {frames}"
+    finding = f"finds a person only {counted}" if counts["convincing"] else f"finds nobody in {frames}"
     return "other", f"The person detector {finding}, so what moves is the subject"
 
 
 def _look_at(videos: Sequence[Video], config: Config, download: bool) -> dict[str, int]:
-    """The answer of ``view_extractors.pose.presence``.
+    """Run the person detector, ``view_extractors.pose.presence``, and return its counts.
 
     Raises:
-        CoConError: there is none.
+        CoConError: the detector is missing or fails, or no frame can be decoded.
     """
     if not download and not assets.is_cached("movenet"):
         raise CoConError("a dry run does not download the person detector")
@@ -134,12 +141,13 @@ def _look_at(videos: Sequence[Video], config: Config, download: bool) -> dict[st
         except (OSError, subprocess.CalledProcessError) as error:
             log.debug("%s", getattr(error, "stderr", error))
             raise CoConError("the person detector does not run; -v says why") from error
-    found: dict[str, int] = json.loads(done.stdout.splitlines()[-1])
-    if not found["frames"]:
+    counts: dict[str, int] = json.loads(done.stdout.splitlines()[-1])
+    if not counts["frames"]:
         raise CoConError("no frame can be decoded")
-    return found
+    return counts
 
 
 def _spread(videos: Sequence[Video], count: int) -> list[Video]:
+    """Return at most ``count`` evenly spaced videos."""
     count = min(count, len(videos))
     return [videos[number * len(videos) // count] for number in range(count)]

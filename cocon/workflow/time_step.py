@@ -14,32 +14,42 @@ from cocon.registry.protocols import STEP
 from cocon.shards.ranges import chunk_of
 from cocon.signals.recordings import as_recordings
 
-#: s between the single frames of a clip that pretraining tells apart, and how many times more a clip has
-_CONTRASTED, _MORE_BLOCKS = 0.1, 3
+#: The seconds between the frames of a clip that pretraining tells apart.
+_CONTRASTED = 0.1
+#: With a finer step, a clip has this many times more blocks, and a batch as many times fewer clips.
+_MORE_BLOCKS = 3
 
 
 def frame_of(listed: Untrimmed) -> float:
-    """The seconds from one frame of the recordings to the next."""
+    """Return the typical seconds from one frame of the recordings to the next."""
     with as_recordings(listed.signal_files):
         return frame_seconds(chunk.path for chunk in listed.chunks)
 
 
 def frames_of(listed: Untrimmed) -> dict[str, float]:
-    """The same for each recording; it opens all their files."""
+    """Return the seconds between frames for each recording; this opens all their files."""
     paths = {chunk_of(chunk.id)[0]: chunk.path for chunk in listed.chunks}
     with as_recordings(listed.signal_files):
         return {recording: frame_seconds([path]) for recording, path in paths.items()}
 
 
 def needed_step(listed: Untrimmed) -> TimeStep:
-    """That of the table's training rows."""
+    """Return the time step that the table's training rows need."""
     return time_step_of([event for event in listed.events if event.split == TRAIN], frame_of(listed))
 
 
 def step_for(listed: Untrimmed | None, stored: Path | None, name: str) -> TimeStep:
-    """That of a new project. Frames that are ``stored`` with these settings keep theirs."""
-    if not (listed and stored):
-        return needed_step(listed) if listed else TimeStep(STEP, "")
+    """Return the time step for new settings. Frames that are already stored keep theirs.
+
+    Args:
+        listed: the recordings and their events; None gives the usual step.
+        stored: the file of the settings with which frames were stored, if any were.
+        name: the name of the data set.
+    """
+    if not listed:
+        return TimeStep(STEP, "")
+    if not stored:
+        return needed_step(listed)
     keys = flat(read_file(stored, str(stored))[0] or {})
     recipe = f"recipes.{keys.get(f'datasets.{name}.recipe')}"
     return TimeStep(float(keys.get(f"{recipe}.evaluation.time_step", STEP)), "the stored frames have it")
@@ -68,9 +78,11 @@ def finer_step_keys(config: Config, name: str, listed: Untrimmed) -> dict[str, A
 
 
 def keys_of_step(recipe: Recipe, seconds: float) -> dict[str, Any]:
-    """The changes of a recipe of videos for a finer step: a frame for each, and the flow between two."""
+    """Return the changes of a video recipe for a finer step: a frame per step, and flow between them."""
     keys: dict[str, Any] = {"evaluation": {"time_step": seconds, "motion": True}}
-    rate, flow, clip = math.ceil(1000 / seconds - 0.01) / 1000, recipe.extraction.flow, recipe.clip
+    rate = math.ceil(1000 / seconds - 0.01) / 1000
+    flow = recipe.extraction.flow
+    clip = recipe.clip
     if not 0 < recipe.extraction.fps < rate:
         return keys
     keys["extraction"] = {"fps": rate}
