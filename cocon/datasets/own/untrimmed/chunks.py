@@ -12,19 +12,20 @@ from cocon.shards.format import FileState
 from cocon.signals.recordings import signal_at
 from cocon.video import Span, VideoError, duration, picture_delay, picture_start
 
-#: s; a multiple of what a pretrained model sees at once. Stored chunks are named after it.
+#: The seconds of a chunk, a multiple of what a pretrained model sees at once. Stored ids depend on it.
 CHUNK = 48
-#: s; two clips of the default recipes
+#: The seconds of a stretch, which holds two clips of the default recipes.
 STRETCH = 4.8
 
 
 def extent_of(path: Path) -> Span | None:
-    """When a file's picture begins and ends, s; None if it cannot be read."""
+    """Return when a file's picture begins and ends, s, or None if it cannot be read."""
     return file.extent if (file := signal_at(path)) else _extent(path.absolute(), FileState.of(path))
 
 
 @lru_cache(maxsize=1 << 16)
 def _extent(path: Path, state: FileState) -> Span | None:
+    """Read the extent of a video; ``state`` only makes the cache notice a changed file."""
     with contextlib.suppress(VideoError):  # reported with the other missing and damaged files
         end = duration(path)
         # Only a decoded frame tells for sure, and only a file that is cut needs to know.
@@ -33,14 +34,15 @@ def _extent(path: Path, state: FileState) -> Span | None:
 
 
 def chunks_of(video: Video, extent: Span | None) -> list[Video]:
-    """A video, or a range, as consecutive chunks of about :data:`CHUNK` seconds; a short one as it is.
+    """Cut a video or a range into chunks of about :data:`CHUNK` seconds; a short one stays whole.
 
     The first and the last chunk are open to the ends of the video, which may differ from its header's.
     """
     whole = video.span or Span(0.0, math.inf)
     if extent is None or not math.isfinite(extent.end):
         return [video]
-    start, end = max(whole.start, extent.start), min(whole.end, extent.end)
+    start = max(whole.start, extent.start)
+    end = min(whole.end, extent.end)
     cuts = range(math.ceil(start / CHUNK + 0.25) * CHUNK, math.ceil(end - CHUNK / 4), CHUNK)
     if not cuts:
         return [video]
@@ -49,9 +51,14 @@ def chunks_of(video: Video, extent: Span | None) -> list[Video]:
 
 
 def stretches_of(recording: str, chunk: Video, extent: Span) -> list[Video]:
-    """A chunk as equal ranges of about :data:`STRETCH` seconds, which pretraining takes for videos.
+    """Cut a chunk into equal ranges of about :data:`STRETCH` seconds, the "videos" of pretraining.
 
     So recordings are sampled by their duration, and a single one fills a batch.
+
+    Args:
+        recording: the id of the recording.
+        chunk: one of its chunks.
+        extent: when the recording begins and ends.
     """
     start, end = within(chunk, extent)
     count = max(1, round((end - start) / STRETCH))
@@ -60,11 +67,11 @@ def stretches_of(recording: str, chunk: Video, extent: Span) -> list[Video]:
 
 
 def within(video: Video, extent: Span) -> Span:
-    """The time of a video or a range that its file has."""
+    """Return the span of a video or a range, cut to the extent of its file."""
     start, end = video.span or extent
     return Span(min(max(start, extent.start), extent.end), max(min(end, extent.end), extent.start))
 
 
 def range_id(recording: str, span: Span, form: str = "{:.3f}") -> str:
-    """The id by which shards give a range of a recording."""
+    """Return the id under which shards give a range of a recording; ``form`` formats its seconds."""
     return f"{recording}@{form.format(span.start)}-{'end' if span.end == math.inf else form.format(span.end)}"

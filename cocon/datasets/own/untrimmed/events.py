@@ -16,8 +16,8 @@ class Event(NamedTuple):
 
     Attributes:
         recording: the id of the whole video.
-        start: s, as a player shows them.
-        end: the same; equal to ``start`` for a point event.
+        start: when it begins, in seconds as a player shows them.
+        end: when it ends; equal to ``start`` for a point event.
         label: the class, or :data:`NONE` for background.
         split: "train" or "test".
         group: recordings of one group are held out together.
@@ -38,7 +38,7 @@ def write_events(path: Path, events: Sequence[Event]) -> None:
 
 
 def read_events(path: Path) -> list[Event]:
-    """The inverse of :func:`write_events`; raises DatasetError if the file is missing or damaged."""
+    """Read what :func:`write_events` wrote; raises DatasetError if the file is missing or damaged."""
     hint = "delete it, and run `cocon run` in its project"
     with (
         reading(path, "table of events", DatasetError, missing="run `cocon run` first", damaged=hint),

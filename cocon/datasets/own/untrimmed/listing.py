@@ -29,9 +29,9 @@ from cocon.video import Span
 
 log = logging.getLogger(__name__)
 
-#: s; marked ranges may overlap by this much and still show one class each
+#: Marked ranges may overlap by this many seconds and still show one class each.
 _CARELESS = 0.25
-#: s; a recording without a longer row has no frame to compare
+#: A recording without a row of this many seconds has no frame to compare.
 _SHORTEST = 0.1
 
 
@@ -41,10 +41,10 @@ class Untrimmed:
 
     Attributes:
         ranges: the marked ranges that show one class, with their roles.
-        chunks: that are extracted.
-        stretches: that are pretrained on, with their roles.
+        chunks: the parts of the recordings that are extracted.
+        stretches: the short ranges that are pretrained on, with their roles.
         events: all annotated time of the chunks.
-        seconds: of all recordings, and of the chunks.
+        seconds: the total duration of the recordings, and that of the chunks.
         summary: one line on what the unmarked time was taken for.
         second_opinions: what further observers say; it is not learned from.
         observed: the files of tracks and sensors, by the name of their view.
@@ -63,11 +63,11 @@ class Untrimmed:
 
     @property
     def signal_files(self) -> list[SignalFile]:
-        """Those of all observed views."""
+        """The files of all tracks and sensors."""
         return [file for view in self.observed.values() for file in view.files.values()]
 
     def pretrained_on(self, split: str) -> set[str]:
-        """The recordings that the pretraining of a split sees."""
+        """Return the ids of the recordings that the pretraining of a split sees."""
         return {stretch.group for stretch in pretraining_videos(self.stretches, split)}
 
     @property
@@ -89,11 +89,14 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         recordings = recordings_of(settings, table.rows)
         if not recordings:
             raise DatasetError(f"{settings.videos} has no videos", "put the recordings there")
-        observed = observed_files(settings, {name: each.video.path for name, each in recordings.items()})
-    chunks = {name: chunks_of(each.video, each.extent) for name, each in recordings.items()}
+        observed = observed_files(
+            settings, {name: recording.video.path for name, recording in recordings.items()}
+        )
+    chunks = {name: chunks_of(recording.video, recording.extent) for name, recording in recordings.items()}
     pretrained, stored = within_budget(recordings, chunks, 3600 * settings.max_hours, settings.budget_by_rows)
     missing = {
-        name: [recordings[name].span_of(p) for p in own if p.id not in stored] for name, own in chunks.items()
+        name: [recording.span_of(chunk) for chunk in chunks[name] if chunk.id not in stored]
+        for name, recording in recordings.items()
     }
     ranges = _marked_ranges(settings, table, recordings, missing)
     splits = splits_of([*ranges, *table.rows]) or ["1"]
@@ -106,24 +109,24 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     if table.rows and all(TRAIN not in row.splits.values() for row in table.rows) and table.has_split:
         raise DatasetError(f"{settings.table} has no row to learn from", "give some the split 'train'")
     roles = {
-        name: {s: UNUSED if each.is_tested(s) else TRAIN for s in splits} for name, each in recordings.items()
+        name: {split: UNUSED if recording.is_tested(split) else TRAIN for split in splits}
+        for name, recording in recordings.items()
     }
-    stretches = [
-        replace(stretch, group=name, splits=roles[name])
-        for name, each in recordings.items()
-        for chunk in chunks[name]
-        if each.extent and chunk.id in pretrained
-        for stretch in stretches_of(name, chunk, each.extent)
-    ]
+    stretches = []
+    for name, recording in recordings.items():
+        for chunk in chunks[name]:
+            if recording.extent and chunk.id in pretrained:
+                for stretch in stretches_of(name, chunk, recording.extent):
+                    stretches.append(replace(stretch, group=name, splits=roles[name]))
     for view, (files, _) in observed.items():
-        if not any(each.group in files and TRAIN in each.splits.values() for each in stretches):
+        if not any(stretch.group in files and TRAIN in stretch.splits.values() for stretch in stretches):
             raise DatasetError(
                 f"no training recording has the view '{view}'", "add its files, or leave it out"
             )
-    kept = [(each, p) for name, each in recordings.items() for p in chunks[name] if p.id in stored]
+    kept = [(name, chunk) for name in recordings for chunk in chunks[name] if chunk.id in stored]
     seconds = (
-        sum(length(each.extent) for each in recordings.values()),
-        sum(length(e.span_of(p)) for e, p in kept),
+        sum(length(recording.extent) for recording in recordings.values()),
+        sum(length(recordings[name].span_of(chunk)) for name, chunk in kept),
     )
     listed = [replace(chunk, splits=dict.fromkeys(splits, UNUSED)) for _, chunk in kept]
     summary = describe(settings, recordings, parts, events, seconds[1])
@@ -136,9 +139,15 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
 def annotated_time(
     folder: Path, table: Path, columns: Columns | None = None, unmarked: str = "auto"
 ) -> dict[Path, list[Event]]:
-    """The events and the background of each annotated recording of a folder, by its resolved path.
+    """Return the events and background of each annotated recording of a folder, by its resolved path.
 
-    ``columns`` and ``unmarked`` are the keys of a data set. Rows count whatever their split.
+    Rows count whatever their split.
+
+    Args:
+        folder: the folder of the recordings.
+        table: their annotations.
+        columns: unusual names in that table.
+        unmarked: what its unmarked time is: "auto", "background" or "unknown".
 
     Raises:
         DatasetError: the folder or the table has a fault, or nothing in the folder is annotated.
@@ -150,14 +159,13 @@ def annotated_time(
     settings = FolderDataset(kind="folder", recipe="", shards=1, videos=folder, table=table, untrimmed=True)
     settings = settings.model_copy(update={"columns": columns or Columns(), "unmarked": unmarked})
     recordings = recordings_of(settings, read_table(settings).rows)
-    if lost := [name for name, each in recordings.items() if each.rows and not each.extent]:
+    if lost := [name for name, recording in recordings.items() if recording.rows and not recording.extent]:
         log.warning("%s of %s cannot be read, such as %s", counted(len(lost), "recording"), table, lost[0])
-    annotated = {
-        recordings[name].video.path.resolve(): events
-        for name, part in watched_parts(settings, recordings).items()
-        for events in [events_of(recordings[name], part, [], settings.first_split)]
-        if any(event.end - event.start >= _SHORTEST for event in events)
-    }
+    annotated = {}
+    for name, part in watched_parts(settings, recordings).items():
+        events = events_of(recordings[name], part, [], settings.first_split)
+        if any(event.end - event.start >= _SHORTEST for event in events):
+            annotated[recordings[name].video.path.resolve()] = events
     if not annotated:
         raise DatasetError(f"{table} labels no time of the recordings in {folder}")
     return annotated
@@ -169,17 +177,22 @@ def _marked_ranges(
     recordings: Mapping[str, Recording],
     missing: Mapping[str, Sequence[Span]],
 ) -> list[Video]:
-    """Those that are clips of one class: no moments, and none that overlaps another or is not stored."""
+    """Return the rows that can serve as clips: no points, and none that overlaps another or is missing."""
     ranges: dict[str, Video] = {}
-    for name, each in recordings.items():
-        own = {
-            (row.span, row.label): replace(row, span=row.span or Span(0.0, math.inf)) for row in each.marked
+    for name, recording in recordings.items():
+        distinct_rows = {
+            (row.span, row.label): replace(row, span=row.span or Span(0.0, math.inf))
+            for row in recording.marked
         }
-        rows = sorted((row for row in own.values() if length(row.span)), key=lambda row: row.span or ())
+        rows = sorted(
+            (row for row in distinct_rows.values() if length(row.span)), key=lambda row: row.span or ()
+        )
         spans_R2 = np.reshape([row.span for row in rows], (-1, 2))
-        until_R = np.maximum.accumulate(np.append(-math.inf, spans_R2[:, 1]))[:-1]
-        next_R = np.append(spans_R2[:, 0], math.inf)[1:]
-        alone_R = (until_R - _CARELESS <= spans_R2[:, 0]) & (spans_R2[:, 1] <= next_R + _CARELESS)
+        previous_end_R = np.maximum.accumulate(np.append(-math.inf, spans_R2[:, 1]))[:-1]
+        next_start_R = np.append(spans_R2[:, 0], math.inf)[1:]
+        alone_R = (previous_end_R - _CARELESS <= spans_R2[:, 0]) & (
+            spans_R2[:, 1] <= next_start_R + _CARELESS
+        )
         for row, (start, end), alone in zip(rows, spans_R2.tolist(), alone_R, strict=True):
             if alone and not any(gap.start < end and start < gap.end for gap in missing[name]):
                 video_id = range_id(name, Span(start, end))
@@ -191,12 +204,11 @@ def _marked_ranges(
 
 
 def _without_leaks(videos: Sequence[Video]) -> list[Video]:
-    """Of two ranges that overlap a little and were dealt to different sides, the one to test has no role."""
-    for own in by_file(videos).values():
-        for split in splits_of(own):
-            trained, tested = (
-                [video for video in own if video.splits[split] == role] for role in (TRAIN, TEST)
-            )
+    """Return the ranges, after taking the role from test ranges that overlap a training range."""
+    for file_ranges in by_file(videos).values():
+        for split in splits_of(file_ranges):
+            trained = [video for video in file_ranges if video.splits[split] == TRAIN]
+            tested = [video for video in file_ranges if video.splits[split] == TEST]
             for video, _ in overlapping(tested, trained):
                 video.splits[split] = UNUSED
     return list(videos)

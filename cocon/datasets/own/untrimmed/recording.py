@@ -23,9 +23,9 @@ class Recording:
     """One file, or what the folder's layout makes of files.
 
     Attributes:
-        video: the whole of it.
+        video: the whole recording as a video.
         extent: when it begins and ends; None if it cannot be read.
-        rows: of the table; a row of the whole file has no span.
+        rows: its rows of the table; a row of the whole file has no span.
     """
 
     video: Video
@@ -38,18 +38,18 @@ class Recording:
         return [row for row in self.rows if row.label not in ("", NONE)]
 
     def span_of(self, row: Video) -> Span:
-        """The time of a row or a chunk."""
+        """Return the span of a row or a chunk, cut to the recording."""
         return within(row, self.extent or Span(0.0, 0.0))
 
     def is_tested(self, split: str) -> bool:
-        """Whether the table keeps all of it for the test of a split. Only then is it not pretrained on."""
-        unknown = any(not row.label and not row.span for row in self.rows)
+        """Return whether the table keeps all of it for a split's test, so that it is not pretrained on."""
+        rest_is_unknown = any(not row.label and not row.span for row in self.rows)
         roles = {row.splits.get(split, TRAIN) for row in self.rows}
-        return bool(roles) and TRAIN not in roles and not (unknown and self.marked)
+        return bool(roles) and TRAIN not in roles and not (rest_is_unknown and self.marked)
 
 
 def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, Recording]:
-    """All videos of the folder, and those outside it that the table names, by id."""
+    """Return all recordings of the folder, and those outside it that the table names, by id."""
     layout = layout_to_train(settings.videos)
     files = {video.id: video.path for video in layout}
     below = signals_below(settings.videos) or videos_below(settings.videos, all_formats=settings.all_formats)
@@ -70,5 +70,5 @@ def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, R
 
 
 def length(span: Span | None) -> float:
-    """Seconds; 0 of none."""
+    """Return the seconds of a span, or 0 for None."""
     return span.end - span.start if span else 0.0

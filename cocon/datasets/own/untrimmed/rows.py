@@ -33,12 +33,12 @@ class Rows(NamedTuple):
 
 
 def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: Reading | None = None) -> Rows:
-    """The rows of a data set's table. One of a whole file has no span, and a moment ends when it starts.
+    """Read a data set's table. A row of a whole file has no span, and a point ends when it starts.
 
     Args:
-        settings: of the data set.
-        needs_event: annotations must have one, unless rows of a table say that nothing happens.
-        reading: in place of what the table says.
+        settings: the settings of the data set.
+        needs_event: whether annotations without any event are refused.
+        reading: annotations to use in place of the table's.
 
     Raises:
         DatasetError: the table is missing or has a fault, with its line.
@@ -51,7 +51,8 @@ def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: R
         columns, cells, spans = _of_annotations(settings, reading)
     else:
         columns, cells, _ = folder.in_table(settings, settings.table)
-        names, spans = VideoNames(settings.videos), [_WHOLE] * len(cells)
+        names = VideoNames(settings.videos)
+        spans = [_WHOLE] * len(cells)
         for where, row in cells:
             row |= {
                 "video": names.match(row["video"], where) or row["video"],
@@ -70,20 +71,23 @@ def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: R
     rows = of_recordings(rows, layout_to_train(settings.videos))
     # The rest of a recording may be unknown from its very end on.
     check_ends(row for row in rows if row.label or (row.span or _WHOLE).end < math.inf)
-    several = {} if settings.literal_labels else combined_labels(row.label for row in rows)
-    several = {label: parts for label, parts in several.items() if not (reading and label in reading.classes)}
-    rows = [replace(row, label=label) for row in rows for label in several.get(row.label, [row.label])]
+    combined = {} if settings.literal_labels else combined_labels(row.label for row in rows)
+    combined = {
+        label: parts for label, parts in combined.items() if not (reading and label in reading.classes)
+    }
+    rows = [replace(row, label=label) for row in rows for label in combined.get(row.label, [row.label])]
     opinions = reading.second_opinions if reading else ()
     return Rows(rows, column_of["1"] in columns and not settings.folds, "group" in columns, opinions)
 
 
 def has_times(settings: FolderDataset) -> bool:
-    """Whether a data set's table says when something happens; errors as of :func:`read_table`."""
+    """Return whether a data set's table says when something happens; raises like :func:`read_table`."""
     return annotations_of(settings) is not None
 
 
 def _check_event(settings: FolderDataset, reading: Reading) -> None:
-    labels = {each.label for each in reading.annotations} - {""}
+    """Raise DatasetError if the annotations have no event, unless a table says that nothing happens."""
+    labels = {annotation.label for annotation in reading.annotations} - {""}
     if not labels or (labels == {NONE} and not reading.is_table):
         raise DatasetError(
             f"{settings.table} has no event",
@@ -92,25 +96,36 @@ def _check_event(settings: FolderDataset, reading: Reading) -> None:
 
 
 def _of_annotations(settings: FolderDataset, reading: Reading) -> tuple[list[str], list[Row], list[Span]]:
-    """Columns, cells and times. A timeline was predicted from end to end, wherever its events stop."""
+    """Return annotations as the columns, cells and spans of a table.
+
+    A timeline was predicted from end to end, so all time between its events is background.
+    """
     annotations = list(reading.annotations)
     if settings.unmarked == "auto":
-        first = {each.video: each for each in reversed(annotations) if each.video in reading.timelines}
-        annotations += [each._replace(start=0.0, end=math.inf, label=NONE) for each in first.values()]
-    columns = ["video", "label", *dict.fromkeys(column for each in annotations for column in each.cells)]
-    # A recording keeps the split and the group that a table gives it when another file adds events.
-    usual = {each.video: each.cells for each in reversed(annotations) if each.cells}
-    cells = [
-        (
-            each.origin,
-            dict.fromkeys(columns, "")
-            | {"video": each.video, "label": each.label, **(each.cells or usual.get(each.video, {}))},
-        )
-        for each in annotations
+        first = {
+            annotation.video: annotation
+            for annotation in reversed(annotations)
+            if annotation.video in reading.timelines
+        }
+        annotations += [
+            annotation._replace(start=0.0, end=math.inf, label=NONE) for annotation in first.values()
+        ]
+    columns = [
+        "video",
+        "label",
+        *dict.fromkeys(column for annotation in annotations for column in annotation.cells),
     ]
-    return columns, cells, [Span(each.start, each.end) for each in annotations]
+    # A recording keeps the split and the group that a table gives it when another file adds events.
+    usual = {annotation.video: annotation.cells for annotation in reversed(annotations) if annotation.cells}
+    cells = []
+    for annotation in annotations:
+        row = dict.fromkeys(columns, "") | {"video": annotation.video, "label": annotation.label}
+        row.update(annotation.cells or usual.get(annotation.video, {}))
+        cells.append((annotation.origin, row))
+    return columns, cells, [Span(annotation.start, annotation.end) for annotation in annotations]
 
 
 def _roles(settings: FolderDataset, video: Video) -> dict[str, str]:
+    """Return a row's role in each split; with ``evaluate_on: validation``, validation rows are tested."""
     tested = {VALIDATION: TEST, TEST: UNUSED} if settings.evaluate_on == VALIDATION else {}
     return {split: tested.get(role, role) for split, role in video.splits.items()}

@@ -21,7 +21,7 @@ from cocon.video.source import frames_from
 
 #: time steps that a short event or pause should have; a class's lower quartile counts as short
 _STEPS = 2.5
-#: s; the step of point events, where the frames allow it
+#: The step for point events, s, where the frames allow it.
 _OF_POINTS = 0.025
 #: fewer short events or pauses may be slips of the hand
 _FEWEST = 3
@@ -29,25 +29,26 @@ _FEWEST = 3
 _SHORTEST_EXCERPT = 2.0
 _LONGEST_EXCERPT = 15.0
 _CARELESS = 0.051
-#: files whose frame rate is looked up, and their frames that tell
-_FILES, _FRAMES = 5, 24
+#: The frame rate is measured in so many files, by so many frames of each.
+_FILES = 5
+_FRAMES = 24
 
 
 class TimeStep(NamedTuple):
-    """Its seconds, and the reason for them."""
+    """A time step in seconds, and the reason for it as a clause."""
 
     seconds: float
     reason: str
 
 
 def time_step_of(events: Sequence[Event], frame: float) -> TimeStep:
-    """The usual step or, for quick events, a whole number of frames of ``frame`` seconds."""
-    of_class: dict[str, list[Event]] = defaultdict(list)
+    """Return the usual step or, for quick events, a whole number of frames of ``frame`` seconds."""
+    by_class: dict[str, list[Event]] = defaultdict(list)
     for event in sorted(events):
-        of_class[event.label].append(event)
-    pauses = {(event.recording, event.start, event.end) for event in of_class.pop(NONE, ())}
+        by_class[event.label].append(event)
+    pauses = {(event.recording, event.start, event.end) for event in by_class.pop(NONE, ())}
     edges = _edges_of_excerpts(events)
-    needs = [need for own in of_class.values() for need in _needs(own, pauses, edges)]
+    needs = [need for class_events in by_class.values() for need in _needs(class_events, pauses, edges)]
     needed, reason = min(needs, default=(STEP, ""))
     if needed > 0.75 * STEP:
         return TimeStep(STEP, "no class is too quick for it")
@@ -85,7 +86,7 @@ def _joined(events: Sequence[Event], gap: float) -> list[Event]:
 def _needs(
     events: Sequence[Event], pauses: set[tuple[str, float, float]], edges: set[tuple[str, float]]
 ) -> Iterator[tuple[float, str]]:
-    """The steps that the events of one class ask for, s, with the reasons."""
+    """Yield the steps, s, that the events of one class and the pauses between them need, with reasons."""
     label = events[0].label
     bouts = _joined(events, 1e-3)  # rows that touch are one event
     lengths = [bout.end - bout.start for bout in bouts]
@@ -103,20 +104,23 @@ def _needs(
 
 
 def frame_seconds(paths: Iterable[Path]) -> float:
-    """The usual time from one frame to the next in some of these videos; :data:`STEP` if none can be read."""
+    """Return the typical seconds between frames in a few of these files; :data:`STEP` if all fail."""
     files = sorted(set(paths))
-    found = [
-        1 / file.usual_rate
-        if (file := signal_at(path))
-        else _frame_seconds(path.absolute(), FileState.of(path))
-        for path in files[:: 1 + len(files) // (_FILES + 1)]
-    ]
-    return statistics.median_low([seconds for seconds in found if seconds] or [STEP])
+    intervals: list[float | None] = []
+    for path in files[:: 1 + len(files) // (_FILES + 1)]:
+        if file := signal_at(path):
+            intervals.append(1 / file.usual_rate)
+        else:
+            intervals.append(_frame_seconds(path.absolute(), FileState.of(path)))
+    return statistics.median_low([seconds for seconds in intervals if seconds] or [STEP])
 
 
 @lru_cache(maxsize=64)
 def _frame_seconds(path: Path, state: FileState) -> float | None:
-    """By its first frames: a file that drops frames may declare its mean rate. Timestamps may be rounded."""
+    """Measure the seconds between a file's first frames; ``state`` makes the cache notice a change.
+
+    A file that drops frames may declare its mean rate. Where both agree, the declared rate is more exact.
+    """
     with contextlib.suppress(VideoError), frames_from(path, 0.0) as frames:  # the extraction reports it
         gaps_F = np.diff([time for _, time in islice(frames, _FRAMES)])
         declared = 1 / frames.rate if frames.rate else math.inf

@@ -7,25 +7,34 @@ from cocon.video import Span
 
 #: the beginning or end of a recording may not be annotated if it is this long without an event, in seconds
 #: and in longest pauses between its events
-_LONG_SECONDS, _LONG_PAUSES = 20.0, 3
+_LONG_SECONDS = 20.0
+_LONG_PAUSES = 3
 #: and if events at random times would so seldom leave it empty: in one recording, or in most of them together
-_BY_CHANCE, _BY_CHANCE_TOGETHER = 1e-3, 1e-4
-#: s; less between two events is careless annotation
+_BY_CHANCE = 1e-3
+_BY_CHANCE_TOGETHER = 1e-4
+#: A gap of fewer seconds between two events is careless annotation.
 _SHORTEST = 0.05
 
 
 def gaps(spans: Iterable[Span], extent: Span, shortest: float = _SHORTEST) -> list[Span]:
-    """The times of ``extent`` that none of the spans covers, in order; none of less than ``shortest`` s."""
-    found, covered = [], extent.start
+    """Return the times that no span covers, in order.
+
+    Args:
+        spans: the covered times, in any order.
+        extent: the time in which gaps are looked for.
+        shortest: gaps of fewer seconds are left out.
+    """
+    uncovered = []
+    covered = extent.start
     for start, end in [*sorted(spans), (extent.end, extent.end)]:
         if min(start, extent.end) - covered >= shortest:
-            found.append(Span(covered, min(start, extent.end)))
+            uncovered.append(Span(covered, min(start, extent.end)))
         covered = max(covered, end)
-    return found
+    return uncovered
 
 
 def annotated_parts(events: Mapping[str, Sequence[Span]], extents: Mapping[str, Span]) -> dict[str, Span]:
-    """By recording, the time that was annotated: all, unless its events plainly stop early or begin late.
+    """Return each recording's annotated time: all, unless its events plainly stop early or begin late.
 
     A long pause between two events is always annotated: animals sleep, and rooms are empty.
 
@@ -35,20 +44,24 @@ def annotated_parts(events: Mapping[str, Sequence[Span]], extents: Mapping[str, 
     """
     parts = {name: extents[name] for name in events}
     for side in Span._fields:
-        empty = {name: _empty_end(own, extents[name], side) for name, own in events.items()}
+        empty = {name: _empty_end(spans, extents[name], side) for name, spans in events.items()}
         chances = [chance for _, chance in empty.values() if chance < 1]
-        usual = 2 * len(chances) > len(events) and math.prod(chances) < _BY_CHANCE_TOGETHER
+        is_habit = 2 * len(chances) > len(events) and math.prod(chances) < _BY_CHANCE_TOGETHER
         for name, (time, chance) in empty.items():
-            if chance < (1 if usual else _BY_CHANCE):
+            if chance < (1 if is_habit else _BY_CHANCE):
                 parts[name] = parts[name]._replace(**{side: time})
     return parts
 
 
 def _empty_end(events: Sequence[Span], extent: Span, side: str) -> tuple[float, float]:
-    """When the events start or end, and the chance that the rest on this side is empty; 1: it is not long."""
+    """Return the time of the outermost event on one side, and the chance that the rest is empty.
+
+    ``side`` is "start" or "end". The chance is that with events at random times, and 1 if the rest is short.
+    """
     marked = Span(min(event.start for event in events), max(event.end for event in events))
     time: float = getattr(marked, side)
-    rest, pauses = abs(getattr(extent, side) - time), [end - start for start, end in gaps(events, marked)]
+    rest = abs(getattr(extent, side) - time)
+    pauses = [end - start for start, end in gaps(events, marked)]
     if len(events) < 2 or rest < max(_LONG_SECONDS, _LONG_PAUSES * max(pauses, default=0)):
         return time, 1.0
     # Events that follow each other at once, as falling and lying do, are little more than one.
