@@ -53,13 +53,12 @@ _SECTIONS = (
     (setup, "setup", "Setup", "Setup"),
     (resources, "resources", "Time and storage", "Time"),
 )
-#: these show test videos
-_OF_TESTS = (duplicates, confusion, nearest_videos, feature_space, nearest_classes, alignment)
-_OF_VIDEOS = (*_OF_TESTS, sheets, status)
+_NEED_TEST_VIDEOS = (duplicates, confusion, nearest_videos, feature_space, nearest_classes, alignment)
+_NEED_VIDEOS = (*_NEED_TEST_VIDEOS, sheets, status)
 
 
 def file_size(size: float) -> str:
-    """Bytes with a decimal unit: ``512 B``, ``3.4 MB``."""
+    """Format bytes with a decimal unit: ``512 B``, ``3.4 MB``."""
     for unit in ("B", "kB", "MB", "GB"):
         if size < 999.5:
             return f"{size:.0f} B" if unit == "B" else f"{size:.3g} {unit}"
@@ -68,12 +67,12 @@ def file_size(size: float) -> str:
 
 
 def per_cent(fraction: float) -> str:
-    """A fraction as per cent with one decimal, without the sign: ``68.8``."""
+    """Format a fraction as per cent with one decimal, without the sign: ``68.8``."""
     return f"{100 * fraction:.1f}"
 
 
 def points(difference: float) -> str:
-    """A difference of two fractions in percentage points with its sign: ``+12.5``, ``−3.0``."""
+    """Format a difference of two fractions in signed percentage points: ``+12.5``, ``−3.0``."""
     text = per_cent(abs(difference))
     if text == "0.0":
         return text
@@ -81,7 +80,7 @@ def points(difference: float) -> str:
 
 
 def isolated(text: str) -> str:
-    """Text of users for use beside other text, where no ``<bdi>`` can stand: its direction is its own."""
+    """Isolate the writing direction of a user's text, for places where no ``<bdi>`` can stand."""
     return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}"
 
 
@@ -104,13 +103,16 @@ _TEMPLATES.filters.update(
 
 
 def render_section(module: ModuleType, inputs: Inputs) -> Markup:
-    """What a section shows, then its sentences on what is missing; empty if a data set does not have it."""
-    missing, shown = Missing(), Markup()
-    if module in _OF_TESTS and (inputs.summary.no_accuracy or not inputs.settings.recipe.evaluation.of_clips):
+    """Return a section's HTML and its sentences on what is missing; "" if it does not apply."""
+    missing = Missing()
+    shown = Markup()
+    if module in _NEED_TEST_VIDEOS and (
+        inputs.summary.no_accuracy or not inputs.settings.recipe.evaluation.of_clips
+    ):
         return shown
     if module is accuracy and inputs.motifs:
         return shown
-    if module in _OF_VIDEOS and not inputs.has_videos:
+    if module in _NEED_VIDEOS and not inputs.has_videos:
         return shown
     template = _TEMPLATES.get_template(f"{module.__name__.rpartition('.')[2]}.html.jinja")
     with missing.on_failure("This section cannot be shown"):
@@ -120,19 +122,24 @@ def render_section(module: ModuleType, inputs: Inputs) -> Markup:
 
 
 def render(inputs: Inputs) -> str:
-    """The page as text.
+    """Return the HTML of the whole page.
 
     Its content security policy allows the one script and data URIs, and nothing else: even a file name
     that got past the escaping could neither run nor load anything.
     """
-    script, sections = asset("report.js"), list(_SECTIONS)
-    if inputs.events:  # the timelines are the result
-        sections[2] = (accuracy, "probes", "What each view and the pretraining add", "Probes")
-        if inputs.settings.recipe.evaluation.of_clips:
-            sections[2] = (accuracy, "clips", "The marked ranges as clips", "Clips")
+    script = asset("report.js")
+    sections = []
+    for module, *names in _SECTIONS:
+        if module is accuracy and inputs.events:  # the timelines are the result, and not this section
+            if inputs.settings.recipe.evaluation.of_clips:
+                names = ["clips", "The marked ranges as clips", "Clips"]
+            else:
+                names = ["probes", "What each view and the pretraining add", "Probes"]
+        if body := render_section(module, inputs):
+            sections.append((*names, body))
     return _TEMPLATES.get_template("report.html.jinja").render(
         inputs=inputs,
-        sections=[(*names, body) for module, *names in sections if (body := render_section(module, inputs))],
+        sections=sections,
         script=Markup(script),
         script_hash=base64.b64encode(hashlib.sha256(script.encode()).digest()).decode(),
         style=Markup(style_sheet(inputs.views)),

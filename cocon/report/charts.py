@@ -12,19 +12,22 @@ from markupsafe import Markup, escape
 
 Scale = Literal["number", "percent", "log"]
 
-WIDTH, HEIGHT = 370.0, 210.0
+WIDTH = 370.0
+HEIGHT = 210.0
 """Size of a chart of lines."""
-_LEFT, _TOP, _BOTTOM = 42.0, 8.0, HEIGHT - 26
+_LEFT = 42.0
+_TOP = 8.0
+_BOTTOM = HEIGHT - 26
 _LABEL_HEIGHT = 13.0
 _MARKS_APART = 45.0
-_FARTHEST = 1e12  # of x, which counts epochs
+_FARTHEST = 1e12  # the largest epoch that is drawn
 _SAME = 1e-9  # values that differ by less, relatively, are drawn as one
 HUGE = 1e100
 """Numbers from this size on are left out of a chart, like those that are not finite."""
 
 
 def element(tag: str, classes: str, *content: str, **attributes: float | str) -> Markup:
-    """An element of SVG, with all text escaped. Floats get one decimal; ``_`` in a name stands for ``-``."""
+    """Return an SVG element with all text escaped. Floats get one decimal; ``_`` in a name means ``-``."""
     start = f'{tag} class="{escape(classes)}"' if classes else tag
     for name, value in attributes.items():
         text = f"{value:.1f}" if isinstance(value, float) else escape(value)
@@ -33,7 +36,15 @@ def element(tag: str, classes: str, *content: str, **attributes: float | str) ->
 
 
 def svg(classes: str, box: str, name: str, parts: Iterable[Markup], **attributes: str) -> Markup:
-    """A drawing with ``box`` as its view box and ``name`` as its alternative text."""
+    """Return a whole SVG drawing.
+
+    Args:
+        classes: its CSS classes.
+        box: its view box.
+        name: its alternative text.
+        parts: its elements.
+        **attributes: further attributes, as for :func:`element`.
+    """
     return element("svg", classes, *parts, viewBox=box, role="img", aria_label=name, **attributes)
 
 
@@ -84,7 +95,8 @@ class Axes:
     def __init__(
         self, series: Sequence[Series], scale: Scale, x_label: str, also: Sequence[float] = ()
     ) -> None:
-        self.scale, self.x_label = scale, x_label
+        self.scale = scale
+        self.x_label = x_label
         xs = [x for line in series for x in line.x]
         ys = [*also, *(edge for line in series for pair in line.edges for edge in pair)]
         self.x = min(xs), max(max(xs), min(xs) + 1)
@@ -93,29 +105,31 @@ class Axes:
         self.right = WIDTH - 16 - 6.4 * max(map(len, names))
 
     def x_at(self, value: float) -> float:
-        """Horizontal position of an x."""
+        """Return the horizontal position of a value in the drawing."""
         low, high = self.x
         return _LEFT + (value - low) / (high - low) * (self.right - _LEFT)
 
     def y_at(self, value: float) -> float:
-        """Vertical position of a y."""
+        """Return the vertical position of a value in the drawing."""
         low, high, at = (math.log10(y) if self.scale == "log" else y for y in (self.y[0], self.y[-1], value))
         return _BOTTOM - (at - low) / (high - low) * (_BOTTOM - _TOP)
 
 
 def ticks(low: float, high: float, count: int = 4) -> list[float]:
-    """About ``count`` round numbers from at or below ``low`` to at or above ``high``."""
+    """Return about ``count`` round numbers, from at or below ``low`` to at or above ``high``."""
     if high - low <= max(_SAME * max(abs(low), abs(high)), 1 / HUGE):
         high = low + (abs(low) if abs(low) > 1 / HUGE else 1.0)
     rough = (high - low) / count
     power = 10.0 ** math.floor(math.log10(rough))
     step = next(power * factor for factor in (1, 2, 2.5, 5, 10) if power * factor >= rough * 0.999)
-    first, last = math.floor(low / step + 1e-9), math.ceil(high / step - 1e-9)
+    first = math.floor(low / step + 1e-9)
+    last = math.ceil(high / step - 1e-9)
     return [float(f"{index * step:.12g}") for index in range(first, last + 1)]
 
 
 def _log_ticks(low: float, high: float) -> list[float]:
-    first, last = math.floor(math.log10(low) + 1e-9), math.ceil(math.log10(high) - 1e-9)
+    first = math.floor(math.log10(low) + 1e-9)
+    last = math.ceil(math.log10(high) - 1e-9)
     return [10.0**power for power in range(first, max(last, first + 1) + 1)]
 
 
@@ -135,7 +149,8 @@ def line_chart(series: Sequence[Series], scale: Scale = "number") -> Markup:
         series: the lines; points that are not finite, or absurdly far away, are left out.
         scale: numbers, fractions shown as per cent, or a logarithmic axis.
     """
-    series = [kept for line in series if (kept := _finite(line, scale)).x]
+    series = [_finite(line, scale) for line in series]
+    series = [line for line in series if line.x]
     if not series:
         return Markup()
     axes = Axes(series, scale, "epoch")
@@ -147,7 +162,7 @@ def line_chart(series: Sequence[Series], scale: Scale = "number") -> Markup:
 
 
 def plot(series: Sequence[Series], axes: Axes, chance: float | None = None) -> Markup:
-    """What a chart shows, in a drawing of :data:`WIDTH` by :data:`HEIGHT`.
+    """Return the grid, lines and labels of a chart of :data:`WIDTH` by :data:`HEIGHT`.
 
     Args:
         series: lines whose points are all finite.
@@ -166,6 +181,7 @@ def plot(series: Sequence[Series], axes: Axes, chance: float | None = None) -> M
 
 
 def _finite(line: Series, scale: Scale) -> Series:
+    """Return a line without the points that cannot be drawn on this scale."""
     lowest = 1 / HUGE if scale == "log" else -math.inf
     points = zip(line.x, line.y, strict=True)
     kept = [(x, y) for x, y in points if abs(x) < _FARTHEST and abs(y) < HUGE and y > lowest]
@@ -173,7 +189,7 @@ def _finite(line: Series, scale: Scale) -> Series:
 
 
 def _tip(line: Series, scale: Scale) -> dict[str, object]:
-    """What ``report.js`` shows of a line under the pointer."""
+    """Return what ``report.js`` shows of a line under the pointer."""
     name = f"{line.name}, validation" if line.dashed else line.name
     return {"name": name, "style": line.styles[0], "x": line.x, "text": [show(y, scale) for y in line.y]}
 
@@ -206,7 +222,7 @@ def _band_around(line: Series, axes: Axes) -> Markup:
 
 
 def _marks(line: Series, axes: Axes) -> Markup:
-    """Marks on the last point and on some before it."""
+    """Return marks on the last point of a line, and on well-spaced points before it."""
     places: list[tuple[float, float]] = []
     for x, y in zip(map(axes.x_at, reversed(line.x)), map(axes.y_at, reversed(line.y)), strict=True):
         if not places or places[-1][0] - x >= _MARKS_APART:
@@ -215,7 +231,7 @@ def _marks(line: Series, axes: Axes) -> Markup:
 
 
 def marker(path: str, x: float, y: float, classes: str = "") -> Markup:
-    """A mark around a place; ``path`` is its shape around the origin."""
+    """Return a mark at (x, y); ``path`` is its shape around the origin."""
     return element("path", classes, d=path, transform=f"translate({x:.1f} {y:.1f})")
 
 
@@ -247,7 +263,14 @@ def spread(positions: Sequence[float], gap: float, low: float, high: float) -> l
 
 
 def shades(share_NM: np.ndarray, cell: float, margin: float = 0.0, levels: int = 10) -> Markup:
-    """Squares of ``cell`` px for values in [0, 1], the top left one at (margin, margin); 0 is left out."""
+    """Draw a matrix as shaded squares; zeros are left out.
+
+    Args:
+        share_NM: the values, from 0 to 1.
+        cell: the side of a square, px.
+        margin: the space above and to the left, px.
+        levels: the number of different shades.
+    """
     level_NM = np.ceil(share_NM * levels - 1e-9).astype(int)
     parts = []
     for level in range(1, levels + 1):

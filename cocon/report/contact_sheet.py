@@ -14,7 +14,8 @@ from cocon.report.pictures import PERSONS, draw_skeleton, encoded, grey_to_rgb, 
 from cocon.shards import Shard
 from cocon.shards.codecs import render_heatmaps
 
-_GAP, _BAR = 2, 16
+_GAP = 2
+_BAR = 16
 _PERSON = np.array([255, 80, 60], np.float32)
 
 
@@ -51,14 +52,18 @@ def write_sheet(
     rows = [_bar([f"frame {frame}" for frame in frames], width + _GAP)]
     for view in (view for view in VIEWS if view in shards):
         pictures = below if view == PHOTOGRAPH else _painted(shards[view], video_id, frames, below, size)
-        row = np.hstack([np.pad(one, ((0, 0), (0, _GAP), (0, 0)), constant_values=255) for one in pictures])
+        row = np.hstack(
+            [np.pad(picture, ((0, 0), (0, _GAP), (0, 0)), constant_values=255) for picture in pictures]
+        )
         rows += [_bar([view], row.shape[1]), row]
     with atomic_path(output) as temporary:
         temporary.write_bytes(encoded(np.concatenate(rows), "png"))
 
 
 def _shards_of(paths: Sequence[Path], video_id: str) -> dict[str, Shard]:
-    shards, reasons = {}, []
+    """Return the shards that have frames of a video, by view; raises ShardError if none has."""
+    shards = {}
+    reasons = []
     for path in paths:
         shard = Shard(path)
         row = shard.videos.get(video_id)
@@ -77,7 +82,9 @@ def _shards_of(paths: Sequence[Path], video_id: str) -> dict[str, Shard]:
 def _painted(
     shard: Shard, video_id: str, frames: list[int], below: list[np.ndarray], size: tuple[int, int]
 ) -> list[np.ndarray]:
-    stored_THWC, content = shard.read(video_id, frames), VIEWS[shard.view].content
+    """Return the frames of a view as rgb pictures; masks and poses are laid over those ``below``."""
+    stored_THWC = shard.read(video_id, frames)
+    content = VIEWS[shard.view].content
     if content == "vectors":
         painted_THW3, _ = colour_of_stored(stored_THWC, float(shard.parameters["bound"]))
         return [_scaled(picture, size) for picture in painted_THW3]
@@ -96,7 +103,8 @@ def _painted(
         heats = [_heat_of_persons(persons[frame], numbers[frame], height, width, sigma) for frame in frames]
         colours = np.array(PERSONS, np.uint8)
     else:
-        heats, colours = list(stored_THWC), _colours_of_joints()
+        heats = list(stored_THWC)
+        colours = _colours_of_joints()
     return [
         draw_skeleton(
             _heated(rgb // 2 + 30, heat, colours, size), persons[frame], numbers[frame] if numbers else None
@@ -106,7 +114,7 @@ def _painted(
 
 
 def _colours_of_joints() -> np.ndarray:
-    """(17, 3), hues that are evenly spaced, so that neighbouring joints differ."""
+    """Return a colour for each joint, (17, 3), with evenly spaced hues."""
     hsv = np.full((1, len(COCO_KEYPOINTS), 3), 255, np.uint8)
     hsv[0, :, 0] = np.linspace(0, 180, len(COCO_KEYPOINTS), endpoint=False)
     result: np.ndarray = cv2.cvtColor(hsv, cv2.COLOR_HSV2RGB)[0]
@@ -116,7 +124,7 @@ def _colours_of_joints() -> np.ndarray:
 def _heat_of_persons(
     persons_PJ3: np.ndarray, numbers_P: np.ndarray, height: int, width: int, sigma: float
 ) -> np.ndarray:
-    """(height, width, colours): the strongest heatmap of all joints of the persons of every colour."""
+    """Return one heatmap for each colour, (H, W, C): the maximum over its persons and their joints."""
     heat_HWC = np.zeros((height, width, len(PERSONS)), np.uint8)
     heat_PHWJ = render_heatmaps(persons_PJ3, [1] * len(persons_PJ3), height, width, sigma)
     for number, heat_HWJ in zip(numbers_P, heat_PHWJ, strict=True):
@@ -128,13 +136,14 @@ def _heat_of_persons(
 def _heated(
     rgb: np.ndarray, heat_HWC: np.ndarray, colours_C3: np.ndarray, size: tuple[int, int]
 ) -> np.ndarray:
-    """The strongest heatmap of every pixel, each in its colour."""
+    """Tint each pixel with the colour of its strongest heatmap."""
     colour_HW3 = colours_C3[heat_HWC.argmax(axis=2)]
     colour = cv2.resize(colour_HW3, size, interpolation=cv2.INTER_NEAREST)
     return _mixed(rgb, colour.astype(np.float32), _scaled(heat_HWC.max(axis=2), size)[..., None])
 
 
 def _mixed(rgb: np.ndarray, colour: np.ndarray, weight_HW1: np.ndarray) -> np.ndarray:
+    """Blend a colour into a picture; a weight of 255 gives it 60 %."""
     part = weight_HW1.astype(np.float32) * (0.6 / 255)
     result: np.ndarray = np.rint(rgb * (1 - part) + colour * part).astype(np.uint8)
     return result
@@ -146,7 +155,7 @@ def _scaled(picture: np.ndarray, size: tuple[int, int]) -> np.ndarray:
 
 
 def _bar(texts: list[str], width: int) -> np.ndarray:
-    """A white strip with a text every ``width`` px."""
+    """Return a white strip with a text every ``width`` px."""
     bar = np.full((_BAR, len(texts) * width, 3), 255, np.uint8)
     for column, text in enumerate(texts):
         at = (column * width + 2, _BAR - 4)

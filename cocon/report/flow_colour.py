@@ -15,7 +15,7 @@ _STEPS = (15, 6, 4, 11, 13, 6)
 
 
 def colour_wheel() -> np.ndarray:
-    """The 55 hues from red over yellow, green, cyan, blue and magenta; float32 (55, 3) in [0, 1]."""
+    """Return the 55 hues from red over yellow, green, cyan, blue and magenta; float32 (55, 3) in [0, 1]."""
     arcs = []
     for index, steps in enumerate(_STEPS):
         start = np.array(_CORNERS[index], np.float32)
@@ -48,7 +48,7 @@ def colour_of_flow(flow_HW2: np.ndarray, full_scale: float) -> np.ndarray:
 
 
 def colour_of_stored(stored_THW2: np.ndarray, bound: float) -> tuple[np.ndarray, float]:
-    """Stored frames painted to one scale, (T, H, W, 3), and that scale: nearly their highest speed, px."""
+    """Paint stored flow, and return the frames (T, H, W, 3) and the speed of the purest colour, px."""
     flow_THW2 = (stored_THW2.astype(np.float32) - FLOW_ZERO) * (bound / 127)
     speed = float(np.quantile(np.hypot(flow_THW2[..., 0], flow_THW2[..., 1]), 0.995))
     # The smallest nonzero motion in eight bits as the minimum keeps a still video white.
@@ -57,7 +57,7 @@ def colour_of_stored(stored_THW2: np.ndarray, bound: float) -> tuple[np.ndarray,
 
 
 def wheel_picture(size: int) -> np.ndarray:
-    """The legend: every direction at every speed in a disc; ``uint8`` (size, size, 4), rgb and opacity."""
+    """Return the legend, a disc of every direction at every speed; ``uint8`` rgba (size, size, 4)."""
     axis = (np.arange(size, dtype=np.float32) + 0.5) * (2 / size) - 1
     flow_HW2 = np.stack(np.meshgrid(axis, axis), axis=-1)
     radius_HW = np.hypot(flow_HW2[..., 0], flow_HW2[..., 1])

@@ -74,7 +74,7 @@ class Inputs:
         shards: the shards of each of the trained views that has any, in their order.
         signals: the shard of each observed view, by the name that the user has given it.
         has_videos: False if the recordings are only tracks or channels.
-        published: the same of the pretrained models.
+        published: the shards of the pretrained models, by view.
         evaluated: the views, then the skeleton and pretrained models that the shown pretraining has rows of.
         ensembles: those that the shown pretraining has rows of; without any rows, that of all views.
         summary: accuracies and what to read with them; empty when it is absent.
@@ -110,10 +110,14 @@ class Inputs:
         self._read_summary(summary or results / "summary.json")
         pictures = [view for view in views or VIEWS if view_named(view).is_picture]
         self.shards = self._open_shards(shards or results / "shards", pictures, shard_count)
-        found = {row.task.view for row in self.summary.results} | set(self.shards)
+        available = {row.task.view for row in self.summary.results} | set(self.shards)
         self.views = tuple(views) or (
-            *(view for view in VIEWS if view in found),
-            *(view.name for view in map(view_named, sorted(found)) if view.is_observed and view.is_encoded),
+            *(view for view in VIEWS if view in available),
+            *(
+                view.name
+                for view in map(view_named, sorted(available))
+                if view.is_observed and view.is_encoded
+            ),
         )
         self.signals = self._open_signals(shards or results / "shards")
         self.has_videos = not self.views or any(view_named(view).is_picture for view in self.views)
@@ -145,24 +149,24 @@ class Inputs:
                 )
 
     def _open_shards(self, folder: Path, views: Iterable[str], count: int | None) -> dict[str, ShardSet]:
-        found = {}
+        by_view = {}
         for view in views:
             with self.missing["shards"].on_failure(f"The view {view} has no shards to show"):
                 shards = ShardSet.of_folder(folder / view, count)
                 if self.videos:
                     shards.check_videos(self.videos.values())
-                found[view] = shards
-        return found
+                by_view[view] = shards
+        return by_view
 
     def _open_signals(self, folder: Path) -> dict[str, SignalShard]:
-        found = {}
+        by_name = {}
         for name in dict.fromkeys(view.source for view in map(view_named, self.views) if view.is_observed):
             with self.missing["signals"].on_failure(f"The view {name} has no shard to show"):
-                found[name] = SignalShard(folder, name)
-        return found
+                by_name[name] = SignalShard(folder, name)
+        return by_name
 
     def filmstrip(self, video_id: str) -> list[str]:
-        """Pictures of a range of a recording, as data URIs: frames or, without any, skeletons or curves."""
+        """Return pictures of a range of a recording as data URIs: frames, or else skeletons or curves."""
         recording, start, end = range_of(video_id)
         signals = (shard.signal(recording) for shard in self.signals.values() if recording in shard.videos)
         drawn = (stretch(Sketch(signal), start, end) for signal in signals)
@@ -184,7 +188,7 @@ class Inputs:
         return None
 
     def audit(self) -> Audit | None:
-        """What `cocon audit` found; None for results without it.
+        """Return what `cocon audit` found, or None for results without an audit.
 
         Raises:
             DatasetError: when its file is damaged.
@@ -193,21 +197,21 @@ class Inputs:
         return read_audit(path) if path.exists() else None
 
     def label(self, video_id: str) -> str:
-        """The label of a video; empty if it is not in the manifest."""
+        """Return the label of a video, or "" if it is not in the manifest."""
         video = self.videos.get(video_id)
         return video.label if video else ""
 
     def is_test(self, video_id: str) -> bool:
-        """Whether a video is tested on in any split."""
+        """Return whether a video is tested in any split."""
         return video_id in self.videos and TEST in self.videos[video_id].splits.values()
 
     def with_frames(self) -> list[str]:
-        """Sorted ids of the videos that have frames in all views with shards."""
+        """Return the sorted ids of the videos that have frames in all views with shards."""
         usable = [{row.id for row in shards.videos.values() if row.usable} for shards in self.shards.values()]
         return sorted(set.intersection(*usable)) if usable else []
 
     def scores(self, pretraining: str, view: str, protocol: str) -> tuple[str, dict[str, np.ndarray]]:
-        """The arrays of the first split's score file.
+        """Read the scores of the first split for one pretraining, view and protocol.
 
         Returns:
             The split's name and the arrays by name, strings decoded.
@@ -222,21 +226,25 @@ class Inputs:
         return paths[0].stem.split("_split", 1)[1], read_scores(paths[0])
 
     def split_names(self) -> Sequence[str]:
-        """Of all splits of the manifest, in their order."""
+        """Return the names of the manifest's splits, in their order."""
         return in_order({name for video in self.videos.values() for name in video.splits})
 
     def split(self) -> Split:
-        """The first split that has labelled training and test videos.
+        """Return the first split that has labelled training and test videos.
 
         Raises:
             DatasetError: when there is none.
         """
         names = self.split_names()
-        tested = [n for n in names if any(v.splits.get(n) == TEST and v.label for v in self.videos.values())]
+        tested = [
+            name
+            for name in names
+            if any(video.splits.get(name) == TEST and video.label for video in self.videos.values())
+        ]
         return labelled_split(list(self.videos.values()), (tested or names or ["1"])[0])
 
     def features(self, pretraining: str, views: Iterable[str]) -> dict[str, Features]:
-        """Features of all labelled videos by the encoders of these views; each file is read once.
+        """Return the features of the labelled videos by view; each file is read only once.
 
         Raises:
             DatasetError: when a file is missing or damaged.
@@ -245,17 +253,17 @@ class Inputs:
         return {view: self._read_features(folder / f"{view}.h5") for view in views}
 
     def shown_features(self, views: Sequence[str], missing: Missing) -> dict[str, Features]:
-        """Those of the pretraining that is shown; views whose features cannot be read get a sentence."""
+        """Return the shown pretraining's features by view; unreadable ones are noted in ``missing``."""
         if not views:
             missing.append("There are no views, so there are no features to show.")
-        found: dict[str, Features] = {}
+        by_view: dict[str, Features] = {}
         for view in views:
             with missing.on_failure(f"The features of {self.pretraining}, {view}, cannot be shown"):
-                found |= self.features(self.pretraining, [view])
-        return found
+                by_view |= self.features(self.pretraining, [view])
+        return by_view
 
     def fusion_shares(self, views: Collection[str]) -> dict[str, float]:
-        """The weights of these views in the ensemble, with a sum of 1; equal if it has none of them."""
+        """Return the weights of these views in the ensemble, summing to 1; equal if it has none of them."""
         rows = [row for row in self._rows if row.task.view == ENSEMBLE and row.weights]
         configured = dict.fromkeys(views, 1.0) | dict(self.settings.recipe.evaluation.ensemble.items())
         weights = Accuracy(rows).weights if rows else configured

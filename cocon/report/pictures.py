@@ -36,14 +36,14 @@ SEEN = 0.3
 
 
 def spaced(items: Sequence[Item], count: int) -> list[Item]:
-    """``count`` evenly spaced items from the first to the last, or all when there are fewer."""
+    """Return ``count`` evenly spaced items from the first to the last, or all if there are fewer."""
     if len(items) <= count:
         return list(items)
     return [items[round(index * (len(items) - 1) / max(count - 1, 1))] for index in range(count)]
 
 
 def first_of_classes(labels: Mapping[str, str], count: int) -> list[str]:
-    """The first video of up to ``count`` evenly spaced classes, independent of results; labels are by id."""
+    """Return the first video of up to ``count`` evenly spaced classes; ``labels`` are by video id."""
     first = {label: video_id for video_id, label in reversed(list(labels.items()))}
     return [first[label] for label in spaced(sorted(first), count)]
 
@@ -57,18 +57,18 @@ def fit(image_HWC: np.ndarray, height: int) -> np.ndarray:
 
 
 def grey_to_rgb(image_HWC: np.ndarray) -> np.ndarray:
-    """Three equal channels: the mean of all."""
+    """Return a picture of three equal channels, each the mean of the given ones."""
     return np.repeat(image_HWC.mean(axis=2, keepdims=True).round().astype(np.uint8), 3, axis=2)
 
 
 def shown_by(shards: Mapping[str, ShardSet]) -> ShardSet | None:
-    """The shards that single frames of a video are shown by; None if no view is a plain picture."""
+    """Return the shards that show a video best, or None if no view is a plain picture."""
     kinds = ("photograph", "silhouette", "grey")
     return next((shards[view] for kind in kinds for view in shards if VIEWS[view].content == kind), None)
 
 
 def numbers_of_persons(persons: Sequence[np.ndarray]) -> list[np.ndarray] | None:
-    """A number for each person of a video, kept from frame to frame; see :class:`cocon.video.tracks.Tracks`.
+    """Number the persons of a video so that each keeps its number from frame to frame.
 
     Args:
         persons: those of each frame, (persons, 17, 3).
@@ -102,36 +102,36 @@ def draw_skeleton(
     """
     canvas = np.ascontiguousarray(image_HW3).copy()
     height, width = canvas.shape[:2]
-    thin = max(1, round(height / 110))
+    line_width = max(1, round(height / 110))
     scale = np.array([width, height], np.float32)
     shift = 3  # OpenCV takes fixed-point coordinates with this many fractional bits
     for index, person_J3 in enumerate(np.asarray(persons_PJ3, np.float32)):
         middle, left, right = _SIDES if numbers_P is None else _colours_of_person(numbers_P[index])
-        at = [tuple(int(c) for c in np.round((xy * scale - 0.5) * 2**shift)) for xy in person_J3[:, :2]]
+        joints = [tuple(int(c) for c in np.round((xy * scale - 0.5) * 2**shift)) for xy in person_J3[:, :2]]
         seen = person_J3[:, 2] >= SEEN
         lines = [(a, b, middle) for a, b in TRUNK]
         lines += [(a, b, left if b % 2 else right) for a, b in LIMBS]
         lines = [line for line in lines if seen[line[0]] and seen[line[1]]]
         for a, b, _ in lines:
-            cv2.line(canvas, at[a], at[b], _OUTLINE, 3 * thin, cv2.LINE_AA, shift)
+            cv2.line(canvas, joints[a], joints[b], _OUTLINE, 3 * line_width, cv2.LINE_AA, shift)
         for a, b, colour in lines:
-            cv2.line(canvas, at[a], at[b], colour, thin + 1, cv2.LINE_AA, shift)
+            cv2.line(canvas, joints[a], joints[b], colour, line_width + 1, cv2.LINE_AA, shift)
         for joint in np.flatnonzero(seen).tolist():
-            cv2.circle(canvas, at[joint], (2 * thin) << shift, _OUTLINE, -1, cv2.LINE_AA, shift)
+            cv2.circle(canvas, joints[joint], (2 * line_width) << shift, _OUTLINE, -1, cv2.LINE_AA, shift)
             colour = middle if joint == 0 else left if joint % 2 else right
-            cv2.circle(canvas, at[joint], (thin << shift) + 4, colour, -1, cv2.LINE_AA, shift)
+            cv2.circle(canvas, joints[joint], (line_width << shift) + 4, colour, -1, cv2.LINE_AA, shift)
     return canvas
 
 
 def _colours_of_person(number: int) -> tuple[Colour, Colour, Colour]:
-    """Of the trunk, the left side and the right side."""
+    """Return the colours of a person's trunk, left side and right side."""
     person = PERSONS[number % len(PERSONS)]
     red, green, blue = ((channel + 255) // 2 for channel in person)
     return person, (red, green, blue), person
 
 
 def encoded(image_HWC: np.ndarray, kind: str, *options: int) -> bytes:
-    """An rgb picture, with or without opacity, as a ``jpeg`` or ``png`` file; ``options`` are OpenCV's."""
+    """Encode an rgb or rgba picture as ``jpeg`` or ``png``; ``options`` are those of OpenCV."""
     in_order_HWC = image_HWC[..., [2, 1, 0, 3][: image_HWC.shape[2]]]
     ok, data = cv2.imencode(f".{kind}", np.ascontiguousarray(in_order_HWC), options)
     assert ok, f"OpenCV cannot write {kind}"
@@ -139,23 +139,30 @@ def encoded(image_HWC: np.ndarray, kind: str, *options: int) -> bytes:
 
 
 def jpeg_uri(image_HW3: np.ndarray, quality: int = 82) -> str:
-    """An rgb picture as a JPEG data URI."""
+    """Return an rgb picture as a JPEG data URI."""
     data = encoded(image_HW3, "jpeg", cv2.IMWRITE_JPEG_QUALITY, quality)
     return f"data:image/jpeg;base64,{base64.b64encode(data).decode()}"
 
 
 def png_uri(image_HW4: np.ndarray) -> str:
-    """An rgb picture with opacity as a PNG data URI."""
+    """Return an rgba picture as a PNG data URI."""
     return f"data:image/png;base64,{base64.b64encode(encoded(image_HW4, 'png')).decode()}"
 
 
 def thumbnail(frame_HWC: np.ndarray, height: int) -> str:
-    """A stored frame as a small JPEG data URI."""
+    """Return a stored frame as a JPEG data URI, ``height`` pixels high."""
     return jpeg_uri(fit(frame_HWC if frame_HWC.shape[2] == 3 else grey_to_rgb(frame_HWC), height), 80)
 
 
 def filmstrip(shards: Mapping[str, ShardSet], video_id: str, count: int = 4, height: int = 96) -> list[str]:
-    """Evenly spaced frames of a video as data URIs; none if no view is a plain picture."""
+    """Return evenly spaced frames of a video as data URIs; none if no view is a plain picture.
+
+    Args:
+        shards: the stored frames by view.
+        video_id: the id of the video.
+        count: the number of frames, at most.
+        height: their height, px.
+    """
     if (shown := shown_by(shards)) is None:
         return []
     frames = spaced(range(shown.videos[video_id].frames), count)

@@ -25,7 +25,8 @@ from cocon.report.pictures import spaced
 from cocon.report.style import asset, colour_of, light_colours, mark_of
 from cocon.text.terminal import printable
 
-_MEASURE, _CHANCE = "neighbours/", "chance"
+_MEASURE = "neighbours/"
+_CHANCE = "chance"
 
 
 @dataclass
@@ -76,7 +77,8 @@ def read_log(path: Path) -> TrainingLog:
         DatasetError: it is missing or of another kind.
     """
     name = path.parent.name
-    if not (path.name.endswith(".log.jsonl") if name == STAGE1 else path.name == "log.jsonl") or not name:
+    is_log = path.name.endswith(".log.jsonl") if name == STAGE1 else path.name == "log.jsonl"
+    if not is_log or not name:
         raise ConfigError(
             f"{path} is not the log of a pretraining by its name",
             f"give <pretraining>/log.jsonl, or {STAGE1}/<view>.log.jsonl",
@@ -99,7 +101,7 @@ def read_log(path: Path) -> TrainingLog:
 
 
 def curves_of(logs: Sequence[TrainingLog]) -> list[Curve]:
-    """Means over the runs of every pretraining, in the order of the table of pretrainings.
+    """Return the mean curve of each pretraining and view, in the order of the table of pretrainings.
 
     A run's curve begins after the steps of the stage 1 that it starts from. Runs are averaged epoch by epoch;
     an epoch that only some of them have measured is left out.
@@ -108,17 +110,18 @@ def curves_of(logs: Sequence[TrainingLog]) -> list[Curve]:
         ConfigError: the log of a stage 1 is needed and not given, or runs have no epoch in common.
     """
     stage1 = {log.path: log.steps for log in logs if log.pretraining == STAGE1}
-    found: dict[tuple[str, str], list[dict[int, tuple[int, float]]]] = defaultdict(list)
+    runs: dict[tuple[str, str], list[dict[int, tuple[int, float]]]] = defaultdict(list)
     for log in logs:
         for view, measured in log.views.items():
             before = _steps_before(log, view, stage1)
             shifted = {epoch: (before + step, share) for epoch, (step, share) in measured.items()}
-            found[log.pretraining, view].append(shifted)
-    order = sorted(found, key=lambda key: (rank("pretraining", key[0]), rank("view", key[1])))
-    return [_mean(*key, found[key]) for key in order]
+            runs[log.pretraining, view].append(shifted)
+    order = sorted(runs, key=lambda key: (rank("pretraining", key[0]), rank("view", key[1])))
+    return [_mean(*key, runs[key]) for key in order]
 
 
 def _steps_before(log: TrainingLog, view: str, stage1: Mapping[Path, int]) -> int:
+    """Return the steps of the stage 1 that a training continues, or 0 if it continues none."""
     if log.pretraining not in PRESETS or start_of(log.pretraining) != STAGE1:
         return 0
     path = log.path.parent.parent / STAGE1 / f"{view}.log.jsonl"
@@ -145,8 +148,12 @@ def _mean(pretraining: str, view: str, runs: Sequence[Mapping[int, tuple[int, fl
 _TITLE = "Same class among the 5 nearest videos"
 _SHOWN = 40  # points of a line, so that the file stays small
 _COLUMNS = 2
-_MARGIN, _HEAD, _NAME, _GAP, _LINE = 16.0, 44.0, 22.0, 14.0, 17.0
-_WIDE = 6.8  # width of a letter, where letters are wide
+_MARGIN = 16.0
+_TITLE_HEIGHT = 44.0
+_VIEW_TITLE_HEIGHT = 22.0
+_GAP = 14.0
+_LINE_HEIGHT = 17.0
+_LETTER_WIDTH = 6.8  # width of a letter, where letters are wide
 
 
 def write_figure(path: Path, logs: Iterable[Path]) -> list[Curve]:
@@ -162,7 +169,7 @@ def write_figure(path: Path, logs: Iterable[Path]) -> list[Curve]:
 
 
 def figure(curves: Sequence[Curve], logs: Sequence[TrainingLog]) -> Markup:
-    """A panel for each view with a line for each pretraining, all over the same axes.
+    """Draw a panel for each view with a line for each pretraining, all over the same axes.
 
     Args:
         curves: what is drawn.
@@ -173,12 +180,13 @@ def figure(curves: Sequence[Curve], logs: Sequence[TrainingLog]) -> Markup:
     views = list(dict.fromkeys(curve.view for curve in curves))
     columns = max(1, min(_COLUMNS, len(views)))
     rows = -(-len(views) // columns)
-    width, row_height = 2 * _MARGIN + WIDTH * columns, _NAME + HEIGHT + _GAP
-    letters = int(WIDTH * columns / _WIDE)
+    width = 2 * _MARGIN + WIDTH * columns
+    row_height = _VIEW_TITLE_HEIGHT + HEIGHT + _GAP
+    letters = int(WIDTH * columns / _LETTER_WIDTH)
     about = textwrap.wrap(_about(curves, chance), letters)
     notes = [line for note in _unmeasured(logs) for line in textwrap.wrap(note, letters)]
-    head = _HEAD + _LINE * len(about)
-    parts = [_text("title", _MARGIN, 28, _TITLE), *_lines(about, _HEAD + 3)]
+    head = _TITLE_HEIGHT + _LINE_HEIGHT * len(about)
+    parts = [_text("title", _MARGIN, 28, _TITLE), *_lines(about, _TITLE_HEIGHT + 3)]
     if curves:
         axes = Axes(list(map(_series, curves)), "percent", "step", [chance] if chance else [])
     for place, view in enumerate(views):
@@ -186,10 +194,10 @@ def figure(curves: Sequence[Curve], logs: Sequence[TrainingLog]) -> Markup:
         top = head + row_height * (place // columns)
         panel = plot([_series(curve) for curve in curves if curve.view == view], axes, chance)
         parts.append(_text("view", left, top + 14, view))
-        parts.append(element("g", "", panel, transform=f"translate({left:g} {top + _NAME:g})"))
+        parts.append(element("g", "", panel, transform=f"translate({left:g} {top + _VIEW_TITLE_HEIGHT:g})"))
     bottom = head + row_height * rows
     parts += _lines(notes, bottom + 4)
-    height = bottom + _LINE * len(notes)
+    height = bottom + _LINE_HEIGHT * len(notes)
     return Markup(
         '<svg xmlns="http://www.w3.org/2000/svg" width="{0:g}" height="{1:g}" viewBox="0 0 {0:g} {1:g}" '
         'role="img" aria-label="{2}"><style>{3}</style>'
@@ -198,22 +206,22 @@ def figure(curves: Sequence[Curve], logs: Sequence[TrainingLog]) -> Markup:
 
 
 def _unmeasured(logs: Sequence[TrainingLog]) -> list[str]:
-    """A line on the pretrainings whose logs, or some of them, have no such measurement; or nothing.
+    """Return a line that names the pretrainings whose logs lack the measurement, if there are any.
 
     The logs of stage 1 are there for its steps, and need none.
     """
     counted = [log for log in logs if log.pretraining != STAGE1]
-    of = Counter(log.pretraining for log in counted)
+    total = Counter(log.pretraining for log in counted)
     without = Counter(log.pretraining for log in counted if not log.views)
     names = [
-        name if without[name] == of[name] else f"{name} ({without[name]} of {of[name]} runs)"
+        name if without[name] == total[name] else f"{name} ({without[name]} of {total[name]} runs)"
         for name in ordered("pretraining", without)
     ]
     return [f"not measured (see probe_every): {', '.join(names)}"] if names else []
 
 
 def _about(curves: Sequence[Curve], chance: float | None) -> str:
-    """What the lines are."""
+    """Return the caption that explains the lines."""
     runs = sorted({curve.runs for curve in curves})
     if not runs:
         return "no run has been measured"
@@ -228,25 +236,27 @@ def _about(curves: Sequence[Curve], chance: float | None) -> str:
 
 
 def _series(curve: Curve) -> Series:
-    """Its line; the colour is that of the variable in its first class."""
+    """Return the line of a curve; its first CSS class names the variable of its colour."""
     mark, path = mark_of(curve.pretraining)
-    style = f"of-{colour_of(curve.pretraining)}" + " hollow" * ("hollow" in mark)
+    style = f"of-{colour_of(curve.pretraining)}"
+    if "hollow" in mark:
+        style += " hollow"
     name = "" if curve.pretraining == STAGE1 else printable(curve.pretraining)
     steps, means, sds = (spaced(values, _SHOWN) for values in (curve.steps, curve.means, curve.sds))
     return Series(name, steps, means, (style,), around=sds, marker=path)
 
 
 def _style(curves: Sequence[Curve]) -> str:
-    """The style sheet, with the light colours of the report written out: viewers do not support variables."""
+    """Return the style sheet with the report's light colours written out, since viewers lack variables."""
     colours = light_colours()
     used = dict.fromkeys(colour_of(curve.pretraining) for curve in curves)
     sheet = asset("figure.css")
     sheet += "".join(f".of-{name} {{ color: var(--{name}); }}\n" for name in used)
-    return re.sub(r"var\(--([\w-]+)\)", lambda found: colours[found[1]], sheet)
+    return re.sub(r"var\(--([\w-]+)\)", lambda match: colours[match[1]], sheet)
 
 
 def _lines(lines: Sequence[str], top: float) -> list[Markup]:
-    return [_text("note", _MARGIN, top + _LINE * row, line) for row, line in enumerate(lines)]
+    return [_text("note", _MARGIN, top + _LINE_HEIGHT * row, line) for row, line in enumerate(lines)]
 
 
 def _text(kind: str, x: float, y: float, text: str) -> Markup:

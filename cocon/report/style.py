@@ -25,17 +25,17 @@ _COLOURS = {_SHOWN: "heat"} | {
 
 
 def mark_of(pretraining: str) -> tuple[str, str]:
-    """Classes of a pretraining's mark, ``hollow`` once all shapes are in use; its path around the origin."""
+    """Return the CSS classes and the SVG path of a pretraining's mark; a reused shape is ``hollow``."""
     return _STYLES.get(pretraining, ("dot-other", _SQUARE))
 
 
 def colour_of(pretraining: str) -> str:
-    """The variable of ``report.css`` with the colour of a pretraining's line."""
+    """Return the variable of ``report.css`` that holds the colour of a pretraining's line."""
     return _COLOURS.get(pretraining, "quiet")
 
 
 def style_sheet(views: Iterable[str] = ()) -> str:
-    """CSS of a page: classes ``view-<name>`` colour lines, classes ``dot-<name>`` marks of pretrainings."""
+    """Return the page's CSS. Classes ``view-<name>`` colour lines, and ``dot-<name>`` colour marks."""
     light, dark = (
         " ".join(f"--{view.name}: {view.colours[theme]};" for view in VIEWS.values()) for theme in (0, 1)
     )
@@ -51,10 +51,10 @@ def style_sheet(views: Iterable[str] = ()) -> str:
 
 
 def light_colours() -> dict[str, str]:
-    """The variables of ``report.css`` on a light page: viewers of pictures do not support variables."""
+    """Return the variables of ``report.css`` on a light page, for viewers that support no variables."""
     return dict(re.findall(r"--([\w-]+): ([^;]+);", asset("report.css").partition("}")[0]))
 
 
 def asset(name: str) -> str:
-    """The text of a file in ``assets``."""
+    """Return the text of a file in ``assets``."""
     return (Path(__file__).with_name("assets") / name).read_text(encoding="utf-8")

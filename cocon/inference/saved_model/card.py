@@ -40,28 +40,28 @@ def model_card(
     timelines: Evaluation | None = None,
     motifs: Motifs | None = None,
 ) -> str:
-    """The text of ``README.md``.
+    """Return the text of the model's ``README.md``.
 
     Args:
         config: the model.
         encoders: the metadata of its trained views.
         weights: the shares of the views that it needs.
-        summary: of the evaluation, if there was one.
+        summary: the evaluation of clips, if there was one.
         fast: the views of its fast classifier, if it has one.
-        timelines: the same of a model of untrimmed recordings.
+        timelines: the evaluation of a model of untrimmed recordings.
         motifs: what a model of recordings without labels has found.
     """
     labels = labels_used([info.network for info in encoders], [info.extra for info in encoders])
-    own = f"trained here ({config.pretraining}) {labels}"
+    training = f"trained here ({config.pretraining}) {labels}"
     if config.pretraining == RANDOM:
-        own = "not trained here" + ("" if labels == "without labels" else f"; made {labels}")
+        training = "not trained here" + ("" if labels == "without labels" else f"; made {labels}")
     views = "\n".join(
-        f"| {view} | {100 * weights.get(view, 0):.0f} % | {_origin(view, config, own)} |"
+        f"| {view} | {100 * weights.get(view, 0):.0f} % | {_origin(view, config, training)} |"
         for view in config.views
     )
     for name in config.observed:
         how = (
-            f"measures of its files, and two encoders, {own}"
+            f"measures of its files, and two encoders, {training}"
             if name in config.needed
             else "only in pretraining"
         )
@@ -84,7 +84,8 @@ def model_card(
         use = 'cocon.load("model").timeline("new.mp4")  # or: cocon predict new/ --model model --timeline'
     if marks_events and config.needed:
         folders = {name: f"new_{name}/" for name, view in config.observed.items() if view.role == "view"}
-        use = f'cocon.load("model").annotate("new/", timeline=True{f", views={folders}" if folders else ""})'
+        views_argument = f", views={folders}" if folders else ""
+        use = f'cocon.load("model").annotate("new/", timeline=True{views_argument})'
     shares = (
         "The shares are those of search and of whole clips."
         if marks_events
@@ -96,7 +97,7 @@ def model_card(
     elif motifs:
         results = _motifs(motifs)
     if config.labelled_videos or not marks_events:
-        results += f"## Accuracy on held-out videos\n\n{_accuracy(config, summary, own)}"
+        results += f"## Accuracy on held-out videos\n\n{_accuracy(config, summary, training)}"
     versions = ", ".join(f"{program} {version}" for program, version in config.made_with.items())
     return f"""\
 ---
@@ -149,9 +150,10 @@ def _timelines(evaluation: Evaluation) -> str:
     """Return the section of a model of recordings; the rest of the card is about whole clips and search."""
     classifiers = {"Timelines use": evaluation.delivered, "With `--fast` they use": evaluation.fast}
     views = [
-        f"{name} {_text(', '.join(each.views))}: about {each.cost:.2f} s of a core per second of video."
-        for name, each in classifiers.items()
-        if each
+        f"{name} {_text(', '.join(classifier.views))}: "
+        f"about {classifier.cost:.2f} s of a core per second of video."
+        for name, classifier in classifiers.items()
+        if classifier
     ]
     return (
         f"## Timelines of held-out time\n\n{held_out_in_words(evaluation)}. {caveat(evaluation)}".rstrip()
@@ -165,17 +167,18 @@ def _timelines(evaluation: Evaluation) -> str:
     )
 
 
-def _origin(view: str, config: ModelConfig, own: str) -> str:
+def _origin(view: str, config: ModelConfig, training: str) -> str:
+    """Return where the features of a view come from; ``training`` says how the encoders were trained."""
     if view_named(view).is_encoded:
-        return f"an encoder, {own}"
+        return f"an encoder, {training}"
     if view not in config.published:
         return "statistics of the keypoints of a published pose estimator"
     model = published_model(config.published[view])
     return _text(f"{model.title} (licence: {model.licence}). {model.trained_on}")
 
 
-def _accuracy(config: ModelConfig, summary: Summary | None, own: str) -> str:
-    """Top-1 of the linear probe: of what was learned here, of pretrained models, and of both."""
+def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> str:
+    """Return the linear probe's top-1 with the trained encoders, with pretrained models, and with both."""
     rows = [row for row in config.accuracy if row["protocol"] == "linear"]
     if summary is None or not rows:
         return "Not measured: no linear probe was tested."
@@ -184,21 +187,23 @@ def _accuracy(config: ModelConfig, summary: Summary | None, own: str) -> str:
     parts = {  # equal sets of views have the last name, as in the summary
         tuple(config.published): (ENSEMBLE_PUBLISHED, "pretrained models alone"),
         local: (ENSEMBLE_LOCAL, "those encoders and the skeleton, without pretrained models"),
-        trained: (ENSEMBLE_TRAINED, f"encoders {own}"),
+        trained: (ENSEMBLE_TRAINED, f"encoders {training}"),
     }
-    own_views = parts.get(config.views, ("", "all views joined"))[1]
+    used_views = parts.get(config.views, ("", "all views joined"))[1]
     if any("tradeoffs" in row for row in rows):
-        own_views = "the views below that have a share"
-    parts[config.views] = ENSEMBLE, f"**this model**: {own_views}"
+        used_views = "the views below that have a share"
+    parts[config.views] = ENSEMBLE, f"**this model**: {used_views}"
     lines = ["| features | top-1 | 95 % interval |", "| --- | --- | --- |"]
     for views in dict.fromkeys([trained, local, tuple(config.published), config.views]):
         name, title = parts[views]
-        if found := [row for row in rows if row["view"] == (views[0] if len(views) == 1 else name)]:
-            low, high = found[0]["ci95"]
+        if view_rows := [row for row in rows if row["view"] == (views[0] if len(views) == 1 else name)]:
+            low, high = view_rows[0]["ci95"]
             spread = (
-                f"{100 * low:.1f} to {100 * high:.1f}" if len(found) == 1 else f"mean of {len(found)} splits"
+                f"{100 * low:.1f} to {100 * high:.1f}"
+                if len(view_rows) == 1
+                else f"mean of {len(view_rows)} splits"
             )
-            lines.append(f"| {title} | {100 * mean(row['top1'] for row in found):.1f} % | {spread} |")
+            lines.append(f"| {title} | {100 * mean(row['top1'] for row in view_rows):.1f} % | {spread} |")
     sentences = [
         f"These figures are of classifiers that were fitted without the {rows[0]['n']:,} test videos; "
         f"the most frequent class has {100 * rows[0]['chance']:.1f} % of these. This model has seen their "
@@ -210,23 +215,23 @@ def _accuracy(config: ModelConfig, summary: Summary | None, own: str) -> str:
 
 
 def _speed(config: ModelConfig, weights: Mapping[str, float], fast: Sequence[str]) -> str:
-    """Accuracy against cost; nothing for a model without a fast classifier or a choice of views."""
+    """Return the section on accuracy against cost; "" without a fast classifier or a choice of views."""
     rows = [Result.from_row(row) for row in config.accuracy if row["protocol"] == "linear"]
     tested = next((row.tradeoffs for row in rows if row.tradeoffs), {})
     if not (tested or fast):
         return ""
-    views = {name: one.views for name, one in tested.items()} or {
+    views = {name: tradeoff.views for name, tradeoff in tested.items()} or {
         DELIVERED: tuple(weights),
         FAST: tuple(fast),
     }
     lines = ["| classifier | views | cost | top-1 |", "| --- | --- | --- | --- |"]
-    for name, some in views.items():
-        cost = cost_of(some, **followed(config.clip.framing))
+    for name, classifier_views in views.items():
+        cost = cost_of(classifier_views, **followed(config.clip.framing))
         top1 = f"{100 * tested[name].top1:.1f} %" if tested else "not measured"
-        lines.append(f"| {TRADEOFFS[name]} | {', '.join(some)} | {cost:.2f} | {top1} |")
+        lines.append(f"| {TRADEOFFS[name]} | {', '.join(classifier_views)} | {cost:.2f} | {top1} |")
     return "\n".join(["\n## Accuracy against cost\n", *lines, f"\n{COST_IN_WORDS}\n"])
 
 
 def _text(text: str) -> str:
-    """Text that Markdown shows as it is."""
+    """Escape text, so that Markdown shows it as it is."""
     return re.sub(r"([\\`*_\[\]<>|&#])", r"\\\1", printable(text))

@@ -14,11 +14,14 @@ from cocon.files import fingerprint, write_json
 from cocon.registry.views import view_named
 from cocon.video.subject import Subject
 
-NAME, CARD, CLASSIFIER, SIMILARITY = "model.json", "README.md", "classifier.npz", "similarity.npz"
-#: of cheaper views; a model has it only if they are nearly as accurate
+NAME = "model.json"
+CARD = "README.md"
+CLASSIFIER = "classifier.npz"
+SIMILARITY = "similarity.npz"
+#: The classifier of cheaper views. A model has it only if they are nearly as accurate.
 FAST_CLASSIFIER = "classifier_fast.npz"
 FORMAT: Final = "cocon-model"
-#: that of models of recordings, which earlier releases would misread; others still have 1
+#: The format version of models of recordings, which earlier releases would misread; others still have 1
 VERSION = 4
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
@@ -82,19 +85,19 @@ class ModelConfig(Section):
     def published(self) -> dict[str, str]:
         """The sources of the pretrained models, by view."""
         return {
-            view: str(known.get("model"))
-            for view, known in self.extraction.items()
+            view: str(parameters.get("model"))
+            for view, parameters in self.extraction.items()
             if view_named(view).is_pretrained
         }
 
 
 def encoder_file(view: str) -> str:
-    """The name of the weights of a trained view."""
+    """Return the file name of a trained view's weights."""
     return f"{view}.safetensors"
 
 
 def observed_file(name: str) -> str:
-    """The name of the measures and the encoders of a tracker or a sensor."""
+    """Return the file name of the measures and encoders of a tracker or a sensor."""
     return f"{name}.observed.npz"
 
 
@@ -106,19 +109,22 @@ def write_config(folder: Path, config: ModelConfig) -> None:
 
 
 def read_config(folder: Path) -> ModelConfig:
-    """The settings of a model, after verifying all of its files.
+    """Verify all files of a model, and return its settings.
 
     Raises:
         CheckpointError: the folder is no model, is of a later release, or a file is missing or changed.
     """
-    path, document = folder / NAME, FOLDER.read(folder)
+    path = folder / NAME
+    document = FOLDER.read(folder)
     if document.get("checksum") != fingerprint({k: v for k, v in document.items() if k != "checksum"}):
         raise CheckpointError(f"{path} is damaged or was edited: its checksum is wrong", COPY_AGAIN)
     config = FOLDER.validated(folder, document, ModelConfig)
-    needed = [SIMILARITY] * bool(config.views) + [*map(observed_file, config.needed)]
+    needed = [SIMILARITY] if config.views else []
+    needed += [observed_file(name) for name in config.needed]
     needed += [encoder_file(view) for view in config.views if view_named(view).is_encoded]
     needed += [name for name in (CLASSIFIER, FAST_CLASSIFIER, EVENTS, FAST_EVENTS) if name in config.files]
-    needed += [CLASSIFIER] * (bool(config.classes) and not {CLASSIFIER, EVENTS} & config.files.keys())
+    if config.classes and CLASSIFIER not in config.files and EVENTS not in config.files:
+        needed.append(CLASSIFIER)  # it will be reported as missing
     for name in needed:
         FOLDER.verify(folder / name, config.files.get(name))
     return config

@@ -41,14 +41,14 @@ class ModelCopy:
         return type(self), (self.files,)
 
     def is_in(self, folder: Path) -> bool:
-        """Whether a folder holds this model."""
+        """Return whether a folder holds this model."""
         try:
             return (folder / NAME).read_bytes() == self.files[NAME]
         except OSError:
             return False
 
     def open(self, machine: Machine) -> Model:
-        """The model; the same one, with its loaded networks, as long as the machine is the same."""
+        """Return the model. As long as the machine is the same, its networks stay loaded."""
         model = self._model
         if model and model.features.machine == machine and {*self.files} <= _names_in(model.folder):
             return model

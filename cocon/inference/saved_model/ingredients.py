@@ -27,11 +27,11 @@ class Ingredients:
     """The encoders and the shards of a model; the arguments are those of ``write_model``.
 
     Attributes:
-        infos: of the encoders.
-        checkpoints: the files of those of the video, by view.
+        infos: the metadata of the encoders.
+        checkpoints: the files of the video's encoders, by view.
         observed: the measures and the encoders of tracks and sensors, by name.
-        pretraining: that they all have.
-        views: of the video: with an encoder, then the frozen ones.
+        pretraining: the name of the pretraining that all encoders share.
+        views: the views of the video: first those with an encoder, then the frozen ones.
         clip: what a window is.
         stored: the shards that these views need.
         extraction: the parameters of these, by view.
@@ -54,7 +54,8 @@ class Ingredients:
         self.checkpoints = {info.view: path for path, info in zip(encoders, self.infos, strict=True)}
         if len(self.checkpoints) < len(encoders) or len({info.pretraining for info in self.infos}) > 1:
             raise CheckpointError("the encoders are not of one pretraining with one file per view")
-        self.pretraining, self.clip = self.infos[0].pretraining, clip or self.infos[0].clip
+        self.pretraining = self.infos[0].pretraining
+        self.clip = clip or self.infos[0].clip
         self.observed: dict[str, ObservedModel] = {}
         for name, views in by_source(self.checkpoints).items():
             if name != VIDEO:
@@ -65,24 +66,30 @@ class Ingredients:
             view: ShardSet.of_folder(shards / view, shard_count)
             for view in stored_views(self.views, self.clip)
         }
-        self.extraction = {view: common_parameters(own.shards) for view, own in self.stored.items()}
+        self.extraction = {
+            view: common_parameters(shard_set.shards) for view, shard_set in self.stored.items()
+        }
         for view, parameters in self.extraction.items():
             settings_of(view, parameters)  # refuses what this version cannot extract
         self._extractor = FeatureExtractor(self.clip, self.extraction, self.checkpoints, mirror, machine)
-        self._shards, self._shard_count, self._mirror = shards, shard_count, mirror
+        self._shards = shards
+        self._shard_count = shard_count
+        self._mirror = mirror
 
     def has(self, video: str) -> bool:
-        """Whether a video has frames in all views."""
-        return all(video in own.videos and own.videos[video].usable for own in self.stored.values())
+        """Return whether a video has frames in all views."""
+        return all(
+            video in shard_set.videos and shard_set.videos[video].usable for shard_set in self.stored.values()
+        )
 
     def typical_frames(self, ids: Iterable[str]) -> int:
-        """The median length of some videos; 1 if there are only tracks or sensors."""
+        """Return the median number of frames of some videos; 1 if there are only tracks or sensors."""
         if not self.stored:
             return 1
         return int(np.median([next(iter(self.stored.values())).videos[video].frames for video in ids]))
 
     def features(self, view: str, ids: Sequence[str], file: Path | None = None) -> Features:
-        """The features of ``ids``: from the file as far as it has them, else from the shards."""
+        """Return the features of ``ids``: from the file as far as it has them, else from the shards."""
         rows: dict[str, np.ndarray] = {}
         if file:
             table = read_features(file)
@@ -100,8 +107,8 @@ class Ingredients:
         return Features.of_vectors(list(rows), x_ND, view, self.pretraining, self.clip.pooling)
 
     def kept_features(self, view: str, ids: Sequence[str], path: Path) -> Features:
-        """The same, which stay in ``path`` until something changes that they depend on."""
-        frames = [[own.videos[video].crc32 for video in ids] for own in self.stored.values()]
+        """Return the features of ``ids``, cached in ``path`` until their frames or settings change."""
+        frames = [[shard_set.videos[video].crc32 for video in ids] for shard_set in self.stored.values()]
         encoder = sha256_of(self.checkpoints[view]) if view in self.checkpoints else None
         key = [
             STAGES["features"],

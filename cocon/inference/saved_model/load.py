@@ -42,10 +42,10 @@ _NOT_FAST = "this model has no fast classifier; its ordinary one is used"
 
 
 def model_folder(folder: Path) -> Path:
-    """The folder of a model, from itself or from the ``results/<name>`` that it is in."""
-    return (
-        folder / "model" if not (folder / NAME).exists() and (folder / "model" / NAME).is_file() else folder
-    )
+    """Return the folder of a model, given that folder or the ``results/<name>`` that holds it."""
+    if not (folder / NAME).exists() and (folder / "model" / NAME).is_file():
+        return folder / "model"
+    return folder
 
 
 class Model:
@@ -86,7 +86,7 @@ class Model:
 
     @cached_property
     def similarity(self) -> Similarity:
-        """What compares videos as the reported retrieval does; raises ConfigError if it has seen none."""
+        """The similarity that search uses; raises ConfigError for a model of tracks or sensors alone."""
         if not self.config.views:
             raise ConfigError(f"search and embeddings need videos, and {self.config.dataset} had none")
         return self._read(SIMILARITY, Similarity.from_arrays)
@@ -103,7 +103,7 @@ class Model:
         """The classifier of whole videos; raises ConfigError if the training videos had no classes.
 
         Where marked ranges could not teach every class, as one behaviour or overlapping ones cannot, that of
-        instants takes its place.
+        time steps takes its place.
         """
         if self._of_events and CLASSIFIER not in self.config.files:
             return self._of_events[EVENTS]
@@ -120,18 +120,17 @@ class Model:
         return labeller
 
     def segmenter(self, fast: bool = False, kept: KeptChunks | None = None) -> Segmenter:
-        """What scores videos for their timelines; finished chunks of long ones stay in ``kept``."""
+        """Return what scores videos for their timelines; finished chunks of long ones stay in ``kept``."""
         if not self._of_events:
             return replace(self.fast_labeller if fast else self.labeller, kept=kept)
         if fast and FAST_EVENTS not in self._of_events:
             log.warning(_NOT_FAST)
-        return replace(
-            self._of_events.get(FAST_EVENTS if fast else EVENTS, self._of_events[EVENTS]), kept=kept
-        )
+            fast = False
+        return replace(self._of_events[FAST_EVENTS if fast else EVENTS], kept=kept)
 
     @cached_property
     def _of_events(self) -> dict[str, EventSegmenter]:
-        """The classifiers of instants by their files; none in a model of clips."""
+        """The classifiers of time steps by their file names; a model of clips has none."""
         return {
             name: EventSegmenter(
                 self.features,
@@ -145,6 +144,7 @@ class Model:
         }
 
     def _labeller(self, name: str, threshold: float) -> Labeller:
+        """Return the classifier of whole videos in the file of this name."""
         config = self.config
         if not config.classes:
             raise ConfigError(
@@ -153,10 +153,12 @@ class Model:
                 "or use --labels in place of --model",
             )
         classifier = self._read(name, LinearEnsemble.from_arrays)
-        views, probabilities = list(classifier.weights), classifier.probabilities
+        views = list(classifier.weights)
+        probabilities = classifier.probabilities
         return Labeller(self.features, config.classes, views, probabilities, threshold, config.typical_frames)
 
     def _read(self, name: str, build: Callable[[Mapping[str, np.ndarray]], T]) -> T:
+        """Build an object from the arrays of a file; raises CheckpointError if that is damaged."""
         path = self.folder / name
         with reading(path, "part of a model", CheckpointError, missing=COPY_AGAIN, damaged=COPY_AGAIN):
             return build(read_npz(path))

@@ -27,7 +27,12 @@ _TOLERANCE = 1e-3
 
 
 def write_onnx(model: Path, config: ModelConfig, output: Path) -> list[Path]:
-    """Convert the encoders in the folder ``model``, unless the folder ``output`` has them; returns the files.
+    """Convert the encoders of a model unless that is done, and return the ONNX files and their index.
+
+    Args:
+        model: the folder with the encoders.
+        config: the settings of the model.
+        output: the folder for the ONNX files.
 
     Raises:
         CheckpointError: an encoder cannot be converted.
@@ -46,16 +51,18 @@ def write_onnx(model: Path, config: ModelConfig, output: Path) -> list[Path]:
 
 
 def converted(network: StepNetwork) -> bytes:
-    """A network in ONNX format, for batches of any size.
+    """Return a network in ONNX format, for batches of any size.
 
     Raises:
         CheckpointError: ONNX lacks one of its operations, or ONNX Runtime computes other features with it.
     """
-    side, file = crop_size(network.block, network.view), io.BytesIO()
+    side = crop_size(network.block, network.view)
+    file = io.BytesIO()
     shape = 5, network.block.frames_per_block, side, side, VIEWS[network.view].channels
     x_BKHWC = np.random.default_rng(0).integers(256, size=shape, dtype=np.uint8)
     # Tracing can take a size or a value for a constant, so the result is tried on another batch.
-    traced_BKHWC, tried_BKHWC = torch.from_numpy(x_BKHWC[:2]), x_BKHWC[2:]
+    traced_BKHWC = torch.from_numpy(x_BKHWC[:2])
+    tried_BKHWC = x_BKHWC[2:]
     expected_BD = network.encode(tried_BKHWC)
     options: dict[str, Any] = {"input_names": [INPUT], "output_names": [OUTPUT], "opset_version": _OPSET}
     options["dynamic_axes"] = {INPUT: {0: "steps"}, OUTPUT: {0: "steps"}}
@@ -63,10 +70,10 @@ def converted(network: StepNetwork) -> bytes:
     try:
         with warnings.catch_warnings(action="ignore"), torch.no_grad(), ExportableOperations():
             torch.onnx.export(network, (traced_BKHWC,), file, dynamo=False, **options)  # type: ignore[arg-type]
-        found_BD = OnnxEncoder(file.getvalue())(tried_BKHWC)
+        actual_BD = OnnxEncoder(file.getvalue())(tried_BKHWC)
     except Exception as error:  # those of ONNX Runtime have no other base in common
         raise CheckpointError(f"{failure}: {first_line(error)}") from error
     limit = _TOLERANCE * np.abs(expected_BD).max()
-    if found_BD.shape != expected_BD.shape or not np.allclose(found_BD, expected_BD, rtol=0, atol=limit):
+    if actual_BD.shape != expected_BD.shape or not np.allclose(actual_BD, expected_BD, rtol=0, atol=limit):
         raise CheckpointError(f"{failure}: it would give other features")
     return file.getvalue()

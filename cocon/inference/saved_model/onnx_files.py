@@ -16,12 +16,12 @@ INDEX = "onnx.json"
 
 
 def onnx_file(view: str) -> str:
-    """The name of the ONNX file of a trained view."""
+    """Return the name of the ONNX file of a trained view."""
     return f"{view}.onnx"
 
 
 def source_checksum(config: ModelConfig) -> str:
-    """A hash of all that the ONNX files of a model depend on; no label is among it."""
+    """Return a hash of all that a model's ONNX files depend on; labels are no part of it."""
     crops = dict(config.clip.crop.items())
     views = {
         view: [config.files[encoder_file(view)], crops[view]]
@@ -32,7 +32,7 @@ def source_checksum(config: ModelConfig) -> str:
 
 
 def verified_onnx(folder: Path, config: ModelConfig) -> dict[str, Path]:
-    """The ONNX files of this model in a folder, by view; none if it has no index, or that of other encoders.
+    """Return this model's ONNX files by view; none if the folder's index is absent or of other encoders.
 
     Raises:
         CheckpointError: a file is missing or changed.

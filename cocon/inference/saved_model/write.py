@@ -107,50 +107,53 @@ def write_model(
         CoConError: an input is missing or does not belong to the others, or ``output`` is something else.
     """
     FOLDER.check_replaceable(output)
-    made_of = Ingredients(encoders, frozen, shards, shard_count, settings.clip, settings.mirror, machine)
-    if len(made_of.views) == 1:  # it is evaluated by its own protocol, not by an ensemble
+    ingredients = Ingredients(encoders, frozen, shards, shard_count, settings.clip, settings.mirror, machine)
+    if len(ingredients.views) == 1:  # it is evaluated by its own protocol, not by an ensemble
         settings = settings.model_copy(update={"ensemble_views": "all"})
     timelines = read_evaluation(events) if events else None
     found_motifs = read_motifs(motifs) if motifs else None
     step_result = timelines or found_motifs  # either comes with a classifier of time steps
-    examples = _examples(manifest, made_of, split, settings, step_result)
+    examples = _examples(manifest, ingredients, split, settings, step_result)
     kept = output.with_name(f".{output.name}.features") if step_result and not examples.labelled else None
-    tables = _features(made_of, examples, features or {}, kept)
-    similarity, classifiers = _fitted(examples, tables, settings, made_of.clip) if tables else (None, {})
-    thresholds = {name: examples.threshold_of(each) for name, each in classifiers.items()}
+    tables = _features(ingredients, examples, features or {}, kept)
+    similarity, classifiers = _fitted(examples, tables, settings, ingredients.clip) if tables else (None, {})
+    thresholds = {name: examples.threshold_of(classifier) for name, classifier in classifiers.items()}
     evaluated = read_summary(summary) if summary else None
     results = evaluated.results if evaluated else read_results(metrics).values()
     with replaced_folder(output) as folder:
-        for view, path in made_of.checkpoints.items():
+        for view, path in ingredients.checkpoints.items():
             shutil.copyfile(path, folder / encoder_file(view))
         if events and timelines:
-            for name in (EVENTS, FAST_EVENTS)[: 2 if timelines.fast else 1]:
-                shutil.copyfile(events.with_name(name), folder / name)
+            shutil.copyfile(events.with_name(EVENTS), folder / EVENTS)
+            if timelines.fast:
+                shutil.copyfile(events.with_name(FAST_EVENTS), folder / FAST_EVENTS)
         elif motifs:
             shutil.copyfile(motifs.with_name(EVENTS), folder / EVENTS)
         if similarity:
             np.savez(folder / SIMILARITY, allow_pickle=False, **similarity.arrays())
-        for name, observed in made_of.observed.items():
+        for name, observed in ingredients.observed.items():
             np.savez(folder / observed_file(name), allow_pickle=False, **observed.arrays())
         for name, classifier in classifiers.items():
             np.savez(folder / name, allow_pickle=False, **classifier.arrays())
         config = ModelConfig(
             version=VERSION if step_result or settings.observed else 1,
             dataset=dataset_name(manifest),
-            pretraining=made_of.pretraining,
+            pretraining=ingredients.pretraining,
             classes=(step_result or examples).classes,
-            views=tuple(made_of.views),
-            extraction=made_of.extraction,
-            clip=made_of.clip,
+            views=tuple(ingredients.views),
+            extraction=ingredients.extraction,
+            clip=ingredients.clip,
             mirror=settings.mirror,
-            typical_frames=made_of.typical_frames(examples.groups),
+            typical_frames=ingredients.typical_frames(examples.groups),
             threshold=thresholds.get(CLASSIFIER, 0.0),
             fast_threshold=thresholds.get(FAST_CLASSIFIER, 0.0),
             labelled_videos=len(examples.labelled),
             pseudo_labelled_videos=len(in_all(tables, examples.unlabelled)),
-            accuracy=[result.row() for result in results if result.task.pretraining == made_of.pretraining],
+            accuracy=[
+                result.row() for result in results if result.task.pretraining == ingredients.pretraining
+            ],
             timelines=timelines.delivered.figures.model_dump(mode="json") if timelines else {},
-            subject=subject_of(made_of.stored, made_of.clip) if step_result else None,
+            subject=subject_of(ingredients.stored, ingredients.clip) if step_result else None,
             observed={name: _observed(view) for name, view in settings.observed.items()},
             table=settings.table,
             files={path.name: sha256_of(path) for path in sorted(folder.iterdir())},
@@ -159,9 +162,9 @@ def write_model(
         write_config(folder, config)
         weights = (classifiers.get(CLASSIFIER) or similarity).weights if similarity else {}
         fast = list(classifiers[FAST_CLASSIFIER].weights) if FAST_CLASSIFIER in classifiers else []
-        card = model_card(config, made_of.infos, weights, evaluated, fast, timelines, found_motifs)
+        card = model_card(config, ingredients.infos, weights, evaluated, fast, timelines, found_motifs)
         write_text(folder / CARD, card)
-        if step_result and made_of.checkpoints:
+        if step_result and ingredients.checkpoints:
             _add_onnx(folder, config, output.with_name(f".{output.name}.onnx"))
     return config
 
@@ -174,12 +177,13 @@ def _observed(view: ObservedView) -> ObservedConfig:
 
 def _examples(
     manifest: Path,
-    made_of: Ingredients,
+    ingredients: Ingredients,
     split: str | None,
     settings: ModelSettings,
     timelines: Evaluation | Motifs | None,
 ) -> Examples:
-    videos = [video for video in read_manifest(manifest) if made_of.has(video.id)]
+    """Return the videos that the classifier of clips and the similarity are fitted on."""
+    videos = [video for video in read_manifest(manifest) if ingredients.has(video.id)]
     if not videos:
         raise DatasetError(f"no video of {manifest} has frames in all views", "see `cocon shards info`")
     self_training = settings.self_training and settings.ensemble_views == "weighted"
@@ -190,24 +194,26 @@ def _examples(
 
 
 def _features(
-    made_of: Ingredients, examples: Examples, files: Mapping[str, Path], kept: Path | None
+    ingredients: Ingredients, examples: Examples, files: Mapping[str, Path], kept: Path | None
 ) -> dict[str, Features]:
-    """By view. Those that no label changes stay in the folder ``kept``."""
+    """Return the features of the examples by view. Those that no label changes are cached in ``kept``."""
     ids = [*examples.groups, *examples.unlabelled]
-    return {
-        view: made_of.kept_features(view, ids, kept / f"{view}.h5")
-        if kept and view not in files
-        else made_of.features(view, ids, files.get(view))
-        for view in made_of.views
-    }
+    features = {}
+    for view in ingredients.views:
+        if kept and view not in files:
+            features[view] = ingredients.kept_features(view, ids, kept / f"{view}.h5")
+        else:
+            features[view] = ingredients.features(view, ids, files.get(view))
+    return features
 
 
 def _fitted(
     examples: Examples, features: Mapping[str, Features], settings: ModelSettings, clip: Clip
 ) -> tuple[Similarity, dict[str, LinearEnsemble]]:
-    """The similarity, and the classifiers of clips by their files."""
+    """Fit and return the similarity, and the classifiers of clips by their file names."""
     fusion = examples.groups, settings.ensemble_views, settings.ensemble
-    gallery, classes = [video.id for video in examples.gallery], len(examples.classes)
+    gallery = [video.id for video in examples.gallery]
+    classes = len(examples.classes)
     similarity = fit_similarity(features, gallery, examples.gallery_labels, *fusion, settings.retrieval)
     if not classes:
         return similarity, {}
@@ -219,7 +225,7 @@ def _fitted(
 
 
 def _add_onnx(folder: Path, config: ModelConfig, kept: Path) -> None:
-    """Every change of a label replaces the model's folder, so the converted encoders stay in ``kept``."""
+    """Add the ONNX encoders to a model. They are cached in ``kept``, since each new label replaces it."""
     try:
         for path in write_onnx(folder, config, kept):
             shutil.copyfile(path, folder / path.name)

@@ -23,18 +23,20 @@ from cocon.report.charts import element, marker, svg
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.style import mark_of
 
-_WIDTH, _MARGIN, _LINE = 260.0, 8.0, 11.0
+_WIDTH = 260.0
+_MARGIN = 8.0
+_LINE = 11.0
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:
-    """A table per protocol from the rows of ``summary.json``, and the published figures of these."""
+    """Return a table per protocol from the rows of ``summary.json``, and the figures of papers."""
     missing += inputs.missing["summary"]
     rows = inputs.summary.results
     if not rows:
         return {}
     by_protocol = grouped(rows, lambda row: row.task.protocol)
     tables = {name: AccuracyTable(by_protocol[name]) for name in ordered("protocol", by_protocol)}
-    theirs = [figure for protocol in tables for figure in published(inputs.settings.kind, protocol)]
+    reported = [figure for protocol in tables for figure in published(inputs.settings.kind, protocol)]
     headline = Headline(rows, inputs.pretraining)
     return {
         "headline": headline,
@@ -47,29 +49,30 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "tables": [(table, _standardised(inputs, protocol)) for protocol, table in tables.items()],
         "titles": {name: PROTOCOLS[name].title if name in PROTOCOLS else name for name in tables},
         "ensembles": ENSEMBLES,
-        "tradeoffs": {TRADEOFFS[name]: one for name, one in headline.accuracy.tradeoffs.items()},
+        "tradeoffs": {TRADEOFFS[name]: tradeoff for name, tradeoff in headline.accuracy.tradeoffs.items()},
         "cost_in_words": COST_IN_WORDS,
         "plot": _plot,
-        "published": [(PROTOCOLS[figure.protocol].title, figure) for figure in theirs],
-        "sources": [SOURCES[figure.source] for figure in theirs],
+        "published": [(PROTOCOLS[figure.protocol].title, figure) for figure in reported],
+        "sources": [SOURCES[figure.source] for figure in reported],
         "ranks": ranks_of(rows),
     }
 
 
 def _standardised(inputs: Inputs, protocol: str) -> bool:
-    """Whether the protocol is retrieval, or one like it, with ``standardise``."""
+    """Return whether the protocol is a kind of retrieval that standardises its features."""
     evaluation = inputs.settings.recipe.evaluation
     settings = evaluation.section(protocol) if protocol in (*PROTOCOLS, *evaluation.own) else None
     return isinstance(settings, Retrieval) and settings.standardise
 
 
 def _plot(view: str, cells: dict[str, Accuracy], chance: float) -> Markup:
-    """A view's accuracies from 0 to 100 %: a mark and an interval per pretraining, the baseline dashed."""
+    """Draw a view's accuracies from 0 to 100 %: a mark and an interval per pretraining, and the baseline."""
     height = _LINE * (len(cells) + 1)
     parts = [element("line", "grid", x1=_x(n / 4), x2=_x(n / 4), y1=0, y2=height) for n in range(5)]
     parts.append(element("line", "chance", x1=_x(chance), x2=_x(chance), y1=0, y2=height))
     for place, (pretraining, cell) in enumerate(cells.items(), start=1):
-        (style, path), y = mark_of(pretraining), _LINE * place
+        style, path = mark_of(pretraining)
+        y = _LINE * place
         text = f"{pretraining}: {100 * cell.value:.1f} % ({100 * cell.low:.1f} to {100 * cell.high:.1f})"
         line = element("line", "", x1=_x(cell.low), x2=_x(cell.high), y1=y, y2=y)
         mark = marker(path, _x(cell.value), y)

@@ -26,9 +26,9 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         path = inputs.encoders / inputs.pretraining / f"{view}.safetensors"
         with missing.on_failure(f"Blocks cannot be encoded by {inputs.pretraining}, {view}"):
             network, info = load_network(path, view=view)
-            h = {video: block_features(network, shards, video, info.clip) for video in ids}
+            blocks = {video: block_features(network, shards, video, info.clip) for video in ids}
             for first, second in chosen:
-                heatmap = _heatmap(h[first] @ h[second].T, view, first, second)
+                heatmap = _heatmap(blocks[first] @ blocks[second].T, view, first, second)
                 heatmaps.setdefault((first, second), []).append(heatmap)
     if not heatmaps:
         return {}
@@ -40,8 +40,10 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 
 def _choose_pairs(inputs: Inputs) -> list[tuple[str, str]]:
-    """The first two test videos of two classes, evenly spaced, of different groups where possible; then the
-    first videos of these two classes. The choice does not depend on results."""
+    """Return a pair of test videos from each of two classes, and a pair across these classes.
+
+    A pair is of different groups where possible. The choice does not depend on any result.
+    """
     by_class = grouped(filter(inputs.is_test, inputs.with_frames()), inputs.label)
     pairs = []
     for label in spaced(sorted(name for name, ids in by_class.items() if name and len(ids) > 1), 2):
@@ -53,8 +55,9 @@ def _choose_pairs(inputs: Inputs) -> list[tuple[str, str]]:
 
 
 def _heatmap(cosines_NN: np.ndarray, view: str, first: str, second: str) -> Values:
-    """The range of the cosines, and their drawing, shaded from the lowest to the highest."""
-    low, high = float(cosines_NN.min()), float(cosines_NN.max())
+    """Return the range of the cosines and their drawing, shaded from the lowest to the highest."""
+    low = float(cosines_NN.min())
+    high = float(cosines_NN.max())
     side = _CELL * len(cosines_NN)
     squares = shades((cosines_NN - low) / max(high - low, 1e-6), _CELL, levels=20)
     parts = [squares, element("rect", "frame", width=side, height=side)]

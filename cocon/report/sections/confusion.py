@@ -31,7 +31,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 
 def _counts(inputs: Inputs, pretraining: str, view: str) -> tuple[str, np.ndarray, list[str]]:
-    """The split, confusion counts (true class, predicted class), and the names of the classes."""
+    """Return the split, the confusion counts (true class, predicted class), and the class names."""
     split, scores = inputs.scores(pretraining, view, "linear")
     names = scores["classes"].tolist()
     counts_CC = np.zeros((len(names), len(names)), np.int64)
@@ -40,13 +40,13 @@ def _counts(inputs: Inputs, pretraining: str, view: str) -> tuple[str, np.ndarra
 
 
 def _accuracies(counts_CC: np.ndarray) -> dict[int, float]:
-    """By the number of each class that has test videos."""
+    """Return the accuracy of each class that has test videos, by its number."""
     return {index: float(row_C[index] / row_C.sum()) for index, row_C in enumerate(counts_CC) if row_C.any()}
 
 
 def _untrained(inputs: Inputs, view: str, names: list[str]) -> dict[int, float]:
-    """The accuracies of the untrained encoder on the same classes, if they are known."""
-    if view == ENSEMBLE and any(view_named(each).is_frozen for each in inputs.evaluated):
+    """Return the untrained encoder's accuracy by class number, or nothing if it cannot be compared."""
+    if view == ENSEMBLE and any(view_named(member).is_frozen for member in inputs.evaluated):
         return {}  # its gain would include that of views which were not trained here
     with suppress(CoConError, KeyError):
         _, counts_CC, other_names = _counts(inputs, RANDOM, ENSEMBLE if view == ENSEMBLE_TRAINED else view)
@@ -56,7 +56,7 @@ def _untrained(inputs: Inputs, view: str, names: list[str]) -> dict[int, float]:
 
 
 def _class_rows(counts_CC: np.ndarray, names: list[str], untrained: dict[int, float]) -> list[Values]:
-    """A row per class, from the largest gain; ``confusions`` counts its most frequent mistake."""
+    """Return a row per class, the largest gain first; ``confusions`` counts its commonest mistake."""
     wrong_CC = counts_CC - np.diag(counts_CC.diagonal())
     rows: list[Values] = [
         {
@@ -74,7 +74,7 @@ def _class_rows(counts_CC: np.ndarray, names: list[str], untrained: dict[int, fl
 
 
 def draw(counts_CC: np.ndarray, names: list[str]) -> Markup:
-    """The matrix, rows normalised."""
+    """Draw a confusion matrix, shaded by the share of each true class."""
     classes = len(names)
     labelled = classes <= _LABELLED
     cell = float(np.clip(400 / classes, 21, 44)) if labelled else max(1.5, 640 / classes)

@@ -51,7 +51,8 @@ def _is_number(value: object) -> bool:
 
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Find the logs of stage 1 and of every pretraining of stage 2, and draw them."""
-    folder, runs = inputs.encoders, []
+    folder = inputs.encoders
+    runs: list[Values] = []
     stage1: dict[str, Lines] = {}
     for path in sorted((folder / "stage1").glob("[!.]*.log.jsonl")):
         with missing.on_failure(f"The log {path} cannot be read"):
@@ -80,8 +81,9 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 
 def _run(inputs: Inputs, name: str, log: dict[str, Lines], *, unfolded: bool) -> Values:
-    """The charts of one log (or, for stage 1, of one log per view), each with its title and note."""
-    panels, drawn = [], []
+    """Return the charts of one training, each with its title and note."""
+    panels = []
+    drawn = []
     for term, (title, scale, note) in _TITLES.items():
         lines = _lines(log.get(term, {}), inputs.views)
         if chart := line_chart(lines, scale):
@@ -92,7 +94,7 @@ def _run(inputs: Inputs, name: str, log: dict[str, Lines], *, unfolded: bool) ->
 
 
 def _lines(term: Lines, views: tuple[str, ...]) -> list[Series]:
-    """One line per view or pair; a single neutral one when all are the same, as learning rates are."""
+    """Return a line per view or pair of views; a single one if all are equal, as learning rates are."""
     if len(term) > 1 and all(points == next(iter(term.values())) for points in term.values()):
         term = {("", False): next(iter(term.values()))}
 

@@ -9,16 +9,23 @@ _LISTED = 500
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:
-    """The pairs of ``audit.json``, of all splits, each once; nothing for results without an audit."""
+    """Return the duplicate pairs of all splits in ``audit.json``; nothing for results without an audit."""
     if (audit := inputs.audit()) is None:
         return {}
-    splits = audit.duplicates.values()
-    copies = {video: other for found in splits for video, other in found.copies.items()}
-    scenes = {v: other for found in splits for v, other in found.same_scene.items() if v in found.confirmed}
-    colours = {v: other for found in splits for v, other in found.same_scene.items() if v not in scenes}
+    copies: dict[str, str] = {}
+    suspects: dict[str, str] = {}
+    scenes: dict[str, str] = {}
+    for duplicates in audit.duplicates.values():
+        copies.update(duplicates.copies)
+        suspects.update(duplicates.same_scene)
+        for video, other in duplicates.same_scene.items():
+            if video in duplicates.confirmed:
+                scenes[video] = other
+    colours = {video: other for video, other in suspects.items() if video not in scenes}
     kinds = {"copies": [*copies.items()], "same_scene": [*scenes.items()], "colours": [*colours.items()]}
     films = {}
-    for video in {video: None for pairs in kinds.values() for pair in pairs[:_PICTURED] for video in pair}:
+    pictured_pairs = [pair for pairs in kinds.values() for pair in pairs[:_PICTURED]]
+    for video in dict.fromkeys(video for pair in pictured_pairs for video in pair):
         with missing.on_failure(f"The video {video} cannot be shown"):
             films[video] = filmstrip(inputs.shards, video)
     return {"kinds": kinds, "films": films, "pictured": _PICTURED, "listed": _LISTED, "sample": MOST_SCENES}

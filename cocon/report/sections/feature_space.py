@@ -23,7 +23,9 @@ _VIDEOS = 2000
 
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Embed and compare the test videos of the first split that all views have features of."""
-    tables, features, untrained = inputs.shown_features(inputs.evaluated, missing), {}, {}
+    tables = inputs.shown_features(inputs.evaluated, missing)
+    features = {}
+    untrained = {}
     if tables:
         with missing.on_failure(f"The features of {inputs.pretraining} cannot be shown"):
             ids, labels_N, names, total = _test_videos(inputs, tables.values())
@@ -63,35 +65,41 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 def _test_videos(
     inputs: Inputs, tables: Collection[Features]
 ) -> tuple[list[str], np.ndarray, list[str], int]:
-    """Ids, class numbers, names of these classes and how many there are in all; a random part of many."""
+    """Return a sample of the test videos as ids, class numbers and class names, and their full count."""
     split = inputs.split()
-    _, found = split.available(set.intersection(*(set(table.rows) for table in tables)))
-    kept = np.sort(np.random.default_rng(0).permutation(len(found))[:_VIDEOS])
-    ids = [found[index] for index in kept]
+    _, tested = split.available(set.intersection(*(set(table.rows) for table in tables)))
+    kept = np.sort(np.random.default_rng(0).permutation(len(tested))[:_VIDEOS])
+    ids = [tested[index] for index in kept]
     present, labels_N = np.unique([split.test[video] for video in ids], return_inverse=True)
-    return ids, labels_N, [split.classes[number] for number in present], len(found)
+    return ids, labels_N, [split.classes[number] for number in present], len(tested)
 
 
 def unit_features(inputs: Inputs, tables: Mapping[str, Features], ids: list[str]) -> dict[str, np.ndarray]:
-    """Unit rows (N, D) by view; side by side, weighted as in the ensemble, for all views together.
+    """Return rows of length 1, (N, D), for each view and for the weighted ensemble of the views.
+
+    Args:
+        inputs: give the weights of the ensemble.
+        tables: the features by view.
+        ids: the N videos.
 
     Raises:
         DatasetError: when features are missing or not finite.
     """
-    found = {
+    by_view = {
         view: unit_rows(table.select("encoder", ids).astype(np.float64)) for view, table in tables.items()
     }
-    if len(found) > 1:
-        shares = inputs.fusion_shares(found)
-        found[ENSEMBLE] = concatenate_weighted(found, shares)
-    return found
+    if len(by_view) > 1:
+        shares = inputs.fusion_shares(by_view)
+        by_view[ENSEMBLE] = concatenate_weighted(by_view, shares)
+    return by_view
 
 
 COLOURS = 12
 """Number of coloured classes; if there are more, the others are grey, and the coloured ones evenly spaced."""
 
 _SAME = 1e-6  # coordinates of unit rows
-_SIZE, _MARGIN = 320.0, 8.0
+_SIZE = 320.0
+_MARGIN = 8.0
 _PERPLEXITY = 30.0
 _DIMENSIONS = 50
 #: up to this many videos, sums over all pairs are no slower than their approximation
@@ -101,12 +109,12 @@ _SETTLES_EARLY = 300
 
 
 def collapsed(x_ND: np.ndarray) -> bool:
-    """Whether all rows are the same, as exactly as unit rows of float32 can be: there is nothing to map."""
+    """Return whether all unit rows are the same, up to the rounding of float32."""
     return bool(np.ptp(x_ND, axis=0).max(initial=0.0) <= _SAME)
 
 
 def embed(x_ND: np.ndarray) -> np.ndarray:
-    """Places in the plane, (N, 2) in [0, 1]; the same features have the same places.
+    """Return the t-SNE map of features, (N, 2) in [0, 1]; the same input gives the same map.
 
     As its authors do, the features are reduced to 50 principal components first. Features that are all the
     same (see :func:`collapsed`) have one place, the middle.
@@ -128,19 +136,20 @@ def embed(x_ND: np.ndarray) -> np.ndarray:
         iterations = 500 if _EXACT < n <= _SETTLES_EARLY else 1000
         tsne = TSNE(2, perplexity=perplexity, init="pca", method=method, max_iter=iterations, random_state=0)
         places_N2 = tsne.fit_transform(x_ND)
-    low, high = places_N2.min(0), places_N2.max(0)
+    low = places_N2.min(0)
+    high = places_N2.max(0)
     centred_N2 = (places_N2 - (low + high) / 2) / max(float((high - low).max()), 1e-12)
     return np.asarray(np.clip(centred_N2 + 0.5, 0, 1))
 
 
 def colours(classes: int) -> list[str]:
-    """The style of each class; empty for the grey ones."""
+    """Return the CSS class of each class; that of the grey ones is empty."""
     coloured = spaced(range(classes), COLOURS)
     return [f"class-{coloured.index(number)}" if number in coloured else "" for number in range(classes)]
 
 
 def draw_map(places_N2: np.ndarray, labels_N: np.ndarray, styles: Mapping[str, str], name: str) -> Markup:
-    """One path of dots per class, the grey ones below.
+    """Draw the map as one path of dots per class, with the grey ones below.
 
     Args:
         places_N2: places in [0, 1].
@@ -153,14 +162,19 @@ def draw_map(places_N2: np.ndarray, labels_N: np.ndarray, styles: Mapping[str, s
     clouds = []
     for number, (label, style) in sorted(enumerate(styles.items()), key=lambda entry: bool(entry[1][1])):
         dots = "".join(f"M{x:.1f} {y:.1f}h0" for x, y in at_N2[labels_N == number])
-        kind, title = f"cloud {style or 'class-other'}", element("title", "", label)
+        kind = f"cloud {style or 'class-other'}"
+        title = element("title", "", label)
         clouds.append(element("path", kind, title, data_class=label, stroke_width=width, d=dots))
     return svg("map", f"0 0 {_SIZE:.0f} {_SIZE:.0f}", name, clouds)
 
 
 _BINS = 200  # of the counts, from -1 to 1
 _DRAWN = 50
-_WIDTH, _PANEL, _GAP, _LEFT, _RIGHT = 370.0, 92.0, 26.0, 8.0, 362.0
+_WIDTH = 370.0
+_PANEL = 92.0
+_GAP = 26.0
+_LEFT = 8.0
+_RIGHT = 362.0
 
 
 @dataclass(frozen=True)
@@ -203,7 +217,7 @@ def compare(x_ND: np.ndarray, labels_N: np.ndarray) -> Cosines:
 
 
 def draw_cosines(rows: Mapping[str, Cosines], style: str, name: str) -> Markup:
-    """One panel per encoder below the other, over a common axis that ends where there are no more pairs.
+    """Draw a histogram per encoder, over a common axis that ends where there are no more pairs.
 
     Args:
         rows: the cosines by the name of the encoder.
@@ -214,7 +228,8 @@ def draw_cosines(rows: Mapping[str, Cosines], style: str, name: str) -> Markup:
     low, high = (int(used[0]), int(used[-1]) + 1) if len(used) else (0, _BINS)
     merged = max(1, (high - low) // _DRAWN)
     high = min(_BINS, low + -(-(high - low) // merged) * merged)
-    starts, parts = np.arange(low, high, merged), []
+    starts = np.arange(low, high, merged)
+    parts = []
     for index, (encoder, cosines) in enumerate(rows.items()):
         top = 16 + index * (_PANEL + _GAP)
         curves = [np.add.reduceat(shares[:high], starts) for shares in (cosines.other, cosines.same)]
@@ -225,12 +240,14 @@ def draw_cosines(rows: Mapping[str, Cosines], style: str, name: str) -> Markup:
         parts.append(element("line", "grid", x1=_LEFT, x2=_RIGHT, y1=top + _PANEL, y2=top + _PANEL))
     bottom = round(16 + len(rows) * (_PANEL + _GAP) - _GAP)
     for x, edge in zip(np.linspace(_LEFT, _RIGHT, 5), np.linspace(low, high, 5), strict=True):
-        cosine, anchor = 2 * edge / _BINS - 1, {_LEFT: "start", _RIGHT: "end"}.get(x, "middle")
+        cosine = 2 * edge / _BINS - 1
+        anchor = {_LEFT: "start", _RIGHT: "end"}.get(x, "middle")
         parts.append(element("text", "tick", f"{cosine:.2f}", x=x, y=bottom + 15, text_anchor=anchor))
     return svg("cosines", f"0 0 {_WIDTH} {bottom + 20}", name, parts)
 
 
 def _steps(curve: np.ndarray, bottom: float) -> str:
+    """Return the SVG path of a histogram whose values are between 0 and 1."""
     width = (_RIGHT - _LEFT) / len(curve)
     steps = "".join(f"V{bottom - (_PANEL - 4) * value:.1f}h{width:.2f}" for value in curve)
     return f"M{_LEFT} {bottom:.1f}{steps}V{bottom:.1f}z"

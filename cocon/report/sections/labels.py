@@ -10,7 +10,7 @@ _SETTLED = 0.9  # agreement of the predictions from half of the labelled videos,
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:
-    """The label issues and the learning curve of ``audit.json``; nothing for results without these."""
+    """Return the label issues and the learning curve of ``audit.json``, if it has them."""
     audit = inputs.audit()
     if audit is None or not audit.training_videos[1]:
         return {}

@@ -15,14 +15,17 @@ from cocon.registry.views import VIEWS
 from cocon.report.charts import element, svg, ticks
 from cocon.report.inputs import Inputs, Missing, Values
 
-_WIDTH, _LEAF, _TOP = 560.0, 17.0, 8.0
+_WIDTH = 560.0
+_LEAF = 17.0
+_TOP = 8.0
 _SHORTEST = 1e-6  # of the axis: below that, distances are rounding errors
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Relate the classes of the test videos by every encoder whose features there are."""
     settings = inputs.settings.recipe.evaluation.relations
-    features, related = inputs.shown_features(inputs.views, missing), {}
+    features = inputs.shown_features(inputs.views, missing)
+    related = {}
     if features:
         with missing.on_failure(f"The relations between classes by {inputs.pretraining} are not known"):
             related[inputs.pretraining] = relate(inputs.split(), features, settings)
@@ -31,7 +34,8 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     for name in {path.name for path in (inputs.results / "features").glob("[!.]*")} - related.keys():
         with suppress(CoConError):
             related[name] = relate(inputs.split(), inputs.features(name, features), settings)
-    shown, shares = related[inputs.pretraining], inputs.fusion_shares(features)
+    shown = related[inputs.pretraining]
+    shares = inputs.fusion_shares(features)
     if shown.collapsed:
         missing.append(
             f"All classes have the same features in {', '.join(shown.collapsed)}, so no class is nearer than "
@@ -51,8 +55,9 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 
 def _as_paper(inputs: Inputs) -> bool:
-    """Whether the paper counted in the same way: on UCF101, 4 of 5, four views of its networks."""
-    settings, network = inputs.settings.recipe.evaluation.relations, inputs.settings.recipe.network
+    """Return whether the paper counted in the same way: on UCF101, 4 of 5, with its four networks."""
+    settings = inputs.settings.recipe.evaluation.relations
+    network = inputs.settings.recipe.network
     return (
         inputs.settings.kind == "ucf101"
         and (settings.neighbours, settings.shared) == (5, 4)
@@ -60,13 +65,15 @@ def _as_paper(inputs: Inputs) -> bool:
     )
 
 
-def _rows(found: ClassRelations) -> list[Values]:
-    """A row per class: its ``nearest`` classes in each view, best first, and those ``common`` to all."""
+def _rows(relations: ClassRelations) -> list[Values]:
+    """Return a row per class: its ``nearest`` classes in each view, and those ``common`` to all views."""
     rows: list[Values] = []
-    for number, name in enumerate(found.classes):
-        nearest = [[found.classes[other] for other in near_CK[number]] for near_CK in found.nearest.values()]
+    for number, name in enumerate(relations.classes):
+        nearest = [
+            [relations.classes[other] for other in near_CK[number]] for near_CK in relations.nearest.values()
+        ]
         common = set.intersection(*map(set, nearest))
-        rows.append({"name": name, "shared": found.shared[number], "nearest": nearest, "common": common})
+        rows.append({"name": name, "shared": relations.shared[number], "nearest": nearest, "common": common})
     return sorted(rows, key=lambda row: (-row["shared"], row["name"]))
 
 
@@ -91,7 +98,8 @@ def draw_tree(cosines_CC: np.ndarray, names: Sequence[str]) -> Markup:
     bottom = _TOP + _LEAF * len(leaves)
     parts = []
     for mark in marks:
-        at, cosine = right - mark * scale, f"{round(1 - mark, 6):g}"
+        at = right - mark * scale
+        cosine = f"{round(1 - mark, 6):g}"
         parts.append(element("line", "grid", x1=at, x2=at, y1=_TOP, y2=bottom))
         parts.append(element("text", "tick", cosine, x=at, y=bottom + 15, text_anchor="middle"))
     # SciPy puts the leaves at 5, 15, 25, ... and gives each joint as four corners.

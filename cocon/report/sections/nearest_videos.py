@@ -12,13 +12,13 @@ _HEIGHT = 120
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:
-    """The same queries, one per class and evenly chosen, in every view and in the ensemble."""
+    """Return the neighbours of the same few queries, one per class, in every view and the ensemble."""
     shards = shown_by(inputs.shards)
     thumbnails: list[str] = []
 
     @cache
     def place(video_id: str) -> int | None:
-        """Index of the video's middle frame in the thumbnails, which have it once; None: it has no frames."""
+        """Return the index of a video's thumbnail, which is added once; None if it has no frames."""
         if shards is None or (row := shards.videos.get(video_id)) is None or not row.usable:
             return None
         thumbnails.append(thumbnail(shards.read(video_id, [row.frames // 2])[0], _HEIGHT))
@@ -34,9 +34,10 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 
 def _view(inputs: Inputs, view: str, place: Callable[[str], int | None]) -> Values:
-    """Some queries with their neighbours, best first, and the share of right neighbours over all queries."""
+    """Return some queries with their neighbours, and the share of right neighbours over all queries."""
     split, scores = inputs.scores(inputs.pretraining, view, "retrieval")
-    ids, labels_N = scores["ids"].tolist(), scores["classes"][scores["labels"]]
+    ids = scores["ids"].tolist()
+    labels_N = scores["classes"][scores["labels"]]
     neighbours_NK = scores["neighbours"][:, :_NEIGHBOURS]
     labels_NK = scores["classes"][scores["gallery_labels"][neighbours_NK]]
     queries = []

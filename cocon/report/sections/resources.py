@@ -20,7 +20,8 @@ _EVALUATIONS = [
 
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Sum the benchmark files by stage, and the files of the results folder by kind."""
-    stages, storage = read_stages(inputs.results), _storage(inputs)
+    stages = read_stages(inputs.results)
+    storage = _storage(inputs)
     if not stages:
         missing.append(
             f"There are no benchmark files in {inputs.results / 'benchmarks'}, so times are not known."
@@ -31,7 +32,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 
 def read_stages(results: Path) -> list[Values]:
-    """The stages, longest first: ``seconds`` in all, ``times`` of their jobs, the most ``memory`` (MiB)."""
+    """Return the stages, longest first, with total ``seconds``, job ``times`` and peak ``memory`` (MiB)."""
     costs: dict[str, list[tuple[float, float]]] = {}
     for folder in (folder / "benchmarks" for folder in _folders(results)):
         for path in sorted(folder.rglob("[!.]*.tsv")):
@@ -47,7 +48,7 @@ def read_stages(results: Path) -> list[Values]:
 
 
 def _logged_memory(log: Path) -> float:
-    """Peak MiB of a job that was forked from a server, where Snakemake measures only the client; else 0."""
+    """Return the peak MiB in a job's log, or 0. Of a forked job, Snakemake measures only the client."""
     with suppress(OSError):
         peaks = PEAK_MEMORY.findall(log.read_text(encoding="utf-8", errors="replace"))
         return max(map(float, peaks), default=0.0)
@@ -55,12 +56,12 @@ def _logged_memory(log: Path) -> float:
 
 
 def _folders(results: Path) -> list[Path]:
-    """The folder of a data set, and those of splits that have encoders of their own."""
+    """Return the folder of a data set, and those of splits that have encoders of their own."""
     return [results, *sorted(results.glob("split*"))]
 
 
 def _read_benchmark(path: Path) -> tuple[float, float] | None:
-    """Seconds of a job, of repeats their mean, and its most memory; None if the file has none.
+    """Return the mean seconds and the peak memory of a job, or None if its file has no row.
 
     Snakemake writes ``-`` or ``NA`` where a job was too short to be measured; that counts as 0.
     """
@@ -72,7 +73,7 @@ def _read_benchmark(path: Path) -> tuple[float, float] | None:
 
 
 def stage_of(parts: tuple[str, ...]) -> str:
-    """The stage that a benchmark file belongs to, from its path without the suffix.
+    """Return the stage of a benchmark file, from the parts of its path without the suffix.
 
     ``extract/mask_pose_00003`` is "extract mask + pose", ``evaluation/linear_sgd_cocon_rgb_split1`` is
     "linear_sgd"; elsewhere the folder is the stage, split by pretraining.
@@ -84,8 +85,10 @@ def stage_of(parts: tuple[str, ...]) -> str:
     if folder == "extract":
         return f"extract {name.rpartition('_')[0].replace('_', ' + ')}"
     if folder == "evaluation":
-        found = next(filter(None, (pattern.fullmatch(name) for pattern in _EVALUATIONS)), None)
-        return found[1] if found else name.partition("_split")[0]
+        for pattern in _EVALUATIONS:
+            if match := pattern.fullmatch(name):
+                return match[1]
+        return name.partition("_split")[0]
     if folder == "pretrain":
         return f"pretrain {name.replace('stage1_', 'stage1, ')}"
     return folder
@@ -100,7 +103,7 @@ def _number(text: str | None) -> float:
 
 
 def _storage(inputs: Inputs) -> list[Values]:
-    """Of each kind of file their number and ``size`` in all; of shards also the size per video."""
+    """Return the number and total ``size`` of each kind of file; for shards also the size per video."""
     entries: list[Values] = []
     stored = {view: list(shards.shards) for view, shards in (inputs.shards | inputs.published).items()}
     for view, shards in (stored | {name: [shard] for name, shard in inputs.signals.items()}).items():

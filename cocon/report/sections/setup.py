@@ -62,38 +62,41 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 
 def _read_headers(folder: Path, missing: Missing) -> Headers:
-    """Of the checkpoints that are not damaged, read without torch and without loading tensors."""
-    found = {}
+    """Return the metadata of the undamaged checkpoints, without torch and without loading tensors."""
+    headers = {}
     for path in sorted(folder.glob("*/[!.]*.safetensors")):
         with missing.on_failure(f"{path} cannot be read"), safe_open(path, framework="numpy") as file:
             header = parse_object(file.metadata()["cocon"])
             Clip.model_validate(header["clip"])
             Network.model_validate(header["network"])
-            found[path] = header
-    return found
+            headers[path] = header
+    return headers
 
 
 def _changes(recipe: Recipe) -> list[tuple[str, str, str]]:
-    """Keys whose values are not the defaults, as (dotted key, value, default), in the schema's order."""
-    ours, default = (flat(one.model_dump(mode="json", by_alias=True)) for one in (recipe, Recipe()))
+    """Return (dotted key, value, default) for each key that differs from its default."""
+    ours = flat(recipe.model_dump(mode="json", by_alias=True))
+    default = flat(Recipe().model_dump(mode="json", by_alias=True))
     changed = [key for key in ours | default if ours.get(key) != default.get(key)]
     return [(key, _shown(ours.get(key)), _shown(default.get(key))) for key in changed]
 
 
 def _shown(value: object) -> str:
-    """A setting in the notation of config.yaml; absent ones are a dash."""
+    """Format a setting as in config.yaml; an absent one is a dash."""
     return "\N{EN DASH}" if value is None else json.dumps(value, ensure_ascii=False).strip('"')
 
 
 def _sizes(shards: ShardSet) -> Counter[str]:
-    """How many videos have frames of each size."""
+    """Count the videos by the size of their frames."""
     return Counter(f"{row.width} × {row.height}" for row in shards.videos.values() if row.usable)
 
 
 def _data(inputs: Inputs) -> Facts:
-    videos, facts = inputs.videos.values(), {"Data set": inputs.title}
+    videos = inputs.videos.values()
+    facts = {"Data set": inputs.title}
     if videos:
-        labels, groups = {video.label for video in videos} - {""}, {video.group for video in videos}
+        labels = {video.label for video in videos} - {""}
+        groups = {video.group for video in videos}
         if inputs.events or inputs.motifs:  # the manifest lists their chunks and marked ranges
             facts["Recordings"] = f"{len({range_of(video.id)[0] for video in videos}):,}"
         else:
@@ -120,7 +123,8 @@ def _encoders(inputs: Inputs, shown: Headers) -> Facts:
     if not shown:
         return {}
     header = next(iter(shown.values()))
-    clip, crops = Clip.model_validate(header["clip"]), header["clip"].get("crop", {})
+    clip = Clip.model_validate(header["clip"])
+    crops = header["clip"].get("crop", {})
     chosen = f" of {header['epochs']}, chosen by {header['chosen_by']}" if "chosen_by" in header else ""
     return {
         "Clip": f"{clip.blocks} blocks of {clip.frames_per_block} frames, stride {clip.stride}",
@@ -133,15 +137,15 @@ def _encoders(inputs: Inputs, shown: Headers) -> Facts:
 
 
 def _networks(shown: Headers) -> str:
-    """The networks that are shown; with the views, where views have different ones."""
-    found: dict[str, list[str]] = {}
+    """Describe the shown networks, naming the views if these have different ones."""
+    views_by_network: dict[str, list[str]] = {}
     for path, header in shown.items():
         network = Network.model_validate(header["network"])
         text = f"{network.title}, width {network.width}, D {network.features}"
-        found.setdefault(text, []).append(path.stem)
-    if len(found) < 2:
-        return "".join(found)
-    return "; ".join(f"{', '.join(views)}: {text}" for text, views in found.items())
+        views_by_network.setdefault(text, []).append(path.stem)
+    if len(views_by_network) < 2:
+        return "".join(views_by_network)
+    return "; ".join(f"{', '.join(views)}: {text}" for text, views in views_by_network.items())
 
 
 def _machine(inputs: Inputs) -> Facts:

@@ -32,7 +32,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 
 def _choose(inputs: Inputs) -> list[str]:
-    """Ids of a few videos with frames in all views: one per class, classes evenly spaced.
+    """Return the ids of a few videos with frames in all views, one from each of some classes.
 
     Within a class, test videos come first, then the order of the ids.
     """
@@ -43,7 +43,7 @@ def _choose(inputs: Inputs) -> list[str]:
 
 
 def _sheet(inputs: Inputs, video_id: str) -> Values:
-    """One video: ``pictures[view]`` are data URIs, one per instant; ``rims[view]`` is the scale of a flow.
+    """Return one video's sheet: ``pictures[view]`` are data URIs, and ``rims[view]`` scales a flow.
 
     ``apart``: each person of the poses has a different colour.
     """

@@ -15,7 +15,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         return {}
     tables = {view: shards.videos for view, shards in (inputs.shards | inputs.published).items()}
     troubles = [(view, row) for view, table in tables.items() for row in table.values() if row.status != "ok"]
-    troubles.sort(key=lambda found: (found[1].usable, found[1].id, found[0]))
+    troubles.sort(key=lambda trouble: (trouble[1].usable, trouble[1].id, trouble[0]))
     shares = {view: nobody.share(table.values()) for view, table in tables.items()}
     absent = {view: sum(video not in table for video in inputs.videos) for view, table in tables.items()}
     return {

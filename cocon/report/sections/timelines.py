@@ -9,7 +9,8 @@ from cocon.report.inputs import Inputs, Missing, Values
 from cocon.video import Span
 
 #: recordings that are drawn, and those of them that are open at first
-_DRAWN, _OPEN = 200, 12
+_DRAWN = 200
+_OPEN = 12
 #: width of a drawing, in its own units; an event is at least two wide
 _WIDTH = 1000
 #: s around a mistake that its pictures show
@@ -17,15 +18,16 @@ _MARGIN = 0.3
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:
-    """Nothing for a data set without events."""
+    """Return the values of the template, or nothing for a data set without events."""
     if (evaluation := inputs.events) is None:
         return {}
     films = []
     for mistake in evaluation.mistakes:
         video = range_id(mistake.recording, Span(max(0, mistake.start - _MARGIN), mistake.end + _MARGIN))
-        films.append((mistake, video, list[str]()))
+        pictures = []
         with missing.on_failure(f"The video {video} cannot be shown"):
-            films[-1][2].extend(inputs.filmstrip(video))
+            pictures = inputs.filmstrip(video)
+        films.append((mistake, video, pictures))
     return {
         "evaluation": evaluation,
         "held_out": summary.held_out_in_words(evaluation),
@@ -46,8 +48,9 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 
 def _drawing(timeline: Timeline) -> Values:
-    """Bars of one recording; a class gets a lane of its own only where it overlaps another."""
-    start, end = timeline.known[0][0], timeline.known[-1][1]
+    """Return the bars of one recording's true and predicted events."""
+    start = timeline.known[0][0]
+    end = timeline.known[-1][1]
     lane_of = _lanes([timeline.true, timeline.found])
 
     def bars(intervals: Iterable[Interval]) -> list[Values]:
@@ -73,14 +76,19 @@ def _drawing(timeline: Timeline) -> Values:
 
 
 def _lanes(rows: Iterable[Iterable[Interval]]) -> dict[int, int]:
+    """Return a lane for each class number; classes share one unless their events overlap."""
     clashes: dict[int, set[int]] = {}
     for intervals in rows:
         ends: dict[int, float] = {}
         for start, end, number in intervals:
-            clashes.setdefault(number, set()).update(c for c, until in ends.items() if until - start > 0.05)
+            clashes.setdefault(number, set()).update(
+                other for other, until in ends.items() if until - start > 0.05
+            )
             ends[number] = end
     lane_of: dict[int, int] = {}
     for number in sorted(clashes):
-        taken = {lane for c, lane in lane_of.items() if c in clashes[number] or number in clashes[c]}
+        taken = {
+            lane for other, lane in lane_of.items() if other in clashes[number] or number in clashes[other]
+        }
         lane_of[number] = min(set(range(len(taken) + 1)) - taken)
     return lane_of

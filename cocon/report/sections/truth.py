@@ -37,34 +37,41 @@ _MEASURES_OF_SEVERAL = {
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Read the two files of figures; nothing where neither exists, as for every data set but the demo."""
     paths = [path for path in (inputs.results / SCORES, inputs.results / BACKENDS) if path.exists()]
-    found = {}
+    documents = {}
     for path in paths:
         with (
             missing.on_failure(f"The figures {path} cannot be read"),
             reading(path, "file of figures", DatasetError, missing="", damaged=""),
         ):
-            found[path.name] = read_object(path)
+            documents[path.name] = read_object(path)
     tables = []
     for view in inputs.views:
         with missing.on_failure(f"The figures of {view} cannot be shown"):
-            backends = [one for one in found.get(BACKENDS, {}).get("backends", []) if one["view"] == view]
-            tables += list(_tables(view, found.get(SCORES, {}), backends))
+            backends = [
+                entry for entry in documents.get(BACKENDS, {}).get("backends", []) if entry["view"] == view
+            ]
+            tables += list(_tables(view, documents.get(SCORES, {}), backends))
     return {"tables": tables} if paths else {}
 
 
 def _tables(view: str, scores: Mapping[str, Any], backends: list[dict[str, Any]]) -> Iterator[Values]:
-    """This run and the backends of a view; then these on videos of several persons, if compared on such."""
-    measures, rows = _MEASURES.get(view, {}), []
+    """Yield the table of this run and of a view's backends, and then that on videos of two persons."""
+    measures = _MEASURES.get(view, {})
+    rows = []
     if view in scores and measures:
         if view == "flow":
             rows.append(_row("no flow at all", scores[view], [f"{key}, still" for key in measures]))
         rows.append(_row("this run", scores[view], measures))
-    ran = [one for one in backends if not one["absent"]]
-    rows += [_row(one["backend"], one["figures"], measures, one["ms_per_frame"]) for one in ran]
-    absent = [(one["backend"], one["absent"]) for one in backends if one["absent"]]
+    ran = [entry for entry in backends if not entry["absent"]]
+    rows += [_row(entry["backend"], entry["figures"], measures, entry["ms_per_frame"]) for entry in ran]
+    absent = [(entry["backend"], entry["absent"]) for entry in backends if entry["absent"]]
     yield {"title": view, "columns": measures.values(), "rows": rows, "absent": absent}
     measures = _MEASURES_OF_SEVERAL.get(view, {})
-    rows = [_row(one["backend"], one["several"], measures) for one in ran if measures and one.get("several")]
+    rows = [
+        _row(entry["backend"], entry["several"], measures)
+        for entry in ran
+        if measures and entry.get("several")
+    ]
     yield {
         "title": f"{view}, two persons in a frame",
         "columns": measures.values(),
@@ -74,6 +81,6 @@ def _tables(view: str, scores: Mapping[str, Any], backends: list[dict[str, Any]]
 
 
 def _row(name: str, figures: Mapping[str, Any], keys: Iterable[str], cost: object = None) -> Values:
-    """One backend, or this run; ``cost`` is CPU milliseconds per frame, None where it was not measured."""
+    """Return the row of a backend or of this run; ``cost`` is CPU milliseconds per frame, if measured."""
     numbers = [number(figures[key]) for key in keys]
     return {"name": name, "numbers": numbers, "cost": None if cost is None else number(cost)}
