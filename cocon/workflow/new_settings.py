@@ -101,7 +101,7 @@ class NewSettings:
         while depth < len(keys) and keys[depth] in section:
             section[keys[depth]] = section.pop(keys[depth])  # to the end
             section = section[keys[depth]]
-            depth = depth + 1
+            depth += 1
         for key in reversed(keys[depth:]):
             example = f"{{{key}: {example}}}"
         text = yaml.safe_dump(document, sort_keys=False, allow_unicode=True)

@@ -82,9 +82,8 @@ def share_of_subject(videos: Sequence[Video]) -> float:
         with contextlib.suppress(VideoError):  # the extraction reports it
             grey_THW = np.mean(spread_frames(path, _FRAMES, shrink), axis=3)
             differences_THW = grey_THW - np.median(grey_THW, axis=0)
-            differences_THW -= np.median(
-                differences_THW, axis=(1, 2), keepdims=True
-            )  # cancels changing light
+            # A change of the light is no subject.
+            differences_THW -= np.median(differences_THW, axis=(1, 2), keepdims=True)
             shares += (np.abs(differences_THW) > _CONTRAST).mean((1, 2)).tolist()
     return float(np.quantile([share for share in shares if share] or 0, 0.75))
 
