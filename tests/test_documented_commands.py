@@ -212,8 +212,10 @@ def dry_runs() -> list[str]:
     "line", [pytest.param(line, marks=[pytest.mark.slurm] * ("slurm" in line)) for line in dry_runs()]
 )
 def test_runs_are_planned(clone: Path, line: str) -> None:
-    program, *arguments = shlex.split(line)
-    (clone / "tracks.yaml").unlink(missing_ok=True)  # the pages speak of several projects of this name
+    # The pages speak of several projects of one name, and labels.csv is a table of clips or of events.
+    program, *arguments = shlex.split(line.replace("rec/ --table labels.csv", "rec/ --table events.csv"))
+    for name in ("tracks.yaml", "rec.yaml", "rec.csv"):
+        (clone / name).unlink(missing_ok=True)
     arguments.insert(1 if program == "cocon" else 0, "--dry-run")
     done = subprocess.run([warm.folder() / program, *arguments], cwd=clone, capture_output=True)
     assert done.returncode == 0, done.stderr.decode()
