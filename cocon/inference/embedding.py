@@ -1,4 +1,4 @@
-"""From videos to vectors, with a model, an exported encoder, or pretrained models alone."""
+"""Computes embeddings of videos with a saved model, an exported encoder, or pretrained models alone."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -24,14 +24,15 @@ def _unit_vectors(x: ByView) -> ByView:
 
 @dataclass(frozen=True)
 class EmbeddingSpace:
-    """What the vectors of videos are.
+    """A way to turn videos into vectors that can be compared with each other.
 
     Attributes:
-        features: computes them.
-        widths: the views, in the order of an embedding, with the size of their vectors; 0: not known.
-        description: JSON-like, for a file of embeddings; its ``views`` have the ``sha256`` of their weights.
-        project: from features to vectors, both (N, D) by view.
-        span: begin and end of a whole video, (2,), s.
+        features: computes the features of videos.
+        widths: the length of each view's vector, or 0 if unknown, in the order of a joint embedding.
+        description: JSON-like metadata for a file of embeddings. Its ``views`` hold the ``sha256`` of the
+            weights.
+        project: maps features to vectors, both (N, D) by view.
+        span: returns the start and the end of a whole video, (2,), in seconds.
     """
 
     features: FeatureExtractor
@@ -41,7 +42,12 @@ class EmbeddingSpace:
     span: Callable[[Windows], np.ndarray] = attrgetter("span")
 
     def embed(self, videos: Sequence[Video], per_window: bool = False, at_once: int = AT_ONCE) -> Embeddings:
-        """A row per video or window; a video that cannot be decoded has none.
+        """Embed videos. One that cannot be decoded gets a status, but no row.
+
+        Args:
+            videos: the videos, with distinct ids.
+            per_window: whether to return a row per window instead of one per video.
+            at_once: the number of videos that are extracted together.
 
         Raises:
             CoConError: the extraction failed as a whole.
@@ -49,9 +55,10 @@ class EmbeddingSpace:
         return self.gather(self.features.of_videos(videos, self.widths, at_once=at_once), per_window)
 
     def gather(self, videos: Iterable[Windows], per_window: bool) -> Embeddings:
-        """The same from features."""
+        """Collect the embeddings of videos whose features are already computed."""
         ids: list[str] = []
-        times, statuses = [np.zeros((0, 2))], {}
+        times = [np.zeros((0, 2))]
+        statuses = {}
         rows: dict[str, list[np.ndarray]] = {view: [] for view in self.widths}
         for video in videos:
             statuses[video.id] = VideoStatus(video.status, video.reason)
@@ -61,20 +68,21 @@ class EmbeddingSpace:
                 for view, x_WD in self.project(video.features if per_window else video.mean()).items():
                     rows[view].append(x_WD)
         start_N, end_N = np.concatenate(times).T
-        views = {
-            v: np.concatenate(x) if x else np.zeros((0, self.widths[v]), np.float32) for v, x in rows.items()
-        }
+        views = {}
+        for view, parts in rows.items():
+            views[view] = np.concatenate(parts) if parts else np.zeros((0, self.widths[view]), np.float32)
         return Embeddings(ids, start_N, end_N, views, statuses)
 
     def joined(self, x: ByView) -> np.ndarray:
-        """The views' vectors side by side, (N, E), from features (N, D) by view."""
+        """Project the features (N, D) of each view, and concatenate the vectors into (N, E)."""
         vectors = self.project(x)
         return np.hstack([vectors[view] for view in self.widths])
 
 
 def space_of_model(model: Model) -> EmbeddingSpace:
-    """Dot products of the joined views are the similarities of the model's reported retrieval."""
-    similarity, checksum = model.similarity, model.config.checksum
+    """Return a saved model's space, in which dot products are the similarities of its reported retrieval."""
+    similarity = model.similarity
+    checksum = model.config.checksum
     widths = {view: len(scaler.mean_D) for view, (_, scaler) in sorted(similarity.views.items())}
     views = {view: {"sha256": checksum, "share": similarity.weights[view]} for view in widths}
 
@@ -86,7 +94,7 @@ def space_of_model(model: Model) -> EmbeddingSpace:
 
 
 def space_of_published(sources: Sequence[str], machine: Machine) -> EmbeddingSpace:
-    """A unit vector per pretrained model; errors are those of ``describe_models``."""
+    """Return a space with one unit vector per pretrained model. Raise CoConError if one is unavailable."""
     views = describe_models(sources)
-    features = published_features([known["model"] for known in views.values()], machine)
+    features = published_features([description["model"] for description in views.values()], machine)
     return EmbeddingSpace(features, dict.fromkeys(views, 0), {"views": views})

@@ -34,9 +34,9 @@ class Encoder:
     """An exported encoder, ready to embed; made by :func:`load_encoder`.
 
     Attributes:
-        config: ``config.json``.
-        networks: by view; from network input (B, N, C, K, H, W) to features (B, D).
-        device: where they compute.
+        config: the content of ``config.json``.
+        networks: each view's network, which maps clips (B, N, C, K, H, W) to features (B, D).
+        device: the device that the networks are on.
     """
 
     def __init__(self, config: EncoderConfig, networks: Mapping[str, Embedder], device: torch.device) -> None:
@@ -72,7 +72,7 @@ class Encoder:
             per_window: one row per window instead of one per video.
             batch_size: windows per forward pass.
             videos_at_once: so many are extracted, into a temporary folder, before they are encoded.
-            threads: of the CPU for the extraction; None: all.
+            threads: the number of CPU threads for the extraction; None: all.
             interpreters: Python interpreter by name of a backend that is not installed in this one.
             quiet: show no progress.
 
@@ -85,7 +85,7 @@ class Encoder:
         machine = Machine(self.device.type, threads, interpreters or {}, quiet)
         space = space_of_encoder(self, views, machine, batch_size)
         with space.features:
-            return space.embed(_listed(videos), per_window, videos_at_once)
+            return space.embed(_as_video_list(videos), per_window, videos_at_once)
 
     def encode(
         self,
@@ -95,7 +95,13 @@ class Encoder:
         per_window: bool = False,
         batch_size: int = 16,
     ) -> Embeddings:
-        """Embeddings of videos whose views are extracted already; arguments as of :meth:`embed`.
+        """Embed videos whose views are already extracted.
+
+        Args:
+            shards: the shards of each view to embed.
+            video_ids: the videos.
+            per_window: one row per window instead of one per video.
+            batch_size: windows per forward pass.
 
         Raises:
             DatasetError: embeddings are not finite numbers.
@@ -116,10 +122,11 @@ class _ExportedFeatures(FeatureExtractor):
         self._encoder = encoder
 
     def load(self, views: Collection[str]) -> None:
-        pass
+        """Do nothing: :func:`load_encoder` has loaded the networks."""
 
     def _encode(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
-        network, device = self._encoder.networks[view], self._encoder.device
+        network = self._encoder.networks[view]
+        device = self._encoder.device
         outputs = apply_to_windows(network, shards, ids, clip, device=device, batch_size=self.batch_size)
         for video, x_WD in zip(ids, outputs, strict=True):
             check_finite(f"the embeddings of the view {view}", [video], x_WD[None], "leave this video out")
@@ -129,7 +136,17 @@ class _ExportedFeatures(FeatureExtractor):
 def space_of_encoder(
     encoder: Encoder, views: Sequence[str] | None, machine: Machine, batch_size: int = 16
 ) -> EmbeddingSpace:
-    """A unit vector for each of some ``views`` (None: all); raises ConfigError if the encoder lacks one."""
+    """Return the embedding space of an exported encoder, with one unit vector per view.
+
+    Args:
+        encoder: the loaded encoder.
+        views: the views to use; None means all.
+        machine: the resources of the extraction.
+        batch_size: windows per forward pass.
+
+    Raises:
+        ConfigError: the encoder lacks one of the views.
+    """
     if unknown := [view for view in views or () if view not in encoder.networks]:
         raise ConfigError(f"the encoder has no view '{unknown[0]}'", f"it has {', '.join(encoder.views)}")
     chosen = [view for view in encoder.views if views is None or view in views]
@@ -169,41 +186,42 @@ def load_encoder(folder: str | os.PathLike[str], device: str = "auto") -> Encode
 
 
 def _load_embedder(folder: Path, view: str, config: EncoderConfig) -> Embedder:
-    """The network of a view, if weights and ``config.json`` belong together.
+    """Load the network of a view, and check that its weights and ``config.json`` belong together.
 
     Raises:
         CheckpointError: they do not, or the file is missing, changed or damaged.
     """
-    again = FOLDER.again
+    hint = FOLDER.again
     exported = config.views[view]
-    path, network = folder / exported.file, exported.network
+    path = folder / exported.file
+    network = exported.network
     FOLDER.verify(path, exported.sha256)
-    text, tensors = read_tensors(path, again)
+    text, tensors = read_tensors(path, hint)
     check_weights(str(path), tensors)
-    with reading(path, "readable encoder", CheckpointError, missing=again, damaged=again):
+    with reading(path, "readable encoder", CheckpointError, missing=hint, damaged=hint):
         expected = metadata(view, network, config.clip, config.embedding, exported.extraction)
-        keys = ", ".join(sorted(_different(parse_object(text), expected)))
+        keys = ", ".join(sorted(_differing_keys(parse_object(text), expected)))
     if keys:
         mismatch = f"{path} does not match the network of {view} in {NAME}"
-        raise CheckpointError(f"{mismatch}: different {keys}", again)
+        raise CheckpointError(f"{mismatch}: different {keys}", hint)
     return built_with(
         path, tensors, network.of(view), lambda: Embedder(build_network(view, network), config.embedding)
     )
 
 
-def _different(stored: Mapping[str, Any], expected: Mapping[str, Any]) -> list[str]:
-    """Keys of ``stored`` that have another value in ``expected``; keys of a later version do not count."""
-    found = []
+def _differing_keys(stored: Mapping[str, Any], expected: Mapping[str, Any]) -> list[str]:
+    """Return the dotted keys that both nested mappings have, but with different values."""
+    keys = []
     for key in stored.keys() & expected.keys():
         if isinstance(stored[key], dict) and isinstance(expected[key], dict):
-            found += [f"{key}.{inner}" for inner in _different(stored[key], expected[key])]
+            keys += [f"{key}.{inner}" for inner in _differing_keys(stored[key], expected[key])]
         elif stored[key] != expected[key]:
-            found.append(key)
-    return found
+            keys.append(key)
+    return keys
 
 
-def _listed(videos: Videos) -> list[Video]:
-    """The videos with their ids; the id of a bare path is the path as it was given.
+def _as_video_list(videos: Videos) -> list[Video]:
+    """Convert any accepted way of naming videos into a list. A bare path is its own id.
 
     Raises:
         CoConError: there is none, or one is named twice.
@@ -211,11 +229,15 @@ def _listed(videos: Videos) -> list[Video]:
     if isinstance(videos, str | os.PathLike):
         return videos_from([videos])
     if isinstance(videos, Mapping):
-        found = [Video(video_id, path, "", "", {}) for video_id, path in videos.items()]
+        listed = [Video(video_id, path, "", "", {}) for video_id, path in videos.items()]
     else:
-        found = [one for v in videos for one in ([v] if isinstance(v, Video) else videos_from([v]))]
-    if twice := [video_id for video_id, count in Counter(video.id for video in found).items() if count > 1]:
-        raise ConfigError(f"the video '{twice[0]}' is given twice")
-    if not found:
+        listed = []
+        for video in videos:
+            listed += [video] if isinstance(video, Video) else videos_from([video])
+    if duplicates := [
+        video_id for video_id, count in Counter(video.id for video in listed).items() if count > 1
+    ]:
+        raise ConfigError(f"the video '{duplicates[0]}' is given twice")
+    if not listed:
         raise ConfigError("there is no video to embed")
-    return found
+    return listed

@@ -1,4 +1,7 @@
-"""Labels whole videos and stretches of them, with a model's classifier or by the names of classes."""
+"""Labels whole videos and windows of them, with a model's clip classifier or zero-shot by class names.
+
+Axes: W windows, F frames, D features, C classes, P numbers of consecutive windows that are pooled.
+"""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -14,15 +17,15 @@ from cocon.inference.timeline import WindowScores
 from cocon.inference.views.features import FeatureExtractor, Windows
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 
-#: stored frames; a timeline's windows are never shorter
+#: The windows of a timeline span at least this many stored frames.
 _FEWEST_FRAMES = 6
-#: a frame of a timeline is labelled from this multiple of a training video's length; chosen on training folds
+#: A frame of a timeline is labelled from this multiple of a training video's length. Chosen on folds.
 _CONTEXT = 1.5
-#: windows that are classified in one call
+#: This many windows are classified in one call.
 _AT_ONCE = 256
-#: chunks, some five minutes, up to which a video is extracted as a whole
+#: A video of up to this many chunks, about five minutes, is extracted as a whole.
 _MOST_WHOLE = 6
-#: s; less time between two chunks is that up to the next frame, not a gap in the recording
+#: Fewer seconds between two chunks are only the time until the next frame, and not a gap in the recording.
 _SEAM = 1.0
 
 
@@ -32,11 +35,11 @@ class Labeller:
 
     Attributes:
         features: computes what the classifier reads.
-        classes: in the order of the probabilities.
-        views: that the classifier reads.
-        probabilities: from (N, D) features by view to (N, C).
-        threshold: score below which a timeline says "none of the classes".
-        typical_frames: stored frames of a training video; 0: unknown.
+        classes: the class names, in the order of the probabilities.
+        views: the views that the classifier reads.
+        probabilities: maps the features (N, D) of each view to probabilities (N, C).
+        threshold: the score below which a timeline says "none of the classes".
+        typical_frames: the number of stored frames in a typical training video, or 0 if unknown.
         kept: holds the finished chunks of long recordings, so that a stopped command resumes.
     """
 
@@ -49,25 +52,29 @@ class Labeller:
     kept: KeptChunks | None = None
 
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
-        """Every video with its probabilities, (C,); (0,) for one that cannot be read."""
+        """Yield every video with its class probabilities, (C,), which are empty if it cannot be read."""
         for video in self.features.of_videos(videos, self.views):
             yield video, self.probabilities(video.mean())[0] if video.usable else np.zeros(0)
 
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[WindowScores | None, str]]:
-        """See :class:`~cocon.inference.scores.Segmenter`. No window crosses the chunks of a long video."""
-        chunks = [chunks_of(video, extent_of(video.path)) for video in videos]
-        chunks = [
-            own if len(own) > _MOST_WHOLE else [video] for video, own in zip(videos, chunks, strict=True)
-        ]
-        encoded = resumed_chunks(chunks, self._encoded, self.kept)
-        for own in chunks:
+        """Yield each video's window scores, or None if it is unreadable, and what is wrong with it.
+
+        A long video is processed in chunks, and no window crosses from one chunk into the next.
+        """
+        chunks_by_video = []
+        for video in videos:
+            chunks = chunks_of(video, extent_of(video.path))
+            chunks_by_video.append(chunks if len(chunks) > _MOST_WHOLE else [video])
+        encoded = resumed_chunks(chunks_by_video, self._encoded, self.kept)
+        for chunks in chunks_by_video:
             reasons: list[str] = []
-            usable = self._usable(islice(encoded, len(own)), reasons)
-            scores = self.window_scores(first, usable) if (first := next(usable, None)) else None
-            yield scores, reasons_of(own, reasons)
+            usable = self._usable(islice(encoded, len(chunks)), reasons)
+            first = next(usable, None)
+            scores = self.window_scores(first, usable) if first else None
+            yield scores, reasons_of(chunks, reasons)
 
     def _usable(self, chunks: Iterable[EncodedChunk], reasons: list[str]) -> Iterator[Windows]:
-        """The chunks that have windows; the reason of every chunk is appended to the list."""
+        """Yield the chunks that have windows, and append what is wrong with each chunk to ``reasons``."""
         for arrays, reason in chunks:
             reasons.append(reason)
             if arrays:
@@ -75,6 +82,7 @@ class Labeller:
                 yield Windows("", OK, "", arrays["frames"], arrays["times"], features)
 
     def _encoded(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
+        """Yield the features and times of each chunk's windows, extracting ``at_once`` chunks together."""
         clip = self.features.clip
         if self.typical_frames:
             # Training videos that were shorter than a window were stretched to fill it. So are these windows.
@@ -90,47 +98,57 @@ class Labeller:
                 yield EncodedChunk({"frames": video.frames, "times": video.times, **features}, video.reason)
 
     def window_scores(self, video: Windows, following: Iterable[Windows] = ()) -> WindowScores:
-        """Scores every window of a video, or of its chunks, alone and together with those that follow it."""
+        """Score every window, alone and pooled with the next ones.
+
+        For a long video, ``video`` is the first chunk and ``following`` are the others.
+        """
         # Windows overlap by half, and each lasts at most as long as the median training video.
         clip = self.features.clip
-        most = round(2 * _CONTEXT * max(1, self.typical_frames / (clip.frames * clip.stride)))
-        frames, times, waiting, scored = [video.frames.copy()], [video.times], video.features, []
+        max_pooled = round(2 * _CONTEXT * max(1, self.typical_frames / (clip.frames * clip.stride)))
+        frames = [video.frames.copy()]
+        times = [video.times]
+        waiting = video.features
+        scored = []
         for chunk in following:
             if chunk.frames[0, 0] - frames[-1][-1, 1] < _SEAM:
                 frames[-1][-1, 1] = chunk.frames[0, 0]
             frames.append(chunk.frames.copy())
             times.append(chunk.times)
-            p_PWC = self._pooled(waiting, most)
-            ready = max(p_PWC.shape[1] - most + 1, 0)  # the others lack followers
+            p_PWC = self._pooled(waiting, max_pooled)
+            ready = max(p_PWC.shape[1] - max_pooled + 1, 0)  # later windows wait for the next chunk
             scored.append(p_PWC[:, :ready])
             waiting = {view: np.r_[x_WD[ready:], chunk.features[view]] for view, x_WD in waiting.items()}
-        p_PWC = np.concatenate([*scored, self._pooled(waiting, most)], axis=1)
-        times_W2, frames_F2 = np.concatenate(times), np.concatenate(frames)
+        p_PWC = np.concatenate([*scored, self._pooled(waiting, max_pooled)], axis=1)
+        times_W2 = np.concatenate(times)
+        frames_F2 = np.concatenate(frames)
         return WindowScores(
             self.classes, times_W2, p_PWC[0], frames_F2, p_PWC[1 : len(times_W2)], self.threshold
         )
 
-    def _pooled(self, features: Mapping[str, np.ndarray], most: int) -> np.ndarray:
-        """The probabilities of 1 to ``most`` windows from each on, (most, W, C); 0 where there are fewer."""
-        windows = len(next(iter(features.values())))
-        p_PWC = np.zeros((most, windows, len(self.classes)), np.float32)
-        for first in range(0, windows, _AT_ONCE):
+    def _pooled(self, features: Mapping[str, np.ndarray], max_pooled: int) -> np.ndarray:
+        """Classify the mean features of runs of windows, and return (P, W, C).
+
+        Entry [p, w] is for the p + 1 windows that start at w, and 0 if fewer are left.
+        """
+        window_count = len(next(iter(features.values())))
+        p_PWC = np.zeros((max_pooled, window_count, len(self.classes)), np.float32)
+        for first in range(0, window_count, _AT_ONCE):
             sums = {view: np.zeros((_AT_ONCE, x_WD.shape[1])) for view, x_WD in features.items()}
-            for more in range(min(most, windows - first)):
-                rows = min(_AT_ONCE, windows - first - more)
+            for extra in range(min(max_pooled, window_count - first)):
+                rows = min(_AT_ONCE, window_count - first - extra)
                 for view, x_WD in features.items():
-                    sums[view] = sums[view][:rows] + x_WD[first + more : first + more + rows]
-                means = {view: (sum_ND / (more + 1)).astype(np.float32) for view, sum_ND in sums.items()}
-                p_PWC[more, first : first + rows] = self.probabilities(means)
+                    sums[view] = sums[view][:rows] + x_WD[first + extra : first + extra + rows]
+                means = {view: (sum_ND / (extra + 1)).astype(np.float32) for view, sum_ND in sums.items()}
+                p_PWC[extra, first : first + rows] = self.probabilities(means)
         return p_PWC
 
 
 def zero_shot_labeller(labels: Sequence[str], features: FeatureExtractor) -> Labeller:
-    """Zero-shot classification: a pretrained model compares the videos with the names of the classes.
+    """Return a labeller in which a pretrained model compares videos with the names of the classes.
 
     Args:
-        labels: their names, see :func:`~cocon.inference.views.text.prompt_of`.
-        features: one of its pretrained models that has a text encoder is used.
+        labels: the class names, which :func:`~cocon.inference.views.text.prompt_of` turns into prompts.
+        features: an extractor that includes a pretrained model with a text encoder.
 
     Raises:
         CoConError: there are not two different names, or no pretrained model with a text encoder.

@@ -16,7 +16,10 @@ log = logging.getLogger(__name__)
 
 
 def true_labels(videos: Sequence[Video], classes: Collection[str]) -> list[str | None]:
-    """The label in a video's table; else the nearest folder that is named like a class, or its own folder.
+    """Return the true label of each video.
+
+    A video from a table has the label of its row, or None. Any other has the name of the nearest enclosing
+    folder that is a class, or else the name of its own folder.
 
     Raises:
         DatasetError: no video has one of the classes.
@@ -40,9 +43,14 @@ def true_labels(videos: Sequence[Video], classes: Collection[str]) -> list[str |
 def classification_metrics(
     true: Sequence[Any], predicted: Sequence[Any], classes: Sequence[Any]
 ) -> dict[str, Any]:
-    """Accuracies in [0, 1], of the videos whose true label is not None.
+    """Compute accuracies, from 0 to 1, over the videos that have a true label.
 
     A video that could not be read (its prediction is None), or is of an unknown class, counts as wrong.
+
+    Args:
+        true: the true label of each video, or None.
+        predicted: the predicted label of each video.
+        classes: the labels that the model knows.
 
     Returns:
         ``n``, ``accuracy`` with its 95 % Wilson ``interval``, ``balanced_accuracy``, and by label
@@ -51,42 +59,46 @@ def classification_metrics(
     Raises:
         DatasetError: no video has a label.
     """
-    pairs = [(label, found) for label, found in zip(true, predicted, strict=True) if label is not None]
+    pairs = [
+        (label, prediction) for label, prediction in zip(true, predicted, strict=True) if label is not None
+    ]
     if not pairs:
         raise DatasetError("no video has a label")
-    n, said = Counter(label for label, _ in pairs), Counter(found for _, found in pairs)
-    hits = Counter(label for label, found in pairs if label == found)
-    if unknown := [label for label in n if label not in classes]:
+    true_counts = Counter(label for label, _ in pairs)
+    predicted_counts = Counter(prediction for _, prediction in pairs)
+    hits = Counter(label for label, prediction in pairs if label == prediction)
+    if unknown := [label for label in true_counts if label not in classes]:
         log.warning("the model has no class %s: counted as wrong", printable(", ".join(map(repr, unknown))))
     by_class = {
         label: {
-            "n": n[label],
-            "precision": hits[label] / said[label] if said[label] else None,
-            "recall": hits[label] / n[label] if n[label] else None,
-            "f1": 2 * hits[label] / (n[label] + said[label]),
+            "n": true_counts[label],
+            "precision": hits[label] / predicted_counts[label] if predicted_counts[label] else None,
+            "recall": hits[label] / true_counts[label] if true_counts[label] else None,
+            "f1": 2 * hits[label] / (true_counts[label] + predicted_counts[label]),
         }
         for label in (*classes, *unknown)
-        if n[label] or said[label]
+        if true_counts[label] or predicted_counts[label]
     }
     return {
         "n": len(pairs),
         "accuracy": hits.total() / len(pairs),
         "interval": wilson_interval(hits.total(), len(pairs)),
-        "balanced_accuracy": sum(hits[label] / count for label, count in n.items()) / len(n),
+        "balanced_accuracy": sum(hits[label] / count for label, count in true_counts.items())
+        / len(true_counts),
         "classes": by_class,
     }
 
 
 def describe(metrics: dict[str, Any]) -> str:
-    """The result of :func:`classification_metrics` for the terminal."""
+    """Format the result of :func:`classification_metrics` for the terminal."""
 
     def percent(share: float | None) -> str:
         return "" if share is None else f"{100 * share:.1f}"
 
-    rows = [
-        [printable(str(label)), str(of["n"]), *(percent(of[name]) for name in ("precision", "recall", "f1"))]
-        for label, of in metrics["classes"].items()
-    ]
+    rows = []
+    for label, class_metrics in metrics["classes"].items():
+        percentages = [percent(class_metrics[name]) for name in ("precision", "recall", "f1")]
+        rows.append([printable(str(label)), str(class_metrics["n"]), *percentages])
     low, high = map(percent, metrics["interval"])
     return (
         f"{aligned([['class', 'videos', 'precision', 'recall', 'F1'], *rows])}\n"

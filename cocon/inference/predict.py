@@ -1,4 +1,4 @@
-"""From videos to their results, for the command and for Python."""
+"""Runs a model on videos, for ``cocon predict`` and for the Python API."""
 
 import math
 from collections.abc import Callable, Iterator, Sequence
@@ -16,7 +16,7 @@ from cocon.inference.views.kept_chunks import KeptChunks
 from cocon.shards.format import FileState
 
 _GROWING = "the file was still being written during the prediction, so its end may be missing"
-#: s by which a whole timeline may be shorter than its file declares
+#: A complete timeline may be this many seconds shorter than its file declares.
 _ROUNDING = 1.0
 
 Predictor = Callable[[Sequence[Video]], Iterator[Result]]
@@ -26,43 +26,56 @@ Predictor = Callable[[Sequence[Video]], Iterator[Result]]
 def predictor(
     model: Model | Labeller, timeline: bool, fast: bool = False, kept: KeptChunks | None = None
 ) -> Predictor:
-    """What scores whole videos or timelines: with a model, perhaps its ``fast`` classifier, or zero-shot."""
+    """Return the function that scores videos.
+
+    Args:
+        model: a saved model, or a zero-shot labeller.
+        timeline: whether to score over time instead of labelling whole videos.
+        fast: whether to use the saved model's fast classifier.
+        kept: stores the finished chunks of long recordings, so that a stopped timeline resumes.
+    """
     if isinstance(model, Labeller):
-        return partial(_over_time, replace(model, kept=kept)) if timeline else partial(_whole, model)
+        if timeline:
+            return partial(_predict_timelines, replace(model, kept=kept))
+        return partial(_predict_labels, model)
     if timeline:
-        return partial(_over_time, model.segmenter(fast, kept))
-    return partial(_whole, model.fast_labeller if fast else model.labeller)
+        return partial(_predict_timelines, model.segmenter(fast, kept))
+    return partial(_predict_labels, model.fast_labeller if fast else model.labeller)
 
 
-def _whole(labeller: Labeller | EventSegmenter, videos: Sequence[Video]) -> Iterator[Result]:
-    states = list(map(_states, videos))
-    for video, state, (read, p_C) in zip(videos, states, labeller.predict(videos), strict=True):
-        scores = dict(zip(labeller.classes, p_C.tolist(), strict=read.usable))
-        yield replace(_result(video, state, read.reason), scores=scores)
+def _predict_labels(labeller: Labeller | EventSegmenter, videos: Sequence[Video]) -> Iterator[Result]:
+    states = list(map(_file_states, videos))
+    for video, state, (windows, p_C) in zip(videos, states, labeller.predict(videos), strict=True):
+        scores = dict(zip(labeller.classes, p_C.tolist(), strict=windows.usable))
+        yield replace(_result(video, state, windows.reason), scores=scores)
 
 
-def _over_time(segmenter: Segmenter, videos: Sequence[Video]) -> Iterator[Result]:
-    states = list(map(_states, videos))
+def _predict_timelines(segmenter: Segmenter, videos: Sequence[Video]) -> Iterator[Result]:
+    states = list(map(_file_states, videos))
     for video, state, (scores, reason) in zip(videos, states, segmenter.scores(videos), strict=True):
         if scores and reason:
-            scores = replace(scores, warnings=(*_lost_ends(video, scores), *scores.warnings))
+            scores = replace(scores, warnings=(*_coverage_warnings(video, scores), *scores.warnings))
         yield replace(_result(video, state, reason), over_time=scores)
 
 
-def _states(video: Video) -> list[FileState]:
-    return [FileState.of(each) for each in (video.path, *(file.path for file in video.signals.values()))]
+def _file_states(video: Video) -> list[FileState]:
+    paths = [video.path, *(file.path for file in video.signals.values())]
+    return [FileState.of(path) for path in paths]
 
 
 def _result(video: Video, before: Sequence[FileState], reason: str) -> Result:
-    """Without an answer yet. A file that is being recorded declares no length, so only its growth tells."""
-    if any(map(FileState.contradicts, _states(video), before)):
+    """Return a result without scores, which notes if the video's files have changed since ``before``."""
+    # A file that is being recorded declares no length, so only its growth shows that it is incomplete.
+    if any(map(FileState.contradicts, _file_states(video), before)):
         reason = "; ".join(filter(None, [reason, _GROWING]))
     return Result(video.id, video.path.absolute(), reason, cells=video.cells, signals=video.signals)
 
 
-def _lost_ends(video: Video, scores: Scores) -> Iterator[str]:
-    """What damage means for the totals; the decoder's reasons speak of packets and chunks."""
+def _coverage_warnings(video: Video, scores: Scores) -> Iterator[str]:
+    """Yield a warning if the timeline of a damaged video is shorter than the video should be."""
     if extent := extent_of(video.path):
-        (start, end), (first, last) = within(video, extent), scores.span
-        if _ROUNDING < (end - start) - (last - first) < math.inf:
+        (start, end) = within(video, extent)
+        (first, last) = scores.span
+        missing_seconds = (end - start) - (last - first)
+        if _ROUNDING < missing_seconds < math.inf:
             yield f"its timeline and totals cover only {last - first:.1f} of {end - start:.1f} s"

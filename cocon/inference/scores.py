@@ -1,6 +1,7 @@
-"""What gives a timeline, in two steps: from videos to scores over time, and from these to segments.
+"""The interfaces that every kind of timeline shares.
 
-The first step is slow, and its result can be kept in a file. The second takes milliseconds.
+A timeline is made in two steps. A :class:`Segmenter` computes :class:`Scores` over time, which is slow, so
+they can be kept in a file. Decoding them into segments then takes milliseconds.
 """
 
 from abc import ABC, abstractmethod
@@ -21,7 +22,7 @@ class Segment(NamedTuple):
 
     Attributes:
         start: seconds from the beginning of the file.
-        end: the same, exclusive; equal to ``start`` for a point event.
+        end: the exclusive end, in seconds; equal to ``start`` for a point event.
         label: the class; None: none of the classes.
         score: the mean probability of the class; without one, 1 minus that of the likeliest class.
     """
@@ -47,7 +48,7 @@ class Scores(ABC):
             stop, such as "it is unlike the training recordings".
     """
 
-    #: names the subclass in files
+    #: Identifies the subclass in files.
     kind: ClassVar[str]
 
     classes: tuple[Any, ...]
@@ -57,23 +58,23 @@ class Scores(ABC):
 
     @abstractmethod
     def segments(self, threshold: float | None = None, min_duration: float | None = None) -> list[Segment]:
-        """The timeline, ordered by start; None stands for the model's own value."""
+        """Decode the segments, ordered by start. An argument of None stands for the model's own value."""
 
     def at(self, times_N: np.ndarray) -> np.ndarray:
-        """The scores at any times, (N, C), interpolated between the middles of the rows."""
+        """Return the scores at these times, (N, C), interpolated between the middles of the rows."""
         return interpolated(times_N, self.times.mean(1), self.probabilities)
 
     @property
     def span(self) -> tuple[float, float]:
-        """Begin and end of the video, s."""
+        """The start and the end of the video, in seconds."""
         return float(self.times[0, 0]), float(self.times[-1, 1])
 
 
 class Segmenter(Protocol):
-    """The first step."""
+    """Anything that computes scores over time from videos."""
 
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[Scores | None, str]]:
-        """For every video, in order: its scores, None if it cannot be read; and what is wrong with it."""
+        """Yield each video's scores, or None if it is unreadable, and what is wrong with it."""
 
 
 def check_decoding(threshold: float | None, min_duration: float | None) -> None:

@@ -11,20 +11,21 @@ from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.curve import TrackScores
 from cocon.features.steps.tracks import Chunk, Track, between_rows
 
-#: bytes of a view that need no file
+#: A view stays in memory until it exceeds this many bytes.
 _IN_MEMORY = 1 << 21
-#: time steps of a section, without its margins
+#: The number of time steps in a section, without its margins.
 _SECTION = 12_000
 #: A chunk keeps the numbers of its frames as its only view. Resampled, they say where each time step lies.
 _NUMBERS = "frame numbers"
 
 
 class SpooledRecording(ExitStack):
-    """The encoded chunks of a recording, for a classifier; a context manager that removes its files."""
+    """Holds the encoded chunks of a recording, and scores them. Leaving its context removes the files."""
 
     def __init__(self, classifier: StepClassifier) -> None:
         super().__init__()
-        self._classifier, self._frames = classifier, 0
+        self._classifier = classifier
+        self._frames = 0
         self._chunks: list[Chunk] = []
         self._files: dict[str, IO[bytes]] = {
             view: self.enter_context(SpooledTemporaryFile(_IN_MEMORY))  # noqa: SIM115
@@ -38,38 +39,47 @@ class SpooledRecording(ExitStack):
         for view, z_TK in chunk.components.items():
             self._row_types[view] = np.dtype((z_TK.dtype, z_TK.shape[1:]))
             self._files[view].write(z_TK.tobytes())
-        first, self._frames = self._frames, self._frames + len(chunk.presence_T)
+        first = self._frames
+        self._frames += len(chunk.presence_T)
         numbers_T1 = np.arange(first, self._frames, dtype=float)[:, None]
         self._chunks.append(chunk._replace(components={_NUMBERS: numbers_T1}))
 
     def frame_interval(self) -> float:
-        """The usual time between two encoded frames, s."""
+        """Return the median seconds between two encoded frames."""
         return float(np.median(np.concatenate([np.diff(chunk.times) for chunk in self._chunks])))
 
     def __iter__(self) -> Iterator[Chunk]:
-        """The chunks, as they were added."""
+        """Yield the chunks as they were added."""
         stop = 0
         for chunk in self._chunks:
-            first, stop = stop, stop + len(chunk.presence_T)
+            first = stop
+            stop = stop + len(chunk.presence_T)
             yield chunk._replace(components={view: self._read(view, first, stop) for view in self._files})
 
     def scores(self) -> Iterator[TrackScores]:
-        """The scores of all time steps, section by section; they are those of the whole tracks."""
-        margin, period = self._classifier.margin, self._classifier.period
+        """Yield the scores section by section. Margins make them equal to those of whole tracks."""
+        margin = self._classifier.margin
+        period = self._classifier.period
         for track in self._classifier.tracks(self._chunks):
             for first in range(0, len(track.times_T), _SECTION):
-                begin, stop = max(0, first - margin) // period * period, first + _SECTION
+                begin = max(0, first - margin) // period * period
+                stop = first + _SECTION
                 scores = self._classifier.scores(self._filled(track.part(slice(begin, stop + margin))))
                 yield scores.part(slice(first - begin, stop - begin))
 
     def _filled(self, track: Track) -> Track:
-        """With components in the place of the numbers of frames."""
+        """Return the track with its frame numbers replaced by the components of these frames."""
         places_T = track.components[_NUMBERS][:, 0]
-        first, stop = int(places_T[0]), int(places_T[-1]) + 2
-        read = {view: between_rows(self._read(view, first, stop), places_T - first) for view in self._files}
-        return track._replace(components=read)
+        first = int(places_T[0])
+        stop = int(places_T[-1]) + 2
+        components = {
+            view: between_rows(self._read(view, first, stop), places_T - first) for view in self._files
+        }
+        return track._replace(components=components)
 
     def _read(self, view: str, first: int, stop: int) -> np.ndarray:
-        file, row = self._files[view], self._row_types[view]
-        file.seek(first * row.itemsize)
-        return np.frombuffer(file.read((stop - first) * row.itemsize), row)
+        """Read a view's components of the frames from ``first`` up to ``stop``."""
+        file = self._files[view]
+        row_type = self._row_types[view]
+        file.seek(first * row_type.itemsize)
+        return np.frombuffer(file.read((stop - first) * row_type.itemsize), row_type)

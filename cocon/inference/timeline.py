@@ -1,4 +1,7 @@
-"""From the class probabilities of overlapping windows to segments: what happens when."""
+"""Decodes a timeline from a clip classifier's probabilities for overlapping windows.
+
+Axes: F frames, W windows, C classes. ``edges`` are the F + 1 times between consecutive frames, in seconds.
+"""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -11,7 +14,7 @@ from cocon.inference.scores import Scores
 from cocon.inference.scores import Segment as Segment
 
 Classify = Callable[[int, int], np.ndarray]
-"""From a start and a stop among the windows to the probabilities (C,) of these windows' mean features."""
+"""A function that classifies the mean features of the windows [start, stop), and returns (C,)."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -19,10 +22,10 @@ class WindowScores(Scores):
     """The scores of a classifier of clips: a row per window.
 
     Attributes:
-        frames: begin and end of the frames, (F, 2), s.
+        frames: the starts and ends of the frames, (F, 2), in seconds.
         pooled: float32 (P - 1, T, C); ``pooled[n - 2, t]`` is for the mean features of ``n`` windows from
             ``t`` on, as far as there are so many.
-        threshold: the model's.
+        threshold: the model's default threshold.
     """
 
     kind = "windows"
@@ -32,7 +35,7 @@ class WindowScores(Scores):
     threshold: float
 
     def segments(self, threshold: float | None = None, min_duration: float | None = None) -> list[Segment]:
-        """See :func:`segments_of`."""
+        """Decode the segments with :func:`segments_of`. None stands for the model's own value."""
         by_count = [self.probabilities, *self.pooled]
         return segments_of(
             self.frames,
@@ -46,7 +49,7 @@ class WindowScores(Scores):
 
     @property
     def span(self) -> tuple[float, float]:
-        """Begin and end of the video, s; a stride may leave frames after the last window."""
+        """The start and the end of the video in seconds, including frames after the last window."""
         return float(self.frames[0, 0]), float(self.frames[-1, 1])
 
 
@@ -65,19 +68,21 @@ def segments_of(
     that was chosen on whole clips. So labels and scores come from several windows of one segment together.
 
     Args:
-        frames_F2: begin and end of the frames, s. No segment covers a gap between them.
-        windows_W2: begin and end of the windows, s.
-        classify: scores windows.
-        classes: the names of its columns.
-        threshold: frames whose likeliest class is less likely have none.
-        min_duration: shorter segments are divided between their neighbours, s; None: 0.6 windows, a
-            little more than a single one of them accounts for.
-        pooled: windows that are scored together, at most.
+        frames_F2: the starts and ends of the frames, in seconds. No segment covers a gap between them.
+        windows_W2: the starts and ends of the windows, in seconds.
+        classify: scores a run of windows.
+        classes: the class names, in the order of its scores.
+        threshold: a frame whose best score is lower gets no class.
+        min_duration: segments of fewer seconds are divided between their neighbours. The default is 0.6
+            windows, a little more than a single window accounts for.
+        pooled: the maximum number of windows that are scored together.
     """
     if min_duration is None:
         min_duration = 0.6 * float(np.median(np.diff(windows_W2)))
-    segments, centres_W = [], windows_W2.mean(1)
-    for run_F2 in np.split(frames_F2, np.flatnonzero(frames_F2[1:, 0] > frames_F2[:-1, 1]) + 1):
+    segments = []
+    centres_W = windows_W2.mean(1)
+    after_gaps = np.flatnonzero(frames_F2[1:, 0] > frames_F2[:-1, 1]) + 1
+    for run_F2 in np.split(frames_F2, after_gaps):
         edges = np.append(run_F2[:, 0], run_F2[-1, 1])
         windows = _windows_between(edges[0], edges[-1], windows_W2)
         cuts, _ = _without_short(edges, _scores(edges, centres_W, windows, classify, 1), min_duration)
@@ -85,18 +90,20 @@ def segments_of(
         for first, last in pairwise(cuts):
             part = edges[first : last + 1]
             parts.append(_scores(part, centres_W, _centred_in(part, centres_W, windows), classify, pooled))
+        # A last column that equals the threshold stands for "none of the classes".
         scores_FC = np.pad(np.concatenate(parts), ((0, 0), (0, 1)), constant_values=threshold)
         cuts, labels = _without_short(edges, scores_FC, min_duration)
         for (first, last), label in zip(pairwise(cuts), labels, strict=True):
-            means_C, known = scores_FC[first:last].mean(0), label < len(classes)
-            score = means_C[label] if known else 1 - means_C[:-1].max()
-            name = classes[label] if known else None
+            means_C = scores_FC[first:last].mean(0)
+            has_class = label < len(classes)
+            score = means_C[label] if has_class else 1 - means_C[:-1].max()
+            name = classes[label] if has_class else None
             segments.append(Segment(float(edges[first]), float(edges[last]), name, float(score)))
     return segments
 
 
 def _windows_between(start: float, end: float, windows_W2: np.ndarray) -> np.ndarray:
-    """The numbers of the windows between two gaps of a recording; at least one."""
+    """Return the indices of the windows between two gaps of a recording. There is at least one."""
     used_W = (windows_W2[:, 0] >= start) & (windows_W2[:, 1] <= end)
     if not used_W.any():  # less than a window between them
         used_W = (windows_W2[:, 0] <= end) & (windows_W2[:, 1] >= start)
@@ -105,7 +112,7 @@ def _windows_between(start: float, end: float, windows_W2: np.ndarray) -> np.nda
 
 
 def _centred_in(edges: np.ndarray, centres_W: np.ndarray, windows: np.ndarray) -> np.ndarray:
-    """Those of the windows whose centres lie among these frames; else the nearest one."""
+    """Return the windows whose centres lie within these frames, or else the nearest one."""
     distances = np.abs(centres_W[windows] - (edges[0] + edges[-1]) / 2)
     return np.asarray(windows[distances <= max((edges[-1] - edges[0]) / 2, distances.min())])
 
@@ -113,7 +120,7 @@ def _centred_in(edges: np.ndarray, centres_W: np.ndarray, windows: np.ndarray) -
 def _scores(
     edges: np.ndarray, centres_W: np.ndarray, windows: np.ndarray, classify: Classify, pooled: int
 ) -> np.ndarray:
-    """The probabilities of consecutive frames, (F, C), interpolated between the centres of ``windows``.
+    """Return the probabilities of consecutive frames, (F, C), interpolated between the windows' centres.
 
     Each window is scored together with its nearest neighbours among them, ``pooled`` in all.
     """
@@ -125,23 +132,28 @@ def _scores(
 
 
 def _without_short(edges: np.ndarray, scores_FC: np.ndarray, shortest: float) -> tuple[np.ndarray, list[int]]:
-    """The first frame of every segment and the end, and the segments' columns. The shortest goes first."""
+    """Join frames with the same best class into segments, and dissolve those that are too short.
+
+    Returns:
+        The first frame of every segment followed by F, and the class index of every segment.
+    """
     labels_F = scores_FC.argmax(1)
     cuts = np.concatenate([[0], np.flatnonzero(np.diff(labels_F)) + 1, [len(labels_F)]])
     labels: list[int] = labels_F[cuts[:-1]].tolist()
     while len(labels) > 1:
         durations = np.diff(edges[cuts])
-        if durations[at := int(durations.argmin())] >= shortest - 1e-6:
+        index = int(durations.argmin())
+        if durations[index] >= shortest - 1e-6:
             break
-        if at in (0, len(labels) - 1):
-            cuts = np.delete(cuts, max(at, 1))
-        elif labels[at - 1] == labels[at + 1]:
-            cuts = np.delete(cuts, [at, at + 1])
-            del labels[at + 1]
+        if index in (0, len(labels) - 1):
+            cuts = np.delete(cuts, max(index, 1))
+        elif labels[index - 1] == labels[index + 1]:
+            cuts = np.delete(cuts, [index, index + 1])
+            del labels[index + 1]
         else:  # the neighbours meet where their scores add up to most
-            part_FC = scores_FC[cuts[at] : cuts[at + 1]]
-            lead = np.cumsum(np.append(0, part_FC[:, labels[at - 1]] - part_FC[:, labels[at + 1]]))
-            cuts[at] += lead.argmax()
-            cuts = np.delete(cuts, at + 1)
-        del labels[at]
+            part_FC = scores_FC[cuts[index] : cuts[index + 1]]
+            lead = np.cumsum(np.append(0, part_FC[:, labels[index - 1]] - part_FC[:, labels[index + 1]]))
+            cuts[index] += lead.argmax()
+            cuts = np.delete(cuts, index + 1)
+        del labels[index]
     return cuts, labels

@@ -24,9 +24,13 @@ log = logging.getLogger(__name__)
 
 
 class TimelineMetrics(NamedTuple):
-    """The metrics of the model and of a baseline, and of how many recordings they are.
+    """The accuracy of a model's timelines, beside that of a constant baseline.
 
-    The baseline always says the most frequent class of these recordings; None is the background.
+    Attributes:
+        model: the metrics of the model.
+        baseline: the metrics of always predicting the most frequent class.
+        most_frequent: that class, or None for the background.
+        recordings: the number of annotated recordings.
     """
 
     model: Figures
@@ -35,7 +39,7 @@ class TimelineMetrics(NamedTuple):
     recordings: int
 
     def describe(self) -> str:
-        """The tables for the terminal."""
+        """Format the metrics as tables for the terminal."""
         events = counted(sum(row.events for row in self.model.classes), "event")
         recordings = counted(self.recordings, "recording")
         overview = figures_table(
@@ -55,36 +59,43 @@ def timeline_metrics(
     Args:
         annotated: events and background by resolved path, from
             :func:`~cocon.datasets.own.untrimmed.listing.annotated_time`.
-        results: with their segments.
-        classes: of the model, in the order of its scores.
+        results: the predictions, with their decoded segments.
+        classes: the model's classes, in the order of its scores.
     """
     unknown = sorted({row.label for rows in annotated.values() for row in rows} - {NONE, *classes})
     if unknown:
         log.warning("the model has no class %s: counted as missed", printable(", ".join(map(repr, unknown))))
-    labels, result_of = [*classes, *unknown], {str(result.path.resolve()): result for result in results}
-    scored = {name: result.over_time for name, result in result_of.items() if result.over_time}
+    labels = [*classes, *unknown]
+    results_by_path = {str(result.path.resolve()): result for result in results}
+    scored = {name: result.over_time for name, result in results_by_path.items() if result.over_time}
     truth = Annotated.of(
         [row._replace(recording=str(path)) for path, rows in annotated.items() for row in rows],
         {name: [Track(scores.times[:, 0], scores.span[1], {})] for name, scores in scored.items()},
         labels,
         folds=False,
     )
-    frames_N, spans = frames_in(truth.known_K2), defaultdict(list)
+
+    # Put the predicted scores and segments on the clock of the annotations.
+    frames_N = frames_in(truth.known_K2)
+    spans = defaultdict(list)
     scores_NC = np.zeros((len(frames_N), len(labels)))
     for name in truth.offsets.keys() & scored.keys():
         offset = truth.offsets[name]
         rows = slice(*np.searchsorted(frames_N, np.add(scored[name].span, offset)))
         scores_NC[rows, : len(classes)] = scored[name].at(frames_N[rows] - offset)
-        for segment in result_of[name].segments:
+        for segment in results_by_path[name].segments:
             spans[segment.label].append(np.add(segment[:2], offset))
-    found = [merged(np.array(spans[label])) for label in labels]
-    points = [are_points(t_E2 if len(t_E2) else f_F2) for t_E2, f_F2 in zip(truth.events, found, strict=True)]
+    predicted = [merged(np.array(spans[label])) for label in labels]
+
+    points = []
+    for true_E2, predicted_E2 in zip(truth.events, predicted, strict=True):
+        points.append(are_points(true_E2 if len(true_E2) else predicted_E2))
     truth = replace(truth, points=tuple(points))
-    frame = {str(path): frame_seconds([path]) for path in annotated}
-    number = most_frequent(truth)
+    frame_durations = {str(path): frame_seconds([path]) for path in annotated}
+    baseline_class = most_frequent(truth)
     return TimelineMetrics(
-        figures_of(truth, found, scores_NC, frame),
-        figures_of(truth, always(number, truth), np.zeros_like(scores_NC), frame),
-        None if number is None else labels[number],
+        figures_of(truth, predicted, scores_NC, frame_durations),
+        figures_of(truth, always(baseline_class, truth), np.zeros_like(scores_NC), frame_durations),
+        None if baseline_class is None else labels[baseline_class],
         len(annotated),
     )

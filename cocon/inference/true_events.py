@@ -20,14 +20,14 @@ def true_events(
     columns: Mapping[str, Any] | None = None,
     unmarked: str | None = None,
 ) -> dict[Path, list[Event]]:
-    """The events and the background of each annotated recording, by its resolved path.
+    """Return the events and the background of each annotated recording, by its resolved path.
 
     Args:
-        folder: of the recordings.
+        folder: the folder of the recordings.
         table: their annotations.
-        training: ``table`` of ``model.json``.
-        columns: in place of the training's.
-        unmarked: in place of the training's.
+        training: how the training table was read; the entry ``table`` of ``model.json``.
+        columns: overrides the column names of the training.
+        unmarked: overrides what time without an event means: auto, background or unknown.
 
     Raises:
         CoConError: an argument, the folder or the table has a fault.
@@ -39,11 +39,13 @@ def true_events(
     meaning = unmarked or training.get("unmarked", "auto")
     if columns or "columns" not in training:
         return annotated_time(folder, table, Columns().changed_by(columns), meaning)
-    trained, errors = Columns().changed_by(training["columns"]), list[DatasetError]()
-    # It may have other observers than the training's table, or come from another tool.
-    for tried in dict.fromkeys([trained, trained.changed_by({"observer": "", "reference": ""}), Columns()]):
+    training_columns = Columns().changed_by(training["columns"])
+    # The table may have other observers than the training's, or come from another tool.
+    without_observers = training_columns.changed_by({"observer": "", "reference": ""})
+    errors: list[DatasetError] = []
+    for candidate in dict.fromkeys([training_columns, without_observers, Columns()]):
         try:
-            events = annotated_time(folder, table, tried, meaning)
+            events = annotated_time(folder, table, candidate, meaning)
         except DatasetError as error:
             errors.append(error)
             continue

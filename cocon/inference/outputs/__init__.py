@@ -1,1 +1,1 @@
-"""What a model says about videos, and the files that hold it."""
+"""The predictions of a model, and the files that they are written to."""

@@ -1,4 +1,4 @@
-"""What a model says about one video."""
+"""The prediction of a model for one video."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -15,12 +15,12 @@ class Result:
 
     Attributes:
         video: its id: the path as it was given, with the range if it is one.
-        path: of its file, absolute.
+        path: the absolute path of its file.
         reason: what is wrong with it; empty if nothing is. A damaged video may still have an answer.
         scores: the probability of each class for the whole video; empty in a timeline.
-        over_time: of a timeline: ``times`` (T, 2) in seconds, ``probabilities`` (T, C) and ``classes``.
-        segments: of a timeline, ordered by start.
-        cells: of its row in a table of videos, by column: animal, treatment and the like.
+        over_time: a timeline's ``times`` (T, 2) in seconds, ``probabilities`` (T, C) and ``classes``.
+        segments: a timeline's segments, ordered by start.
+        cells: the further columns of its row in a table of videos, such as animal or treatment.
         signals: its files of tracks and sensors, by the name of their view.
     """
 
@@ -45,17 +45,18 @@ class Result:
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """All that speaks against the answer: the ``reason``, and what the model noticed along a timeline."""
-        return tuple(filter(None, [self.reason, *(self.over_time.warnings if self.over_time else ())]))
+        """The reasons to doubt the prediction: ``reason``, and the warnings of the timeline."""
+        timeline_warnings = self.over_time.warnings if self.over_time else ()
+        return tuple(warning for warning in (self.reason, *timeline_warnings) if warning)
 
     def decoded(self, threshold: float | None = None, min_duration: float | None = None) -> Self:
-        """With the segments of its scores over time, if it has such scores."""
+        """Return a copy with segments decoded from ``over_time``; None means the model's own value."""
         if self.over_time is None:
             return self
         return replace(self, segments=self.over_time.segments(threshold, min_duration))
 
     def renamed(self, labels: Mapping[str, Any]) -> Self:
-        """With other labels for the names of its classes; call it before :meth:`decoded`."""
+        """Return a copy whose class names are mapped through ``labels``. Call it before :meth:`decoded`."""
         over_time = self.over_time
         if over_time is not None:
             over_time = replace(over_time, classes=tuple(labels[name] for name in over_time.classes))

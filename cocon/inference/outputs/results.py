@@ -1,4 +1,4 @@
-"""The answer of a model, the same in Python and in the shell: a result per video, and its files."""
+"""The predictions for several videos, with the tables and files that Python and the command line share."""
 
 import logging
 import os
@@ -20,12 +20,13 @@ from cocon.video import Footage
 
 log = logging.getLogger(__name__)
 
+#: The suffix of a file that keeps all scores.
 KEPT = ".npz"
-#: what holds the timeline of a single video, by suffix
-_OF_ONE_TIMELINE = {".vtt": write_subtitles, ".html": write_page, ".eaf": write_elan}
+#: The writers of the formats that hold the timeline of a single video, by suffix.
+_SINGLE_VIDEO_WRITERS = {".vtt": write_subtitles, ".html": write_page, ".eaf": write_elan}
 _LABEL_STUDIO = ".json"
-#: what people correct, and train on
-_CORRECTED = (".csv", ".vtt", ".eaf", _LABEL_STUDIO)
+#: People correct files of these formats and train on them, so their edits must not be overwritten.
+_EDITABLE_SUFFIXES = (".csv", ".vtt", ".eaf", _LABEL_STUDIO)
 
 
 class Results(Sequence[Result]):
@@ -36,11 +37,12 @@ class Results(Sequence[Result]):
     """
 
     def __init__(self, results: Iterable[Result], timeline: bool) -> None:
-        self._results, self.timeline = list(results), timeline
+        self._results = list(results)
+        self.timeline = timeline
 
     @classmethod
     def load(cls, path: str | os.PathLike[str]) -> Self:
-        """The results that :meth:`save` kept in an ``.npz`` file; timelines have the model's threshold.
+        """Load results that :meth:`save` wrote to an ``.npz`` file, decoded with the model's threshold.
 
         Raises:
             DatasetError: the file is missing, damaged or something else.
@@ -64,7 +66,9 @@ class Results(Sequence[Result]):
         return as_text(self.rows())
 
     def decode(self, threshold: float | None = None, min_duration: float | None = None) -> Self:
-        """The timelines for another threshold or minimum duration (s), from the scores; None: the model's.
+        """Decode the timelines again with another threshold or minimum duration in seconds.
+
+        None stands for the model's own value.
 
         Raises:
             ConfigError: these are no timelines, or a value is out of range.
@@ -74,21 +78,26 @@ class Results(Sequence[Result]):
         return type(self)([result.decoded(threshold, min_duration) for result in self], self.timeline)
 
     def rows(self, top_k: int = 1) -> list[Row]:
-        """The rows of the CSV, for ``pandas.DataFrame``: one per segment, or the ``top_k`` best per video.
+        """Return rows for ``pandas.DataFrame``: one per segment, or the ``top_k`` classes per video.
 
         A video that cannot be read has one row, with its reason and None for the rest.
         """
         if top_k < 1 or (self.timeline and top_k > 1):
             raise ConfigError("top_k must be at least 1, and is no option of a timeline")
-        columns = ["video", *["start", "end"] * self.timeline, "label", "score", "reason"]
-        return [
-            dict.fromkeys(columns) | {"video": result.video, "reason": result.reason} | row
-            for result in self
-            for row in _rows_of(result, top_k) or [{}]
-        ]
+        time_columns = ["start", "end"] if self.timeline else []
+        columns = ["video", *time_columns, "label", "score", "reason"]
+        rows = []
+        for result in self:
+            base_row = dict.fromkeys(columns) | {"video": result.video, "reason": result.reason}
+            predictions = _prediction_rows(result, top_k)
+            if predictions:
+                rows += [base_row | prediction for prediction in predictions]
+            else:
+                rows.append(base_row)
+        return rows
 
     def summary(self, bin_duration: float | None = None) -> list[Row]:
-        """A row per timeline and class, for ``pandas.DataFrame``. Times are seconds.
+        """Return a row per timeline and class, for ``pandas.DataFrame``. Times are in seconds.
 
         It has the ``count``, ``total_duration`` and ``mean_duration`` of the segments; the ``latency`` from
         the beginning of the video to the first; the ``observed_duration`` without pauses and unreadable
@@ -123,16 +132,18 @@ class Results(Sequence[Result]):
             self._write(path, top_k)
 
     def _write(self, path: Path, top_k: int) -> None:
-        if (suffix := path.suffix.lower()) == ".csv":
+        suffix = path.suffix.lower()
+        usable = [result for result in self if result.usable]
+        if suffix == ".csv":
             write_table(path, self.rows(top_k))
         elif suffix == KEPT:
             write_scores(path, self, self.timeline)
-        elif not (usable := [result for result in self if result.usable]):
+        elif not usable:
             raise DatasetError(f"{self[0].video} cannot be read: {self[0].reason}")
         elif suffix == _LABEL_STUDIO:
             write_label_studio(path, usable)
         else:
-            _OF_ONE_TIMELINE[suffix](path, self[0])
+            _SINGLE_VIDEO_WRITERS[suffix](path, self[0])
 
     def save_summary(self, path: str | os.PathLike[str], bin_duration: float | None = None) -> None:
         """Write :meth:`summary` as CSV; a file that somebody has edited is kept as ``NAME.old.csv``."""
@@ -147,49 +158,68 @@ class Results(Sequence[Result]):
 
 
 def check_format(path: Path, timeline: bool, videos: Sequence[Video | Result] | None = None) -> None:
-    """Raise CoConError unless a file of this name can hold the results of these videos, and may."""
+    """Raise CoConError if results cannot be saved to a file, or would overwrite somebody's corrections.
+
+    Args:
+        path: the output file, whose suffix chooses the format.
+        timeline: whether the results are timelines.
+        videos: the videos or their results, if they are known yet.
+    """
     suffix = path.suffix.lower()
-    of_timelines = [*_OF_ONE_TIMELINE, _LABEL_STUDIO]
-    if suffix not in (".csv", KEPT, *of_timelines * timeline):
-        hint = f"use .csv or {KEPT}; for a timeline also {', '.join(of_timelines)}"
+    timeline_suffixes = [*_SINGLE_VIDEO_WRITERS, _LABEL_STUDIO]
+    is_known = suffix in (".csv", KEPT) or (timeline and suffix in timeline_suffixes)
+    if not is_known:
+        hint = f"use .csv or {KEPT}; for a timeline also {', '.join(timeline_suffixes)}"
         raise ConfigError(f"{path}: unknown format", hint)
-    if suffix in _OF_ONE_TIMELINE and videos is not None and len(videos) != 1:
+    if suffix in _SINGLE_VIDEO_WRITERS and videos is not None and len(videos) != 1:
         raise ConfigError(f"{path} holds one video, not {len(videos)}", "write a .csv, or name one video")
-    for video in videos if videos and suffix in (".vtt", ".eaf", _LABEL_STUDIO) else ():
-        footage = Footage.of(video.path)
-        is_signal = any(file.path.absolute() == video.path.absolute() for file in video.signals.values())
-        if is_signal and suffix == _LABEL_STUDIO:
-            raise ConfigError(f"{path} is for Label Studio, which needs videos", "write .csv or .html")
-        if len(footage.files) > 1:
-            raise ConfigError(f"{path} cannot hold a recording of several files", "write .csv or .html")
-        if footage.region and suffix == _LABEL_STUDIO:
-            raise ConfigError(f"{path} cannot hold a region of a video", "write .csv, .eaf or .html")
-    if timeline and suffix in _CORRECTED:
+    if videos and suffix in (".vtt", ".eaf", _LABEL_STUDIO):
+        for video in videos:
+            _check_annotation_format(path, video)
+    if timeline and suffix in _EDITABLE_SUFFIXES:
         refuse_corrected(path)
+
+
+def _check_annotation_format(path: Path, video: Video | Result) -> None:
+    """Raise ConfigError if the tool that opens ``path`` could not play this recording."""
+    is_label_studio = path.suffix.lower() == _LABEL_STUDIO
+    footage = Footage.of(video.path)
+    is_signal = any(file.path.absolute() == video.path.absolute() for file in video.signals.values())
+    if is_signal and is_label_studio:
+        raise ConfigError(f"{path} is for Label Studio, which needs videos", "write .csv or .html")
+    if len(footage.files) > 1:
+        raise ConfigError(f"{path} cannot hold a recording of several files", "write .csv or .html")
+    if footage.region and is_label_studio:
+        raise ConfigError(f"{path} cannot hold a region of a video", "write .csv, .eaf or .html")
 
 
 def log_warnings(results: Iterable[Result]) -> None:
     """Log the warnings of the videos that have an answer."""
     for result in results:
-        for warning in result.warnings if result.usable else ():
-            log.warning("%s", printable(f"{result.video}: {warning}"))
+        if result.usable:
+            for warning in result.warnings:
+                log.warning("%s", printable(f"{result.video}: {warning}"))
 
 
 def as_text(rows: Sequence[Row]) -> str:
-    """A table for the terminal; the column of reasons is left out if there is none."""
-    table = list(map(_cells, rows))
-    columns = [name for row in table[:1] for name in row if name != "reason" or any(r[name] for r in table)]
+    """Format rows as a table for the terminal, without the column ``reason`` if that is empty."""
+    table = list(map(_format_cells, rows))
+    columns = list(table[0]) if table else []
+    if "reason" in columns and not any(row["reason"] for row in table):
+        columns.remove("reason")
     lines = [columns, *([printable(row[name]) for name in columns] for row in table)]
     return aligned(lines, left=len(columns))
 
 
 def write_table(path: Path, rows: Sequence[Row], columns: Sequence[str] = ()) -> None:
     """Write CSV that spreadsheets read; ``columns`` are needed only if there may be no row."""
-    write_csv(path, map(_cells, rows), list(columns or rows[0]))
+    write_csv(path, map(_format_cells, rows), list(columns or rows[0]))
     prepare_for_spreadsheets(path)
 
 
-def _cells(row: Row) -> dict[str, str]:
+def _format_cells(row: Row) -> dict[str, str]:
+    """Convert the values of a row to text. A label of None that has a score is the background."""
+
     def cell(column: str, value: Any) -> str:
         if value is None:
             return NONE if column == "label" and row.get("score") is not None else ""
@@ -200,8 +230,9 @@ def _cells(row: Row) -> dict[str, str]:
     return {column: cell(column, value) for column, value in row.items()}
 
 
-def _rows_of(result: Result, top_k: int) -> list[Row]:
+def _prediction_rows(result: Result, top_k: int) -> list[Row]:
+    """Return a row for each segment of a timeline, or for each of a whole video's likeliest classes."""
     best = sorted(result.scores.items(), key=lambda item: -item[1])[:top_k]
-    return [segment._asdict() for segment in result.segments] + [
-        {"label": label, "score": score} for label, score in best
-    ]
+    segment_rows = [segment._asdict() for segment in result.segments]
+    class_rows = [{"label": label, "score": score} for label, score in best]
+    return segment_rows + class_rows

@@ -25,13 +25,13 @@ log = logging.getLogger(__name__)
 def resumed(
     videos: Sequence[Video], compute: Callable[[Sequence[Video]], Iterable[Result]], output: Path, job: Any
 ) -> Iterator[list[Result]]:
-    """The result of every video.
+    """Provide the result of every video, computing only those that an earlier run has not finished.
 
     The journal ``.<output>.partial`` is removed when the block succeeds. If some videos were unreadable or
     damaged, it keeps the others, so that the same command computes only those again.
 
     Args:
-        videos: all of them.
+        videos: the videos whose results are wanted.
         compute: yields the result of each of the videos that it is given, in order.
         output: the file that the block writes.
         job: JSON-like; all that the scores depend on besides the video.
@@ -56,14 +56,15 @@ def resumed(
             journal.unlink()
     # The table's own columns may have been edited since.
     yield [replace(done[keys[video.id]], cells=video.cells, signals=video.signals) for video in videos]
-    whole = [key for key in keys.values() if not done[key].reason]
-    if 0 < len(whole) < len(videos):
-        write_text(journal, "".join(_line(key, done[key]) for key in whole))
+    undamaged = [key for key in keys.values() if not done[key].reason]
+    if 0 < len(undamaged) < len(videos):
+        write_text(journal, "".join(_line(key, done[key]) for key in undamaged))
     else:
         journal.unlink(missing_ok=True)
 
 
 def _key(video: Video, job: Any) -> str:
+    """Return a fingerprint of everything that a video's result depends on."""
     signals = (
         [name, file.path.absolute(), file.rate, FileState.of(file.path)]
         for name, file in video.signals.items()
@@ -72,14 +73,17 @@ def _key(video: Video, job: Any) -> str:
 
 
 def _line(key: str, result: Result) -> str:
-    """The line break comes first: the line before may have been cut short."""
+    """Encode a journal entry. It starts with a line break, because the previous one may be cut short."""
     memory = io.BytesIO()
     np.savez_compressed(memory, allow_pickle=False, **to_arrays([result], result.over_time is not None))
     return f"\n{key} {base64.b64encode(memory.getvalue()).decode()}"
 
 
 def _entries(journal: Path) -> Iterator[tuple[str, Result]]:
-    for line in journal.read_bytes().splitlines() if journal.is_file() else []:
+    """Yield the keys and results in a journal, skipping damaged lines."""
+    if not journal.is_file():
+        return
+    for line in journal.read_bytes().splitlines():
         with contextlib.suppress(ValueError, KeyError, EOFError, BadZipFile):
             key, content = line.split()
             [result], _ = from_arrays(np.load(io.BytesIO(base64.b64decode(content))))

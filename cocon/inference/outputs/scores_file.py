@@ -16,46 +16,63 @@ from cocon.inference.outputs.result import Result
 from cocon.inference.scores import Scores
 from cocon.inference.timeline import WindowScores
 
-FORMAT, VERSION = "cocon-scores", 1
+FORMAT = "cocon-scores"
+VERSION = 1
 _KINDS: dict[str, type[Scores]] = {WindowScores.kind: WindowScores, StepScores.kind: StepScores}
 
 
 def write_scores(path: Path, results: Sequence[Result], timeline: bool) -> None:
-    """Write all of the results but their segments."""
+    """Write the results atomically, without their segments. ``timeline`` says whether they are timelines."""
     with atomic_path(path) as temporary, temporary.open("wb") as file:
         np.savez_compressed(file, allow_pickle=False, **to_arrays(results, timeline))
 
 
 def read_scores(path: Path) -> tuple[list[Result], bool]:
-    """The results, without segments, and whether they are timelines; raises DatasetError."""
+    """Return the stored results, without segments, and whether they are timelines.
+
+    Raises:
+        DatasetError: the file is missing or damaged.
+    """
     hint = "write one with `cocon predict ... --output scores.npz`"
     with reading(path, "file of scores", DatasetError, missing=hint, damaged=hint):
         results, timeline = from_arrays(read_npz(path))
         for result in results:
-            result.decoded()  # arrays that do not fit together fail here, and get a sentence
+            result.decoded()  # so that inconsistent arrays are reported as a damaged file
     return results, timeline
 
 
 def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray]:
-    """``results`` is JSON; the arrays of the n-th video are ``n.times``, ``n.probabilities`` and so on."""
+    """Convert results into named arrays.
+
+    The array ``results`` holds a JSON document. The arrays of the n-th video are ``n.times``,
+    ``n.probabilities`` and so on.
+    """
     arrays: dict[str, np.ndarray] = {}
     videos = []
     for number, result in enumerate(results):
         video: dict[str, Any] = {"video": result.video, "path": str(result.path), "reason": result.reason}
         video["scores"] = list(result.scores.items())  # as keys, labels would lose their type
         video["cells"] = dict(result.cells)
-        if (scores := result.over_time) is not None:
-            values = {field.name: getattr(scores, field.name) for field in fields(scores)}
-            large = {name: value for name, value in values.items() if isinstance(value, np.ndarray)}
-            arrays |= {f"{number}.{name}": value for name, value in large.items()}
-            video |= {"kind": scores.kind, "fields": {k: v for k, v in values.items() if k not in large}}
+        if result.over_time is not None:
+            video["kind"] = result.over_time.kind
+            video["fields"] = {}
+            for field in fields(result.over_time):
+                value = getattr(result.over_time, field.name)
+                if isinstance(value, np.ndarray):
+                    arrays[f"{number}.{field.name}"] = value
+                else:
+                    video["fields"][field.name] = value
         videos.append(video)
     document = {"format": FORMAT, "version": VERSION, "timeline": timeline, "videos": videos}
     return arrays | {"results": np.array(json.dumps(document, default=str))}
 
 
 def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
-    """The inverse of :func:`to_arrays`; for use within :func:`~cocon.files.checked.reading`."""
+    """Restore the arguments of :func:`to_arrays`.
+
+    Damaged arrays raise errors such as KeyError, which :func:`~cocon.files.checked.reading` explains to the
+    user.
+    """
     document = parse_object(str(arrays["results"]))
     if (document["format"], document["version"]) != (FORMAT, VERSION):
         raise ValueError("it is of another kind, or of a later release")
@@ -71,6 +88,7 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
             names = [field.name for field in fields(kind) if f"{number}.{field.name}" in arrays]
             over_time = kind(**values | {name: arrays[f"{number}.{name}"] for name in names})
         scores = {label: float(score) for label, score in video["scores"]}
-        path, cells = Path(video["path"]), dict(video.get("cells", {}))
+        path = Path(video["path"])
+        cells = dict(video.get("cells", {}))
         results.append(Result(video["video"], path, video["reason"], scores, over_time, cells=cells))
     return results, bool(document["timeline"])

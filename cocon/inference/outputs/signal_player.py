@@ -1,4 +1,4 @@
-"""The tracks and channels that the page of a timeline plays, with the video or in its place."""
+"""Packs tracks and sensor channels for the HTML page of a timeline, which plays them like a video."""
 
 import base64
 import contextlib
@@ -14,14 +14,20 @@ from cocon.signals.sketch import BACKGROUND, Sketch
 from cocon.text.terminal import printable
 from cocon.video import Footage, Region, VideoError
 
-#: of a signal in a page, at most: 5 MB. Beyond them, samples are left out evenly.
+#: A page holds at most this many numbers of a signal, 5 MB. Longer signals are subsampled evenly.
 _NUMBERS = 2_000_000
-#: the stored number of a missing value; the others span the picture
+#: Values are scaled to 16-bit integers that span the picture. This one marks a missing value.
 _MISSING = 0xFFFF
 
 
 def played(result: Result, begin: float, end: float) -> list[dict[str, Any]]:
-    """What ``assets/signal_player.js`` needs to draw each observed view between two times, s."""
+    """Return the data from which ``assets/signal_player.js`` draws each of a recording's signals.
+
+    Args:
+        result: names the files of the signals. Those that cannot be read any more are left out.
+        begin: the start of the time to show, in seconds.
+        end: its end, in seconds.
+    """
     views = []
     for name, file in result.signals.items():
         with contextlib.suppress(DatasetError, VideoError):  # kept scores outlive their files
@@ -30,13 +36,14 @@ def played(result: Result, begin: float, end: float) -> list[dict[str, Any]]:
 
 
 def _drawing(signal: Signal, region: Region | None, begin: float, end: float) -> dict[str, Any]:
+    """Return the style and the packed samples of one signal between two times."""
     sketch = Sketch(signal)
     rows = sketch.rows(begin, end)
-    kept = slice(
-        rows.start, rows.stop, math.ceil(len(rows) * (sketch.values_NPD[0].size + 2) / _NUMBERS) or 1
-    )
+    number_count = len(rows) * (sketch.values_NPD[0].size + 2)  # a timestamp takes the room of two values
+    stride = max(1, math.ceil(number_count / _NUMBERS))
+    kept = slice(rows.start, rows.stop, stride)
     corner, size = sketch.box(4 / 3) if sketch.is_keypoints else (np.zeros(1), np.ones(1))
-    shares_NPD = ((sketch.values_NPD[kept] - corner) / size).clip(0, 1)
+    scaled_NPD = ((sketch.values_NPD[kept] - corner) / size).clip(0, 1)
     if region and sketch.is_keypoints:
         corner = corner + sketch.origin(region)
     return {
@@ -47,9 +54,10 @@ def _drawing(signal: Signal, region: Region | None, begin: float, end: float) ->
         "dimensions": signal.values_NPD.shape[2],
         "box": [*corner.tolist(), *size.tolist()],
         "milliseconds": _packed((sketch.times_N[kept] - begin) * 1000, "<u4"),
-        "values": _packed(np.nan_to_num(shares_NPD * (_MISSING - 1), nan=_MISSING), "<u2"),
+        "values": _packed(np.nan_to_num(scaled_NPD * (_MISSING - 1), nan=_MISSING), "<u2"),
     }
 
 
-def _packed(numbers: np.ndarray, kind: str) -> str:
-    return base64.b64encode(numbers.round().astype(kind).tobytes()).decode()
+def _packed(numbers: np.ndarray, dtype: str) -> str:
+    """Round numbers to an integer type, and encode their bytes in base64."""
+    return base64.b64encode(numbers.round().astype(dtype).tobytes()).decode()

@@ -1,4 +1,4 @@
-"""Timelines as subtitles (WebVTT), as a page that plays the video, and for ELAN and Label Studio."""
+"""Writes timelines as WebVTT subtitles, as an HTML page with the video, and for ELAN and Label Studio."""
 
 import contextlib
 import logging
@@ -18,7 +18,7 @@ from cocon.video import Footage, VideoError, browser_offset, duration, file_star
 
 log = logging.getLogger(__name__)
 
-#: s; less time without scores is the rounding of frames
+#: A gap of up to this many seconds without scores comes from rounding to frames, and is ignored.
 _UNSEEN = 1.0
 
 
@@ -26,7 +26,7 @@ def write_subtitles(path: Path, result: Result) -> None:
     """Write WebVTT with a cue for every segment that has a class; players stack those that overlap."""
     from cocon.annotations import subtitles
 
-    subtitles.write_subtitles(path, result.path, _to_correct([result]), result.warnings)
+    subtitles.write_subtitles(path, result.path, _annotation_segments([result]), result.warnings)
 
 
 def write_page(path: Path, result: Result) -> None:
@@ -39,7 +39,9 @@ def write_page(path: Path, result: Result) -> None:
     from cocon.annotations import subtitles
 
     assert result.over_time is not None
-    footage, segments, (begin, end) = Footage.of(result.path), result.segments, result.over_time.span
+    footage = Footage.of(result.path)
+    segments = result.segments
+    (begin, end) = result.over_time.span
     labels = sorted({segment.label for segment in segments}, key=lambda label: (label is None, label))
     lanes = [
         {
@@ -56,7 +58,7 @@ def write_page(path: Path, result: Result) -> None:
         .get_template("timeline.html.jinja")
         .render(
             name=printable(result.path.name if footage.is_file else result.video),
-            parts=_parts(footage, path.parent) if has_video else [{"start": 0, "offset": 0}],
+            parts=_video_sources(footage, path.parent) if has_video else [{"start": 0, "offset": 0}],
             has_video=has_video,
             signals=played(result, begin, end),
             region=footage.region,
@@ -71,42 +73,43 @@ def write_page(path: Path, result: Result) -> None:
     write_text(path, page)
 
 
-def _parts(footage: Footage, folder: Path) -> list[dict[str, object]]:
-    """For each file its address from a folder, its start, and what a browser adds to the timeline's times."""
+def _video_sources(footage: Footage, folder: Path) -> list[dict[str, object]]:
+    """Return each file's URL relative to ``folder``, its start, and the offset of the browser's clock."""
     starts: Sequence[float] = [0.0]
     with contextlib.suppress(VideoError):  # kept scores outlive their video
         starts = file_starts(footage.path)
-    return [
-        {
-            "source": f"./{quote(os.fsencode(relative))}",
-            "start": start,
-            "offset": browser_offset(file) - start,
-        }
-        for file, start in zip(footage.files, starts, strict=False)
-        for relative in [os.path.relpath(file.parent.resolve() / file.name, folder.resolve())]
-    ]
+    sources: list[dict[str, object]] = []
+    for file, start in zip(footage.files, starts, strict=False):
+        relative = os.path.relpath(file.parent.resolve() / file.name, folder.resolve())
+        url = f"./{quote(os.fsencode(relative))}"
+        sources.append({"source": url, "start": start, "offset": browser_offset(file) - start})
+    return sources
 
 
 def write_elan(path: Path, result: Result) -> None:
-    """Write a tier per class, for correcting the timeline and training on it."""
+    """Write an ELAN file with a tier per class, in which the timeline can be corrected for training."""
     from cocon.annotations import elan
 
     (file,), region = Footage.of(result.path)
     subject = result.video if region else ""
-    elan.write_elan(path, file, _to_correct([result]), _classes(result), result.warnings, subject)
+    elan.write_elan(path, file, _annotation_segments([result]), _classes(result), result.warnings, subject)
 
 
 def write_label_studio(path: Path, results: Sequence[Result]) -> None:
-    """Write a task per file, and beside it the labeling configuration."""
+    """Write a Label Studio task per video file, and beside them the labeling configuration."""
     from cocon.annotations import label_studio_writer
     from cocon.annotations.label_studio import configuration_of
 
     by_file: dict[Path, list[Result]] = {}
     for result in results:
         by_file.setdefault(result.path, []).append(result)
-    timelines = {video: _to_correct(of_file) for video, of_file in by_file.items()}
-    warnings = {video: [w for result in own for w in result.warnings] for video, own in by_file.items()}
-    with replacing(configuration := configuration_of(path)):
+    timelines = {}
+    warnings = {}
+    for video, file_results in by_file.items():
+        timelines[video] = _annotation_segments(file_results)
+        warnings[video] = [warning for result in file_results for warning in result.warnings]
+    configuration = configuration_of(path)
+    with replacing(configuration):
         label_studio_writer.write_label_studio(path, timelines, _classes(results[0]), warnings)
     log.info("wrote %s, the labeling configuration", configuration)
     log.info(
@@ -120,21 +123,32 @@ def _classes(result: Result) -> list[str]:
     return list(map(str, result.over_time.classes if result.over_time else ()))
 
 
-def _to_correct(results: Sequence[Result]) -> list[Segment]:
-    """The segments of ranges of one file. Time without scores gets the empty label: it is no background."""
-    segments = [
-        s._replace(label=None if s.label is None else str(s.label)) for r in results for s in r.segments
-    ]
-    scored = sorted(span for r in results if r.over_time for span in r.over_time.times.tolist())
-    seen, end = 0.0, 0.0
+def _annotation_segments(results: Sequence[Result]) -> list[Segment]:
+    """Return the segments of all results for one file, sorted and with text labels.
+
+    Time without scores gets a segment with an empty label, so that it is not taken for background.
+    """
+    segments = []
+    scored_spans = []
+    for result in results:
+        for segment in result.segments:
+            label = None if segment.label is None else str(segment.label)
+            segments.append(segment._replace(label=label))
+        if result.over_time:
+            scored_spans += result.over_time.times.tolist()
+
+    covered_until = 0.0
+    end = 0.0
     with contextlib.suppress(VideoError):  # kept scores outlive their video
-        seen, end = picture_start(results[0].path), duration(results[0].path)
-    for start, stop in [*scored, (end, end)]:
-        segments += [Segment(seen, start, "", 0.0)] * (start - seen > _UNSEEN)
-        seen = max(seen, stop)
+        covered_until = picture_start(results[0].path)
+        end = duration(results[0].path)
+    for start, stop in [*sorted(scored_spans), (end, end)]:
+        if start - covered_until > _UNSEEN:
+            segments.append(Segment(covered_until, start, "", 0.0))
+        covered_until = max(covered_until, stop)
     return sorted(segments, key=lambda segment: segment.start)
 
 
 def clock(seconds: float) -> str:
-    """``mm:ss.t``, with the hours from the first on."""
+    """Format seconds as ``mm:ss.t``, or as ``hh:mm:ss.t`` from one hour on."""
     return timestamp(seconds).removeprefix("00:")[:-2]

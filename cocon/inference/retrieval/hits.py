@@ -1,4 +1,4 @@
-"""The results of a search: a table, or a page of thumbnails."""
+"""Saves the results of a search as a table, or as a page of thumbnails."""
 
 import base64
 import contextlib
@@ -20,14 +20,14 @@ from cocon.text.terminal import printable
 from cocon.video import Span, VideoError, open_video
 from cocon.video.source import for_browser
 
-#: px of a thumbnail's longer side
+#: The longer side of a thumbnail, in pixels.
 _SIDE = 200
-#: where in a result its thumbnails are
+#: The thumbnails of a hit are taken at these fractions of its duration.
 _PLACES = (1 / 6, 1 / 2, 5 / 6)
 
 
 class Hits(list[Hit]):
-    """The results of a search, best first: ``video``, ``start`` and ``end`` (s), ``score``."""
+    """The hits of a search, best first. Each has ``video``, ``start``, ``end`` (seconds) and ``score``."""
 
     def __init__(self, hits: Iterable[Hit], query: str) -> None:
         super().__init__(hits)
@@ -35,7 +35,8 @@ class Hits(list[Hit]):
 
     def save(self, path: str | os.PathLike[str]) -> None:
         """Write what ``cocon search --output`` writes: ``.csv``, or ``.html`` for a page of thumbnails."""
-        check_format(path := Path(path))
+        path = Path(path)
+        check_format(path)
         with replacing(path):
             if path.suffix.lower() == ".html":
                 write_page(path, self.query, self)
@@ -50,27 +51,35 @@ def check_format(path: Path) -> None:
 
 
 def write_page(path: Path, query: str, hits: Sequence[Hit]) -> None:
-    """Write a page that holds its pictures; a result links to its range of the video by a relative path."""
+    """Write an HTML page with embedded thumbnails.
+
+    Args:
+        path: the page. Each hit links to its range of the video by a path relative to it.
+        query: what was searched for.
+        hits: the results, best first.
+    """
     from jinja2 import Environment
 
-    results = [
-        {
-            "name": printable(hit.video),
-            "link": quote(os.fsencode(os.path.relpath(os.path.realpath(file), path.parent.resolve()))),
-            "offset": offset,
-            "pictures": _thumbnails(hit),
-            **hit._asdict(),
-        }
-        for hit in hits
-        for file, offset in [for_browser(Path(hit.video), hit.start)]
-    ]
+    results = []
+    for hit in hits:
+        file, offset = for_browser(Path(hit.video), hit.start)
+        relative = os.path.relpath(os.path.realpath(file), path.parent.resolve())
+        results.append(
+            {
+                "name": printable(hit.video),
+                "link": quote(os.fsencode(relative)),
+                "offset": offset,
+                "pictures": _thumbnails(hit),
+                **hit._asdict(),
+            }
+        )
     template = files(__package__).joinpath("assets", "search.html.jinja").read_text(encoding="utf-8")
     page = Environment(autoescape=True, trim_blocks=True).from_string(template)
     write_text(path, page.render(query=printable(query), results=results, clock=clock))
 
 
 def _thumbnails(hit: Hit) -> list[str]:
-    """JPEG in base64; none if the video is gone."""
+    """Return a hit's thumbnails as base64-encoded JPEG, or none if the video cannot be read."""
     pictures = []
     for place in _PLACES:
         span = Span(hit.start + place * (hit.end - hit.start), hit.end)
@@ -80,7 +89,6 @@ def _thumbnails(hit: Hit) -> list[str]:
             scale = _SIDE / max(frame_HWC.shape[:2])
             size = [max(1, round(side * scale)) for side in frame_HWC.shape[1::-1]]
             small_HWC = cv2.resize(frame_HWC, size, interpolation=cv2.INTER_AREA)
-            pictures.append(
-                base64.b64encode(cv2.imencode(".jpg", small_HWC[..., ::-1])[1].tobytes()).decode()
-            )
+            _, jpeg = cv2.imencode(".jpg", small_HWC[..., ::-1])
+            pictures.append(base64.b64encode(jpeg.tobytes()).decode())
     return pictures

@@ -1,4 +1,4 @@
-"""Ranks the rows of a file of ``cocon embed``."""
+"""Searches the embeddings in a file that ``cocon embed`` has written."""
 
 import contextlib
 import json
@@ -33,7 +33,8 @@ class _File:
     Attributes:
         path: where it is.
         index: its rows.
-        views: ``width`` and ``sha256``; ``model`` of a published one, ``share`` of a view of a model.
+        views: each view's ``width`` and ``sha256``. A pretrained view also has its ``model``, and a view of a
+            saved model its weight, ``share``.
         model: the folder of the model that made it, if one did.
         paths: the videos' files when it was made, absolute, by id; empty if the file lacks them.
     """
@@ -46,28 +47,35 @@ class _File:
 
     @property
     def published(self) -> dict[str, str]:
+        """The sources of the pretrained models, by view."""
         return {name: view["model"] for name, view in self.views.items() if view.get("model")}
 
     def file_of(self, video: str) -> str:
-        """The path of a video from the working folder; an id that is no path stays."""
-        name = video.rpartition("@")[0]
-        name = name if names_video(name) and not names_video(video) else video
-        known, beside = self.paths.get(video, ""), self.path.parent / name
-        if os.path.exists(known) and os.path.basename(known) == Path(name).name:
-            return name if os.path.abspath(name) == known else shown(Path(known))
-        return shown(beside) if not os.path.exists(name) and beside.exists() else name
+        """Return the path to show for a video id. An id that is not a path is returned unchanged."""
+        name = video
+        without_range = video.rpartition("@")[0]
+        if names_video(without_range) and not names_video(video):
+            name = without_range
+        recorded_path = self.paths.get(video, "")
+        if os.path.exists(recorded_path) and os.path.basename(recorded_path) == Path(name).name:
+            return name if os.path.abspath(name) == recorded_path else shown(Path(recorded_path))
+        beside_file = self.path.parent / name
+        if not os.path.exists(name) and beside_file.exists():
+            return shown(beside_file)
+        return name
 
 
 def rank_file(
     query: Query, path: Path, k: int, machine: Machine, model: Model | Path | None, encoder: Path | None
 ) -> list[Hit]:
-    """An example is compared by the mean of the views' cosines, weighted if a model made the file.
+    """Return the ``k`` rows of a file of embeddings that are most similar to a query.
 
+    An example is compared by the mean of the views' cosines, weighted if a model made the file.
     A text that is no id in the file is compared with the view of a pretrained model that has a text encoder.
     The arguments are those of :func:`cocon.inference.retrieval.search.search`.
 
     Raises:
-        CoConError: the file is none of ``cocon embed``, or the query cannot be embedded.
+        CoConError: the file was not written by ``cocon embed``, or the query cannot be embedded.
     """
     file = _read(path)
     if (model and not file.model) or (encoder and (file.model or file.published)):
@@ -79,16 +87,21 @@ def rank_file(
         )
         view = text_view(file.published, str(path), hint)
         _check_weights(file, space_of_published(list(file.published.values()), machine))
-        parts, shares = {view: embed_texts([query], file.published[view])}, {view: 1.0}
+        parts = {view: embed_texts([query], file.published[view])}
+        shares = {view: 1.0}
     else:
         example = Video(query, query, "", "", {}) if isinstance(query, str) else query
-        if not (parts := _stored_example(example, file)):
-            check_exists(example, hint := f"name a video file, or an id of {path}")
+        parts = _stored_example(example, file)
+        if not parts:
+            hint = f"name a video file, or an id of {path}"
+            check_exists(example, hint)
             with _space(file, example, machine, model, encoder) as space:
                 _check_weights(file, space)
                 parts = embed_example(example, space, hint).views
-        # The rows of a model are weighted by the root of the share already.
-        shares = {name: v["share"] ** 0.5 if file.model else 1 / len(parts) for name, v in file.views.items()}
+        if file.model:  # its rows are already weighted by the square root of the share
+            shares = {name: entry["share"] ** 0.5 for name, entry in file.views.items()}
+        else:
+            shares = dict.fromkeys(file.views, 1 / len(parts))
     query_E = np.concatenate(
         [
             shares[name] * unit_rows(parts[name])[0] if name in parts else np.zeros(view["width"])
@@ -99,13 +112,15 @@ def rank_file(
 
 
 def _stored_example(query: Video, file: _File) -> dict[str, np.ndarray]:
-    """The mean of the query's rows in the file, (1, D) by view; empty if it has none."""
-    index, there, wanted = file.index, query.path.exists(), os.path.abspath(query.path)
+    """Return the mean of the query's own rows in the file, (1, D) by view, or nothing if it has none."""
+    index = file.index
+    exists = query.path.exists()
+    query_path = os.path.abspath(query.path)
 
     def is_query(video: str) -> bool:
-        if video in file.paths and there and not query.span:  # a relative name may be another file's
-            return file.paths[video] == wanted and Path(video).name == query.path.name
-        return video == query.id or file.paths.get(video, os.path.abspath(video)) == wanted
+        if video in file.paths and exists and not query.span:  # a relative name may be another file's
+            return file.paths[video] == query_path and Path(video).name == query.path.name
+        return video == query.id or file.paths.get(video, os.path.abspath(video)) == query_path
 
     rows = np.flatnonzero(np.array(list(map(is_query, index.ids)))[index.video])
     if query.span and query.id not in index.ids:
@@ -121,7 +136,7 @@ def _stored_example(query: Video, file: _File) -> dict[str, np.ndarray]:
 def _space(
     file: _File, query: Video, machine: Machine, model: Model | Path | None, encoder: Path | None
 ) -> Iterator[EmbeddingSpace]:
-    """What the file was made with."""
+    """Open the model, encoder or pretrained models that the file was made with."""
     lacking = f"{file.path} has no embedding of {query.id}"
     if isinstance(model, Model):
         yield space_of_model(model)
@@ -144,6 +159,7 @@ def _space(
 
 
 def _check_weights(file: _File, space: EmbeddingSpace) -> None:
+    """Raise ConfigError unless the space has the weights that the file was made with."""
     for name, view in file.views.items():
         if space.description["views"].get(name, {}).get("sha256") != view["sha256"]:
             raise ConfigError(
@@ -153,6 +169,7 @@ def _check_weights(file: _File, space: EmbeddingSpace) -> None:
 
 
 def _read(path: Path) -> _File:
+    """Read an HDF5 or npz file of embeddings. Raise DatasetError if it is missing or damaged."""
     hint = "give a .h5 or .npz file of `cocon embed`, or results/<name>"
     with reading(path, "file of embeddings", DatasetError, missing=hint, damaged=hint):
         if path.suffix == ".npz":

@@ -1,4 +1,4 @@
-"""Ranks all that the shards of a project store, with or without labels."""
+"""Searches all videos in the shards of a project, with or without labels."""
 
 import os
 from collections.abc import Sequence
@@ -26,7 +26,7 @@ from cocon.shards.format import FileState
 from cocon.shards.writer import VERSIONS, differing
 from cocon.training.class_similarity import unit_rows
 
-#: videos by which the folder is recognised that the paths of a manifest start from
+#: About this many videos are looked for to find the folder that a manifest's paths are relative to.
 _SAMPLE = 20
 
 
@@ -39,8 +39,9 @@ def rank_project(
     shards: Path | None = None,
     shard_count: int | None = None,
 ) -> list[Hit]:
-    """An example is compared as in the reported retrieval; a text by its cosine with a pretrained view.
+    """Return the ``k`` videos or windows of a project that are most similar to a query.
 
+    An example is compared as in the reported retrieval, and a text by its cosine with a pretrained view.
     A project of recordings without such a view gets one at its first search by text.
 
     The arguments are those of :func:`cocon.inference.retrieval.search.search`.
@@ -51,29 +52,36 @@ def rank_project(
     """
     if model.config.reads_signals:
         raise ConfigError(f"a search needs videos, and {project} has tracks or sensors in their place")
-    manifest, folder = project / "manifest.csv", shards or project / "shards"
+    manifest = project / "manifest.csv"
+    folder = shards or project / "shards"
     videos = read_manifest(manifest) if manifest.exists() else []
-    root, files = _root_of(project, videos), {video.id: video.location for video in videos}
+    root = _find_root(project, videos)
+    files = {video.id: video.location for video in videos}
     if isinstance(query, str) and not model.features.published and (project / "instants").is_dir():
         query_E = embed_texts([query], DEFAULT_TEXT_MODEL)[0]
         index = _text_index(project, model, videos, root)
     else:
-        kind, views, embed, query_E = _space_of(query, model)
+        kind, views, embed, query_E = _embed_query(query, model)
         stored = _shards_for(model, views, folder, shard_count)
-        contents = [[(row.id, row.crc32) for row in of_view.videos.values()] for of_view in stored]
-        ids, key = list(stored[0].videos), fingerprint([model.config.checksum, contents])
+        contents = [[(row.id, row.crc32) for row in view_shards.videos.values()] for view_shards in stored]
+        ids = list(stored[0].videos)
+        key = fingerprint([model.config.checksum, contents])
         windows = partial(model.features.of_shards, folder, ids, views, shard_count)
         index = kept_index(_index_path(project, kind, key), key, len(ids), windows, embed)
-    # Where marked ranges are not stored themselves, whole recordings are, in arbitrary chunks.
-    recordings = not isinstance(query, str) and bool({v.id for v in videos if v.span}.difference(ids))
-    whole = rank == "videos" if rank else not (isinstance(query, str) or query.span or recordings)
+    if rank:
+        whole = rank == "videos"
+    elif isinstance(query, str) or query.span:
+        whole = False
+    else:
+        # If marked ranges are not stored themselves, the stored videos are arbitrary chunks of recordings.
+        whole = {video.id for video in videos if video.span}.issubset(ids)
     return index.nearest(
         query_E, k, whole=whole, file_of=lambda name: shown(root / files[name]) if name in files else name
     )
 
 
-def _space_of(query: Query, model: Model) -> tuple[str, list[str], Embed, np.ndarray]:
-    """The name of the index, the stored views that it is made of and how, and the query's vector."""
+def _embed_query(query: Query, model: Model) -> tuple[str, list[str], Embed, np.ndarray]:
+    """Return the name of the index to search, its views, its embedding function, and the query's vector."""
     if not isinstance(query, str):
         space = space_of_model(model)
         query_E = embed_example(query, space, "correct its name").multi_view[0]
@@ -85,7 +93,7 @@ def _space_of(query: Query, model: Model) -> tuple[str, list[str], Embed, np.nda
 
 
 def _text_index(project: Path, model: Model, videos: Sequence[Video], root: Path) -> Index:
-    """Of recordings without a pretrained view: its features are extracted from their files, once."""
+    """Return the text index of recordings without a pretrained view, built once from their files."""
     ((view, described),) = describe_models([DEFAULT_TEXT_MODEL]).items()
     chunks = [replace(video, location=root / video.location) for video in videos if not video.label]
     key = fingerprint([described, [(chunk.id, chunk.source.size) for chunk in chunks]])
@@ -97,14 +105,16 @@ def _text_index(project: Path, model: Model, videos: Sequence[Video], root: Path
 
 
 def _shards_for(model: Model, views: Sequence[str], folder: Path, shard_count: int | None) -> list[ShardSet]:
+    """Open the shards that these views need, and check that they were extracted as the model's were."""
     if not folder.is_dir():
         raise DatasetError(f"there are no shards in {folder}", "name their folder with --shards")
-    config, stored = model.config, []
+    config = model.config
+    stored = []
     for view in stored_views(views, config.clip):
         stored.append(ShardSet.of_folder(folder / view, shard_count))
-        if keys := differing(view, common_parameters(stored[-1].shards), config.extraction[view]) - {
-            *VERSIONS
-        }:
+        parameters = common_parameters(stored[-1].shards)
+        keys = differing(view, parameters, config.extraction[view]) - set(VERSIONS)
+        if keys:
             raise DatasetError(
                 f"the shards of {view} are not those of the model: they differ in {', '.join(sorted(keys))}",
                 "run `cocon run` in the project again",
@@ -113,20 +123,20 @@ def _shards_for(model: Model, views: Sequence[str], folder: Path, shard_count: i
 
 
 def _index_path(project: Path, kind: str, key: str) -> Path:
-    """In the project; in the user's cache if the project lacks it and cannot be written."""
-    own = project / "search" / f"{kind}.npz"
-    if os.access(own.parent if own.parent.exists() else project, os.W_OK) or is_current(own, key):
-        return own
-    return cache_folder() / "search" / fingerprint(project.resolve()) / own.name
+    """Return where the index is kept: in the project, or in the user's cache if that is read-only."""
+    path = project / "search" / f"{kind}.npz"
+    if os.access(path.parent if path.parent.exists() else project, os.W_OK) or is_current(path, key):
+        return path
+    return cache_folder() / "search" / fingerprint(project.resolve()) / path.name
 
 
-def _root_of(project: Path, videos: Sequence[Video]) -> Path:
-    """The working folder of the project's run: the one in which most of its videos are, with their sizes."""
+def _find_root(project: Path, videos: Sequence[Video]) -> Path:
+    """Return the folder that the project was run in, from which most of its videos' paths resolve."""
     sample = videos[:: max(1, len(videos) // _SAMPLE)]
 
-    def found(folder: Path) -> int:
+    def count_videos(folder: Path) -> int:
         states = ((video.source, FileState.of(folder / video.path)) for video in sample)
         return sum(state.known and listed.size in (0, state.size) for listed, state in states)
 
-    above = [*Path(os.path.abspath(project)).parents[1:], *project.resolve().parents[1:]]
-    return max([*above, Path.cwd()], key=found)
+    ancestors = [*Path(os.path.abspath(project)).parents[1:], *project.resolve().parents[1:]]
+    return max([*ancestors, Path.cwd()], key=count_videos)

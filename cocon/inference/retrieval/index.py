@@ -1,4 +1,4 @@
-"""What ``cocon search`` ranks: a vector per video and per window, and where a project keeps them."""
+"""The search index, which holds a vector per video and per window, and its cache on disk."""
 
 import contextlib
 import logging
@@ -19,9 +19,9 @@ from cocon.text.messages import has_bars
 log = logging.getLogger(__name__)
 
 Embed = Callable[[Mapping[str, np.ndarray]], np.ndarray]
-"""From features (N, D) by view to rows (N, E) whose dot products are similarities."""
+"""A function that maps features (N, D) by view to rows (N, E) whose dot products are similarities."""
 
-#: s; windows that merely touch do not overlap, however their times were rounded
+#: Windows that share fewer seconds merely touch, however their times were rounded.
 _TOUCHING = 1e-3
 
 
@@ -36,11 +36,11 @@ class Hit(NamedTuple):
 
 @dataclass(frozen=True)
 class Index:
-    """Rows to rank.
+    """The R rows that a search ranks.
 
     Attributes:
-        ids: of the videos, V of them.
-        video: the number of each row's video, (R,).
+        ids: the ids of the videos.
+        video: the index of each row's video in ``ids``, (R,).
         times: start and end of each row, (R, 2), seconds.
         whole: whether a row is a whole video and not a window, (R,).
         vectors: float32 (R, E).
@@ -55,18 +55,23 @@ class Index:
     def nearest(
         self, query_E: np.ndarray, k: int, *, whole: bool, file_of: Callable[[str], str]
     ) -> list[Hit]:
-        """The ``k`` videos or windows with the largest dot products, best first, ties in their order.
+        """Return the rows with the largest dot products, best first. Ties keep their order.
 
-        A window that overlaps a better one of the same file is left out; ``file_of`` gives the file of an id.
+        Args:
+            query_E: the query's vector.
+            k: the maximum number of hits.
+            whole: whether to rank whole videos instead of windows. A window that overlaps a better one of the
+                same file is left out.
+            file_of: returns the file of a video id.
         """
         scores_R = self.vectors @ query_E.astype(np.float32)
         rows = np.flatnonzero(self.whole == whole)
         hits: list[Hit] = []
-        taken: dict[str, list[Hit]] = {}
+        hits_by_file: dict[str, list[Hit]] = {}
         for row in rows[np.argsort(-scores_R[rows], kind="stable")]:
             start, end = self.times[row].tolist()
             hit = Hit(file_of(self.ids[self.video[row]]), start, end, float(scores_R[row]))
-            better = taken.setdefault(hit.video, [])
+            better = hits_by_file.setdefault(hit.video, [])
             if whole or all(min(end, other.end) - max(start, other.start) < _TOUCHING for other in better):
                 better.append(hit)
                 hits.append(hit)
@@ -78,14 +83,14 @@ class Index:
 def kept_index(
     path: Path, key: str, count: int, videos: Callable[[], Iterable[Windows]], embed: Embed
 ) -> Index:
-    """The index in ``path``, computed first unless it is complete and has this key.
+    """Return the index cached in ``path``, and build it first if it is missing or outdated.
 
     Args:
         path: ``.npz`` file of the rows; their vectors are in a file of the same name with ``.f32``.
         key: identifies what it is computed from.
         count: number of videos, for the progress bar.
-        videos: gives their windows.
-        embed: makes the vectors.
+        videos: returns the videos' windows; it is called only if the index is built.
+        embed: turns features into vectors.
 
     Raises:
         CoConError: the folder cannot be written, or no video has frames.
@@ -104,20 +109,21 @@ def kept_index(
 
 
 def is_current(path: Path, key: str) -> bool:
-    """Whether :func:`kept_index` would compute nothing."""
+    """Return whether ``path`` holds a complete index with this key."""
     return _read(path, key) is not None
 
 
 def shown(path: Path) -> str:
-    """A path as a result names it: relative to the working folder if it is below it, else absolute."""
+    """Format a path for display: relative to the working folder if it lies below it, else absolute."""
     path = path.absolute()
     return str(path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path)
 
 
 def _read(path: Path, key: str) -> Index | None:
-    """None for an index that is missing, outdated or damaged."""
+    """Read an index, or return None if it is missing, outdated or damaged."""
     with contextlib.suppress(CoConError), reading(path, "", DatasetError, missing="", damaged=""):
-        arrays, vectors = read_npz(path), path.with_suffix(".f32")
+        arrays = read_npz(path)
+        vectors = path.with_suffix(".f32")
         if str(arrays["key"]) == key:
             shape = len(arrays["video"]), int(arrays["width"])
             vectors_RE = np.memmap(vectors, "<f4", "r").reshape(shape)
@@ -128,7 +134,10 @@ def _read(path: Path, key: str) -> Index | None:
 
 
 def _write(path: Path, key: str, videos: Iterable[Windows], embed: Embed) -> None:
-    ids, times, width = [], [], 0
+    """Write an index in which each video has one row as a whole, followed by a row per window."""
+    ids = []
+    times = []
+    width = 0
     path.unlink(missing_ok=True)  # written last: an interrupted index must not look complete
     with atomic_path(path.with_suffix(".f32")) as temporary, temporary.open("wb") as file:
         for video in videos:

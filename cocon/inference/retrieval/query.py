@@ -1,4 +1,4 @@
-"""What a search looks for: a video, a range of one, or a text."""
+"""Parses and embeds the query of a search, which is a video, a range of one, or a text."""
 
 import math
 import os
@@ -17,12 +17,13 @@ Query = Video | str
 
 
 def parse_query(text: str) -> Query:
-    """The video of ``clip.mp4`` or ``clip.mp4@12-15.5`` (also ``@1:02-1:05`` and ``@12-``); else the text.
+    """Return the video that a query names, or the query itself if it is a text.
 
-    What ends like the name of a video is one even if the file is missing.
+    A video is written as ``clip.mp4``, and a range as ``clip.mp4@12-15.5``, ``@1:02-1:05`` or ``@12-``. A
+    name with the suffix of a video counts as one even if the file is missing.
 
     Raises:
-        ConfigError: the range of a video is none.
+        ConfigError: the range is malformed or empty.
     """
     refuse_url(text)
     if names_video(text):
@@ -41,8 +42,8 @@ def parse_query(text: str) -> Query:
 
 
 def names_video(text: str) -> bool:
-    """Whether a query is a path."""
-    # A bare word stays a text although a folder has that name, as the folder of a class has.
+    """Return whether a query is the path of a video or of a folder of frames."""
+    # A bare word stays a text even if a folder, such as that of a class, has this name.
     is_folder = os.sep in text and os.path.isdir(text)
     return is_folder or os.path.isfile(text) or Path(text).suffix.lower() in VIDEO_SUFFIXES
 
@@ -54,7 +55,16 @@ def check_exists(query: Video, hint: str) -> None:
 
 
 def embed_example(query: Video, space: EmbeddingSpace, hint: str) -> Embeddings:
-    """Its one row; raises DatasetError, with the hint if it is missing, when it cannot be read."""
+    """Return the embedding of an example video, as a single row.
+
+    Args:
+        query: the video, or a range of it.
+        space: computes the embedding.
+        hint: the advice to give if the file is missing.
+
+    Raises:
+        DatasetError: the video is missing or cannot be read.
+    """
     check_exists(query, hint)
     example = space.embed([query])
     if example.skipped:

@@ -25,7 +25,7 @@ def search(
     shards: Path | None = None,
     shard_count: int | None = None,
 ) -> Hits:
-    """The ``k`` videos or windows that are most like a query.
+    """Return the ``k`` videos or windows that are most similar to a query.
 
     Args:
         query: a video, a range of one, or a text; see :func:`~cocon.inference.retrieval.query.parse_query`.
@@ -33,7 +33,7 @@ def search(
         k: number of results, at most.
         machine: where the query is embedded.
         rank: ``videos`` or ``windows`` of a project; None: videos for a whole video, else windows.
-        model: that of the project, or that made the file; an open one stays open.
+        model: the project's model, or the one that made the file. An open model stays open.
         encoder: the exported encoder that made the file.
         shards: the project's folder with a folder of shards per view, if it is elsewhere.
         shard_count: shards of a view; None: all that are there.
@@ -56,22 +56,22 @@ def search(
     if encoder:
         raise ConfigError("--encoder is for a file of `cocon embed`", "leave it out: a project has its model")
     project = _project_of(place)
-    with Model(model_folder(project), machine) as own:
+    with Model(model_folder(project), machine) as project_model:
         given = Model(model, machine) if isinstance(model, Path) else model
-        if given and given.config.checksum != own.config.checksum:
+        if given and given.config.checksum != project_model.config.checksum:
             raise ConfigError(f"{project} has another model than {given.folder}", "search it with its own")
-        used = model if isinstance(model, Model) else own
+        used = model if isinstance(model, Model) else project_model
         return Hits(rank_project(parsed, project, used, k, rank, shards, shard_count), query)
 
 
 def _project_of(place: Path) -> Path:
-    """``results/<name>``, from itself or from its model; raises ConfigError if it is neither."""
+    """Return ``results/<name>``, given that folder or its model. Raise ConfigError for any other."""
     if (place / "model" / NAME).is_file():
         return place
     if (place / NAME).is_file() and Path(os.path.abspath(place)).name == "model":
         return Path(os.path.normpath(place / os.pardir))
-    near = [*place.glob(f"results/*/model/{NAME}"), *place.glob(f"*/model/{NAME}")]
-    folders = " or ".join(str(path.parents[1]) for path in near)
+    nearby_models = [*place.glob(f"results/*/model/{NAME}"), *place.glob(f"*/model/{NAME}")]
+    folders = " or ".join(str(path.parents[1]) for path in nearby_models)
     hint = "give results/<name> of a finished `cocon run`, or a file of `cocon embed`"
     fault = "is no project with a model" if place.exists() else "does not exist"
     raise ConfigError(f"{place} {fault}", f"use --in {folders}" if folders else hint)

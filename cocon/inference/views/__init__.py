@@ -1,1 +1,1 @@
-"""From new videos to the features of their views."""
+"""Extracts the views of new videos, and computes their features."""

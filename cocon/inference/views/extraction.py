@@ -35,13 +35,13 @@ from cocon.video.subject import Subject
 
 Parameters = Mapping[str, Mapping[str, Any]]
 """The attribute ``parameters`` of the training shards, by view."""
-#: of a worker: its interpreter, and whether it runs the pretrained models
+#: Identifies a kind of worker: its interpreter, and whether it runs the pretrained models.
 _Key = tuple[str, bool]
-#: whole files of so many bytes, some minutes of video, fill a batch
+#: A batch is full once its whole files have this many bytes, which is some minutes of video.
 _BATCH_BYTES = 32 << 20
-#: of a worker, at most; each takes some hundred MB
+#: The maximum number of parallel copies of a worker. Each takes some hundred MB.
 _REPLICAS = 4
-#: chunks of a recording that is so short that the survey of its scene may decode all of it
+#: A recording of up to this many chunks is so short that the survey of its scene may decode all of it.
 _FEW_CHUNKS = 4
 
 
@@ -51,7 +51,7 @@ class Machine:
 
     Attributes:
         device: where networks run: ``auto``, ``cpu`` or ``cuda``.
-        threads: of the CPU; None: all.
+        threads: the number of CPU threads; None means all.
         interpreters: Python interpreter by name of the backend, if not this one.
         quiet: do not report the progress of the extraction.
     """
@@ -110,7 +110,9 @@ class Extractor:
     def close(self) -> None:
         """End the processes and remove the temporary files; the next extraction starts new ones."""
         self._cleanup()
-        self._workers, self._warned, self._folder = {}, set(), None
+        self._workers = {}
+        self._warned = set()
+        self._folder = None
 
     def batches(
         self,
@@ -123,10 +125,10 @@ class Extractor:
         """Extract videos in batches; the next batch is extracted while the caller reads one.
 
         Args:
-            videos: with different ids.
+            videos: the videos, with distinct ids.
             parameters: the views to extract.
-            at_once: videos in a batch, at most; but the regions of one stay together, and side by side so
-                may the chunks of a short recording.
+            at_once: the maximum size of a batch. It is exceeded to keep the regions of one file together,
+                and with ``side_by_side`` the chunks of a short recording.
             meanwhile: called once, while the first batch is extracted.
             side_by_side: on a CPU, let replicas of the workers share the batches and the threads. One
                 process decodes one video at a time, which leaves cores idle if the views are cheap.
@@ -141,25 +143,24 @@ class Extractor:
         """
         if at_once < 1:
             raise ConfigError("the number of videos at a time must be at least 1")
-        settings = {view: settings_of(view, known) for view, known in parameters.items()}
-        parts, replicas = _in_batches(videos, at_once), 1
-        smaller = _in_batches(videos, (at_once + 1) // 2)
-        # Pretrained models keep all cores busy, and would be in memory once for each replica.
-        has_pretrained = any(view_named(view).is_pretrained for view in parameters)
-        if side_by_side and smaller[1:] and not has_pretrained and not self.machine.on_gpu:
-            parts, replicas = smaller, min(self._threads, len(smaller), _REPLICAS)
-            if replicas > 1 and parameters.get("mask", {}).get("backend") == "motion":
-                parts = _short_ones_joined(parts, replicas)
-        waiting, groups, threads = enumerate(parts), self._groups(parameters), self._threads // replicas
+        settings = {view: settings_of(view, view_parameters) for view, view_parameters in parameters.items()}
+        parts, replicas = self._plan(videos, parameters, at_once, side_by_side)
+        waiting = enumerate(parts)
+        groups = self._groups(parameters)
+        threads = self._threads // replicas
         if replicas > 1 and not self.machine.threads:
             threads = max(threads, 2)  # the replica with the last batch takes over a core that is free
         started: list[_Batch] = []
         progress = Progress(len(videos), groups, self.machine.quiet)
 
         def start(batches: int) -> None:
+            """Start this many of the waiting batches, each on the replica with the fewest queued videos."""
             for number, part in islice(waiting, batches):
-                queued = [each.replica for each in started if each.running for _ in range(each.videos)]
-                idlest = min(range(replicas), key=queued.count)
+                queued_videos = [0] * replicas
+                for batch in started:
+                    if batch.running:
+                        queued_videos[batch.replica] += batch.videos
+                idlest = queued_videos.index(min(queued_videos))
                 listeners = {key: partial(progress.update, key, number) for key in groups}
                 started.append(self._start(part, parameters, settings, listeners, idlest, threads))
 
@@ -174,8 +175,8 @@ class Extractor:
                     future.result()
                 start(1)
                 shards = {view: ShardSet.of_folder(folder / view) for view in parameters}
-                for view, found in shards.items():
-                    _compare(view, parameters[view], found.shards[0].parameters)
+                for view, view_shards in shards.items():
+                    _compare(view, parameters[view], view_shards.shards[0].parameters)
                 yield part, shards
                 shutil.rmtree(started.pop(0).folder)
         finally:
@@ -185,16 +186,31 @@ class Extractor:
                 shutil.rmtree(batch.folder, ignore_errors=True)
             progress.close()
 
+    def _plan(
+        self, videos: Sequence[Video], parameters: Parameters, at_once: int, side_by_side: bool
+    ) -> tuple[list[list[Video]], int]:
+        """Divide the videos into batches, and choose how many replicas of the workers share them."""
+        small_batches = _in_batches(videos, (at_once + 1) // 2)
+        # Pretrained models keep all cores busy, and would be in memory once for each replica.
+        has_pretrained = any(view_named(view).is_pretrained for view in parameters)
+        if not side_by_side or len(small_batches) < 2 or has_pretrained or self.machine.on_gpu:
+            return _in_batches(videos, at_once), 1
+        replicas = min(self._threads, len(small_batches), _REPLICAS)
+        if replicas > 1 and parameters.get("mask", {}).get("backend") == "motion":
+            return _short_ones_joined(small_batches, replicas), replicas
+        return small_batches, replicas
+
     @property
     def _threads(self) -> int:
         return self.machine.threads or available_cores()
 
     def _groups(self, parameters: Parameters) -> dict[_Key, list[str]]:
-        """The views of each worker."""
+        """Group the views by the kind of worker that extracts them."""
         groups: dict[_Key, list[str]] = {}
-        for view, known in parameters.items():
-            python = str(self.machine.interpreters.get(str(known.get("backend")), sys.executable))
-            groups.setdefault((python, view_named(view).is_pretrained and self._threads > 1), []).append(view)
+        for view, view_parameters in parameters.items():
+            python = str(self.machine.interpreters.get(str(view_parameters.get("backend")), sys.executable))
+            runs_apart = view_named(view).is_pretrained and self._threads > 1
+            groups.setdefault((python, runs_apart), []).append(view)
         return groups
 
     def _start(
@@ -229,6 +245,7 @@ class Extractor:
         return _Batch(folder, len(videos), replica, futures)
 
     def _worker(self, key: _Key, replica: int, scratch: Path) -> Worker:
+        """Return a running worker, and start one if there is none or it has died."""
         if (key, replica) in self._workers and not self._workers[key, replica].alive:
             self._workers.pop((key, replica)).close()
         if (key, replica) not in self._workers:
@@ -238,7 +255,10 @@ class Extractor:
 
 
 def _in_batches(videos: Sequence[Video], at_once: int) -> list[list[Video]]:
-    """A long recording ends its batch: it is encoded, and its result kept, while the next is extracted."""
+    """Divide videos into batches of ``at_once``, keeping the regions of one file together.
+
+    A long recording ends its batch, so that it is encoded and its result kept while the next is extracted.
+    """
     batches: list[list[Video]] = []
     size = 0
     for _, (video, *regions) in groupby(videos, lambda video: decoding_key(video.id, video.path, video.span)):
@@ -251,21 +271,22 @@ def _in_batches(videos: Sequence[Video], at_once: int) -> list[list[Video]]:
 
 
 def _short_ones_joined(batches: Sequence[list[Video]], replicas: int) -> list[list[Video]]:
-    """One batch for the chunks of a short file, as long as later ones keep the other replicas busy.
+    """Join the batches of each short file into one, while later batches keep the other replicas busy.
 
     For the mask of motion, every replica that gets a chunk surveys the whole file.
     """
     joined: list[list[Video]] = []
-    later = len(batches)
-    for _, of_file in groupby(batches, lambda batch: batch[0].path):
-        own = list(of_file)
-        later -= len(own)
-        is_short = len(own) <= _FEW_CHUNKS and later >= len(own) * (replicas - 1)
-        joined += [list(chain.from_iterable(own))] if is_short else own
+    remaining = len(batches)
+    for _, group in groupby(batches, lambda batch: batch[0].path):
+        file_batches = list(group)
+        remaining -= len(file_batches)
+        is_short = len(file_batches) <= _FEW_CHUNKS and remaining >= len(file_batches) * (replicas - 1)
+        joined += [list(chain.from_iterable(file_batches))] if is_short else file_batches
     return joined
 
 
 def _end(workers: Mapping[Any, Worker], folder: Path, process: int) -> None:
+    """Close the workers and remove their folder, unless this process is a fork of their owner."""
     if process != os.getpid():
         return
     for worker in workers.values():
@@ -273,8 +294,11 @@ def _end(workers: Mapping[Any, Worker], folder: Path, process: int) -> None:
     shutil.rmtree(folder, ignore_errors=True)
 
 
-def _compare(view: str, expected: Mapping[str, Any], found: Mapping[str, Any]) -> None:
-    different = differences({k: v for k, v in expected.items() if k not in (*VERSIONS, "version")}, found)
+def _compare(view: str, expected: Mapping[str, Any], actual: Mapping[str, Any]) -> None:
+    """Raise CheckpointError if a view was extracted with other parameters than in training."""
+    different = differences(
+        {key: value for key, value in expected.items() if key not in (*VERSIONS, "version")}, actual
+    )
     if different:
         listed = "".join(f"\n    {key}: {change}" for key, change in different.items())
         raise CheckpointError(

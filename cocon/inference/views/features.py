@@ -1,4 +1,4 @@
-"""The features of every window of videos, from their files or from shards, in any views."""
+"""Computes the features of videos for inference, per window or per time step, from files or shards."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-#: videos whose views are extracted together; a stopped command loses at most two such batches
+#: This many videos are extracted together. A stopped command loses at most two such batches.
 AT_ONCE = 16
 
 
@@ -42,11 +42,11 @@ class Windows:
     """The windows of one video.
 
     Attributes:
-        id: of the video.
+        id: the id of the video.
         status: ok, repaired or skipped; a skipped video has no windows.
         reason: what is wrong with it.
         frames: begin and end of its stored frames, (F, 2), seconds from the beginning of the file.
-        times: the same of its windows, (W, 2).
+        times: begin and end of its windows, (W, 2), on the same clock.
         features: float32 (W, D) by view.
     """
 
@@ -64,33 +64,38 @@ class Windows:
 
     @property
     def span(self) -> np.ndarray:
-        """Begin and end of the whole video, (2,), s."""
+        """The start and the end of the whole video, (2,), in seconds."""
         return np.array([self.frames[0, 0], self.frames[-1, 1]])
 
     def mean(self, windows: slice = slice(None)) -> dict[str, np.ndarray]:
-        """The mean features of some windows, (1, D) by view; of all, those of ``cocon features``."""
+        """Return the mean features of a slice of the windows, (1, D) by view.
+
+        The mean of all windows equals the result of ``cocon features``.
+        """
         means = {view: x_WD[windows].mean(0, np.float64) for view, x_WD in self.features.items()}
         return {view: mean_D[None].astype(np.float32) for view, mean_D in means.items()}
 
 
 def stored_views(views: Collection[str], clip: Clip) -> list[str]:
-    """The views whose shards are read for the features of ``views``."""
-    followed = [clip.follows] if clip.follows and any(view_named(view).is_cropped for view in views) else []
-    return list(dict.fromkeys([*map(shards_of, views), *followed]))
+    """Return the stored views that the features of ``views`` need, including the one that crops follow."""
+    stored = [shards_of(view) for view in views]
+    if clip.follows and any(view_named(view).is_cropped for view in views):
+        stored.append(clip.follows)
+    return list(dict.fromkeys(stored))
 
 
 class FeatureExtractor:
     """Computes features as in training. Networks are loaded at their first use and stay until :meth:`close`.
 
     Args:
-        clip: what a window is.
+        clip: the blocks, frames and crop of a window.
         extraction: the parameters of the training shards, by view.
         encoders: the checkpoints of the trained views.
         mirror: whether the skeleton and temporal pooling ignore mirroring.
         machine: device, threads and interpreters.
         batch_size: windows per forward pass.
         onnx: the ONNX files of the trained views. They encode the time steps unless a GPU does.
-        subject: that of the training, if the model remembers it.
+        subject: the size and contrast of the subject in training, if the model remembers them.
     """
 
     def __init__(
@@ -106,12 +111,18 @@ class FeatureExtractor:
     ) -> None:
         if batch_size < 1:
             raise ConfigError("the number of windows at a time must be at least 1")
-        self.clip, self.extraction, self.mirror, self.batch_size = clip, extraction, mirror, batch_size
+        self.clip = clip
+        self.extraction = extraction
+        self.mirror = mirror
+        self.batch_size = batch_size
         self.machine = machine or Machine()
-        backends = {str(known["backend"]) for known in extraction.values() if known.get("backend")}
+        backends = {
+            str(parameters["backend"]) for parameters in extraction.values() if parameters.get("backend")
+        }
         for name in sorted(self.machine.interpreters.keys() - backends):
             log.warning("the interpreter of %s is ignored: no view is extracted with that backend", name)
-        self._encoders, self._onnx = encoders or {}, onnx or {}
+        self._encoders = encoders or {}
+        self._onnx = onnx or {}
         self._block_encoders: dict[str, BlockEncoder] = {}
         self.networks: dict[str, ViewNetwork] = {}
         self._extractor = Extractor(self.machine, subject)
@@ -130,8 +141,8 @@ class FeatureExtractor:
     def published(self) -> dict[str, str]:
         """The sources of the pretrained models, by view."""
         return {
-            view: str(known.get("model"))
-            for view, known in self.extraction.items()
+            view: str(parameters.get("model"))
+            for view, parameters in self.extraction.items()
             if view_named(view).is_pretrained
         }
 
@@ -142,13 +153,13 @@ class FeatureExtractor:
         clip: Clip | None = None,
         at_once: int = AT_ONCE,
     ) -> Iterator[Windows]:
-        """The windows of every video, in order. Only what ``views`` need is extracted.
+        """Yield the windows of every video, in order. Only what ``views`` need is extracted.
 
         Args:
-            videos: with different ids.
-            views: whose features are wanted.
-            clip: other windows than those of training.
-            at_once: videos that are extracted together.
+            videos: the videos, with distinct ids.
+            views: the views whose features are wanted.
+            clip: overrides the window settings of the training.
+            at_once: the number of videos that are extracted together.
 
         Raises:
             CoConError: the extraction failed as a whole, or differs from that of training.
@@ -165,11 +176,12 @@ class FeatureExtractor:
         at_once: int = AT_ONCE,
         clip: Clip | None = None,
     ) -> Iterator[tuple[Sequence[Video], dict[str, ShardSet]]]:
-        """Batches of videos with the temporary shards that :meth:`instants` needs for ``views``."""
-        parameters, load = (
-            self._parameters(views, clip or self.clip),
-            partial(self._load_block_encoders, views),
-        )
+        """Yield batches of videos with the temporary shards that :meth:`of_steps` needs.
+
+        The arguments are those of :meth:`of_videos`.
+        """
+        parameters = self._parameters(views, clip or self.clip)
+        load = partial(self._load_block_encoders, views)
         return self._extractor.batches(videos, parameters, at_once, load, side_by_side=True)
 
     def _parameters(self, views: Collection[str], clip: Clip) -> Parameters:
@@ -178,7 +190,14 @@ class FeatureExtractor:
     def of_shards(
         self, folder: Path, ids: Sequence[str], views: Collection[str], shard_count: int | None = None
     ) -> Iterator[Windows]:
-        """As :meth:`of_videos`, from a folder with a folder of shards per view."""
+        """Yield the windows of videos that are already extracted.
+
+        Args:
+            folder: holds a folder of shards per view.
+            ids: the videos.
+            views: the views whose features are wanted.
+            shard_count: the number of shards per view; None means all that are there.
+        """
         stored = stored_views(views, self.clip)
         shards = {view: ShardSet.of_folder(folder / view, shard_count) for view in stored}
         self.load(views)
@@ -198,11 +217,18 @@ class FeatureExtractor:
     def windows(
         self, shards: Mapping[str, ShardSet], ids: Sequence[str], views: Collection[str], clip: Clip
     ) -> Iterator[Windows]:
-        """The windows of videos from open shards, by stored view; the networks must be loaded."""
-        read = {shards_of(view): shards[shards_of(view)] for view in views}
-        statuses = {video: video_status(read, video) for video in ids}
+        """Yield the windows of videos from open shards. Call :meth:`load` first.
+
+        Args:
+            shards: the shards of each stored view.
+            ids: the videos.
+            views: the views whose features are wanted.
+            clip: the blocks, frames and crop of a window.
+        """
+        needed = {shards_of(view): shards[shards_of(view)] for view in views}
+        statuses = {video: video_status(needed, video) for video in ids}
         usable = [video for video in ids if statuses[video].status != SKIPPED]
-        streams = {view: self._features(view, read[shards_of(view)], usable, clip) for view in views}
+        streams = {view: self._features(view, needed[shards_of(view)], usable, clip) for view in views}
         for video, status in statuses.items():
             if status.status == SKIPPED:
                 yield Windows(video, *status)
@@ -211,13 +237,21 @@ class FeatureExtractor:
             if not all(np.isfinite(x_WD).all() for x_WD in features.values()):
                 yield Windows(video, SKIPPED, "its features are not finite numbers")
                 continue
-            frames_F2 = frame_times(next(iter(read.values())).times(video))
+            frames_F2 = frame_times(next(iter(needed.values())).times(video))
             yield Windows(video, *status, frames_F2, window_times(frames_F2, clip), features)
 
     def of_steps(
         self, view: str, shards: Mapping[str, ShardSet], video_id: str, clip: Clip, step: float
     ) -> np.ndarray:
-        """The features of every time step of a video, (T, D); in shards of :meth:`extracted`."""
+        """Return the features of every time step of a video, (T, D).
+
+        Args:
+            view: the view whose features are wanted.
+            shards: the shards of a batch from :meth:`extracted`.
+            video_id: a video of that batch.
+            clip: the settings of blocks, framing and crops.
+            step: seconds between the time steps.
+        """
         network = self._block_encoders[view] if view_named(view).is_encoded else None
         with without_numba():
             return step_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror, step)
@@ -228,7 +262,7 @@ class FeatureExtractor:
                 self._block_encoders[view] = self._block_encoder(view)
 
     def _block_encoder(self, view: str) -> BlockEncoder:
-        """Chooses the engine: ONNX Runtime starts in a fraction of torch's time, but has no GPU."""
+        """Return a view's encoder of time steps. On a CPU, ONNX Runtime is preferred for its quick start."""
         has_torch = is_installed("torch")
         if view in self._onnx and not self.machine.on_gpu and (is_installed("onnxruntime") or not has_torch):
             return OnnxEncoder(self._onnx[view].read_bytes(), self.machine.threads or available_cores())
@@ -247,6 +281,7 @@ class FeatureExtractor:
             return StepNetwork(self.networks[view], view, self.clip, self.mirror).encode(x_BKHWC)
 
     def _features(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
+        """Yield the features (W, D) of each video in one view, frozen or trained."""
         if view_named(view).is_frozen:
             from cocon.features.clips.frozen import frozen_windows
 
@@ -259,6 +294,7 @@ class FeatureExtractor:
             yield x_WD
 
     def _encode(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
+        """Yield the features (W, D) of each video from the network of a trained view."""
         from cocon.features.clips.encode import window_features
 
         network = self.networks[view]
@@ -282,7 +318,7 @@ def borrowed_torch(threads: int | None = None) -> Iterator[None]:
     A forked process computes with one thread: with more, OpenMP waits for ever for those of its parent.
 
     Args:
-        threads: None: the caller's.
+        threads: the number of threads within the block; None keeps the caller's.
     """
     import torch
 

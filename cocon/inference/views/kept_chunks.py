@@ -1,4 +1,4 @@
-"""Long recordings chunk by chunk. Finished ones are kept beside an output, so a stopped timeline resumes."""
+"""Caches the finished chunks of long recordings beside an output, so that a stopped timeline resumes."""
 
 import contextlib
 import shutil
@@ -17,22 +17,28 @@ from cocon.inference.views.features import AT_ONCE
 from cocon.shards.format import FileState
 from cocon.video.footage import decoding_key
 
-#: chunks of long recordings that are extracted together, while those before them are encoded
+#: This many chunks of long recordings are extracted together, while the previous ones are encoded.
 _CHUNKS_AT_ONCE = 2
 
 
 class EncodedChunk(NamedTuple):
-    """The ``times`` and the features by view of a chunk, if it has any; and what is wrong with it."""
+    """A chunk's named arrays of times and features (none if it failed), and what is wrong with it."""
 
     arrays: dict[str, np.ndarray]
     reason: str
 
 
 class KeptChunks:
-    """A file for each chunk in ``folder``; ``job`` is JSON-like: all else that they depend on."""
+    """A cache of encoded chunks, with one file for each.
+
+    Args:
+        folder: where the files are kept.
+        job: a JSON-like description of everything besides the video that the features depend on.
+    """
 
     def __init__(self, folder: Path, job: Any) -> None:
-        self.folder, self._job = folder, job
+        self.folder = folder
+        self._job = job
 
     def _path(self, chunk: Video) -> Path:
         key = fingerprint([self._job, chunk.path.absolute(), chunk.span, FileState.of(chunk.path)])
@@ -47,14 +53,14 @@ class KeptChunks:
             arrays = read_npz(self._path(chunk))
             return EncodedChunk(arrays, str(arrays.pop("reason")))
 
-    def __setitem__(self, chunk: Video, found: EncodedChunk) -> None:
+    def __setitem__(self, chunk: Video, encoded: EncodedChunk) -> None:
         with atomic_path(self._path(chunk)) as temporary, temporary.open("wb") as file:
-            np.savez(file, allow_pickle=False, reason=np.array(found.reason), **found.arrays)
+            np.savez(file, allow_pickle=False, reason=np.array(encoded.reason), **encoded.arrays)
 
 
 @contextlib.contextmanager
 def kept_beside(output: Path, job: Any) -> Iterator[KeptChunks]:
-    """The chunks in ``.<output>.pieces``, which is removed when the block succeeds."""
+    """Provide a cache in the folder ``.<output>.pieces``, which is removed if the block succeeds."""
     kept = KeptChunks(output.with_name(f".{output.name}.pieces"), job)
     yield kept
     shutil.rmtree(kept.folder, ignore_errors=True)
@@ -65,39 +71,49 @@ def resumed_chunks(
     compute: Callable[[Sequence[Video], int], Iterator[EncodedChunk]],
     kept: KeptChunks | None,
 ) -> Iterator[EncodedChunk]:
-    """The results of all chunks of all videos, in order; those of videos with several are kept.
+    """Yield the encoded chunks of all videos in order, computing only those that are not cached.
 
-    ``compute`` is given the chunks that are not kept yet, and how many to extract together.
+    Args:
+        chunks: the chunks of each video.
+        compute: encodes chunks in order; its second argument is how many to extract together.
+        kept: the cache, if any. Only videos of several chunks use it.
     """
-    every = [chunk for own in chunks for chunk in own]
-    of_long = {chunk.id for own in chunks if len(own) > 1 for chunk in own}
-    done = {chunk.id for chunk in every if chunk.id in of_long and kept and chunk in kept}
-    together: dict[Hashable, list[Video]] = {}
-    for chunk in (chunk for chunk in every if chunk.id not in done):
-        together.setdefault(decoding_key(chunk.id, chunk.path, chunk.span), []).append(chunk)
-    order = [chunk for regions in together.values() for chunk in regions]
-    computed = zip(order, compute(order, _CHUNKS_AT_ONCE if of_long else AT_ONCE), strict=True)
+    all_chunks = [chunk for video_chunks in chunks for chunk in video_chunks]
+    cacheable_ids = {chunk.id for video_chunks in chunks if len(video_chunks) > 1 for chunk in video_chunks}
+    cached_ids = {chunk.id for chunk in all_chunks if chunk.id in cacheable_ids and kept and chunk in kept}
+
+    # Regions of the same frames are computed one after another, so that the frames are decoded once.
+    by_decoding: dict[Hashable, list[Video]] = {}
+    for chunk in all_chunks:
+        if chunk.id not in cached_ids:
+            by_decoding.setdefault(decoding_key(chunk.id, chunk.path, chunk.span), []).append(chunk)
+    order = [chunk for regions in by_decoding.values() for chunk in regions]
+    computed = zip(order, compute(order, _CHUNKS_AT_ONCE if cacheable_ids else AT_ONCE), strict=True)
     with tempfile.TemporaryDirectory(prefix="cocon-regions-") as folder:
-        # The other regions of a long file are computed with the first, and would fill the memory.
-        early, places = KeptChunks(Path(folder), None), dict.fromkeys(done, kept)
-        for chunk in every:
-            if place := places.get(chunk.id):
-                yield place[chunk]
+        # Chunks that are computed before their turn wait on disk, because they could fill the memory.
+        spill = KeptChunks(Path(folder), None)
+        stores = dict.fromkeys(cached_ids, kept)
+        for chunk in all_chunks:
+            if store := stores.get(chunk.id):
+                yield store[chunk]
                 continue
-            for other, found in computed:
-                if kept and other.id in of_long and found.arrays:
-                    kept[other], places[other.id] = found, kept
+            for other, encoded in computed:
+                if kept and other.id in cacheable_ids and encoded.arrays:
+                    kept[other] = encoded
+                    stores[other.id] = kept
                 elif other is not chunk:
-                    early[other], places[other.id] = found, early
+                    spill[other] = encoded
+                    stores[other.id] = spill
                 if other is chunk:
-                    yield found
+                    yield encoded
                     break
 
 
 def reasons_of(chunks: Sequence[Video], reasons: Sequence[str]) -> str:
-    """What is wrong with a video; of several chunks, each reason with the start of its first one."""
-    starts: dict[str, str] = {}
+    """Join the first three distinct faults of a video's chunks, each with the time when it began."""
+    prefixes: dict[str, str] = {}
     for chunk, reason in zip(chunks, reasons, strict=True):
         if reason:
-            starts.setdefault(reason, f"from {chunk.span.start:.0f} s: " if chunk.span and chunks[1:] else "")
-    return "; ".join(start + reason for reason, start in list(starts.items())[:3])
+            prefix = f"from {chunk.span.start:.0f} s: " if chunk.span and len(chunks) > 1 else ""
+            prefixes.setdefault(reason, prefix)
+    return "; ".join(prefix + reason for reason, prefix in list(prefixes.items())[:3])

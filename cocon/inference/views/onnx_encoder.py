@@ -4,21 +4,23 @@ from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 
-INPUT, OUTPUT = "frames", "features"
-#: blocks that a thread takes at a time
+# The names of the input and the output in the ONNX graph.
+INPUT = "frames"
+OUTPUT = "features"
+#: Each thread encodes this many blocks at a time.
 _PART = 16
-#: they move the scaling of colours to where the channels are the innermost axis, and it is many times slower
+#: These optimizers move the scaling of colours to a channels-last layout, where it is many times slower.
 _HARMFUL = ["TransposeOptimizer", "TransposeOptimizer_CPUExecutionProvider"]
 
 
 class OnnxEncoder:
-    """A :data:`~cocon.features.steps.blocks.BlockEncoder`.
+    """Maps blocks of frames to features, as a :data:`~cocon.features.steps.blocks.BlockEncoder`.
 
     Its threads end with each call. Those of ONNX Runtime would stay, and be missing in a forked process.
 
     Args:
         network: the content of an ONNX file.
-        threads: that share a batch.
+        threads: the number of threads that share a batch.
     """
 
     def __init__(self, network: bytes, threads: int = 1) -> None:
@@ -34,7 +36,7 @@ class OnnxEncoder:
         self._threads = threads
 
     def __call__(self, x_BKHWC: np.ndarray) -> np.ndarray:
-        """The features of blocks, float32 (B, D)."""
+        """Return the features, float32 (B, D), of uint8 blocks of K frames."""
         parts = [{INPUT: x_BKHWC[first : first + _PART]} for first in range(0, len(x_BKHWC), _PART)]
         with ThreadPoolExecutor(self._threads) as pool:
             return np.concatenate(list(pool.map(lambda part: self._session.run([OUTPUT], part)[0], parts)))

@@ -10,13 +10,13 @@ from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
 from cocon.registry.published_models import published_model, view_name
 
-#: windows of 2.4 s, as long as what a pretrained model sees at once
+#: Windows last 2.4 seconds, which is as much as a pretrained model sees at once.
 CLIP = Clip(blocks=8, frames_per_block=3, stride=1)
 _DECODING = {"fps": 10.0, "brighten": True, "as_displayed": True}
 
 
 def describe_models(sources: Sequence[str]) -> dict[str, dict[str, Any]]:
-    """By view, ``model`` (its source) and ``sha256`` (its checksum); models are downloaded if necessary.
+    """Return each model's source (``model``) and ``sha256`` by view name, downloading it if necessary.
 
     Raises:
         CoConError: there is no model, two would be the same view, or one is neither cached nor reachable.
@@ -25,11 +25,17 @@ def describe_models(sources: Sequence[str]) -> dict[str, dict[str, Any]]:
         raise ConfigError("--published-models needs one or more models of different names")
     check_available(sources)
     files = {view_name(source): model_files(source) for source in sources}
-    return {view: {"model": each.source, "sha256": each.checksum} for view, each in files.items()}
+    return {view: {"model": model.source, "sha256": model.checksum} for view, model in files.items()}
 
 
 def text_view(published: Mapping[str, str], where: str, hint: str) -> str:
-    """One of these views whose model has a text encoder; raises ConfigError if none has."""
+    """Return a view whose model has a text encoder, or raise ConfigError.
+
+    Args:
+        published: the sources of pretrained models, by view.
+        where: what the error message calls their owner, such as "this project".
+        hint: the hint of that message.
+    """
     # Looking into a model downloads it, so one that is known to have a text encoder comes first.
     for view, source in sorted(published.items(), key=lambda item: not published_model(item[0]).text):
         check_available([source])
@@ -39,6 +45,6 @@ def text_view(published: Mapping[str, str], where: str, hint: str) -> str:
 
 
 def published_features(sources: Sequence[str], machine: Machine) -> FeatureExtractor:
-    """The extractor of the features of pretrained models."""
+    """Return a feature extractor with one view for each of these pretrained models."""
     extraction = {view_name(source): {"model": source, **_DECODING} for source in sources}
     return FeatureExtractor(CLIP, extraction, machine=machine)

@@ -20,17 +20,17 @@ from cocon.training.class_similarity import unit_rows
 
 log = logging.getLogger(__name__)
 
-#: CLIP's factor from cosines to logits
+#: CLIP's factor from cosines to logits.
 _LOGIT_SCALE = 100.0
-#: of ten, the best on the training clips of JHMDB, UT-Interaction and hockey fights together
+#: This was the best of ten prompts on the training clips of JHMDB, UT-Interaction and hockey fights.
 _PROMPT = "a video of a person doing {}"
-#: frequent words of German, French, Spanish, Italian, Portuguese and Dutch that English does not have
+#: Frequent words of German, French, Spanish, Italian, Portuguese and Dutch that English does not have.
 _FOREIGN = re.compile(
     r"\b(eine?[mnrs]?|der|das|und|auf|jemand|une|les|qui|avec|dans|personne|un[ao]?(?!-)|que|alguien|che|sul|uma"
     r"|pessoa|een|het|iemand)\b",
     re.IGNORECASE,
 )
-#: tokens; the text encoders of CLIP and SigLIP have fewer if they were trained on English alone
+#: The text encoders of CLIP and SigLIP know fewer tokens than this if they were trained on English alone.
 _MULTILINGUAL_VOCABULARY = 60_000
 
 
@@ -41,7 +41,7 @@ def prepare(settings: str) -> None:
 
 
 def embed_texts(texts: Sequence[str], source: str = DEFAULT_TEXT_MODEL) -> np.ndarray:
-    """Unit vectors of texts, float32 (N, D), comparable with the features of the model's view.
+    """Embed texts as unit vectors, float32 (N, D), that are comparable with the model's video features.
 
     A warning names the end of a text that is too long, and a text that a model of English cannot read.
 
@@ -55,12 +55,14 @@ def embed_texts(texts: Sequence[str], source: str = DEFAULT_TEXT_MODEL) -> np.nd
     if not files.has_text:
         raise ConfigError(f"the model {source} has no text encoder", f"use {DEFAULT_TEXT_MODEL}")
     with tempfile.TemporaryDirectory(prefix="cocon-") as folder:
-        output, lines = Path(folder, "texts.npz"), [printable(" ".join(text.split())) for text in texts]
+        output = Path(folder, "texts.npz")
+        lines = [printable(" ".join(text.split())) for text in texts]
         _call(Path(folder), "text", files.source, str(output), given=json.dumps(lines))
         with np.load(output) as result:
-            vectors_ND, ends = result["vectors"], result["unread"].tolist()
+            vectors_ND = result["vectors"]
+            unread_ends = result["unread"].tolist()
     english_only = _reads_english_only(files)
-    for line, unread in zip(lines, ends, strict=True):
+    for line, unread in zip(lines, unread_ends, strict=True):
         if unread:
             log.warning(
                 "a text is too long for %s, which does not read its end: '%s'", source, _short(unread)
@@ -81,19 +83,19 @@ def _reads_english_only(files: ModelFiles) -> bool:
 
 
 def _looks_foreign(text: str) -> bool:
-    """By letters and small words; a few plain words, as "Hund springt", pass for English."""
+    """Guess from letters and frequent words whether a text is not English. "Hund springt" is missed."""
     return any(letter.isalpha() and not letter.isascii() for letter in text) or bool(_FOREIGN.search(text))
 
 
 def prompt_of(label: str) -> str:
-    """The text that stands for a class; a label that begins with an article is a description already."""
+    """Return the prompt for a class. A label that begins with an article is already one."""
     words = label.replace("_", " ").split()
     described = len(words) > 1 and words[0].lower() in ("a", "an", "the")
     return " ".join(words) if described else _PROMPT.format(" ".join(words))
 
 
 def zero_shot(labels: Sequence[str], source: str = DEFAULT_TEXT_MODEL) -> Callable[[np.ndarray], np.ndarray]:
-    """A classifier from class names alone: from features of the model's view (N, D) to probabilities (N, C).
+    """Return a zero-shot classifier, which maps the model's features (N, D) to probabilities (N, C).
 
     They are a softmax of cosines, and not calibrated. Errors are those of :func:`embed_texts`.
     """
@@ -108,6 +110,7 @@ def zero_shot(labels: Sequence[str], source: str = DEFAULT_TEXT_MODEL) -> Callab
 
 
 def _call(scratch: Path, *arguments: str, given: str = "") -> None:
+    """Run ``view_extractors.published`` with ``given`` as its input. Raise AssetError if it fails."""
     result = subprocess.run(
         [sys.executable, "-P", "-m", "view_extractors.published", *arguments],
         env=environment_for_others(scratch),

@@ -1,4 +1,4 @@
-"""A process of ``view_extractors.serve``: it extracts views on request and keeps its networks in between."""
+"""Talks to a process of ``view_extractors.serve``, which extracts views and keeps its networks loaded."""
 
 import contextlib
 import json
@@ -21,11 +21,11 @@ from cocon.machine.host import environment_for_others
 log = logging.getLogger(__name__)
 
 Listener = Callable[[float], None]
-"""Gets the number of a request's videos that are done, with the fraction of the current one."""
+"""A callback for the number of a request's finished videos, including a fraction of the current one."""
 
 
 class Worker:
-    """Starts the process. It ends with :meth:`close`, and with this process however that ends.
+    """A running extraction process. It ends with :meth:`close`, or when this process ends in any way.
 
     Args:
         python: the interpreter.
@@ -58,7 +58,7 @@ class Worker:
             stack.pop_all()
         log.debug("started the extraction with %s, process %d", python, self._process.pid)
         self._thread = ThreadPoolExecutor(1)
-        self.warned: set[str] = set()  # every batch would repeat them
+        self.warned: set[str] = set()  # warnings already shown, which every batch would repeat
 
     @property
     def alive(self) -> bool:
@@ -77,6 +77,7 @@ class Worker:
             pass  # closes the files, and waits for the process
 
     def _ask(self, request: Mapping[str, Any], listener: Listener) -> None:
+        """Send a request as a line of JSON, and handle the replies until it is done or the process dies."""
         assert self._process.stdin
         assert self._process.stdout
         with contextlib.suppress(BrokenPipeError):
@@ -96,7 +97,8 @@ class Worker:
                 gpu.warn_once(reply["text"])
             elif reply["level"] < logging.WARNING or reply["text"] not in self.warned:
                 log.log(reply["level"], "%s", reply["text"])
-                self.warned.update([reply["text"]] * (reply["level"] >= logging.WARNING))
+                if reply["level"] >= logging.WARNING:
+                    self.warned.add(reply["text"])
         status = self._process.wait()
         self._stderr.seek(0)
         views = ", ".join(view for view, _, _ in request["outputs"])
@@ -105,16 +107,19 @@ class Worker:
 
 
 def _finds_code(python: str) -> bool:
-    """Whether it needs no ``PYTHONPATH``. With a new one, each worker imports torch to ask for a GPU."""
+    """Return whether an interpreter finds our packages without ``PYTHONPATH``.
+
+    Setting that is avoided, because each worker would then import torch to ask for a GPU.
+    """
     return python == sys.executable and str(Path(errors.__file__).parents[1]) in site.getsitepackages()
 
 
-#: by interpreter, the worker of :func:`head_start` until it is taken
+#: Holds the worker of :func:`head_start`, by interpreter, until it is taken.
 _early: dict[str, Worker] = {}
 
 
 def new_worker(python: str, scratch: Path) -> Worker:
-    """The worker that has a head start, or else one that starts now; arguments as of :class:`Worker`."""
+    """Return the worker that :func:`head_start` has started, or else start a new one."""
     return _early.pop(python, None) or Worker(python, scratch)
 
 
