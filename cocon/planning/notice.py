@@ -11,20 +11,25 @@ from cocon.config.schema import Config, Recipe
 from cocon.datasets.public.get import room_needed
 from cocon.datasets.registry import Listing, source
 from cocon.errors import ConfigError, OutputError
+from cocon.evaluation.paper import TESTED_ON
 from cocon.files.hub import is_cached
 from cocon.files.weights import WEIGHTS
 from cocon.planning.stages import PlannedJobs, hours
 from cocon.planning.typical import GPU_TFLOPS, typical_plan
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import published_model
+from cocon.workflow.backend_choice import conda_python, explain_choice
 from cocon.workflow.downloads import is_awaited, new_to
 from cocon.workflow.extraction import backend_of, weights_of
+from cocon.workflow.paper_differences import paper_differences, splits_seen_in_pretraining
 
 #: by the first word of a target, how the rows of its jobs in a plan begin
 _ROWS = {"extract": ("extract",), "pretrain": ("extract", "pretrain"), "export": ("extract", "pretrain")}
 #: the share of the estimated size of the results without which a run does not start
 _SURELY = 0.5
 _DAYS = 36  # hours
+#: Continues a row of the notice below the beginning of its text.
+_NEXT_LINE = "\n" + " " * 12
 #: bytes of a backend's conda environment, most of them torch and CUDA; its packages are about half as large
 _ENVIRONMENT = 6_000_000_000
 
@@ -58,6 +63,9 @@ class Notice:
         title = self._title(self.dataset) + f", pretrained on {self._title(source_name)}" * pretrained
         rows = {"download": self._download(), "disk": self._disk(), "device": self._device()}
         rows["time"] = self._time()
+        rows["backends"] = _NEXT_LINE.join(self._backends())
+        rows["paper"] = _NEXT_LINE.join(self._differences_from_paper())
+        rows["warning"] = self._seen_test_videos()
         return [
             f"{title}, recipe {self.config.datasets[self.dataset].recipe}:",
             *(f"  {name + ':':<10}{text}" for name, text in rows.items() if text),
@@ -133,8 +141,11 @@ class Notice:
         if self.conda is None:
             return 0
         backends = (backend_named(view, backend_of(recipe, view)) for recipe, view in self._views())
-        packages = {backend.package for backend in backends if backend.environment}
-        lacking = [name for name in packages if not any(self.conda.glob(f"*/lib/*/site-packages/{name}"))]
+        named = self.config.interpreters
+        packages = {
+            backend.package for backend in backends if backend.environment and backend.name not in named
+        }
+        lacking = [name for name in packages if not conda_python(name, self.conda)]
         return _ENVIRONMENT * len(lacking)
 
     def _title(self, dataset: str) -> str:
@@ -184,6 +195,31 @@ class Notice:
         speed = f" ({GPU_TFLOPS:g} TFLOP/s a GPU)" if self.gpus else ""
         measure = f"cocon plan {self.dataset} --cpus {self.cores}" + f" --gpus {self.gpus}" * bool(self.gpus)
         return f"roughly {_duration(self._hours)} at typical speeds{speed}; `{measure}` measures yours"
+
+    def _backends(self) -> list[str]:
+        on_cluster = self.cores is None
+        has_gpu = self.config.device != "cpu" if on_cluster else self.gpus > 0
+        verb = "extract" if self.verb == "ablation" else self.verb  # an ablation has a name of its own
+        return explain_choice(self.config, self.dataset, f"{verb}_{self.dataset}", has_gpu=has_gpu)
+
+    def _differences_from_paper(self) -> list[str]:
+        if self.verb == "extract" or self.config.datasets[self.dataset].kind not in TESTED_ON:
+            return []
+        video_counts = {name: len(listing.videos) for name, listing in self.listings.items()}
+        differences = paper_differences(self.config, self.dataset, video_counts)
+        if not differences:
+            return ["all settings are the paper's"]
+        count = f"{len(differences)} differences" if len(differences) > 1 else "1 difference"
+        if "finetune" not in self.config.recipe_of(self.dataset).evaluation.protocols:
+            return [f"not comparable, because the paper fine-tunes; the report lists {count} in the settings"]
+        return [f"{count} from its setting", *differences]
+
+    def _seen_test_videos(self) -> str:
+        splits = splits_seen_in_pretraining(self.config, self.dataset)
+        if not splits or self.verb in _ROWS:
+            return ""
+        noun = "splits" if len(splits) > 1 else "split"
+        return f"pretraining includes test videos of {noun} {', '.join(splits)}, without their labels"
 
     def _smaller(self) -> Iterator[str]:
         """Name the data set's small twin, if it has one and takes days."""

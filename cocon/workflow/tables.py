@@ -2,12 +2,15 @@
 
 import os
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
 from cocon.config.keys_read import protocol_settings, shown_in_report
 from cocon.datasets.own.unlabelled import has_classes, why_no_accuracy
+from cocon.errors import DatasetError
 from cocon.evaluation.motifs.result import NO_ACCURACY
+from cocon.evaluation.paper import TESTED_ON
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import PHOTOGRAPH
 from cocon.versions import STAGES
@@ -16,6 +19,7 @@ from cocon.workflow.encoders import check_training
 from cocon.workflow.evaluated import Cell, cells_of, cells_of_paper, joined_views, setting_of
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.motifs import motif_files
+from cocon.workflow.paper_differences import paper_differences
 from cocon.workflow.project import Project
 
 
@@ -83,13 +87,21 @@ def paper_cells(project: Project, dataset: str) -> Job:
     """The cells of the paper's table that belong to a data set."""
     project.lists.check_labels(dataset)
     cells = cells_of_paper(project.paths, dataset, project.lists.splits(dataset))
-    return _summary(project, f"{project.paths.dataset(dataset)}/paper.json", dataset, cells)
+    path = f"{project.paths.dataset(dataset)}/paper.json"
+    return _summary(project, path, dataset, cells, seen=project.lists.seen(dataset))
 
 
 def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], **options: Any) -> Job:
     setting = setting_of(project.config, dataset).model_dump(mode="json", exclude_defaults=True)
     inputs = {"metrics": [project.paths.metrics(dataset, *cell) for cell in cells]}
     depends = {"version": STAGES["summary"], "setting": setting, "metrics": sorted(c.name for c in cells)}
+    if project.config.datasets[dataset].kind in TESTED_ON:
+        # These need not be among `depends`: whatever changes them changes the metrics too.
+        video_counts = {}
+        for name in (dataset, project.config.trained_on(dataset)):
+            with suppress(DatasetError):  # encoders can be evaluated without the videos of their pretraining
+                video_counts[name] = len(project.lists.videos(name))
+        setting = setting | {"differences": paper_differences(project.config, dataset, video_counts)}
     return project.job(path, f"summary of {dataset}", inputs, depends, setting=setting, **options)
 
 

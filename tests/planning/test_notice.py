@@ -39,6 +39,18 @@ def test_the_paper_takes_days_and_its_twin_hours(config: Config) -> None:
     assert " hours at typical speeds" in twin
 
 
+def test_differences_from_the_paper_and_seen_test_videos_are_named(config: Config) -> None:
+    hmdb51 = said(config, "eval_hmdb51")
+    assert "masks from selfie and poses from movenet, because there is no GPU" in hmdb51
+    assert "eval_hmdb51 --sdm conda --configfile " in hmdb51
+    assert "extraction.pose.backend: movenet (paper: detectron2)" in hmdb51
+    assert "test videos" not in hmdb51
+    assert "pretraining includes test videos of splits 2, 3" in said(config, "eval_ucf101")
+    small = said(config, "eval_hmdb51_small")
+    assert "not comparable, because the paper fine-tunes" in small
+    assert "backends:" not in small
+
+
 def test_an_extraction_needs_no_other_data_set(config: Config) -> None:
     assert "UCF101" not in said(config, "extract_hmdb51")
 
