@@ -20,11 +20,12 @@ from cocon.versions import extraction_version
 from cocon.video import Instant, VideoError, VideoReader
 from cocon.video.motion import Repeats
 
-#: px; OpenCV maps pictures up to 32,766, and two channels of flow are one JPEG of at most 65,500
+#: The longest side of a stored frame, in px. OpenCV maps pictures of up to 32,766 px, and the two channels of
+#: flow form one JPEG of at most 65,500 px.
 MAX_SIDE = 32750
-#: px; the shorter side of frames that are scaled early, once for all views
+#: With ``scale_early``, frames are scaled to this shorter side (px) once for all views.
 EARLY_SIDE = 240
-#: by the id of a living frame and a size, what :func:`resize_once` has made of it
+#: The cache of :func:`resize_once`, by a frame's id and a size. An entry is removed with its frame.
 _RESIZED: dict[tuple[int, tuple[int, int]], np.ndarray] = {}
 
 
@@ -33,7 +34,7 @@ class Resources:
     """The threads and the device that a run may use.
 
     Attributes:
-        threads: of the CPU, for decoding, OpenCV and networks.
+        threads: the number of CPU threads for decoding, OpenCV and networks.
         device: where networks run: ``cpu``, ``cuda``, or ``auto``: on a GPU if there is one.
     """
 
@@ -55,28 +56,35 @@ class Pending:
 
 
 def finished(results: Iterable[Any]) -> list[Any]:
-    """The results, after waiting for those that are pending.
+    """Return the results, after waiting for those that are pending.
 
     Raises:
         Exception: what their computation raised.
     """
-    return [r.batch.result()[r.index] if isinstance(r, Pending) else r for r in results]
+    return [
+        result.batch.result()[result.index] if isinstance(result, Pending) else result for result in results
+    ]
 
 
 class Once:
-    """Gives an input that is the very object of the input before it the same result, without computing it."""
+    """Reuses the previous result when an input is the same object as the input before it."""
 
     def __init__(self) -> None:
         self._input = self._result = object()
 
     def __call__(self, function: Callable[[Sequence[Any]], Iterable[Any]], batch: Sequence[Any]) -> list[Any]:
-        """The results of a function with one per input; a call that raises leaves no trace."""
-        is_new = [each is not before for before, each in pairwise([self._input, *batch])]
+        """Apply a function to the new inputs of a batch, and return one result per input.
+
+        If the function raises, the state stays unchanged.
+        """
+        is_new = [current is not previous for previous, current in pairwise([self._input, *batch])]
         computed = iter(function(list(compress(batch, is_new))) if any(is_new) else ())
         results = [self._result]
         for new in is_new:
             results.append(next(computed) if new else results[-1])
-        self._input, self._result = batch[-1] if batch else self._input, results[-1]
+        if batch:
+            self._input = batch[-1]
+        self._result = results[-1]
         return results[1:]
 
 
@@ -103,15 +111,15 @@ class SharedNetwork(ABC):
 
     @abstractmethod
     def infer(self, frames: Sequence[np.ndarray]) -> list[Any]:
-        """One result per RGB frame; the frames follow those of the call before."""
+        """Return one result per RGB frame; the frames continue those of the previous call."""
 
 
 class Extractor(ABC):
     """Turns the frames of one video into stored frames of one view.
 
-    Once per run: :meth:`prepare`; then per video, on a shallow copy that belongs to it: :meth:`start`,
-    :meth:`process` for every batch, :meth:`finish`. Their results become stored frames in :meth:`store`, in
-    another thread.
+    :meth:`prepare` is called once per run. Each video then gets a shallow copy of the extractor, on which
+    :meth:`start` is called, :meth:`process` for every batch, and :meth:`finish`. In another thread,
+    :meth:`store` turns their results into stored frames.
 
     Attributes:
         view: name of the view.
@@ -121,7 +129,7 @@ class Extractor(ABC):
         codec: ``keypoints`` if stored frames are arrays (P, 17, 3), else how pictures are coded.
         motion: whether the view shows what changes between frames, see :meth:`process_pairs`.
         settings: the view's section of the configuration.
-        fps: frames per second that it gets, set before :meth:`start`; 0: not in the file.
+        fps: the rate of the frames that it gets, set before :meth:`start`; 0 if the file states none.
         zoom: multiplies the sizes in px of its settings; set before :meth:`start` as well.
     """
 
@@ -147,12 +155,12 @@ class Extractor(ABC):
 
     @property
     def reference_fps(self) -> float:
-        """For a view of :attr:`motion`: pairs are about 1 / this s apart; 0: they are neighbours."""
+        """The frame rate that sets the time between the frames of a pair; with 0 they are neighbours."""
         return getattr(self.settings, "reference_fps", 0.0)
 
     @property
     def reads_detail(self) -> bool:
-        """Whether it gains by frames whose shorter side has more than :data:`EARLY_SIDE` px."""
+        """Whether the view benefits from frames whose shorter side exceeds :data:`EARLY_SIDE` px."""
         return True
 
     @property
@@ -183,10 +191,10 @@ class Extractor(ABC):
         self.stored_size = scaled_size(height, width, round(self.zoom * self.settings.short_side))
 
     def survey(self, path: Path, as_displayed: bool) -> None:  # noqa: B027 (most need nothing)
-        """After :meth:`start`: look at the video's whole file, of which the frames may be only a range.
+        """Inspect the whole file after :meth:`start`; the frames to be extracted may be only a range of it.
 
         Args:
-            path: of the file.
+            path: the video file.
             as_displayed: how the frames are decoded, see :func:`cocon.video.open_video`.
 
         Raises:
@@ -204,7 +212,7 @@ class Extractor(ABC):
         return list(batch)
 
     def process_pairs(self, pairs: Sequence[Sequence[np.ndarray]]) -> list[Any]:
-        """For a view of :attr:`motion`, in place of :meth:`process` where only some frames are stored.
+        """Process pairs of frames; this replaces :meth:`process` for a motion view that skips frames.
 
         Args:
             pairs: for each stored frame two RGB frames of the video, see :attr:`reference_fps`.
@@ -215,21 +223,21 @@ class Extractor(ABC):
         raise NotImplementedError
 
     def process_instants(self, instants: Sequence[Instant]) -> list[Any]:
-        """:meth:`process_pairs`, for a view that also needs the time between the frames of a pair."""
+        """Call :meth:`process_pairs`; a view that needs the time between the two frames overrides this."""
         return self.process_pairs([instant.pair for instant in instants])
 
     def encode(self, picture_HWC: np.ndarray) -> bytes:
-        """A stored frame from a ``uint8`` picture (H, W, C)."""
+        """Encode a ``uint8`` picture (H, W, C) with the view's codec."""
         if self.codec == "keypoints" or self.codec == "embedding" or self.codec == "samples":
             raise TypeError("arrays are stored unchanged")
         return encode_as(self.codec, picture_HWC, getattr(self.settings, "jpeg_quality", 0))
 
     def finish(self) -> list[Any]:
-        """The remaining results; in total there is one per frame of the video."""
+        """Return the remaining results; in total there is one per frame of the video."""
         return []
 
     def store(self, result: Any) -> Any:
-        """The stored frame, of the codec's type, from one result; by default the result itself.
+        """Convert one result to a stored frame of the codec's type; by default, return it unchanged.
 
         It runs during the inference of later frames, perhaps in several threads: it may use what
         :meth:`prepare` and :meth:`start` have set, and nothing that :meth:`process` changes.
@@ -241,7 +249,7 @@ __getattr__ = in_module(__name__)
 
 
 def network_key(extractor: Extractor) -> tuple[type[SharedNetwork], BaseModel | None] | None:
-    """Extractors with the same key share a network."""
+    """Return the class and options of an extractor's network; extractors with equal keys share one."""
     return (extractor.network, extractor.options) if extractor.network else None
 
 
@@ -254,9 +262,17 @@ def instants_for(
     always_pairs: bool = False,
     short_side: int = 0,
 ) -> Iterator[Instant]:
-    """The frames of a video that are stored, with pairs only if one of the extractors reads them.
+    """Return the frames to be stored, each with a pair of frames if a motion view needs that.
 
-    Where all frames are stored, it reads them as neighbours instead, unless ``always_pairs``.
+    If all frames are stored, a motion view normally uses neighbouring frames and needs no pairs.
+
+    Args:
+        extractors: the extractors that read the frames.
+        video: the open video.
+        fps: the frames per second to store; 0 stores all.
+        repeats: counts the repeated frames, if given.
+        always_pairs: give a motion view pairs even if all frames are stored.
+        short_side: scale large frames to this shorter side, in px; 0 keeps their size.
     """
     rates = [extractor.reference_fps for extractor in extractors if extractor.motion]
     reference_fps = max(rates, default=0.0)
@@ -269,7 +285,13 @@ def instants_for(
 def work_of(
     extractor: Extractor, batch: Sequence[Instant], found: Sequence[Any]
 ) -> tuple[Callable[[Sequence[Any]], list[Any]], Sequence[Any]]:
-    """The method that processes a batch, and its argument: pairs, or what was ``found`` in the frames."""
+    """Return the extractor's method for a batch, and the argument to call it with.
+
+    Args:
+        extractor: the extractor of one view.
+        batch: the decoded frames, which a motion view gets if they have pairs.
+        found: the input in all other cases: the network's results, or the RGB frames.
+    """
     if extractor.motion and batch[0].pair:
         return extractor.process_instants, batch
     return extractor.process, found
@@ -284,7 +306,7 @@ class Output:
 
 
 def scaled_size(height: int, width: int, short_side: int) -> tuple[int, int]:
-    """The size (h, w) whose shorter side is ``short_side`` px, with the aspect ratio kept.
+    """Return the size (h, w) whose shorter side is ``short_side`` px, with the aspect ratio kept.
 
     Raises:
         VideoError: the longer side would have more than :data:`MAX_SIDE` px.
@@ -308,7 +330,7 @@ def resize(picture: np.ndarray, size: tuple[int, int]) -> np.ndarray:
 
 
 def resize_once(frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    """:func:`resize` of a decoded frame, which views of one size share; neither may be written to."""
+    """Resize a decoded frame, sharing the result between views; neither array may be modified."""
     key = id(frame), size
     if key not in _RESIZED and frame.shape[:2] != size:
         _RESIZED[key] = resize(frame, size)

@@ -54,7 +54,7 @@ _EXIT = """exit status:
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Entry point; returns the exit status."""
+    """Run the command line, and return the exit status."""
 
     def command() -> None:
         options = _parser().parse_args(arguments)
@@ -68,14 +68,15 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def _parser() -> argparse.ArgumentParser:
-    keeping_lines = argparse.RawDescriptionHelpFormatter
-    epilog = "\n".join([_views_in_short(), "", _EXAMPLES, _EXIT])
-    parser = Parser("view-extractors", description=__doc__, epilog=epilog, formatter_class=keeping_lines)
+    raw_formatter = argparse.RawDescriptionHelpFormatter
+    epilog = "\n".join([_views_overview(), "", _EXAMPLES, _EXIT])
+    parser = Parser("view-extractors", description=__doc__, epilog=epilog, formatter_class=raw_formatter)
     parser.add_argument("--version", action="version", version=f"view-extractors {__version__}")
     commands = parser.add_subparsers(required=True, metavar="COMMAND")
-    add = partial(commands.add_parser, formatter_class=keeping_lines)
+    add = partial(commands.add_parser, formatter_class=raw_formatter)
     for view in (*BACKENDS, PUBLISHED):
-        text, epilog = _description(view), "\n".join([_SETTINGS, *_keys(section_of(view)), "", _EXIT])
+        text = _description(view)
+        epilog = "\n".join([_SETTINGS, *_settings_help(section_of(view)), "", _EXIT])
         _add_view(add(view, help=text, description=text, epilog=epilog), view)
     estimating = add("estimate", help=estimate.HELP, description=estimate.__doc__)
     estimate.add_arguments(estimating)
@@ -192,6 +193,7 @@ def _add_device(add: Callable[..., object]) -> None:
 
 
 def _extract(options: argparse.Namespace) -> None:
+    """Extract the videos of one shard, as the command of a view asks."""
     if bool(options.videos) == bool(options.manifest):
         raise CoConError(
             "no videos" if not options.videos else "both videos and --manifest are given",
@@ -219,6 +221,7 @@ def _extract(options: argparse.Namespace) -> None:
 
 
 def _outputs(options: argparse.Namespace) -> list[Output]:
+    """Return the extractor and file of the command's view, and of each view given with ``--also``."""
     paths = {options.view: options.output}
     for view, path in options.also:
         if view in paths or Path(path) in paths.values():
@@ -252,18 +255,19 @@ def _score(options: argparse.Namespace) -> None:
 
 
 def _description(view: str) -> str:
-    """What a view is: the first line of its settings' docstring in the schema."""
+    """Return a view's description: the first line of its settings' docstring in the schema."""
     return (section_of(view).__doc__ or "").partition("\n")[0]
 
 
-def _views_in_short() -> str:
-    """A line per view: its description and the names of its backends."""
+def _views_overview() -> str:
+    """Return the part of the help that lists each view with its backends."""
     lines = ["views and their backends (*: default, -: not installed, see view-extractors backends):"]
     for view, backends in BACKENDS.items():
-        names = [
-            f"{name}{'*' * (name == default_backend(view))}{'-' * bool(to_install(entry))}"
-            for name, entry in backends.items()
-        ]
+        names = []
+        for name, entry in backends.items():
+            default_mark = "*" if name == default_backend(view) else ""
+            missing_mark = "-" if to_install(entry) else ""
+            names.append(name + default_mark + missing_mark)
         lines += [f"  {view:<6} {_description(view)}", f"  {'':<6} {', '.join(names)}"]
     return "\n".join(lines)
 
@@ -288,14 +292,14 @@ def _runs_on(entry: Backend, missing: bool) -> str:
     return "GPU or CPU" if missing or importlib.util.find_spec("torch") else "CPU; GPU with torch"
 
 
-def _keys(section: type[BaseModel], indent: str = "  ") -> Iterator[str]:
-    """The keys of a view's settings with defaults and meanings."""
+def _settings_help(section: type[BaseModel], indent: str = "  ") -> Iterator[str]:
+    """Yield a line of help for each key of a view's settings, with its default and meaning."""
     for name, field in section.model_fields.items():
         default = field.default
         key = field.alias or name
         if isinstance(default, BaseModel):
             yield f"{indent}{key}:"
-            yield from _keys(type(default), indent + "  ")
+            yield from _settings_help(type(default), indent + "  ")
         else:
             text = f"{indent}{key}: {default}"
             yield f"{text:<34} {field.description or ''}".rstrip()

@@ -13,21 +13,23 @@ from view_extractors.networks.devices import half_precision, placed, stacked_on,
 
 
 def _pictures(side: int) -> list[np.ndarray]:
-    """Three frames ``uint8`` (side, side, 3) of a pattern that moves."""
-    y_H11, x_W1, colour_3 = np.arange(side)[:, None, None], np.arange(side)[:, None], np.arange(3)
+    """Return three ``uint8`` frames (side, side, 3) of a moving pattern."""
+    y_H11 = np.arange(side)[:, None, None]
+    x_W1 = np.arange(side)[:, None]
+    colour_3 = np.arange(3)
     waves = (np.sin((x_W1 + shift) / 4 + colour_3) * np.cos((y_H11 - shift) / 5) for shift in (0, 0.7, 1.9))
     return [(120 + 90 * wave_HW3).astype(np.uint8) for wave_HW3 in waves]
 
 
 def flow(device: torch.device) -> list[np.ndarray]:
-    """TV-L1, and its stored bytes, which come back without a wait."""
+    """Compute TV-L1 flow, both as floats and as the bytes that are copied back asynchronously."""
     tvl1 = Tvl1OnGpu(Scheme(0.15, 0.3, 2, 0.8, warps=2, iterations=7, epsilon=0.0, median_filter=3), device)
     grey = [picture[..., 0] for picture in _pictures(48)]
     return [tvl1.flows(grey), tvl1.stored(grey, (32, 32), 2.0) - 127.5]
 
 
 def persons(device: torch.device) -> list[Tensor]:
-    """The maps of MoveNet and the mask of selfie segmentation, as far as their weights are in the cache."""
+    """Run MoveNet and, if its weights are in the cache too, the selfie segmentation."""
     from view_extractors.networks.movenet_torch import MAPS
     from view_extractors.networks.tflite import TfliteNetwork
 
@@ -42,7 +44,7 @@ def persons(device: torch.device) -> list[Tensor]:
 
 @torch.no_grad()
 def convolutions(device: torch.device) -> list[Tensor]:
-    """Random layers of the kinds that detectors and RAFT consist of, placed as these are."""
+    """Run random layers of the kinds that the detectors and RAFT use, in the same precision."""
     torch.manual_seed(0)
     layers = nn.Conv2d(3, 32, 7, 2), nn.BatchNorm2d(32), nn.ReLU(), nn.MaxPool2d(2), nn.Conv2d(32, 32, 3)
     network = placed(nn.Sequential(*layers, nn.Conv2d(32, 32, 5, groups=32), nn.Linear(8, 16)), device)
@@ -52,7 +54,7 @@ def convolutions(device: torch.device) -> list[Tensor]:
 
 @torch.no_grad()
 def published(device: torch.device) -> list[Tensor]:
-    """Two layers of DINOv2 S/14 with random weights, so that nothing is downloaded."""
+    """Run two layers of DINOv2 S/14 with random weights, so that nothing is downloaded."""
     import transformers
 
     torch.manual_seed(0)

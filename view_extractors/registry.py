@@ -18,10 +18,10 @@ from view_extractors.networks.devices import uses_gpu
 from view_extractors.published.extractor import Published
 
 _ALSO_NEEDED = {"detectron2": ("model_zoo/model_zoo.py", "pkg_resources", PKG_RESOURCES)}
-"""Package -> a file in it, a module that the file imports in some versions, and how to get the module."""
+"""By package: one of its files, a module that some versions import there, and how to install that module."""
 
 _former: dict[str, dict[str, str]] = {}
-"""``EXTRACTORS``, once a program has asked for it."""
+"""The deprecated table ``EXTRACTORS``, filled once a program asks for it; programs may add to it."""
 
 
 def __getattr__(name: str) -> Any:
@@ -37,7 +37,7 @@ def __getattr__(name: str) -> Any:
 
 
 def backends_of(view: str) -> dict[str, Backend]:
-    """The backends of a view by name.
+    """Return the backends of a view by name.
 
     Raises:
         CoConError: there is no such view.
@@ -54,7 +54,7 @@ def backends_of(view: str) -> dict[str, Backend]:
 
 
 def section_of(view: str) -> type[ViewExtraction]:
-    """The class of a view's settings, found without importing a backend."""
+    """Return the class of a view's settings, found without importing a backend."""
     if view == PUBLISHED:
         return PublishedSettings
     section = Extraction.model_fields[view].annotation
@@ -64,13 +64,13 @@ def section_of(view: str) -> type[ViewExtraction]:
 
 
 def default_backend(view: str) -> str:
-    """The backend of a view that is used unless the settings name another."""
+    """Return the backend of a view that is used unless the settings name another."""
     field = section_of(view).model_fields.get("backend")
     return field.default if field else next(iter(backends_of(view)))
 
 
 def extractor_class(view: str, backend: str | None = None) -> type[Extractor]:
-    """The class for a view; without ``backend`` that of the view's default.
+    """Import the extractor class of a backend, or of the view's default backend.
 
     Raises:
         CoConError: there is no such view or backend.
@@ -79,13 +79,13 @@ def extractor_class(view: str, backend: str | None = None) -> type[Extractor]:
     backend = backend or default_backend(view)
     if backend not in backends:
         raise CoConError(f"the view '{view}' has no backend '{backend}'", f"choose {', '.join(backends)}")
-    found: type[Extractor] = resolve_name(backends[backend].path)
-    assert issubclass(found, Extractor)
-    return found
+    extractor_type: type[Extractor] = resolve_name(backends[backend].path)
+    assert issubclass(extractor_type, Extractor)
+    return extractor_type
 
 
 def extractor_of(view: str, settings: str) -> Extractor:
-    """The extractor of a view with the settings given on the command line.
+    """Return the extractor of a view with the settings given on the command line.
 
     A pretrained model's view is ``published``, or the view's own name, so that one pass can write several.
     """
@@ -101,7 +101,7 @@ def extractor_of(view: str, settings: str) -> Extractor:
 
 
 def on_gpu(extractor: Extractor, resources: Resources) -> bool:
-    """Whether an extractor's inference runs on a GPU."""
+    """Return whether an extractor's inference runs on a GPU."""
     if isinstance(extractor, Published):
         return extractor.precision == "float32" and uses_gpu(resources, "published")
     entry = BACKENDS.get(extractor.view, {}).get(extractor.backend)
@@ -109,15 +109,15 @@ def on_gpu(extractor: Extractor, resources: Resources) -> bool:
 
 
 def to_install(backend: Backend) -> str:
-    """How to install what a backend needs; empty if it is installed. This check imports nothing."""
+    """Return how to install what a backend needs, or "" if it is installed. Nothing is imported."""
     package = backend.package
     if not package:
         return ""
-    found = importlib.util.find_spec(package)
-    if not found:
+    spec = importlib.util.find_spec(package)
+    if not spec:
         return backend.advice or how_to_install(package)
     file, module, advice = _ALSO_NEEDED.get(package, ("", "", ""))
     if not module or importlib.util.find_spec(module):
         return ""
-    files = [Path(folder) / file for folder in found.submodule_search_locations or ()]
+    files = [Path(folder) / file for folder in spec.submodule_search_locations or ()]
     return advice if any(path.is_file() and module in path.read_text() for path in files) else ""

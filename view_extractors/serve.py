@@ -47,7 +47,8 @@ class _Reporter(Progress):
 
     def __init__(self, send: Callable[..., None]) -> None:
         self._send = send
-        self._videos, self._done = 0, 0.0
+        self._videos = 0
+        self._done = 0.0
 
     def frames(self, count: int, expected: int) -> None:
         if expected:
@@ -95,13 +96,16 @@ def main() -> None:
 
 
 def _read(requests: SimpleQueue[str]) -> None:
+    """Queue the lines of standard input, and end the process when it closes."""
     for line in sys.stdin:
         requests.put(line)
     os._exit(0)  # also in the middle of a video: nobody waits for it
 
 
 def _extract(request: Mapping[str, Any], networks: dict[Any, Any], progress: Progress) -> None:
-    outputs = [Output(extractor_of(view, own), Path(path)) for view, own, path in request["outputs"]]
+    outputs = [
+        Output(extractor_of(view, settings), Path(path)) for view, settings, path in request["outputs"]
+    ]
     zoom = None
     for mask in (output.extractor for output in outputs):
         if isinstance(mask, MotionMask) and request.get("subject"):

@@ -25,12 +25,12 @@ SOURCES = {
     "L": "Han et al. 2020, arXiv 2010.09709",
     "M": "Han et al. 2020, arXiv 2008.01065",
 }
-#: published of the views' agreement on UCF101 (P, section 4.4): classes of 101 that share at least 4 of their
-#: 5 nearest classes in all views
+#: The number of UCF101's classes that share at least 4 of their 5 nearest classes in all views (P, section
+#: 4.4).
 AGREEING_CLASSES = {"cocon": 41, "cpc": 10}
-#: by pretrained model, the pretraining of ours that is the same
+#: The name of our pretraining that corresponds to each published method.
 OURS = {"random initialisation": "random", "DPC": "stage1", "CPC": "cpc", "CoCon": "cocon"}
-#: by layers, the networks of published figures: encoder resnet2d3d, width 64, 256 features
+#: The published networks by ``layers``. All have the encoder resnet2d3d, width 64 and 256 features.
 NETWORKS = {(2, 2, 2, 2): "R18", (3, 4, 6, 3): "R34"}
 
 
@@ -65,7 +65,7 @@ class Published:
 
 Row = tuple[Protocol, str, str, str, int, str, str, float | None, float | None, str]
 
-#: by kind of data set, where its figure stands in a row
+#: The index in a row of the accuracy on each kind of data set.
 TESTED_ON = {"ucf101": 7, "hmdb51": 8}
 
 # protocol, model, judged, network, views, pretrained on, source, % on UCF101, on HMDB51, note on UCF101
@@ -92,13 +92,16 @@ _ROWS: tuple[Row, ...] = (
 
 
 def published(dataset: str, protocol: str) -> list[Published]:
-    """What was published of a protocol on a kind of data set: ``ucf101``, ``hmdb51``; others have nothing."""
-    place, noted = TESTED_ON.get(dataset), dataset == "ucf101"
-    return [
-        Published(dataset, *row[:6], round(accuracy / 100, 4), row[6], row[9] if noted else "")
-        for row in _ROWS
-        if place and row[0] == protocol and isinstance(accuracy := row[place], float)
-    ]
+    """Return the published figures of a protocol on ``ucf101`` or ``hmdb51``; other kinds have none."""
+    if dataset not in TESTED_ON:
+        return []
+    figures = []
+    for row in _ROWS:
+        percent = row[TESTED_ON[dataset]]
+        if row[0] == protocol and isinstance(percent, float):
+            note = row[9] if dataset == "ucf101" else ""
+            figures.append(Published(dataset, *row[:6], round(percent / 100, 4), source=row[6], note=note))
+    return figures
 
 
 class Setting(Section):
@@ -147,7 +150,7 @@ class PaperCell:
     warning: str = ""
 
     def row(self) -> dict[str, Any]:
-        """The cell as a flat mapping that JSON and CSV can hold."""
+        """Return the cell as a flat mapping that JSON and CSV can hold."""
         figure = asdict(self.published)
         figure["published"] = figure.pop("accuracy")
         return figure | {
@@ -161,39 +164,39 @@ class PaperCell:
 
 
 def cells_beside(results: Iterable[Result], setting: Setting) -> list[PaperCell]:
-    """The published figures that have a result of ours in ``setting``, in the order of the paper."""
+    """Return the published figures that have a result of ours in ``setting``, in the order of the paper."""
     tuned = [result for result in results if result.task.protocol == "finetune"]
     differences = ("not recorded",) if setting.differences is None else setting.differences
-    found = []
+    cells = []
     for figure in _comparable(setting):
-        mine = [r for r in tuned if (r.task.pretraining, r.task.view) == (OURS[figure.model], figure.judged)]
+        ours = [r for r in tuned if (r.task.pretraining, r.task.view) == (OURS[figure.model], figure.judged)]
         if "split 1" in figure.note:
-            mine = [result for result in mine if result.task.split == "1"]
-        if mine:
-            accuracies = [result.top1 for result in mine]
-            splits = tuple(dict.fromkeys(result.task.split for result in mine))
-            coverage = min(result.coverage for result in mine)
-            found.append(
+            ours = [result for result in ours if result.task.split == "1"]
+        if ours:
+            accuracies = [result.top1 for result in ours]
+            splits = tuple(dict.fromkeys(result.task.split for result in ours))
+            coverage = min(result.coverage for result in ours)
+            cells.append(
                 PaperCell(figure, mean(accuracies), deviation(accuracies), splits, coverage, differences)
             )
-    return found
+    return cells
 
 
 def wanted(setting: Setting) -> list[tuple[str, str]]:
-    """Pretraining and view of the cells of the paper's table that belong to a setting; no ablations."""
+    """Return the pretraining and view of each cell of the paper's main table that has this setting."""
     figures = [figure for figure in _comparable(setting) if not figure.note.startswith("ablation")]
     return [(OURS[figure.model], figure.judged) for figure in figures]
 
 
 def whole_table(cells: Sequence[PaperCell]) -> list[PaperCell]:
-    """Every published figure of fine-tuning on UCF101 and HMDB51, with our cell where there is one."""
+    """Return every published figure of fine-tuning on UCF101 and HMDB51, with ours where there is one."""
     ours = {cell.published: cell for cell in cells}
     figures = [figure for kind in TESTED_ON for figure in published(kind, "finetune")]
     return [ours.get(figure, PaperCell(figure)) for figure in figures]
 
 
 def _comparable(setting: Setting) -> list[Published]:
-    """The figures of fine-tuning that were published of a pretraining of ours, in this setting."""
+    """Return the published fine-tuning figures in this setting whose method we implement."""
     return [
         figure
         for figure in published(setting.kind, "finetune")

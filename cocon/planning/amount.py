@@ -15,18 +15,18 @@ class Roles:
     """How many videos a data set has, and how many of them a network learns from or is tested on.
 
     Attributes:
-        videos: all of them; these are extracted.
-        pretrained: videos that encoders are pretrained on, with or without a label; of several trainings the
-            mean.
+        videos: the number of all videos, which are all extracted.
+        pretrained: videos that encoders are pretrained on, with or without a label; the mean if there are
+            several pretrainings.
         labelled: videos that any split trains or tests a classifier with; features are made of these.
         train: labelled training videos of a split, the mean over the splits.
         test: labelled test videos of a split, the mean over the splits.
         classes: number of labels.
         source: where the numbers come from.
-        splits: that are evaluated.
+        splits: the names of the evaluated splits.
         recorded: seconds of untrimmed recordings that are stored; 0 for a data set of clips. ``videos`` are
             then their chunks, ``pretrained`` stretches of these, and the labelled videos marked ranges.
-        marked: seconds of such a range, the mean.
+        marked: the mean length of a marked range, in seconds.
     """
 
     videos: int
@@ -42,7 +42,9 @@ class Roles:
 
 
 def roles_of(name: str, settings: Dataset, listing: Listing | None = None) -> tuple[Roles, list[Video]]:
-    """The numbers of a data set and the videos that are extracted: from its lists, or as published.
+    """Return a data set's numbers of videos, and the videos that are extracted.
+
+    Without lists, the numbers are the published ones, and there are no videos.
 
     The lists are read unless their ``listing`` is given.
 
@@ -68,7 +70,8 @@ def roles_of(name: str, settings: Dataset, listing: Listing | None = None) -> tu
         )
         return roles, []
     videos, stored, pretrained, untrimmed = listing
-    splits, pretrained_on = evaluated_splits(settings, videos), pretraining_splits(settings, videos)
+    splits = evaluated_splits(settings, videos)
+    pretrained_on = pretraining_splits(settings, videos)
     roles = count(videos, splits, pretrained_on, f"the lists of {name}")
     if untrimmed:
         recorded = untrimmed.seconds[1]
@@ -86,11 +89,11 @@ def roles_of(name: str, settings: Dataset, listing: Listing | None = None) -> tu
 
 
 def count(videos: list[Video], splits: Sequence[str], pretrained_on: Sequence[str], source: str) -> Roles:
-    """The numbers of these videos.
+    """Count the videos in each role.
 
     Args:
-        videos: of the lists.
-        splits: that are evaluated.
+        videos: the listed videos.
+        splits: the names of the evaluated splits.
         pretrained_on: the split, ``common`` or ``all`` of each pretraining.
         source: where the numbers come from.
     """

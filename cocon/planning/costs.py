@@ -1,4 +1,4 @@
-"""What a frame costs in the extraction, and a clip in training and evaluation."""
+"""The costs of extracting a frame, and of training or evaluating on a clip."""
 
 from dataclasses import dataclass, field
 
@@ -7,12 +7,12 @@ from cocon.training.memory import Footprint
 
 @dataclass(frozen=True)
 class ViewCost:
-    """What one frame of a view costs.
+    """The time and storage that one frame of a view takes.
 
     Attributes:
         seconds: on one core, or on a GPU together with cores, without the work that another view's pass does
             for it.
-        bytes: that are stored.
+        bytes: the size of the stored frame.
         on_gpu: whether its network runs on a GPU.
     """
 
@@ -23,7 +23,7 @@ class ViewCost:
 
 @dataclass(frozen=True)
 class ExtractionCosts:
-    """Per view the cost of a frame; the frames of all videos; what was assumed."""
+    """The cost of a frame of each view, the number of frames of all videos, and the assumptions made."""
 
     views: dict[str, ViewCost]
     frames: int
@@ -32,7 +32,7 @@ class ExtractionCosts:
 
 @dataclass(frozen=True)
 class Rate:
-    """What one clip costs.
+    """The time and computation that one clip takes.
 
     Attributes:
         seconds: as measured.
@@ -45,7 +45,7 @@ class Rate:
 
 @dataclass(frozen=True)
 class Rates:
-    """What the networks and the protocols cost.
+    """The speeds and sizes of a recipe's networks, and the speeds of its protocols.
 
     Attributes:
         alone: a clip of stage 1, per view.

@@ -10,7 +10,7 @@ from cocon.text.terminal import aligned
 
 
 def document_of(plan: Plan, cores: int) -> dict[str, Any]:
-    """The output of ``cocon plan`` as JSON-like values; times in hours."""
+    """Return the output of ``cocon plan`` as JSON-like values; times in hours."""
     stages = plan.stages()
     rows: dict[str, list[PlannedJobs]] = {}
     for jobs in (jobs for stage in stages for jobs in stage):
@@ -34,8 +34,9 @@ def document_of(plan: Plan, cores: int) -> dict[str, Any]:
 
 
 def _gpu_memory(plan: Plan) -> dict[str, Any] | None:
-    """Bytes that the largest training needs at least, and the key that sets them."""
-    need, without = plan.gpu_memory(bf16=True), plan.gpu_memory(bf16=False)
+    """Return the least GPU memory that the largest training needs, and the key that sets it."""
+    need = plan.gpu_memory(bf16=True)
+    without = plan.gpu_memory(bf16=False)
     if need is None or without is None:
         return None
     key = f"recipes.{plan.config.datasets[plan.dataset].recipe}.{need.key}"
@@ -52,7 +53,10 @@ def _sums(rows: list[PlannedJobs]) -> dict[str, float]:
 
 
 def _assumed(plan: Plan) -> Iterator[str]:
-    roles, rate, where = plan.roles, plan.rates.together, plan.rates.measured_on
+    """Yield a line for each assumption of the plan."""
+    roles = plan.roles
+    rate = plan.rates.together
+    where = plan.rates.measured_on
     yield (
         f"{roles.videos:,} videos, {roles.pretrained:,} to pretrain on; per split {roles.train:,} to learn "
         f"from and {roles.test:,} to be tested on, {plan.windows} windows each: {roles.source}"
@@ -89,7 +93,7 @@ def _assumed(plan: Plan) -> Iterator[str]:
 
 
 def tables(document: dict[str, Any]) -> str:
-    """The plan as text tables."""
+    """Format the result of :func:`document_of` for a terminal."""
     rows = [("stage", "jobs", "longest job", "core hours", "GPU hours", "size")]
     total = {**document, "stage": "all", "longest_job": None}
     for stage in (*document["stages"], total):
@@ -98,11 +102,12 @@ def tables(document: dict[str, Any]) -> str:
         size = f"{stage['bytes'] / 1e9:,.2f} GB" if stage["bytes"] else ""
         rows.append((stage["stage"], f"{stage['jobs']:,}", longest, *work, size))
     chain = [f"{part['step']} {_hours(part['hours'])}" for part in document["critical_path"] if part["hours"]]
-    memory = [
-        f"memory of each GPU: at least {gibibytes(need['bytes'])}, below compute capability 8.0 "
-        f"{gibibytes(need['bytes_without_bf16'])}; set by {need['key']}"
-        for need in filter(None, [document["gpu_memory"]])
-    ]
+    memory = []
+    if need := document["gpu_memory"]:
+        memory.append(
+            f"memory of each GPU: at least {gibibytes(need['bytes'])}, below compute capability 8.0 "
+            f"{gibibytes(need['bytes_without_bf16'])}; set by {need['key']}"
+        )
     return "\n".join(
         [
             aligned(rows),

@@ -100,7 +100,7 @@ def _python_for(config: Config, dataset: str, view: str) -> str | None:
 def _amount(
     dataset: Dataset, videos: Sequence[Video], present: Sequence[Video], folder: Path, fps: float
 ) -> list[str]:
-    """Arguments of the tool: the amount of data, and the sample to measure with."""
+    """Return the arguments that tell ``view-extractors estimate`` how much video there is."""
     if present:
         table = folder / "present.csv"
         write_manifest(table, [replace(video, location=video.path.absolute()) for video in present])
@@ -118,6 +118,7 @@ def _amount(
 
 
 def _ask(command: list[str], scratch: Path) -> Any:
+    """Run a measurement, and return the JSON that it prints."""
     result = subprocess.run(command, capture_output=True, text=True, env=environment_for_others(scratch))
     if result.returncode:
         said = result.stderr.strip().splitlines() or ["nothing"]

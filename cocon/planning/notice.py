@@ -1,4 +1,4 @@
-"""What the first run of a public data set says before its first job: downloads, disk, device and time."""
+"""The estimate that opens the first run of a public data set: downloads, disk, device, time and settings."""
 
 import shutil
 from collections import Counter
@@ -23,15 +23,20 @@ from cocon.workflow.downloads import is_awaited, new_to
 from cocon.workflow.extraction import backend_of, weights_of
 from cocon.workflow.paper_differences import paper_differences, splits_seen_in_pretraining
 
-#: by the first word of a target, how the rows of its jobs in a plan begin
-_ROWS = {"extract": ("extract",), "pretrain": ("extract", "pretrain"), "export": ("extract", "pretrain")}
-#: the share of the estimated size of the results without which a run does not start
-_SURELY = 0.5
-_DAYS = 36  # hours
+#: The targets that stop before the evaluation, each with the prefixes of its rows in a plan.
+_PARTIAL_TARGETS = {
+    "extract": ("extract",),
+    "pretrain": ("extract", "pretrain"),
+    "export": ("extract", "pretrain"),
+}
+#: A run does not start without room for this share of the estimated results.
+_REQUIRED_SHARE = 0.5
+#: From this many hours on, a time is given in days.
+_LONG_RUN_HOURS = 36
 #: Continues a row of the notice below the beginning of its text.
 _NEXT_LINE = "\n" + " " * 12
 #: bytes of a backend's conda environment, most of them torch and CUDA; its packages are about half as large
-_ENVIRONMENT = 6_000_000_000
+_ENVIRONMENT_BYTES = 6_000_000_000
 
 
 @dataclass(frozen=True)
@@ -42,8 +47,8 @@ class Notice:
         config: the configuration.
         verb: eval, extract, pretrain, model, export or ablation.
         dataset: name of the data set.
-        cores: that jobs may use; None: they go to a cluster.
-        gpus: that jobs may use here.
+        cores: the number of cores that jobs may use; None if jobs go to a cluster.
+        gpus: the number of GPUs that jobs may use on this machine.
         conda: where the environments of backends are created; None: they get none.
         listings: the lists that have been read, by data set.
     """
@@ -57,15 +62,20 @@ class Notice:
     listings: Mapping[str, Listing] = field(default_factory=dict)
 
     def lines(self) -> list[str]:
-        """The notice, for a target that begins with a public data set."""
+        """Return the text of the notice: a title, and one entry per topic."""
         source_name = self.config.trained_on(self.dataset)
-        pretrained = source_name != self.dataset and self.verb not in _ROWS
-        title = self._title(self.dataset) + f", pretrained on {self._title(source_name)}" * pretrained
-        rows = {"download": self._download(), "disk": self._disk(), "device": self._device()}
-        rows["time"] = self._time()
-        rows["backends"] = _NEXT_LINE.join(self._backends())
-        rows["paper"] = _NEXT_LINE.join(self._differences_from_paper())
-        rows["warning"] = self._seen_test_videos()
+        title = self._title(self.dataset)
+        if source_name != self.dataset and self.verb not in _PARTIAL_TARGETS:
+            title += f", pretrained on {self._title(source_name)}"
+        rows = {
+            "download": self._download(),
+            "disk": self._disk(),
+            "device": self._device(),
+            "time": self._time(),
+            "backends": _NEXT_LINE.join(self._backends()),
+            "paper": _NEXT_LINE.join(self._differences_from_paper()),
+            "warning": self._seen_test_videos(),
+        }
         return [
             f"{title}, recipe {self.config.datasets[self.dataset].recipe}:",
             *(f"  {name + ':':<10}{text}" for name, text in rows.items() if text),
@@ -79,7 +89,7 @@ class Notice:
             OutputError: a disk lacks the room for the downloads and for half of the estimated results.
         """
         whole = self._bytes_by_disk(1.0)
-        for folder, needed in self._bytes_by_disk(_SURELY).items():
+        for folder, needed in self._bytes_by_disk(_REQUIRED_SHARE).items():
             if needed > (free := shutil.disk_usage(folder).free):
                 raise OutputError(
                     f"{self.dataset} needs about {_gb(whole[folder])} on the disk of {folder.resolve()}, "
@@ -88,40 +98,45 @@ class Notice:
                 )
 
     @cached_property
-    def _new(self) -> list[str]:
+    def _new_datasets(self) -> list[str]:
         return new_to(self.config, self.verb, self.dataset)
 
     @cached_property
     def _archives(self) -> dict[str, int]:
-        """Bytes of the archives of the data sets that are awaited."""
-        awaited = (name for name in self._new if is_awaited(self.config, name))
+        """The bytes of the archives of each data set that the run has yet to get."""
+        awaited = (name for name in self._new_datasets if is_awaited(self.config, name))
         downloads = {name: source(self.config.datasets[name].kind).download for name in awaited}
         return {name: download.size for name, download in downloads.items() if download}
 
     @cached_property
     def _unpacked(self) -> dict[Path, int]:
-        """Bytes that the awaited data sets need, by their folders."""
+        """The bytes that those data sets need on disk, by folder."""
         awaited = (self.config.datasets[name] for name in self._archives)
         return {Path("data", settings.kind): room_needed(settings) for settings in awaited}
 
     @cached_property
     def _stages(self) -> list[list[PlannedJobs]]:
-        """The jobs, stage by stage; of another data set only those that give its shards or encoders."""
-        config, rows = self.config, dict.fromkeys(self._new, _ROWS["extract"])
-        if self.verb not in _ROWS and config.owner_of_shards(config.trained_on(self.dataset)) in self._new:
-            rows[config.trained_on(self.dataset)] = _ROWS["pretrain"]
-        rows[self.dataset] = _ROWS.get(self.verb, ("",))
-        return [
-            kept
-            for name, beginnings in rows.items()
-            if config.datasets[name].published  # the length of other videos is unknown
-            for stage in typical_plan(config, name, self.gpus, self.listings.get(name)).stages()
-            if (kept := [jobs for jobs in stage if jobs.row.startswith(beginnings)])
-        ]
+        """The planned jobs by stage, including those of other data sets that give shards or encoders."""
+        config = self.config
+        rows = dict.fromkeys(self._new_datasets, _PARTIAL_TARGETS["extract"])
+        if (
+            self.verb not in _PARTIAL_TARGETS
+            and config.owner_of_shards(config.trained_on(self.dataset)) in self._new_datasets
+        ):
+            rows[config.trained_on(self.dataset)] = _PARTIAL_TARGETS["pretrain"]
+        rows[self.dataset] = _PARTIAL_TARGETS.get(self.verb, ("",))
+        stages = []
+        for name, prefixes in rows.items():
+            if not config.datasets[name].published:  # the length of its videos is unknown
+                continue
+            for stage in typical_plan(config, name, self.gpus, self.listings.get(name)).stages():
+                if needed := [jobs for jobs in stage if jobs.row.startswith(prefixes)]:
+                    stages.append(needed)
+        return stages
 
     @cached_property
     def _hours(self) -> float | None:
-        """None on a cluster, and where jobs ask for more GPUs than there are."""
+        """The estimated hours; None on a cluster, or if a job needs more GPUs than there are."""
         try:
             return sum(hours(stage, self.cores, self.gpus) for stage in self._stages) if self.cores else None
         except ConfigError:
@@ -129,15 +144,17 @@ class Notice:
 
     def _views(self) -> list[tuple[Recipe, str]]:
         config = self.config
-        return [(config.recipe_of(name), view) for name in self._new for view in config.views_of(name)]
+        return [
+            (config.recipe_of(name), view) for name in self._new_datasets for view in config.views_of(name)
+        ]
 
     def _weights(self) -> dict[Path, int]:
-        """Bytes of the backends' weights that the cache lacks, by their place."""
-        needed = (WEIGHTS[name] for each in self._views() for name in weights_of(*each))
-        return {each.path: each.megabytes * 10**6 for each in needed if not each.path.exists()}
+        """Return the bytes of each file of weights that the cache lacks, by its path."""
+        needed = (WEIGHTS[name] for recipe, view in self._views() for name in weights_of(recipe, view))
+        return {file.path: file.megabytes * 10**6 for file in needed if not file.path.exists()}
 
     def _environments(self) -> int:
-        """Bytes of the conda environments that are not there yet."""
+        """Return the bytes of the conda environments that have yet to be created."""
         if self.conda is None:
             return 0
         backends = (backend_named(view, backend_of(recipe, view)) for recipe, view in self._views())
@@ -146,36 +163,39 @@ class Notice:
             backend.package for backend in backends if backend.environment and backend.name not in named
         }
         lacking = [name for name in packages if not conda_python(name, self.conda)]
-        return _ENVIRONMENT * len(lacking)
+        return _ENVIRONMENT_BYTES * len(lacking)
 
     def _title(self, dataset: str) -> str:
         return source(self.config.datasets[dataset].kind).title
 
     def _download(self) -> str:
-        datasets, models = self.config.datasets, self.config.datasets[self.dataset].published_models
-        own = [name for name in self._archives if getattr(datasets[name], "from_archives", ())]
-        sizes = {self._title(name): size for name, size in self._archives.items() if name not in own}
+        datasets = self.config.datasets
+        models = self.config.datasets[self.dataset].published_models
+        local_archives = [name for name in self._archives if getattr(datasets[name], "from_archives", ())]
+        sizes = {
+            self._title(name): size for name, size in self._archives.items() if name not in local_archives
+        }
         sizes |= {m.title: m.size for m in map(published_model, models) if m.size and not is_cached(m.view)}
         others = {"weights": sum(self._weights().values()), "conda environments": self._environments() // 2}
         sizes |= {title: size for title, size in others.items() if size}
-        each = ", ".join(f"{title} {_gb(size)}" for title, size in sizes.items())
-        return f"{_gb(sum(sizes.values()))} ({each})" if len(sizes) > 1 else each
+        itemised = ", ".join(f"{title} {_gb(size)}" for title, size in sizes.items())
+        return f"{_gb(sum(sizes.values()))} ({itemised})" if len(sizes) > 1 else itemised
 
     def _bytes_by_disk(self, share: float) -> Counter[Path]:
-        """By a folder on each disk, the bytes of the downloads and of a share of what is estimated."""
+        """Return the bytes needed on each disk, by a folder on it; estimated sizes count with ``share``."""
         jobs = [jobs for stage in self._stages for jobs in stage]
-        elsewhere = _ROWS["extract"] if self.config.shard_storage else ()
+        elsewhere = _PARTIAL_TARGETS["extract"] if self.config.shard_storage else ()
         needs = [(self.config.results, share * sum(j.bytes for j in jobs if not j.row.startswith(elsewhere)))]
         needs += self._unpacked.items()
         needs += self._weights().items()
         if self.conda and (size := self._environments()):
             needs.append((self.conda, share * size))
         disks: dict[int, Path] = {}
-        found: Counter[Path] = Counter()
+        bytes_by_disk: Counter[Path] = Counter()
         for path, needed in needs:
-            folder = next(each for each in (path, *path.parents) if each.exists())
-            found[disks.setdefault(folder.stat().st_dev, folder)] += round(needed)
-        return found
+            folder = next(ancestor for ancestor in (path, *path.parents) if ancestor.exists())
+            bytes_by_disk[disks.setdefault(folder.stat().st_dev, folder)] += round(needed)
+        return bytes_by_disk
 
     def _disk(self) -> str:
         return "; ".join(
@@ -193,7 +213,9 @@ class Notice:
         if self._hours is None or self.verb == "ablation":
             return f"`cocon plan {self.dataset} --cpus N --gpus N` measures that of eval_{self.dataset}"
         speed = f" ({GPU_TFLOPS:g} TFLOP/s a GPU)" if self.gpus else ""
-        measure = f"cocon plan {self.dataset} --cpus {self.cores}" + f" --gpus {self.gpus}" * bool(self.gpus)
+        measure = f"cocon plan {self.dataset} --cpus {self.cores}"
+        if self.gpus:
+            measure += f" --gpus {self.gpus}"
         return f"roughly {_duration(self._hours)} at typical speeds{speed}; `{measure}` measures yours"
 
     def _backends(self) -> list[str]:
@@ -216,15 +238,15 @@ class Notice:
 
     def _seen_test_videos(self) -> str:
         splits = splits_seen_in_pretraining(self.config, self.dataset)
-        if not splits or self.verb in _ROWS:
+        if not splits or self.verb in _PARTIAL_TARGETS:
             return ""
         noun = "splits" if len(splits) > 1 else "split"
         return f"pretraining includes test videos of {noun} {', '.join(splits)}, without their labels"
 
     def _smaller(self) -> Iterator[str]:
-        """Name the data set's small twin, if it has one and takes days."""
+        """Suggest the data set's small variant, if it has one and this run takes days."""
         twin = f"{self.dataset}_small"
-        if (self._hours or 0) >= _DAYS and twin in self.config.datasets:
+        if (self._hours or 0) >= _LONG_RUN_HOURS and twin in self.config.datasets:
             time = Notice(self.config, self.verb, twin, self.cores, self.gpus)._hours
             takes = f" takes roughly {_duration(time)}" if time else " is far smaller"
             yield f"The target {self.verb}_{twin}{takes}: {self._title(twin)} alone, with small networks."
@@ -235,7 +257,7 @@ def _gb(size: float) -> str:
 
 
 def _duration(time: float) -> str:
-    """Hours, to about two digits."""
-    if time >= _DAYS:
+    """Format hours as days, hours or minutes, to about two significant digits."""
+    if time >= _LONG_RUN_HOURS:
         return f"{float(f'{time / 24:.2g}'):,.0f} days"
     return f"{time:.0f} hours" if time >= 1.5 else f"{max(5, 5 * round(12 * time))} minutes"

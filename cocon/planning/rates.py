@@ -28,7 +28,8 @@ _CPU_BATCH = 2
 #: timed steps end after this many seconds; there is at least one
 _PATIENCE = 3.0
 #: rows and iterations that the cheap protocols are measured with
-_ROWS, _ITERATIONS = 2000, 5
+_ROWS = 2000
+_ITERATIONS = 5
 
 
 def measure_rates(
@@ -39,9 +40,9 @@ def measure_rates(
     Args:
         recipe: clip, network and pretraining.
         views: the views, together in stage 2.
-        classes: of the linear probe.
+        classes: the number of classes, for the linear probe.
         device: where the jobs will run, or the CPU.
-        threads: of the CPU; the caller has set them.
+        threads: the number of CPU threads, which the caller has already set.
     """
     alone: dict[str, Rate] = {}
     evaluated: dict[str, Rate] = {}
@@ -63,7 +64,7 @@ def measure_rates(
 
 
 def _probe_seconds(features: int, classes: int) -> float:
-    """Of an iteration of logistic regression, per row."""
+    """Measure the seconds of one iteration of logistic regression, per training row."""
     generator = np.random.default_rng(0)
     x_ND = generator.normal(size=(max(_ROWS, 2 * classes), features)).astype(np.float32)
     labels_N = np.arange(len(x_ND)) % classes
@@ -76,7 +77,7 @@ def _probe_seconds(features: int, classes: int) -> float:
 
 
 def _search_seconds(features: int) -> float:
-    """Of comparing a query with a row of the gallery."""
+    """Measure the seconds of comparing one query with one row of the gallery."""
     x_ND = np.random.default_rng(0).normal(size=(_ROWS, features)).astype(np.float32)
     began = time.perf_counter()
     nearest(x_ND, x_ND, KEPT_NEIGHBOURS)
@@ -91,18 +92,19 @@ def _evaluate(network: ViewNetwork, x_BNCKHW: Tensor) -> Tensor:
 def _trainer(
     recipe: Recipe, footprints: dict[str, Footprint], device: torch.device, stage: str
 ) -> tuple[Trainer, Clips]:
-    """A trainer of these views, and a batch; on a GPU that of the recipe, or one that surely fits."""
+    """Return a trainer and a batch of noise; on a GPU the batch is the recipe's, or smaller to fit."""
     batch = _CPU_BATCH
     if device.type == "cuda":
-        card, each = torch.cuda.get_device_properties(device), list(footprints.values())
+        card = torch.cuda.get_device_properties(device)
+        view_footprints = list(footprints.values())
         batch = getattr(recipe.pretraining, stage).batch_size
-        if need := need_of(recipe, stage, each, bf16=card.major >= 8, labelled=0):
+        if need := need_of(recipe, stage, view_footprints, bf16=card.major >= 8, labelled=0):
             batch = min(batch, max(_CPU_BATCH, need.batch_within(card.total_memory / 2)))
     return trainer_on_noise(recipe, list(footprints), device, stage, batch)
 
 
 def _rate(step: Callable[[], object], clips: Clips, device: torch.device) -> Rate:
-    """Seconds and operations per clip of a step that has been done once before."""
+    """Measure a step's seconds and operations per clip; its first call is not timed."""
     batch = len(clips.video_id)
     with FlopCounterMode(display=False) as counter:
         step()

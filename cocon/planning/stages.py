@@ -1,4 +1,4 @@
-"""What the jobs of an evaluation cost, stage by stage.
+"""Estimates the time and storage of the jobs of an evaluation, stage by stage.
 
 Only jobs that take time are counted: tables, random encoders, fusing, summary and page need seconds.
 """
@@ -26,23 +26,24 @@ from cocon.workflow.events import views_of_steps
 from cocon.workflow.extraction import passes
 from cocon.workflow.project import Paths
 
-_FLOAT, _HALF = 4, 2
-#: of Adam's state to the weights, the weights included
-_STATE = 3
+_FLOAT_BYTES = 4
+_HALF_BYTES = 2
+#: A checkpoint is this many times as large as the weights, because Adam keeps two moments of each.
+_CHECKPOINT_FACTOR = 3
 
 
 @dataclass(frozen=True)
 class PlannedJobs:
-    """Jobs that are alike.
+    """A group of jobs with the same cost.
 
     Attributes:
         name: what they do.
-        row: of the table that they are counted in: their rule, or their pass of the extraction.
-        count: their number.
-        seconds: that one of them takes.
-        threads: cores that one of them holds.
-        gpus: GPUs that one of them holds.
-        bytes: that all of them together leave on disk.
+        row: their row in the table of the plan: their rule, or their pass of the extraction.
+        count: the number of jobs.
+        seconds: the time of one job.
+        threads: the cores that one job occupies.
+        gpus: the GPUs that one job occupies.
+        bytes: the disk space that all of them together leave in use.
     """
 
     name: str
@@ -54,13 +55,13 @@ class PlannedJobs:
     bytes: float = 0.0
 
     def hours(self, *, gpu: bool) -> float:
-        """Of the GPUs that they hold, or of the cores where they hold none."""
+        """Return the GPU hours or the core hours of all jobs; jobs with a GPU count no core hours."""
         held = self.gpus if gpu else self.threads
         return self.count * self.seconds * held / 3600 if gpu == bool(self.gpus) else 0.0
 
 
 def hours(stage: Sequence[PlannedJobs], cores: int, gpus: int) -> float:
-    """That a stage takes: those of its longest job, or of all its work on everything there is.
+    """Return a stage's hours: its work divided among the cores and GPUs, or its longest job if longer.
 
     Raises:
         ConfigError: a job needs more GPUs than there are.
@@ -100,7 +101,7 @@ class Plan:
 
     @property
     def recipe(self) -> Recipe:
-        """What the data set is processed with."""
+        """The recipe of the data set."""
         return self.config.recipe_of(self.dataset)
 
     @cached_property
@@ -110,20 +111,21 @@ class Plan:
 
     @cached_property
     def runs(self) -> Counter[str]:
-        """By pretraining, how often encoders are made here, with those that a stage 2 starts from."""
+        """The number of runs of each pretraining, including those that a stage 2 starts from."""
         evaluated = [] if self.encoders_from else [(cell.run, cell.pretraining) for cell in self.cells]
         return Counter(pretraining for _, pretraining in with_starts(Paths(self.config), evaluated))
 
     @property
     def windows(self) -> int:
-        """Windows of a labelled video of mean length."""
-        roles, frames = self.roles, self.extraction.frames
+        """The number of evaluation windows in a labelled video of mean length."""
+        roles = self.roles
+        frames = self.extraction.frames
         mean = round(frames * roles.marked / roles.recorded) if roles.recorded else frames // roles.videos
         return len(eval_windows(max(1, mean), self.recipe.clip))
 
     @property
     def instants(self) -> int:
-        """Of all untrimmed recordings; there is at most one for each stored frame."""
+        """The number of time steps of all untrimmed recordings, at most one per stored frame."""
         return min(self.extraction.frames, round(self.roles.recorded / self.recipe.evaluation.time_step))
 
     @property
@@ -138,29 +140,32 @@ class Plan:
         return max(self.runs.values(), default=1)
 
     def length(self, pretraining: str) -> tuple[int, int]:
-        """The epochs of a pretraining, and the steps of each; both depend on the number of videos."""
-        stage, settings = STAGE1 if pretraining == STAGE1 else "stage2", self.recipe.pretraining
+        """Return the epochs of a pretraining, and the steps per epoch."""
+        stage = STAGE1 if pretraining == STAGE1 else "stage2"
+        settings = self.recipe.pretraining
         videos = round(self.roles.pretrained * (1 - settings.validation_fraction))
         processes = getattr(self.config.jobs, f"pretrain_{stage}").processes
         steps = _steps(videos, getattr(settings, stage), processes)
         return settings.whole_epochs(stage, pretraining, steps), steps
 
     def gpu_memory(self, *, bf16: bool) -> Need | None:
-        """The training that needs most of a GPU's memory, on a card with or without bf16; None: none."""
-        each = list(self.rates.footprints.values())
-        alone = {cell.protocol for cell in self.cells if not self._reads_features(cell.protocol)}
+        """Return the largest need of GPU memory among the trainings, or None if nothing is trained."""
+        footprints = list(self.rates.footprints.values())
+        finetunings = {cell.protocol for cell in self.cells if not self._reads_features(cell.protocol)}
         trainings = [
-            (section, [one]) for section in sorted(alone | ({STAGE1} & set(self.runs))) for one in each
+            (section, [footprint])
+            for section in sorted(finetunings | ({STAGE1} & set(self.runs)))
+            for footprint in footprints
         ]
-        if each and self.runs.keys() - {RANDOM, STAGE1}:
-            trainings.append(("stage2", each))
+        if footprints and self.runs.keys() - {RANDOM, STAGE1}:
+            trainings.append(("stage2", footprints))
         needs = (
             need_of(self.recipe, *training, bf16=bf16, labelled=self.roles.train) for training in trainings
         )
         return max(filter(None, needs), key=lambda need: need.bytes, default=None)
 
     def stages(self) -> list[list[PlannedJobs]]:
-        """Extraction, stage 1, stage 2 and evaluation; each waits for the one before.
+        """Return the jobs of extraction, stage 1, stage 2 and evaluation; each waits for the one before.
 
         Encoders that are pretrained on another data set, and shards of another one, belong to its plan.
         """
@@ -173,38 +178,45 @@ class Plan:
             [*self._features(), *self._instants()],
             [*self._protocols(), *([PlannedJobs("events", "events", 1, 0.0, 1, 0)] if self.instants else [])],
         ]
-        return [found for stage in stages if (found := list(stage))]
+        return [jobs for stage in stages if (jobs := list(stage))]
 
     def _extraction(self) -> Iterator[PlannedJobs]:
-        shards, costs = self.config.datasets[self.dataset].shards, self.extraction
+        shards = self.config.datasets[self.dataset].shards
+        costs = self.extraction
         published = [(view,) for view in self.config.published_views_of(self.dataset)]
         for views in [*passes(self.recipe, self.config.views_of(self.dataset)), *published]:
-            found = [costs.views[view] for view in views if view in costs.views]
-            gpus = int(any(cost.on_gpu for cost in found))
+            view_costs = [costs.views[view] for view in views if view in costs.views]
+            gpus = int(any(cost.on_gpu for cost in view_costs))
             name = f"extract {' '.join(views)}"
             yield PlannedJobs(
                 name,
                 name,
                 shards,
-                costs.frames / shards * sum(cost.seconds for cost in found),
+                costs.frames / shards * sum(cost.seconds for cost in view_costs),
                 self.config.jobs.extract.threads_with(gpus),
                 gpus,
-                costs.frames * sum(cost.bytes for cost in found),
+                costs.frames * sum(cost.bytes for cost in view_costs),
             )
 
     def _pretraining(self, preset: str, views: list[str]) -> PlannedJobs:
-        """Trainings of one kind; a validation clip costs a third of a training clip, the forward pass."""
+        """Plan all runs of one pretraining. A validation clip costs a third of a training clip."""
         if preset == STAGE1:
-            stage, name, rate = STAGE1, views[0], self.rates.alone[views[0]]
+            stage = STAGE1
+            name = views[0]
+            rate = self.rates.alone[views[0]]
         else:
-            stage, name, rate = "stage2", preset, self.rates.together
-        settings, trainings = self.recipe.pretraining, self.runs[preset]
+            stage = "stage2"
+            name = preset
+            rate = self.rates.together
+        settings = self.recipe.pretraining
+        trainings = self.runs[preset]
         job = getattr(self.config.jobs, f"pretrain_{stage}")
-        held_out, videos = settings.validation_fraction, self.roles.pretrained
+        held_out = settings.validation_fraction
+        videos = self.roles.pretrained
         clips = self.length(preset)[0] * videos * (1 - held_out + held_out / 3)
         gpus = self._gpu * job.nodes * job.gpus
         kept = int(running_settings(job, settings).get("keep_checkpoints", job.keep_checkpoints))
-        weights = _FLOAT * sum(self.rates.parameters[view] for view in views)
+        weights = _FLOAT_BYTES * sum(self.rates.parameters[view] for view in views)
         return PlannedJobs(
             f"{stage} {name}",
             f"pretrain_{stage}",
@@ -213,7 +225,7 @@ class Plan:
             clips * self._seconds(rate) / (gpus or job.nodes),
             job.nodes * job.threads_with(self._gpu * job.gpus),
             gpus,
-            trainings * weights * (1 + _STATE * kept),
+            trainings * weights * (1 + _CHECKPOINT_FACTOR * kept),
         )
 
     def _features(self) -> Iterator[PlannedJobs]:
@@ -227,21 +239,23 @@ class Plan:
                 videos * self.windows * self._seconds(self.rates.evaluated[view]),
                 self.config.jobs.features.threads_with(self._gpu),
                 self._gpu,
-                runs * videos * len(ARRAYS) * self.recipe.network.features * _FLOAT,
+                runs * videos * len(ARRAYS) * self.recipe.network.features * _FLOAT_BYTES,
             )
         for view in self.config.frozen_views_of(self.dataset):
             if runs := len({(c.run, c.pretraining) for c in self.cells if c.view == view}):
                 yield PlannedJobs(f"features {view}", "features", runs, 0.0, 1, 0)
 
     def _instants(self) -> Iterator[PlannedJobs]:
-        """An instant is one block of a clip, and its mirror image where the recipe has that."""
+        """Plan the features of time steps. Each costs one block of a clip, or two with its mirror image."""
         for name, view in views_of_steps(self.config, self.dataset).items():
-            seconds, gpus = 0.0, 0
+            seconds = 0.0
+            gpus = 0
             if view in self.rates.evaluated:
                 mirrored = mirror_settings(self.recipe, [view]).get("mirror", True)
                 blocks = self.instants * (1 + mirrored) / self.recipe.clip.blocks
-                seconds, gpus = blocks * self._seconds(self.rates.evaluated[view]), self._gpu
-            stored = self.instants * COMPONENTS * _HALF
+                seconds = blocks * self._seconds(self.rates.evaluated[view])
+                gpus = self._gpu
+            stored = self.instants * COMPONENTS * _HALF_BYTES
             yield PlannedJobs(f"instants {name}", "instants", 1, seconds, 1, gpus, stored)
 
     def _protocols(self) -> Iterator[PlannedJobs]:
@@ -257,7 +271,7 @@ class Plan:
         return PROTOCOLS[self.recipe.evaluation.kind(protocol)].reads == FEATURES
 
     def _on_features(self, protocol: str, view: str, count: int) -> PlannedJobs:
-        """A search, or the linear probe, which may need fewer iterations."""
+        """Plan a retrieval or a linear probe, assuming that the probe needs all its iterations."""
         section = self.recipe.evaluation.section(protocol)
         if isinstance(section, Linear):
             seconds = self.rates.probe * self.roles.train * section.max_iterations
@@ -266,10 +280,12 @@ class Plan:
         return PlannedJobs(f"{protocol} {view}", "evaluate_features", count, seconds, 1, 0)
 
     def _on_frames(self, protocol: str, view: str, count: int) -> PlannedJobs:
-        """Training a clip costs what it costs in stage 1, of the same networks; frozen ones are only run."""
-        section, kind = self.recipe.evaluation.section(protocol), self.recipe.evaluation.kind(protocol)
+        """Plan a fine-tuning. A clip costs as much as in stage 1, or as inference with a frozen backbone."""
+        section = self.recipe.evaluation.section(protocol)
+        kind = self.recipe.evaluation.kind(protocol)
         assert isinstance(section, Finetune)
-        roles, evaluated = self.roles, self._seconds(self.rates.evaluated[view])
+        roles = self.roles
+        evaluated = self._seconds(self.rates.evaluated[view])
         trained = self._seconds(self.rates.alone[view]) if section.backbone_rate else evaluated
         batch = section.model_copy(update={"batch_size": min(section.batch_size, max(1, roles.train))})
         clips = section.whole_epochs(_steps(roles.train, batch)) * roles.train
@@ -280,7 +296,7 @@ class Plan:
             clips * trained + roles.test * self.windows * section.test_crops * evaluated,
             getattr(self.config.jobs, PROTOCOLS[kind].job).threads_with(self._gpu),
             self._gpu,
-            count * roles.test * roles.classes * _FLOAT,
+            count * roles.test * roles.classes * _FLOAT_BYTES,
         )
 
     @property
@@ -289,12 +305,12 @@ class Plan:
         return 0 if self.config.device == "cpu" else min(1, self.gpus)
 
     def _seconds(self, rate: Rate) -> float:
-        """Of one clip: as measured, or by its operations on a GPU that is not here."""
+        """Return the seconds per clip: as measured, or from its operations for a GPU that is not here."""
         return rate.flops / (self.gpu_tflops * 1e12) if self._gpu and self.gpu_tflops else rate.seconds
 
 
 def _steps(videos: int, section: Stage | Finetune, processes: int = 1) -> int:
-    """Steps of an epoch; one where the videos do not fill a batch, which the training itself rejects."""
+    """Return the steps per epoch, which are at least one even if the videos do not fill a batch."""
     clips = section.contrasted_clips(processes) if isinstance(section, Stage) else section.batch_size
     batches = videos // clips
     return max(1, math.ceil(batches / section.accumulate))

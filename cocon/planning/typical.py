@@ -18,31 +18,39 @@ from cocon.workflow.extraction import backend_of
 
 #: 10^12 operations a second that a GPU keeps up in a training
 GPU_TFLOPS = 10.0
-#: operations a second of a core in a training, and seconds for reading and augmenting a clip of one view
-_CORE_FLOPS, _LOADING = 4e10, 0.004
+#: The operations per second of one core in a training.
+_CORE_FLOPS = 4e10
+#: The seconds for reading and augmenting one view of a clip.
+_LOADING_SECONDS = 0.004
 #: seconds for a frame of 320 x 240 px, by backend or pretrained model; TV-L1 by its preset
 _SECONDS = {"decode": 0.002, "exact": 0.094, "fast": 0.04, "tvl1_opencv": 1.2, "dis": 0.01, "farneback": 0.02}
 _SECONDS |= {"movenet": 0.028, "selfie": 0.007, "blazepose": 0.015, "motion": 0.002}
 _SECONDS |= {"xclip": 0.03, "dinov2": 0.012}
-#: seconds of any other network, such as an R-CNN, and how many times as fast a GPU is as a core
-_LARGE_NETWORK, _GPU_GAIN = 2.0, 40
-#: stored bytes for a pixel, by view; those of a frame of keypoints or of a pretrained model's vector
-_PER_PIXEL, _PER_FRAME = {"rgb": 0.25, "flow": 0.15, "mask": 0.2}, {"pose": 120}
-_VECTOR = 1500
-#: seconds of the linear probe for a video and an allowed iteration, and of the search for a pair of videos
-_PROBE, _SEARCH = 2e-6, 2e-8
+#: The seconds per frame of any other network, such as an R-CNN.
+_LARGE_NETWORK_SECONDS = 2.0
+#: A GPU extracts this many times as fast as a core.
+_GPU_GAIN = 40
+_BYTES_PER_PIXEL = {"rgb": 0.25, "flow": 0.15, "mask": 0.2}
+_BYTES_PER_FRAME = {"pose": 120}
+#: The stored bytes of a pretrained model's vector.
+_VECTOR_BYTES = 1500
+#: The seconds of the linear probe per video and allowed iteration.
+_PROBE_SECONDS = 2e-6
+#: The seconds of a retrieval per pair of videos.
+_SEARCH_SECONDS = 2e-8
 
 
 def typical_plan(config: Config, dataset: str, gpus: int, listing: Listing | None = None) -> Plan:
-    """The plan of a public data set, whose lists need not be there.
+    """Return the plan of a public data set, whose lists need not be there.
 
     Args:
         config: the configuration.
         dataset: name of the data set.
-        gpus: of the machine; 0: everything runs on its cores.
+        gpus: the machine's number of GPUs; with 0, everything runs on its cores.
         listing: its lists, if they have been read.
     """
-    settings, recipe = config.datasets[dataset], config.recipe_of(dataset)
+    settings = config.datasets[dataset]
+    recipe = config.recipe_of(dataset)
     roles, _ = roles_of(dataset, settings, listing)
     extent = source(settings.kind).official.extent
     assert extent, "every public data set has one"
@@ -51,7 +59,7 @@ def typical_plan(config: Config, dataset: str, gpus: int, listing: Listing | Non
     views = config.views_of(dataset)
     costs = {view: typical_view_cost(recipe, view, extent, device) for view in views}
     for view in config.published_views_of(dataset):
-        costs[view] = ViewCost(_SECONDS.get(view, _SECONDS["xclip"]), _VECTOR, on_gpu=False)
+        costs[view] = ViewCost(_SECONDS.get(view, _SECONDS["xclip"]), _VECTOR_BYTES, on_gpu=False)
     extraction = ExtractionCosts(costs, round(frames), ())
     return Plan(config, dataset, roles, extraction, _rates(config, recipe, views), gpus, GPU_TFLOPS)
 
@@ -65,34 +73,43 @@ def typical_view_cost(recipe: Recipe, view: str, extent: Extent, device: str) ->
         extent: the size of the data set's videos.
         device: a value of the key ``device``; ``auto`` stands for a machine with a GPU.
     """
-    section, backend = getattr(recipe.extraction, view), backend_named(view, backend_of(recipe, view))
-    seconds = _SECONDS.get(section.tvl1.preset if backend.name == "tvl1" else backend.name, _LARGE_NETWORK)
+    section = getattr(recipe.extraction, view)
+    backend = backend_named(view, backend_of(recipe, view))
+    seconds = _SECONDS.get(
+        section.tvl1.preset if backend.name == "tvl1" else backend.name, _LARGE_NETWORK_SECONDS
+    )
     if view == "flow" and section.compute_short_side:
         seconds *= min(1, section.compute_short_side / min(extent.size)) ** 2
     pixels = section.short_side**2 * max(extent.size) / min(extent.size)
-    stored = _PER_FRAME.get(view) or pixels * _PER_PIXEL.get(view, _PER_PIXEL["rgb"])
+    stored = _BYTES_PER_FRAME.get(view) or pixels * _BYTES_PER_PIXEL.get(view, _BYTES_PER_PIXEL["rgb"])
     on_gpu = backend.may_use_gpu(device)
     return ViewCost(max(seconds / _GPU_GAIN, _SECONDS["decode"]) if on_gpu else seconds, stored, on_gpu)
 
 
 def _rates(config: Config, recipe: Recipe, views: list[str]) -> Rates:
     def rate(flops: float, threads: int, loaded: int = 1) -> Rate:
-        return Rate((flops / _CORE_FLOPS + loaded * _LOADING) / threads, flops)
+        return Rate((flops / _CORE_FLOPS + loaded * _LOADING_SECONDS) / threads, flops)
 
-    jobs, forward = config.jobs, {view: forward_flops(recipe, view) for view in views}
+    jobs = config.jobs
+    forward = {view: forward_flops(recipe, view) for view in views}
     return Rates(
-        alone={view: rate(3 * each, jobs.pretrain_stage1.threads_with(0)) for view, each in forward.items()},
-        evaluated={view: rate(each, jobs.features.threads_with(0)) for view, each in forward.items()},
+        alone={
+            view: rate(3 * flops, jobs.pretrain_stage1.threads_with(0)) for view, flops in forward.items()
+        },
+        evaluated={view: rate(flops, jobs.features.threads_with(0)) for view, flops in forward.items()},
         together=rate(3 * sum(forward.values()), jobs.pretrain_stage2.threads_with(0), len(views)),
-        probe=_PROBE,
-        search=_SEARCH,
+        probe=_PROBE_SECONDS,
+        search=_SEARCH_SECONDS,
         parameters=dict.fromkeys(views, 0),  # little beside the shards
         measured_on="no machine",
     )
 
 
 def forward_flops(recipe: Recipe, view: str) -> float:
-    """Operations of a view's encoder, taken for a 2D3D-ResNet, on a clip; a third of a training's."""
+    """Estimate the operations of a view's encoder on one clip, as if it were a 2D3D-ResNet.
+
+    Training takes about three times as many.
+    """
     network = recipe.network.of(view)
     if network.encoder == KEYPOINT_MLP:
         return 0.0

@@ -1,1 +1,1 @@
-"""What exists, one table each: views, backends, encoders, pretrainings and protocols."""
+"""The tables of views, backends, encoders, pretrained models, pretrainings and protocols."""

@@ -16,19 +16,20 @@ class Backend:
 
     Attributes:
         view: name of the view.
-        name: by which the settings choose it.
+        name: the value of ``backend`` that chooses it in the settings.
         title: the method and its source.
         path: module:class of the extractor; imported only when used.
-        gpu: ``auto``: it uses a GPU where there is one; ``cuda``: only with that value of the key ``device``,
-            because all cores of a machine are often as fast; ``never``.
+        gpu: when it uses a GPU. ``auto`` means whenever there is one, and ``cuda`` only with ``device:
+            cuda``, because all cores of a machine are often as fast.
         network: backends of different views with the same network get all views from one pass, if their
             settings of the network are equal too. Empty: it shares nothing.
-        package: what it imports besides the packages of every installation.
-        advice: how to install the package, if it is no extra of the project.
+        package: the optional package that it imports.
+        advice: how to install the package, unless an extra of this project does that.
         environment: its file in ``workflow/envs``, without the suffix. Empty: the packages installed with
             Snakemake are enough.
         assets: its weights among :data:`cocon.files.assets.ASSETS`; a run fetches them before its first job.
-        weights: those among :data:`cocon.files.weights.WEIGHTS`; a name may have its options as fields.
+        weights: its keys in :data:`cocon.files.weights.WEIGHTS`. Fields such as ``{model}`` are filled from
+            the backend's options.
     """
 
     view: str
@@ -45,15 +46,15 @@ class Backend:
 
     @property
     def gpu_part(self) -> str:
-        """Which check of :data:`cocon.machine.gpu_check.PARTS` stands for it on a GPU."""
+        """The entry of :data:`cocon.machine.gpu_check.PARTS` that tests a GPU for this backend."""
         return {"tvl1": "flow", "movenet": "persons"}.get(self.network or self.name, "convolutions")
 
     def may_use_gpu(self, device: str) -> bool:
-        """Whether it tries to use a GPU for a value of the key ``device``."""
+        """Return whether the backend tries to use a GPU, given the value of the key ``device``."""
         return device != "cpu" and self.gpu in ("auto", device)
 
 
-_CONDA = (
+_CONDA_ADVICE = (
     "use `cocon run --sdm conda`, which creates an environment for it; a prediction needs its Python, as in "
     "`cocon predict VIDEO --interpreter BACKEND PYTHON`"
 )
@@ -66,11 +67,16 @@ _blazepose = partial(
     assets=("blazepose_detector", "blazepose_landmarks"),
 )
 _torchvision = partial(Backend, gpu="auto", package="torchvision", environment="torchvision")
-_detectron2 = partial(Backend, gpu="auto", package="detectron2", advice=_CONDA, environment="detectron2")
-_mmpose = partial(Backend, gpu="auto", package="mmpose", advice=_CONDA, environment="mmpose")
+_detectron2 = partial(
+    Backend, gpu="auto", package="detectron2", advice=_CONDA_ADVICE, environment="detectron2"
+)
+_mmpose = partial(Backend, gpu="auto", package="mmpose", advice=_CONDA_ADVICE, environment="mmpose")
 
-_BLAZEPOSE, _KEYPOINT_RCNN = "BlazePose (Bazarevsky et al. 2020)", "Keypoint R-CNN (He et al. 2017)"
-_FLOW, _MASK, _POSE = "view_extractors.flow", "view_extractors.mask", "view_extractors.pose"
+_BLAZEPOSE = "BlazePose (Bazarevsky et al. 2020)"
+_KEYPOINT_RCNN = "Keypoint R-CNN (He et al. 2017)"
+_FLOW = "view_extractors.flow"
+_MASK = "view_extractors.mask"
+_POSE = "view_extractors.pose"
 
 _ALL = (
     Backend("rgb", "decode", "decoded frames", "view_extractors.rgb.decode:Rgb"),
@@ -133,9 +139,9 @@ BACKENDS: dict[str, dict[str, Backend]] = {
     view: {entry.name: entry for entry in _ALL if entry.view == view}
     for view in dict.fromkeys(entry.view for entry in _ALL)
 }
-"""By view and name."""
+"""All backends, by view and name."""
 
 
 def backend_named(view: str, name: str) -> Backend:
-    """The entry of a view's backend; the name is empty for a view with only one."""
+    """Return the entry of a view's backend; the name is empty for a view with only one."""
     return BACKENDS[view][name or next(iter(BACKENDS[view]))]

@@ -29,12 +29,14 @@ A new encoder is a class in ``cocon/models``, an entry here, and tests. The clas
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-#: keys of the section ``network`` that give an encoder its shape, where it reads them
+#: The keys of the section ``network`` that can set an encoder's size.
 SHAPE = ("layers", "width")
 #: the encoder that reads its channels as heatmaps of joints
 KEYPOINT_MLP = "keypoint_mlp"
-#: that of observed views, and the time steps of its blocks
-TCN, TCN_STEPS = "tcn", 15
+#: The encoder of tracks and sensors.
+TCN = "tcn"
+#: The number of time steps in a block of that encoder.
+TCN_STEPS = 15
 
 
 @dataclass(frozen=True)
@@ -42,12 +44,12 @@ class EncoderEntry:
     """One encoder.
 
     Attributes:
-        path: its place, ``module:class``.
+        path: its class, as ``module:class``.
         title: its name in reports and model cards, without the depth if that can be chosen.
         source: the paper.
         stride: input pixels per location of the output, before rounding up.
         reads: the keys of :data:`SHAPE` that it reads.
-        depths: by ``layers``, what follows the title in the literature.
+        depths: the depth that the literature appends to the title, by the value of ``layers``.
         least_features: the smallest D.
         published_features: D of the weights in :mod:`cocon.files.weights`; 0: there are none.
     """
@@ -62,11 +64,11 @@ class EncoderEntry:
     published_features: int = 0
 
     def locations(self, pixels: int) -> int:
-        """Locations along one side of the output, S = ceil(pixels / stride)."""
+        """Return the number of locations along one side of the output, S = ceil(pixels / stride)."""
         return -(-pixels // self.stride)
 
     def titled(self, layers: Sequence[int]) -> str:
-        """The title with the depth that ``layers`` give, where they are read: "2D3D-ResNet-18"."""
+        """Return the title, with the depth if ``layers`` sets it, as in "2D3D-ResNet-18"."""
         if "layers" not in self.reads:
             return self.title
         depth = self.depths.get(tuple(layers))

@@ -17,9 +17,12 @@ from cocon.compat.names import in_module
 if not TYPE_CHECKING:
     __getattr__ = in_module(__name__)
 
-RANDOM, STAGE1 = "random", "stage1"
-#: the input of a term: each view's predictions, each view's whole clips, or the blocks of two views
-PREDICTIONS, CLIPS, PAIRS = "predictions", "clips", "pairs"
+RANDOM = "random"
+STAGE1 = "stage1"
+# The kinds of input of a term: each view's predictions, each view's whole clips, or the blocks of two views.
+PREDICTIONS = "predictions"
+CLIPS = "clips"
+PAIRS = "pairs"
 
 
 @dataclass(frozen=True)
@@ -33,12 +36,13 @@ class Term:
             takes the instances (M, D) of all processes in two views and the section, and gives the value; one
             of ``CLIPS`` takes :class:`cocon.losses.clip_vectors.ClipVectors` and the section, and gives value
             and accuracy by view.
-        title: of its curve.
+        title: the title of its training curve.
         note: what the curve shows.
-        of: what it is computed of: ``PREDICTIONS``, ``CLIPS`` or ``PAIRS``.
-        weight: keys of ``loss`` whose product it is multiplied by.
+        of: its kind of input: ``PREDICTIONS``, ``CLIPS`` or ``PAIRS``.
+        weight: the keys of ``loss`` whose product is the term's weight.
         reads: other keys of ``loss`` that it depends on.
-        kinds: where the key of ``loss`` with the term's own name chooses a kind, the keys that each reads.
+        kinds: the variants of the term, each with the further keys of ``loss`` that it reads. The key with
+            the term's own name chooses the variant.
         between_views: whether it needs two views or more.
         queue: whether it compares with clips of past batches, too.
     """
@@ -54,9 +58,9 @@ class Term:
     queue: bool = False
 
     def may_read(self, name: str) -> set[str]:
-        """All keys of ``loss`` that the term of this name depends on, whatever their values."""
-        own = {name} if self.kinds else set()
-        return own.union(self.weight, self.reads, *self.kinds.values())
+        """Return all keys of ``loss`` that any variant of the term reads; ``name`` is the term's name."""
+        variant_key = {name} if self.kinds else set()
+        return variant_key.union(self.weight, self.reads, *self.kinds.values())
 
 
 TERMS: dict[str, Term] = {
@@ -109,7 +113,7 @@ TERMS: dict[str, Term] = {
         queue=True,
     ),
 }
-"""By name."""
+"""All loss terms, by name."""
 
 
 @dataclass(frozen=True)
@@ -119,10 +123,10 @@ class PretrainingMethod:
     Attributes:
         title: its name in text.
         description: one line.
-        source: where it comes from.
-        terms: of its loss, from :data:`TERMS`; their sum is minimised.
-        start: the encoders that its stage 2 starts from. What starts from ``random`` trains in stage 2 for
-            the epochs of both stages.
+        source: the paper that introduced it.
+        terms: the names of its loss terms in :data:`TERMS`, whose sum is minimised.
+        start: the encoders that its stage 2 starts from. A method that starts from ``random`` trains in stage
+            2 for the epochs of both stages.
         fixed: keys of ``loss`` with a fixed value that overrides the configuration.
         clips: how many clips of a video are in a batch.
     """
@@ -137,7 +141,7 @@ class PretrainingMethod:
 
     @property
     def predicts(self) -> bool:
-        """Whether predictions count; if not, aggregator and predictor are not trained."""
+        """Whether the loss reads predictions; otherwise the aggregator and predictor are not trained."""
         return any(TERMS[name].of == PREDICTIONS for name in self.terms)
 
     @property
@@ -149,8 +153,8 @@ class PretrainingMethod:
 _DPC = "Han et al. 2019, arXiv 1909.04656"
 _COCON = "Rai et al. 2021, arXiv 2104.14764"
 _CMC = "Tian et al. 2020, arXiv 1906.05849"
-#: L_sync as its paper has it
-_PLAIN = {"earned": 0.0}
+#: Switches off the adaptive weight of L_sync, which the paper does not have.
+_FIXED_SYNC_WEIGHT = {"earned": 0.0}
 
 PRETRAININGS: dict[str, PretrainingMethod] = {
     RANDOM: PretrainingMethod(
@@ -174,7 +178,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "CoCon without L_sim",
         _COCON,
         terms=("cpc", "sync"),
-        fixed=_PLAIN,
+        fixed=_FIXED_SYNC_WEIGHT,
     ),
     "cpc_sim": PretrainingMethod(
         "CPC + sim",
@@ -187,7 +191,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "the method of the paper",
         _COCON,
         terms=("cpc", "sync", "sim"),
-        fixed=_PLAIN,
+        fixed=_FIXED_SYNC_WEIGHT,
     ),
     "cmc": PretrainingMethod(
         "CMC",
@@ -216,7 +220,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "CoCon with a cross-entropy between views in the place of the hinge, as in HOMAGE",
         "Rai et al. 2021, arXiv 2105.05226",
         terms=("cpc", "sync", "sim"),
-        fixed={**_PLAIN, "sim": "infonce"},
+        fixed={**_FIXED_SYNC_WEIGHT, "sim": "infonce"},
     ),
     "coclr": PretrainingMethod(
         "CoCLR",
@@ -227,11 +231,11 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         clips=2,
     ),
 }
-"""By name, in the order of tables: untrained, the paper's ablation, and what the method is compared with."""
+"""All methods by name, in the order of tables: untrained, the paper's ablation, and other baselines."""
 
 
 class Presets(dict[str, PretrainingMethod]):
-    """Pretrainings by name; a tuple of terms that is entered becomes one."""
+    """Methods by name. For older programs, an assigned tuple of terms is converted to a method."""
 
     def __setitem__(self, name: str, method: PretrainingMethod | Sequence[str]) -> None:
         if not isinstance(method, PretrainingMethod):
@@ -244,37 +248,37 @@ class Presets(dict[str, PretrainingMethod]):
 PRESETS = Presets(
     {name: pretraining for name, pretraining in PRETRAININGS.items() if name not in (RANDOM, STAGE1)}
 )
-"""Those of stage 2, which train all views together; each names a loss."""
+"""The methods of stage 2, which trains all views together."""
 
 WITHOUT_STAGE1 = frozenset(name for name, preset in PRESETS.items() if preset.start == RANDOM)
-"""Presets that L_cpc of stage 1 is no part of: they start from random networks and train for the epochs of
-both stages."""
+"""The presets that skip stage 1: they start from random networks, and train for the epochs of both stages."""
 
 
 def main_of(names: Sequence[str]) -> str:
-    """Of several pretrainings the one that is shown or exported, if none is named: cocon, else the last."""
+    """Return the pretraining to show or export by default: ``cocon`` if it is listed, else the last one."""
     return "cocon" if "cocon" in names or not names else names[-1]
 
 
 def start_of(preset: str) -> str:
-    """The encoders that stage 2 starts from: ``random`` or ``stage1``."""
+    """Return the encoders that stage 2 starts from: ``random`` or ``stage1``."""
     return PRESETS[preset].start
 
 
 def keys_read(preset: str, loss: Mapping[str, Any], *, together: bool = True) -> set[str]:
-    """The keys of the configuration's ``loss`` that a preset depends on.
+    """Return the keys of the configuration's ``loss`` that a preset depends on.
 
     Args:
-        preset: its name.
-        loss: all keys and their values.
+        preset: the name of the preset.
+        loss: all keys of the section ``loss``, with their values.
         together: whether there are several views; a single one has no terms between views.
     """
-    chosen, read = PRESETS[preset], set()
-    values = {**loss, **chosen.fixed}
-    for name in chosen.terms:
+    method = PRESETS[preset]
+    keys = set()
+    values = {**loss, **method.fixed}
+    for name in method.terms:
         term = TERMS[name]
         if together or not term.between_views:
-            read |= {*term.weight, *term.reads}
+            keys |= {*term.weight, *term.reads}
             if term.kinds:
-                read |= {name, *term.kinds[values[name]]}
-    return read - chosen.fixed.keys()
+                keys |= {name, *term.kinds[values[name]]}
+    return keys - method.fixed.keys()

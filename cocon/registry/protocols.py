@@ -8,12 +8,15 @@ from dataclasses import dataclass
 from pkgutil import resolve_name
 from typing import Any
 
-FEATURES, FRAMES, STEPS = "features", "frames", "steps"
-"""What a protocol reads: the features of ``cocon features``; the clips of shards, which it trains on; or the
-features of the time steps of untrimmed recordings."""
+#: A protocol with this input reads the vectors that ``cocon features`` writes.
+FEATURES = "features"
+#: A protocol with this input trains on the clips in the shards.
+FRAMES = "frames"
+#: A protocol with this input reads the features of each time step of untrimmed recordings.
+STEPS = "steps"
 
 SEGMENTATION = "segmentation"
-#: s from one time step of a recording to the next, unless its events need less
+#: The default time step of a recording, in seconds. Quick events get a shorter one.
 STEP = 0.2
 
 
@@ -25,16 +28,16 @@ class Protocol:
         title: its name in text.
         measure: what ``top1`` is: ``top-1``, an accuracy, or ``R@1`` of a protocol that ranks videos.
         section: the class of its settings, in ``cocon/config/schema/protocols.py``.
-        evaluator: ``module:function``. Of features it is ``evaluate(task, split, features, settings)``, which
-            returns scores, see :mod:`cocon.evaluation.scores`. Of frames it is ``finetune(job, device)``.
-            Of time steps it is ``evaluate(task, events, features by view)``.
+        evaluator: its function, as ``module:function``. For features it is ``evaluate(task, split, features,
+            settings)``, which returns :mod:`cocon.evaluation.scores`. For frames it is ``finetune(job,
+            device)``, and for time steps ``evaluate(task, events, features by view)``.
         joined: ``module:function`` that evaluates the features of several views as one, with the arguments
             ``(task, split, features by view, weights by view, settings)``. Without it the ensemble is the
             weighted mean of the views' probabilities.
         reads: ``FEATURES``, ``FRAMES`` or ``STEPS``.
         job: the section of ``jobs`` with its threads, memory and time. Without it a job has one thread and
             no GPU.
-        source: where it comes from.
+        source: the paper that introduced it.
     """
 
     title: str
@@ -48,23 +51,25 @@ class Protocol:
 
     @property
     def heading(self) -> str:
-        """Of a table of its results."""
+        """The heading of a table of this protocol's results."""
         return f"{self.title}, {self.measure}"
 
     def fuses_features(self, views: str) -> bool:
-        """Whether the ensemble reads the views' features, not their scores: to join them, or to weigh views.
+        """Return whether the ensemble needs the views' features, to concatenate them or to learn weights.
+
+        Otherwise it only averages the views' scores.
 
         Args:
-            views: ``evaluation.ensemble_views``.
+            views: the value of ``evaluation.ensemble_views``.
         """
         return bool(self.joined) or (views != "all" and self.reads == FEATURES)
 
     def load(self) -> Any:
-        """The function that evaluates one view; imports its module."""
+        """Import and return the function that evaluates one view."""
         return resolve_name(self.evaluator)
 
     def load_joined(self) -> Any:
-        """The function that evaluates several views joined; imports its module."""
+        """Import and return the function that evaluates several views together."""
         return resolve_name(self.joined)
 
 
@@ -106,15 +111,15 @@ PROTOCOLS: dict[str, Protocol] = {
         reads=STEPS,
     ),
 }
-"""By name, in the order of tables."""
+"""All protocols by name, in the order of tables."""
 
 
 def protocols_on(what: str) -> tuple[str, ...]:
-    """The names of the protocols that read ``FEATURES``, ``FRAMES`` or ``STEPS``."""
+    """Return the names of the protocols that read ``FEATURES``, ``FRAMES`` or ``STEPS``."""
     return tuple(name for name, protocol in PROTOCOLS.items() if protocol.reads == what)
 
 
 def described(what: str) -> str:
-    """Title and source of each protocol that reads ``what``, for a help text."""
+    """Return a help text with the title and source of each protocol whose input is ``what``."""
     texts = (f"{name}: {PROTOCOLS[name].title} ({PROTOCOLS[name].source})" for name in protocols_on(what))
     return "; ".join(text.removesuffix(" ()") for text in texts)

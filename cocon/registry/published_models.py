@@ -11,21 +11,21 @@ from dataclasses import dataclass, field
 from cocon.registry.views import ENSEMBLES, SKELETON, VIEWS
 
 PUBLISHED = "published"
-"""The command of ``view-extractors`` that extracts any of them."""
+"""The command of ``view-extractors`` that extracts the view of any pretrained model."""
 
 
 @dataclass(frozen=True)
 class PublishedModel:
-    """What is known about a model without reading it.
+    """The facts about a pretrained model that are known without downloading it.
 
     Attributes:
         view: name of its view.
-        title: for tables and reports.
-        licence: of its weights.
+        title: its name in tables and reports.
+        licence: the licence of its weights.
         trained_on: a sentence on its training data.
-        size: of the download, bytes; 0: not known.
+        size: the size of the download in bytes, or 0 if it is not known.
         text: whether it is known to have a text encoder.
-        repository: on the hub; empty unless it is pinned.
+        repository: its name on the Hugging Face Hub; empty unless it is pinned.
         revision: the pinned commit.
         files: sha256 of the files that are read, by name.
     """
@@ -76,7 +76,7 @@ PINNED = {
         },
     ),
 }
-"""By short name, which is also the name of the view."""
+"""The pinned models by short name, which is also the name of the view."""
 
 DEFAULT_TEXT_MODEL = "xclip"
 
@@ -84,7 +84,7 @@ _RESERVED = {"", PUBLISHED, SKELETON, *VIEWS, *ENSEMBLES, *PINNED}
 
 
 def published_model(source: str) -> PublishedModel:
-    """The description of a model, by its source or by the name of its view."""
+    """Return the description of a model, by its source or by the name of its view."""
     for model in PINNED.values():
         if source in (model.view, model.repository):
             return model
@@ -102,5 +102,5 @@ def published_model(source: str) -> PublishedModel:
 
 
 def view_name(source: str) -> str:
-    """The name of the view of a model that is given by a short name, a name on the hub or a folder."""
+    """Return the view's name for a model that is given by a short name, a name on the hub or a folder."""
     return published_model(source).view

@@ -17,18 +17,18 @@ class View:
     Stored pictures are ``uint8``; the network sees ``(stored / 255 - mean) / std`` per channel.
 
     Attributes:
-        name: in the configuration, in files and in targets.
-        channels: that its encoder reads.
-        mean: per channel, of values in [0, 1].
-        std: the same.
-        colours: of its curves on a light and on a dark page, as CSS.
-        crop: side of the network's square input, px, by default.
-        weight: in the late fusion, by default.
+        name: its name in the configuration, in files and in targets.
+        channels: the number of channels that its encoder reads.
+        mean: the mean of each channel, for values in [0, 1].
+        std: the standard deviation of each channel, for values in [0, 1].
+        colours: the CSS colours of its curves on a light and on a dark page.
+        crop: the default side of the network's square input, in px.
+        weight: its default weight in the late fusion.
         flip: probability of a horizontal flip in pretraining, by default.
         flip_note: other effects of a flip, for the manual.
         negated: channels that change their sign about ``zero`` in a flip.
         mirrored: order of the channels in a flip; empty: unchanged.
-        zero: the stored byte of nothing: no person, no motion.
+        zero: the stored byte that means no person or no motion.
         sparse: whether it is mostly background: its crop is the fullest of several (docs/method.md).
         content: what its values are, which decides how it is drawn: ``photograph`` (the augmentation of
             colours applies), ``vectors`` (two lengths in pixels along x and y, which scale with the frame),
@@ -113,23 +113,25 @@ def _mirrored_name(name: str) -> str:
 ENSEMBLE = "ensemble"
 """All views together: the result of a run."""
 
-ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED = (
-    "ensemble_trained",
-    "ensemble_local",
-    "ensemble_published",
-)
+ENSEMBLE_TRAINED = "ensemble_trained"
+ENSEMBLE_LOCAL = "ensemble_local"
+ENSEMBLE_PUBLISHED = "ensemble_published"
 ENSEMBLES = {
     ENSEMBLE_TRAINED: "encoders trained here",
     ENSEMBLE_LOCAL: "without pretrained models",
     ENSEMBLE_PUBLISHED: "pretrained models alone",
     ENSEMBLE: "all views",
 }
-"""What each ensemble joins, by its name in results, in the order of tables."""
+"""A description of each ensemble, by its name in results, in the order of tables."""
 
-SKELETON, SILHOUETTE, SPARSE_SILHOUETTE = "skeleton", "silhouette", "silhouette_sparse"
-MOTION, DIFFERENCES = "motion", "differences"
-#: In the table, these stand for the names that users give: to a pretrained model, and to an observed view.
-_MODEL, _OBSERVED = "<model>", "<observed>"
+SKELETON = "skeleton"
+SILHOUETTE = "silhouette"
+SPARSE_SILHOUETTE = "silhouette_sparse"
+MOTION = "motion"
+DIFFERENCES = "differences"
+# Placeholders in the table for names that users choose: of a pretrained model, and of tracks or a sensor.
+_MODEL = "<model>"
+_OBSERVED = "<observed>"
 
 _numbers = partial(View, content="numbers", is_cropped=False)
 _described = partial(_numbers, features="described")
@@ -202,20 +204,20 @@ REGISTRY: dict[str, View] = {
         *(_numbers(name, features="joined") for name in ENSEMBLES),
     )
 }
-"""By name; :func:`view_named` also finds those whose names users give."""
+"""All views by name; :func:`view_named` also finds those whose names users choose."""
 
 VIEWS = {name: view for name, view in REGISTRY.items() if view.is_picture}
 """The views that are stored as pictures, in the order of tables and of all computations with several."""
 
 PHOTOGRAPH = next(view.name for view in VIEWS.values() if view.content == "photograph")
-"""The view that others are drawn over."""
+"""The name of the RGB view, over which the other views are drawn."""
 
 WHOLE = {view.source: name for name, view in REGISTRY.items() if view.is_encoded and view.source in VIEWS}
 """The view of the whole picture, by the view whose encoder it uses."""
 
 
 def view_named(name: str) -> View:
-    """The entry of any view: ``rgb``, ``tracks.static`` of an observed one, or a pretrained model."""
+    """Return the entry of any view, such as ``rgb``, ``tracks.static`` or a pretrained model's name."""
     if name in REGISTRY:
         return REGISTRY[name]
     source, _, part = name.partition(".")
@@ -225,10 +227,10 @@ def view_named(name: str) -> View:
 
 
 def views_of_observed(source: str) -> list[str]:
-    """The views that are computed from the stored tracks or channels of this name."""
+    """Return the views that are computed from the stored tracks or channels of this name."""
     return [name.replace(_OBSERVED, source) for name, view in REGISTRY.items() if view.is_observed]
 
 
 def shards_of(view: str) -> str:
-    """The stored view that the features of a view are computed from."""
+    """Return the stored view that the features of a view are computed from."""
     return view_named(view).source or view

@@ -17,7 +17,7 @@ from view_extractors.networks.resizing import resized
 if TYPE_CHECKING:
     import torch
 
-#: bytes on either side of FLOW_ZERO
+#: The number of byte values on either side of FLOW_ZERO.
 REACH = 127
 
 
@@ -53,7 +53,7 @@ class FlowExtractor(Extractor):
 
     @abstractmethod
     def flows(self, pictures: np.ndarray) -> np.ndarray:
-        """Motion between neighbours.
+        """Return the optical flow between consecutive pictures.
 
         Args:
             pictures: ``uint8`` (T, h, w), or (T, h, w, 3) if :attr:`colour`; T is at least 2. Where all
@@ -64,40 +64,46 @@ class FlowExtractor(Extractor):
         """
 
     def process(self, batch: Sequence[np.ndarray]) -> list[Any]:
-        """The result of every pair of neighbours that is complete, see :meth:`between`."""
+        """Return the flow from each frame to the next, as far as that has arrived; see :meth:`between`."""
         pictures = self.pictures(batch)
         if self._previous is not None:
             pictures.insert(0, self._previous)
         results = self.between(pictures) if len(pictures) > 1 else []
         self._previous = pictures[-1]
-        self._last = results[-1] if results else self._last
+        if results:
+            self._last = results[-1]
         return results
 
     def process_pairs(self, pairs: Sequence[Sequence[np.ndarray]]) -> list[Any]:
-        """The result of each pair."""
+        """Return the flow of each pair of RGB frames."""
         return self.process_instants([Instant(pair[0], tuple(pair)) for pair in pairs])
 
     def process_instants(self, instants: Sequence[Instant]) -> list[Any]:
-        """The result of each pair, scaled to the reference frame rate."""
-        return self._of_instants(instants, map)
+        """Return the flow of each frame's pair, scaled to the reference frame rate."""
+        return self._flow_of_instants(instants, map)
 
-    def _of_instants(self, instants: Sequence[Instant], apply: Callable[..., Iterable[Any]]) -> list[Any]:
+    def _flow_of_instants(
+        self, instants: Sequence[Instant], apply: Callable[..., Iterable[Any]]
+    ) -> list[Any]:
+        """Compute the flow of each pair with ``apply``, which is ``map`` or that of a thread pool."""
         # The second frame of a pair is often the first of the next one.
         moving = [instant.pair for instant in instants if instant.pair[0] is not instant.pair[1]]
         frames = {id(frame): frame for pair in moving for frame in pair}
         scaled = dict(zip(frames, self.pictures(list(frames.values())), strict=True))
-        return list(apply(lambda instant: self._of_instant(instant, scaled), instants))
+        return list(apply(lambda instant: self._flow_of_instant(instant, scaled), instants))
 
-    def _of_instant(self, instant: Instant, scaled: Mapping[int, np.ndarray]) -> Any:
+    def _flow_of_instant(self, instant: Instant, scaled: Mapping[int, np.ndarray]) -> Any:
         if instant.pair[0] is instant.pair[1]:
             return self._zero
         pictures = [scaled[id(frame)] for frame in instant.pair]
-        return (self.between(pictures) if instant.scale == 1 else self.between(pictures, instant.scale))[0]
+        if instant.scale == 1:
+            return self.between(pictures)[0]
+        return self.between(pictures, instant.scale)[0]
 
     def between(self, pictures: list[np.ndarray], scale: float = 1.0) -> list[Any]:
-        """A result of :meth:`process` per pair of neighbours: by default the flow (h, w, 2).
+        """Return one result per pair of consecutive pictures, by default the flow (h, w, 2).
 
-        Bytes (h, w, 2) of the stored size are results as well, and so are pending ones.
+        A backend may instead return ``uint8`` flow of the stored size, or a ``Pending`` result of that.
 
         Args:
             pictures: see :meth:`flows`; a picture that two calls share is the same object.
@@ -106,12 +112,12 @@ class FlowExtractor(Extractor):
         return list(self.flows(np.stack(pictures)) * np.float32(scale))
 
     def pictures(self, batch: Sequence[np.ndarray]) -> list[np.ndarray]:
-        """What the flow is computed from: the frames scaled, and grey unless :attr:`colour`."""
+        """Scale RGB frames to the size of the computation, and make them grey unless :attr:`colour`."""
         frames = (frame if self.colour else cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in batch)
         return [resize(frame, self.compute_size) for frame in frames]
 
     def finish(self) -> list[Any]:
-        """The last frame's flow, unless it came with a pair."""
+        """Return the last frame's flow, unless it came with a pair."""
         if self._previous is None:
             return []
         return [np.zeros((*self.compute_size, 2), np.float32) if self._last is None else self._last]
@@ -126,12 +132,18 @@ class FlowExtractor(Extractor):
 def pair_by_pair(
     calculate: Callable[..., np.ndarray], pictures_THW: np.ndarray, least_side: int = 1
 ) -> np.ndarray:
-    """:meth:`FlowExtractor.flows` by a method of OpenCV, which takes two grey pictures and an initial flow.
+    """Return the flow (T - 1, H, W, 2) between consecutive pictures, computed by a method of OpenCV.
 
-    It gets pictures of at least ``least_side`` px: the last row and column of smaller ones are repeated.
+    Pictures that are too small for the method are padded by repeating their last row and column.
+
+    Args:
+        calculate: takes two grey pictures and an initial flow.
+        pictures_THW: the grey ``uint8`` pictures.
+        least_side: the smallest side that the method accepts, in px.
     """
     height, width = pictures_THW.shape[1:]
-    below, right = max(0, least_side - height), max(0, least_side - width)
+    below = max(0, least_side - height)
+    right = max(0, least_side - width)
     padded = (
         cv2.copyMakeBorder(picture, 0, below, 0, right, cv2.BORDER_REPLICATE) for picture in pictures_THW
     )
@@ -147,21 +159,26 @@ def rescale_flow(flow_HW2: np.ndarray, size: tuple[int, int]) -> np.ndarray:
 
 
 def flow_to_bytes(flow_HW2: np.ndarray, bound: float) -> np.ndarray:
-    """``round(128 + 127 u / bound)`` as ``uint8``; u is clipped to +-bound px."""
+    """Quantise flow to ``uint8`` as ``round(128 + 127 u / bound)``, with u clipped to +-bound px."""
     return np.rint(FLOW_ZERO + REACH * np.clip(flow_HW2 / bound, -1, 1)).astype(np.uint8)
 
 
 def bytes_to_flow(stored_HW2: np.ndarray, bound: float) -> np.ndarray:
-    """The inverse of :func:`flow_to_bytes`: float32 px at the stored size."""
+    """Undo :func:`flow_to_bytes`, and return float32 flow in px of the stored size."""
     return (stored_HW2.astype(np.float32) - FLOW_ZERO) * np.float32(bound / REACH)
 
 
 def stored_bytes(
     flow_B2HW: "torch.Tensor", size: tuple[int, int], bound: float | np.ndarray
 ) -> "torch.Tensor":
-    """:func:`rescale_flow` and :func:`flow_to_bytes` in torch, so that only bytes leave a GPU.
+    """Scale and quantise flow in torch, so that only bytes leave a GPU.
 
-    ``bound`` is one number, or (B,).
+    This is :func:`rescale_flow` followed by :func:`flow_to_bytes`.
+
+    Args:
+        flow_B2HW: the flow, in px.
+        size: the stored height and width.
+        bound: the largest stored motion in px, as one number or (B,).
 
     Returns:
         ``uint8`` (B, h, w, 2); the same as theirs, except for values that rounding has moved across a half.

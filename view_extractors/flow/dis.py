@@ -14,7 +14,7 @@ _PRESETS = {
     "fast": cv2.DISOPTICAL_FLOW_PRESET_FAST,
     "medium": cv2.DISOPTICAL_FLOW_PRESET_MEDIUM,
 }
-#: px; OpenCV rejects pictures without room for a patch, which are smaller still
+#: Smaller pictures are padded to this side (px), because OpenCV rejects those without room for a patch.
 _LEAST_SIDE = 16
 
 
@@ -33,7 +33,7 @@ class Dis(FlowExtractor):
         cv2.setNumThreads(1)
 
     def flows(self, pictures: np.ndarray) -> np.ndarray:
-        """Motion between neighbours, see the base class."""
+        """Return the flow between consecutive pictures, see :meth:`FlowExtractor.flows`."""
         padded = tuple(max(side, _LEAST_SIDE) for side in pictures.shape[1:])
         opencv: Any = cv2  # its stub lacks this method
         method = opencv.DISOpticalFlow_create(_PRESETS[self.options.preset])
@@ -44,5 +44,5 @@ class Dis(FlowExtractor):
 
 
 def _coarsest_scale(shape: tuple[int, ...], patch: int) -> int:
-    """How often OpenCV halves a picture: to about four patches in length, and at least one in breadth."""
+    """Return how often OpenCV halves a picture: to about four patches long, and at least one wide."""
     return min(int(math.log2(max(shape) / (4 * patch)) + 0.5), int(math.log2(min(shape) // patch)))

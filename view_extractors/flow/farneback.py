@@ -15,7 +15,7 @@ class Farneback(FlowExtractor):
     backend = "farneback"
 
     def flows(self, pictures: np.ndarray) -> np.ndarray:
-        """Motion between neighbours, see the base class."""
+        """Return the flow between consecutive pictures, see :meth:`FlowExtractor.flows`."""
         options = self.options
         opencv: Any = cv2  # its stub does not allow flow=None
         calculate = partial(

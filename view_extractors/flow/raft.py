@@ -51,23 +51,25 @@ class Raft(FlowExtractor):
         self._network = network.eval().to(self._device)
 
     def between(self, pictures: list[np.ndarray], scale: float = 1.0) -> list[Any]:
-        """Flow from a CPU; from a GPU stored bytes, which are less to copy."""
+        """Return float flow on a CPU, and quantised flow on a GPU, from which that is less to copy."""
         if not self._on_gpu:
             return super().between(pictures, scale)
         parts = self._parts(pictures)
-        size, bound = self.stored_size, self.settings.bound / scale
+        size = self.stored_size
+        bound = self.settings.bound / scale
         return [stored for part in parts for stored in stored_bytes(part, size, bound).cpu().numpy()]
 
     def flows(self, pictures: np.ndarray) -> np.ndarray:
-        """Motion between neighbours, see :meth:`FlowExtractor.flows`."""
+        """Return the flow between consecutive pictures, see :meth:`FlowExtractor.flows`."""
         return np.concatenate([x.permute(0, 2, 3, 1).cpu().numpy() for x in self._parts(list(pictures))])
 
     def _parts(self, pictures: list[np.ndarray]) -> Iterator[torch.Tensor]:
-        """The flow (n, 2, h, w) of as many pairs at once as fit, on the device."""
+        """Yield the flow (n, 2, h, w) of as many pairs at once as fit, on the device."""
         import torch
 
         height, width = pictures[0].shape[:2]
-        (top, bottom), (left, right) = padding(height), padding(width)
+        top, bottom = padding(height)
+        left, right = padding(width)
         step = at_once(self._device, bytes_per_pair(height, width))
         for first in range(0, len(pictures) - 1, step):
             with torch.inference_mode(), torch.autocast("cuda", torch.float16, enabled=self._on_gpu):
@@ -78,13 +80,13 @@ class Raft(FlowExtractor):
 
 
 def padding(size: int) -> tuple[int, int]:
-    """Pixels to pad before and after a side, up to a size that the network accepts."""
+    """Return the padding (px) before and after a side that gives a size which the network accepts."""
     missing = max(_SMALLEST, -size % _STRIDE + size) - size
     return missing // 2, missing - missing // 2
 
 
 def bytes_per_pair(height: int, width: int) -> int:
-    """About how much memory a pair takes: four bytes for each pair of positions, and the features.
+    """Estimate the memory for one pair of frames: four bytes per pair of positions, plus the features.
 
     The pyramid of correlations is the volume, (h w)² at an eighth of the size, and a third of it more.
     """

@@ -42,7 +42,7 @@ class Tvl1OpenCv(FlowExtractor):
         )
 
     def flows(self, pictures: np.ndarray) -> np.ndarray:
-        """Motion between neighbours, see the base class."""
+        """Return the flow between consecutive pictures, see :meth:`FlowExtractor.flows`."""
         self._method.setScalesNumber(self.options.scales)  # OpenCV lowers it for small frames, for good
         # OpenCV's gradients read a second row and column, whether or not the picture has them.
         return pair_by_pair(self._method.calc, pictures, least_side=2)

@@ -1,4 +1,4 @@
-"""The mask view without a network: what stands out from a still scene by moving, also while it rests."""
+"""The mask view by background subtraction, which needs no network and also finds a resting subject."""
 
 import functools
 from collections.abc import Callable
@@ -15,7 +15,8 @@ from view_extractors.base import EARLY_SIDE, Extractor, resize, resize_once, sca
 from view_extractors.mask.known_subject import remove_subject, zoom_to
 from view_extractors.mask.scene import Scene
 
-#: frames that the scene is made of; an unknown subject must have left its place in one of them
+#: The number of frames that the background is computed from. An unknown subject must have left its place in
+#: at least one of them.
 _SAMPLES = 32
 
 
@@ -23,7 +24,8 @@ class MotionMask(Extractor):
     """How clearly a pixel differs from the scene; zero everywhere while the camera moves.
 
     Attributes:
-        subject: what a model knows of it. It is then also found in a file in which it keeps its place.
+        subject: the size and contrast that a model has learned. With them, the subject is also found in a
+            file in which it never leaves its place.
     """
 
     view = "mask"
@@ -37,14 +39,14 @@ class MotionMask(Extractor):
         return bool(self.options.preset == "exact" or 2 * self.settings.short_side > EARLY_SIDE)
 
     def zoom_of(self, path: Path, as_displayed: bool) -> float:
-        """The zoom at which a file shows :attr:`subject` at its usual size; raises as :meth:`survey`."""
+        """Return the zoom at which a file shows :attr:`subject` at its usual size; raises VideoError."""
         with open_video(path, as_displayed=as_displayed) as video:
             height, width = next(iter(video)).shape[:2]
         size = scaled_size(height, width, self.settings.short_side)
         return _surveys(size, as_displayed, self.options.preset, self.subject)(path)[1]
 
     def survey(self, path: Path, as_displayed: bool) -> None:
-        """Find the scene of the file."""
+        """Compute the background of the file."""
         self._scene = _surveys(self.stored_size, as_displayed, self.options.preset, self.subject)(path)[0]
 
     def store(self, result: np.ndarray) -> bytes:
@@ -56,7 +58,7 @@ class MotionMask(Extractor):
 def _surveys(
     size: tuple[int, int], as_displayed: bool, preset: str, subject: Subject | None
 ) -> Callable[[Path], tuple[Scene, float]]:
-    """From a file to its scene at this size and its zoom, which are remembered for its other ranges."""
+    """Return a function that gives a file's background and zoom, cached for the file's other ranges."""
 
     def survey(path: Path) -> tuple[Scene, float]:
         shrunk = functools.partial(resize, size=size)

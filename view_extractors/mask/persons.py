@@ -24,7 +24,9 @@ class PersonMask(Extractor):
         return self.encode(np.rint(255 * self.confidence(result)).astype(np.uint8)[:, :, None])
 
     def confidence(self, result: Any) -> np.ndarray:
-        """That a stored pixel shows a person, (h, w): the maximum over persons of score times probability.
+        """Return the confidence (h, w) that each stored pixel shows a person.
+
+        It is the maximum, over the persons, of the person's score times the mask's probability.
 
         A stored pixel holds the mean over its area of the bilinearly interpolated masks, which fade to zero
         within half a cell outside of their boxes.
@@ -45,7 +47,7 @@ class PersonMask(Extractor):
 
 
 def _coverage(start: float, stop: float, cells: int, pixels: int) -> np.ndarray:
-    """How much of each pixel [i, i + 1] comes from each cell of [start, stop], (pixels, cells).
+    """Return how much of each pixel [i, i + 1] comes from each cell of [start, stop], (pixels, cells).
 
     A cell's weight is a tent: 1 at its centre, 0 at the centres of its neighbours.
     """

@@ -34,9 +34,9 @@ class SelfieMask(PersonMask):
 
     @property
     def options(self) -> MovenetParameters:
-        """Those of the network that finds the persons."""
-        found: MovenetParameters = self.settings.selfie.movenet
-        return found
+        """The options of MoveNet, which finds the persons."""
+        options: MovenetParameters = self.settings.selfie.movenet
+        return options
 
     @property
     def reads_detail(self) -> bool:
@@ -52,7 +52,7 @@ class SelfieMask(PersonMask):
         """Load the network."""
         super().prepare(resources)
         file = assets.fetch("selfie")
-        # From pictures to the probability of persons in each, float32 (256, 256).
+        # Maps pictures to the probability of a person at each pixel, float32 (256, 256).
         if resources.device == "cuda":
             from view_extractors.networks.tflite import on_gpu
 
@@ -66,7 +66,7 @@ class SelfieMask(PersonMask):
         self._once = Once()
 
     def process(self, batch: Sequence[Persons]) -> list[Persons]:
-        """The squares around the persons of each frame, with masks."""
+        """Return the squares around the persons of each frame, with masks."""
         return self._once(self._segmented, batch)
 
     def _segmented(self, batch: Sequence[Persons]) -> list[Persons]:
@@ -87,21 +87,21 @@ class SelfieMask(PersonMask):
         ]
 
     def _as_fine_as_stored(self, mask_HW: np.ndarray, square_4: np.ndarray) -> np.ndarray:
-        """The mask with at most two cells per stored pixel: more are not visible, and slow to draw."""
+        """Shrink a mask to at most two cells per stored pixel; more are invisible, and slow to draw."""
         side = (square_4[2] - square_4[0]) * self.stored_size[0] / self.frame_size[0]
         cells = min(_PX, 2 * math.ceil(side))
         return resize(mask_HW, (cells, cells))
 
 
 def squares_around(boxes_P4: np.ndarray, margin: float) -> np.ndarray:
-    """Squares with whole px as corners around boxes, ``margin`` times their longer sides; int (P, 4)."""
+    """Return integer squares (P, 4) around boxes, with ``margin`` times the boxes' longer sides."""
     sides_P = np.maximum(np.rint(margin * (boxes_P4[:, 2:] - boxes_P4[:, :2]).max(axis=1)), 1)
     corners_P2 = np.rint((boxes_P4[:, :2] + boxes_P4[:, 2:] - sides_P[:, None]) / 2)
     return np.concatenate([corners_P2, corners_P2 + sides_P[:, None]], axis=1).astype(int)
 
 
 def cut_out(frame: np.ndarray | None, square_4: np.ndarray) -> np.ndarray:
-    """The part of an RGB frame in a square, ``uint8`` (256, 256, 3); black outside of the frame."""
+    """Cut a square out of an RGB frame, as ``uint8`` (256, 256, 3); it is black outside the frame."""
     assert frame is not None
     height, width = frame.shape[:2]
     x1, y1, x2, y2 = map(int, square_4)

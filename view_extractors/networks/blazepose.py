@@ -49,7 +49,9 @@ class Person:
 
 
 def crop_around(centre: np.ndarray, edge: np.ndarray) -> np.ndarray | None:
-    """The square around a body circle in which the body is upright: ``edge`` lies on it, above the head.
+    """Return the rotated square around a body's circle in which the body is upright.
+
+    ``edge`` is the point of the circle above the head.
 
     Returns:
         2 x 3 affine map from crop pixels to frame pixels (corners at integers in both). None if the circle
@@ -59,8 +61,10 @@ def crop_around(centre: np.ndarray, edge: np.ndarray) -> np.ndarray | None:
     radius = float(np.hypot(x, y))
     if not np.isfinite(radius) or radius < 1:
         return None
-    scale, angle = 2 * CROP_MARGIN * radius / CROP_PX, float(np.arctan2(x, -y))
-    cos, sin = scale * np.cos(angle), scale * np.sin(angle)
+    scale = 2 * CROP_MARGIN * radius / CROP_PX
+    angle = float(np.arctan2(x, -y))
+    cos = scale * np.cos(angle)
+    sin = scale * np.sin(angle)
     turn = np.array([[cos, -sin], [sin, cos]])
     return np.column_stack([turn, centre - turn @ np.full(2, CROP_PX / 2)])
 
@@ -86,16 +90,20 @@ class BlazePose(SharedNetwork):
 
     def infer(self, frames: Sequence[np.ndarray]) -> list[Person | None]:
         """Find the person in consecutive RGB frames; None where there is no person."""
-        return [self._look(frame, self._crop) or self._look(frame, self._detect(frame)) for frame in frames]
+        return [
+            self._read_crop(frame, self._crop) or self._read_crop(frame, self._detect(frame))
+            for frame in frames
+        ]
 
     def _detect(self, frame: np.ndarray) -> np.ndarray | None:
-        """The crop around the most certain detection, averaged over its neighbours."""
+        """Return the crop around the most certain detection, averaged over its neighbours."""
         height, width = frame.shape[:2]
         scale = DETECTOR_PX / max(height, width)
         border = (DETECTOR_PX - scale * np.array([width, height])) / 2
         picture = _warp(frame, np.column_stack([np.eye(2) / scale, -border / scale]), DETECTOR_PX)
         outputs = self._detector(picture / np.float32(127.5) - 1)
-        boxes_A12, score_A = outputs[1, 2254, 12][0], sigmoid(outputs[1, 2254, 1][0, :, 0])
+        boxes_A12 = outputs[1, 2254, 12][0]
+        score_A = sigmoid(outputs[1, 2254, 1][0, :, 0])
         best = int(score_A.argmax())
         if score_A[best] < MINIMUM_SCORE:
             return None
@@ -107,7 +115,7 @@ class BlazePose(SharedNetwork):
         points_22 = np.average(points_A22, axis=0, weights=score_A[near_A])
         return crop_around(*((points_22 - border) / scale))
 
-    def _look(self, frame: np.ndarray, crop: np.ndarray | None) -> Person | None:
+    def _read_crop(self, frame: np.ndarray, crop: np.ndarray | None) -> Person | None:
         """Read landmarks and mask in a crop from :func:`crop_around`, and place that of the next frame."""
         self._crop = None
         if crop is None:
@@ -135,9 +143,11 @@ def refine(points_L2: np.ndarray, heatmaps_HWL: np.ndarray) -> np.ndarray:
     cell = CROP_PX // HEATMAP_PX
     x_L1, y_L1 = np.floor(points_L2 / cell).astype(int).T[..., None]
     reach = np.arange(-REFINE_RADIUS, REFINE_RADIUS + 1)
-    columns_LK, rows_LK = x_L1 + reach, y_L1 + reach
+    columns_LK = x_L1 + reach
+    rows_LK = y_L1 + reach
     index_L11 = np.arange(len(points_L2))[:, None, None]
-    x_LK, y_LK = columns_LK.clip(0, HEATMAP_PX - 1), rows_LK.clip(0, HEATMAP_PX - 1)
+    x_LK = columns_LK.clip(0, HEATMAP_PX - 1)
+    y_LK = rows_LK.clip(0, HEATMAP_PX - 1)
     window_LKK = heatmaps_HWL[y_LK[:, :, None], x_LK[:, None, :], index_L11]
     inside_LKK = (rows_LK == y_LK)[:, :, None] & (columns_LK == x_LK)[:, None, :]
     weight_LKK = sigmoid(window_LKK) * inside_LKK
@@ -150,7 +160,7 @@ def refine(points_L2: np.ndarray, heatmaps_HWL: np.ndarray) -> np.ndarray:
 
 
 def _anchors() -> np.ndarray:
-    """Centres of the detector's anchors, float64 (2254, 2), as fractions of its picture."""
+    """Return the centres of the detector's anchors, float64 (2254, 2), as fractions of its picture."""
     centres = []
     for stride, per_cell in ((8, 2), (16, 2), (32, 6)):
         cells = DETECTOR_PX // stride
@@ -173,6 +183,6 @@ def pixel_centres(affine: np.ndarray) -> np.ndarray:
 
 
 def sigmoid(x: np.ndarray) -> np.ndarray:
-    """The logistic function, without overflow."""
+    """Apply the logistic function, without overflow."""
     result: np.ndarray = 1 / (1 + np.exp(-np.clip(x, -80, 80)))
     return result

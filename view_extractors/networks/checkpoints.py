@@ -33,7 +33,7 @@ _HARMLESS = {
     ("numpy.core.multiarray", "_reconstruct"),
     ("numpy._core.multiarray", "_reconstruct"),
 }
-_AGAIN = "delete it, and run it again to download it again"
+_DOWNLOAD_AGAIN = "delete it, and run it again to download it again"
 #: constants that networks have from their configuration, whether or not a checkpoint holds them too
 _CONSTANTS = ("pixel_mean", "pixel_std", "num_batches_tracked")
 
@@ -48,15 +48,15 @@ class _Placeholder:
     def __setitem__(self, key: Any, value: Any) -> None: ...
 
     def append(self, item: Any) -> None:
-        """An item of a pickled list."""
+        """Discard an item of a pickled list."""
 
     def extend(self, items: Any) -> None:
-        """Items of a pickled list."""
+        """Discard items of a pickled list."""
 
 
 class _Unpickler(pickle.Unpickler):
     def find_class(self, module: str, name: str) -> Any:
-        """The class or function that a pickle names, if it is harmless."""
+        """Return the class or function that a pickle names, if it is harmless."""
         return super().find_class(module, name) if (module, name) in _HARMLESS else _Placeholder
 
 
@@ -65,7 +65,7 @@ def _load(file: IO[bytes], **options: Any) -> Any:
 
 
 def read_tensors(path: Path) -> dict[str, torch.Tensor]:
-    """The tensors of a checkpoint of OpenMMLab (``.pth``) or Detectron2 (``.pkl``) by their names.
+    """Return the tensors of a checkpoint of OpenMMLab (``.pth``) or Detectron2 (``.pkl``) by their names.
 
     Raises:
         AssetError: the file holds no tensors.
@@ -76,7 +76,7 @@ def read_tensors(path: Path) -> dict[str, torch.Tensor]:
         numbers = isinstance(value, np.ndarray | np.generic) and value.dtype.kind in "fiub"
         return isinstance(name, str) and (numbers or isinstance(value, torch.Tensor))
 
-    with reading(path, "file of weights", AssetError, missing=_AGAIN, damaged=_AGAIN):
+    with reading(path, "file of weights", AssetError, missing=_DOWNLOAD_AGAIN, damaged=_DOWNLOAD_AGAIN):
         if path.suffix == ".pkl":
             with path.open("rb") as file:
                 content = _load(file, encoding="latin1")
@@ -87,7 +87,7 @@ def read_tensors(path: Path) -> dict[str, torch.Tensor]:
             parts = (content.get(key) for key in ("state_dict", "model"))
             content = next((part for part in parts if isinstance(part, dict) and part), content)
         if not isinstance(content, dict) or not all(is_weight(*pair) for pair in content.items()):
-            raise AssetError(f"{path} contains no tensors", _AGAIN)
+            raise AssetError(f"{path} contains no tensors", _DOWNLOAD_AGAIN)
         return {name: torch.as_tensor(value) for name, value in content.items()}
 
 

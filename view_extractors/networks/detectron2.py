@@ -32,9 +32,10 @@ INSTALL = (
 PERSON = 0
 #: the channel of the semantic branch that stands for all countable things together
 THINGS = 0
-#: longer sides than this many shorter ones are scaled further down; the weights were trained with it
+#: The longer side is at most this multiple of ``frame_short_side``, as in the training of the weights.
 LONGEST_SIDE = 1333 / 800
-#: layers that give boxes, scores and logits; and the poolers, which take boxes in the precision of features
+#: These modules stay in float32: the layers that give boxes, scores and logits, and the poolers, which
+#: convert boxes to the precision of the features.
 _FLOAT32 = (
     *("objectness_logits", "anchor_deltas", "box_predictor", "predictor", "score_lowres"),
     *("box_pooler", "mask_pooler", "keypoint_pooler"),
@@ -48,7 +49,7 @@ class Detectron2Network(SharedNetwork):
     """A network of the model zoo.
 
     Attributes:
-        name: of its weights.
+        name: the key of its weights in :data:`cocon.files.weights.WEIGHTS`.
         config: its configuration in the model zoo.
 
     Raises:
@@ -75,7 +76,7 @@ class Detectron2Network(SharedNetwork):
         self._network = placed(network, self._device, _FLOAT32)
 
     def infer(self, frames: Sequence[np.ndarray]) -> list[Any]:
-        """The result of :meth:`read` for each RGB frame; as many frames at once as fit."""
+        """Return the result of :meth:`read` for each RGB frame; as many frames at once as fit."""
         height, width = frames[0].shape[:2]
         size = network_size(height, width, self.options.frame_short_side)
         parts = in_parts(frames, self._device, _BYTES_PER_PIXEL * size[0] * size[1])
@@ -88,16 +89,16 @@ class Detectron2Network(SharedNetwork):
             x_BCHW = scaled_by_pillow(frames, size, self._device)
             inputs = [{"image": x_CHW.flip(0) if self._bgr else x_CHW} for x_CHW in x_BCHW]
             with half_precision(self._device):
-                found = self._network.inference(inputs, do_postprocess=False)
-            return self.read(found, frames[0].shape, size)
+                outputs = self._network.inference(inputs, do_postprocess=False)
+            return self.read(outputs, frames[0].shape, size)
 
     @abstractmethod
     def detections(self, usual: int) -> int:
-        """How many detections of a frame, the best of all classes, the second head reads."""
+        """Return how many detections per frame the second head reads; ``usual`` is Detectron2's default."""
 
     @abstractmethod
     def read(self, found: Any, frame: Sequence[int], size: Sequence[int]) -> list[Any]:
-        """One result per frame, from the raw output for all of them.
+        """Return one result per frame, from the raw output for all of them.
 
         Args:
             found: what the network's ``inference`` returns with ``do_postprocess=False``; coordinates are px
@@ -107,18 +108,19 @@ class Detectron2Network(SharedNetwork):
         """
 
     def persons(self, found: Sequence[Any], fields: Sequence[str]) -> tuple[list[int], list[torch.Tensor]]:
-        """The best persons of all frames.
+        """Return the best persons of all frames.
 
         Args:
             found: the instances of each frame.
-            fields: of the instances, which are tensors.
+            fields: the names of further tensors of the instances.
 
         Returns:
             How many persons each frame has; and boxes, scores and the fields of all of them, on the device.
         """
         columns = [[instances.pred_boxes.tensor for instances in found]]
         columns += [[getattr(instances, field) for instances in found] for field in ("scores", *fields)]
-        return best_persons([each.pred_classes for each in found], columns, PERSON, self.options.persons)
+        labels = [instances.pred_classes for instances in found]
+        return best_persons(labels, columns, PERSON, self.options.persons)
 
 
 class Detectron2PanopticFpn(Detectron2Network):
@@ -128,11 +130,11 @@ class Detectron2PanopticFpn(Detectron2Network):
     config = "COCO-PanopticSegmentation/panoptic_fpn_R_101_3x"
 
     def detections(self, usual: int) -> int:
-        """``usual`` where persons count, else 1, because other classes may have better detections."""
+        """Keep the default, since other classes may outrank persons; ``things`` needs no instances."""
         return usual if self.options.confidence == "persons" else 1
 
     def read(self, found: Any, frame: Sequence[int], size: Sequence[int]) -> list[Persons] | list[np.ndarray]:
-        """Per frame the persons, with masks; or, with ``confidence: things``, float32 (h, w)."""
+        """Return each frame's persons with masks, or with ``confidence: things`` a float32 map (h, w)."""
         all_instances, logits_BCHW = found
         if self.options.confidence == "persons":
             counts, columns = self.persons(all_instances, ["pred_masks"])
@@ -149,11 +151,11 @@ class Detectron2KeypointRcnn(Detectron2Network):
     config = "COCO-Keypoints/keypoint_rcnn_R_50_FPN_3x"
 
     def detections(self, usual: int) -> int:
-        """The number of persons: the network has no other class."""
+        """Return the number of persons: the network has no other class."""
         return int(self.options.persons)
 
     def read(self, found: Any, frame: Sequence[int], size: Sequence[int]) -> list[Persons]:
-        """The persons in each frame, with keypoints."""
+        """Return the persons in each frame, with keypoints."""
         counts, columns = self.persons(found, ["pred_keypoints", "pred_keypoint_heatmaps"])
         boxes_P4, scores_P, points_PJ3, logits_PJMM = columns
         keypoints_PJ3 = with_certainty(logits_PJMM, boxes_P4, points_PJ3[:, :, :2])
@@ -162,6 +164,6 @@ class Detectron2KeypointRcnn(Detectron2Network):
 
 
 def network_size(height: int, width: int, short_side: int) -> tuple[int, int]:
-    """The size (h, w) that a frame is scaled to: by its shorter side, unless the longer gets too long."""
+    """Return the input size (h, w): ``short_side`` for the shorter side, unless the longer gets too long."""
     scale = min(short_side / min(height, width), LONGEST_SIDE * short_side / max(height, width))
     return max(1, int(height * scale + 0.5)), max(1, int(width * scale + 0.5))

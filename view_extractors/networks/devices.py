@@ -1,4 +1,4 @@
-"""Shared by the networks in torch: their device and precision, the transfer of frames, and the batch size."""
+"""Helpers for the torch networks: their device and precision, the transfer of frames, and batch sizes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     import torch
 
 #: part of the free memory of a GPU that one step may fill
-_SHARE = 0.5
+_MEMORY_SHARE = 0.5
 #: torch's names of the devices that are GPUs; tests add the CPU, to run the same code there
 _GPUS = ("cuda",)
 #: torch's name of the type of half precision
@@ -26,7 +26,12 @@ _HALF = "float16"
 
 
 def import_for(backend: str, module: str, install: str = "") -> Any:
-    """A module of a package that a backend needs; ``install`` says how to get one that is no extra.
+    """Import a module that a backend needs.
+
+    Args:
+        backend: the backend's name, for the error.
+        module: the module's full name.
+        install: how to install the package, unless an extra of this project does that.
 
     Raises:
         CoConError: it cannot be imported.
@@ -40,7 +45,7 @@ def import_for(backend: str, module: str, install: str = "") -> Any:
 
 
 def uses_gpu(resources: Resources, part: str = "convolutions") -> bool:
-    """Whether a backend that does not need torch runs on a GPU; with ``auto``, torch may be missing.
+    """Return whether a backend that also works without torch will run on a GPU.
 
     Raises:
         CoConError: a GPU is requested and cannot be used.
@@ -52,7 +57,7 @@ def uses_gpu(resources: Resources, part: str = "convolutions") -> bool:
 
 
 def torch_device(resources: Resources, part: str = "convolutions") -> torch.device:
-    """Where a part runs, see :func:`cocon.machine.gpu.choose_device`; a CPU gets ``resources.threads``.
+    """Return the device that :func:`cocon.machine.gpu.choose_device` picks, and set a CPU's threads.
 
     Raises:
         CoConError: a GPU is requested and cannot be used.
@@ -66,12 +71,12 @@ def torch_device(resources: Resources, part: str = "convolutions") -> torch.devi
 
 
 def is_gpu(device: torch.device) -> bool:
-    """Whether networks on this device run as on a GPU: in half precision, with frames scaled there."""
+    """Return whether networks on this device use half precision, and have their frames scaled there."""
     return device.type in _GPUS
 
 
 def placed(network: Any, device: torch.device, in_float32: Sequence[str] = ()) -> Any:
-    """The network on the device, to infer; a GPU convolves in half precision with the channels last.
+    """Move a network to a device for inference; on a GPU its channels come last in memory.
 
     Half precision has 11 bits: steps of 0.5 px at coordinates above 512, and steps between the logits of a
     heatmap that move its maximum. The last layers, from which such numbers come, cost little in float32.
@@ -79,8 +84,8 @@ def placed(network: Any, device: torch.device, in_float32: Sequence[str] = ()) -
     Args:
         network: a module of torch.
         device: where it runs.
-        in_float32: names of modules, wherever they are in the network, that compute in float32, from and to
-            float32, also inside of :func:`half_precision`; of a list of modules, for each of them.
+        in_float32: names of modules, at any depth, that compute in float32 even inside
+            :func:`half_precision`. The name of a list of modules stands for all its members.
     """
     import torch
 
@@ -88,13 +93,14 @@ def placed(network: Any, device: torch.device, in_float32: Sequence[str] = ()) -
     if is_gpu(device):
         network.to(memory_format=torch.channels_last)
     for path, module in network.named_modules():
-        if set(in_float32).intersection([part for part in path.split(".") if not part.isdigit()][-1:]):
+        names = [part for part in path.split(".") if not part.isdigit()]
+        if names and names[-1] in in_float32:
             module.forward = functools.partial(_in_float32, module.forward, device)
     return network
 
 
 def half_precision(device: torch.device) -> torch.autocast:
-    """A context in which convolutions and matrix products are in half precision on a GPU; no change on a CPU.
+    """Return a context in which a GPU computes convolutions and matrix products in half precision.
 
     See :func:`placed` for the layers whose results become coordinates and scores.
     """
@@ -111,7 +117,7 @@ def _in_float32(forward: Callable[..., Any], device: torch.device, *inputs: Any)
 
 
 def _float32(value: Any) -> Any:
-    """The same with tensors of floats, in nested lists and tuples too, as float32."""
+    """Convert floating-point tensors to float32, also inside nested lists and tuples."""
     import torch
 
     if isinstance(value, list | tuple):
@@ -120,9 +126,9 @@ def _float32(value: Any) -> Any:
 
 
 def host_bytes(shape: tuple[int, ...], device: torch.device) -> torch.Tensor:
-    """Empty ``uint8`` memory of the host; page-locked if a GPU is to read or write it.
+    """Allocate ``uint8`` host memory, page-locked if a GPU is to read or write it.
 
-    That comes from torch's own cache, which waits for pending copies before it is used again.
+    Page-locked memory comes from torch's cache, which waits for pending copies before it reuses a block.
     """
     import torch
 
@@ -130,29 +136,29 @@ def host_bytes(shape: tuple[int, ...], device: torch.device) -> torch.Tensor:
 
 
 def stacked_on(pictures: Sequence[np.ndarray], device: torch.device) -> torch.Tensor:
-    """``uint8`` pictures of one shape on the device, (B, ...); a GPU copies asynchronously."""
+    """Stack ``uint8`` pictures of one shape on the device, (B, ...); a GPU copies asynchronously."""
     host = host_bytes((len(pictures), *pictures[0].shape), device)
     np.stack(pictures, out=host.numpy())
     return host.to(device, non_blocking=True)
 
 
 def upload(pictures: Sequence[np.ndarray], device: torch.device) -> torch.Tensor:
-    """``uint8`` pictures of one size (H, W, C) on the device as (B, C, H, W); a GPU copies asynchronously."""
+    """Copy ``uint8`` pictures of one size (H, W, C) to the device, as (B, C, H, W)."""
     return stacked_on(pictures, device).permute(0, 3, 1, 2)
 
 
 def at_once(device: torch.device, bytes_each: int) -> int:
-    """How many items of about this size (bytes) one step may take; one on a CPU, where more are no faster."""
+    """Return how many items of this size fit into one batch; on a CPU 1, because more are no faster."""
     import torch
 
     if device.type != "cuda":
         return 1
     free, _ = torch.cuda.mem_get_info(device)
     free += torch.cuda.memory_reserved(device) - torch.cuda.memory_allocated(device)
-    return max(1, int(_SHARE * free) // bytes_each)
+    return max(1, int(_MEMORY_SHARE * free) // bytes_each)
 
 
 def in_parts(items: Sequence[Any] | torch.Tensor, device: torch.device, bytes_each: int) -> Iterator[Any]:
-    """Slices of the items, of as many as :func:`at_once` allows."""
+    """Split items of about ``bytes_each`` bytes into batches that fit the device's memory."""
     step = at_once(device, bytes_each)
     return (items[first : first + step] for first in range(0, len(items), step))

@@ -17,12 +17,12 @@ from cocon.errors import AssetError
 from cocon.installation import failed_import, how_to_install
 
 Runner = Callable[[Sequence[np.ndarray]], list[np.ndarray]]
-"""From pictures of one size, ``uint8`` (H, W, 3), to an array for each."""
+"""A function that maps ``uint8`` pictures of one size (H, W, 3) to one array each."""
 _STDERR = threading.Lock()
 
 
 def import_litert(module: str, user: str) -> Any:
-    """The module ``ai_edge_litert.<module>``; ``user`` is what needs it.
+    """Import ``ai_edge_litert.<module>``; ``user`` names what needs it, for the error.
 
     Raises:
         AssetError: ai-edge-litert is not installed.
@@ -48,7 +48,7 @@ def _without_info() -> Iterator[None]:
 
 
 class LiteRt:
-    """One network with one input. It is for one thread at a time.
+    """A LiteRT network with one input. It is not thread-safe.
 
     Raises:
         AssetError: ai-edge-litert is not installed.
@@ -61,7 +61,7 @@ class LiteRt:
         self._shape: tuple[int, ...] = ()
 
     def __call__(self, picture_HWC: np.ndarray) -> dict[tuple[int, ...], np.ndarray]:
-        """The outputs by their shapes, for a picture of the input's type."""
+        """Run the network on a picture of its input's type, and return the outputs by their shapes."""
         if picture_HWC.shape != self._shape:
             self._interpreter.resize_tensor_input(self._input["index"], (1, *picture_HWC.shape))
             with _without_info():
@@ -77,17 +77,23 @@ class LiteRt:
 
 
 def on_cpu(path: Path, threads: int, work: Callable[[LiteRt, np.ndarray], np.ndarray]) -> Runner:
-    """Copies of a file's network, one per thread; the result for a picture is ``work(network, picture)``."""
-    free: SimpleQueue[LiteRt] = SimpleQueue()
-    for _ in range(threads):
-        free.put(LiteRt(path))
-    each: Callable[..., Any] = ThreadPoolExecutor(threads).map if threads > 1 else map
+    """Return a function that runs a network on many pictures, with one copy of the network per thread.
 
-    def with_one(picture: np.ndarray) -> np.ndarray:
-        network = free.get()
+    Args:
+        path: the TensorFlow Lite file.
+        threads: the number of threads.
+        work: computes the result from a network and one picture.
+    """
+    idle_networks: SimpleQueue[LiteRt] = SimpleQueue()
+    for _ in range(threads):
+        idle_networks.put(LiteRt(path))
+    map_pictures: Callable[..., Any] = ThreadPoolExecutor(threads).map if threads > 1 else map
+
+    def run_picture(picture: np.ndarray) -> np.ndarray:
+        network = idle_networks.get()
         try:
             return work(network, picture)
         finally:
-            free.put(network)
+            idle_networks.put(network)
 
-    return lambda pictures: list(each(with_one, pictures))
+    return lambda pictures: list(map_pictures(run_picture, pictures))

@@ -23,14 +23,14 @@ from view_extractors.networks.persons import Persons
 #: memory that a GPU needs for a picture, per pixel; some three times what torch holds on a CPU
 _BYTES_PER_PIXEL = 1000
 _JOINTS = len(COCO_KEYPOINTS)
-#: least score of persons beside the best one; below it, many a frame of two persons shows a third
-_FURTHER = 0.2
+#: The score that persons other than the best one need. Below it, frames of two persons often show a third.
+_MIN_FURTHER_SCORE = 0.2
 #: with ``follow``, one frame in so many is searched as a whole
 _WHOLE_EVERY = 5
 
 
 class MoveNet(SharedNetwork):
-    """The persons of each frame, in the order of their first frames.
+    """Finds the persons in each frame, ordered by when they first appeared.
 
     The network's score of a person adds no information to those of the keypoints (its correlation with their
     mean is 0.95 on real clips), so it is only used to leave persons out: all others have the score 1.
@@ -43,10 +43,11 @@ class MoveNet(SharedNetwork):
 
     def __init__(self, options: MovenetParameters, resources: Resources) -> None:
         self._options = options
-        self._tracks, self._frames = Tracks(), 0
+        self._tracks = Tracks()
+        self._frame_count = 0
         self._region: Region | None = None
         file = assets.fetch("movenet")
-        # From pictures of one size to the network's output for each, float32 (6, 56).
+        # Maps pictures of one size to the network's output for each, float32 (6, 56).
         if resources.device == "cuda":
             from view_extractors.networks.movenet_torch import MAPS, read_maps
             from view_extractors.networks.tflite import on_gpu
@@ -58,50 +59,58 @@ class MoveNet(SharedNetwork):
 
     def start(self) -> None:
         """Reset the tracked persons, at the start of a video."""
-        self._tracks, self._frames, self._region = Tracks(), 0, None
+        self._tracks = Tracks()
+        self._frame_count = 0
+        self._region = None
 
     def infer(self, frames: Sequence[np.ndarray]) -> list[Persons]:
-        """The persons in RGB frames of one size.
+        """Return the persons in RGB frames of one size.
 
         With ``follow``, most frames are searched only around the persons of the last whole one. Nothing is
         kept until all are done, so a call that raises can be repeated with fewer frames.
         """
         whole = Region.whole(frames[0], self._options.frame_long_side)
         every = _WHOLE_EVERY if self._options.follow else 1
-        found = self._found(frames, dict.fromkeys(range(-self._frames % every, len(frames), every), whole))
-        region, between = self._region or whole, {}
+        first_whole = -self._frame_count % every
+        persons = self._search(frames, dict.fromkeys(range(first_whole, len(frames), every), whole))
+        region = self._region or whole
+        followed = {}
         for number in range(len(frames)):
-            if number not in found:
-                between[number] = region
+            if number not in persons:
+                followed[number] = region
             elif self._options.follow:
-                region = whole.around(found[number].boxes_P4)
-        found |= self._found(frames, between)
-        lost = [number for number, part in between.items() if part.has_lost(found[number].boxes_P4, whole)]
-        found |= self._found(frames, dict.fromkeys(lost, whole))
-        self._frames, self._region = self._frames + len(frames), region
-        return [self._in_order(found[number]) for number in range(len(frames))]
+                region = whole.around(persons[number].boxes_P4)
+        persons |= self._search(frames, followed)
+        lost = [number for number, part in followed.items() if part.has_lost(persons[number].boxes_P4, whole)]
+        persons |= self._search(frames, dict.fromkeys(lost, whole))
+        self._frame_count = self._frame_count + len(frames)
+        self._region = region
+        return [self._in_order(persons[number]) for number in range(len(frames))]
 
-    def _found(self, frames: Sequence[np.ndarray], regions: Mapping[int, Region]) -> dict[int, Persons]:
-        """By the number of a frame, the persons in its region; pictures of one size are one batch."""
-        found = {}
+    def _search(self, frames: Sequence[np.ndarray], regions: Mapping[int, Region]) -> dict[int, Persons]:
+        """Return the persons in each frame's region, by frame number; equal sizes form one batch."""
+        persons = {}
         for size in sorted({region.size for region in regions.values()}):
-            alike = {number: region for number, region in regions.items() if region.size == size}
-            pictures = [picture_of(region.of(frames[number]), *size) for number, region in alike.items()]
-            for (number, region), rows_P56 in zip(alike.items(), self._rows(pictures), strict=True):
-                found[number] = _persons(self._best(rows_P56), region, pictures[0].shape[:2], frames[number])
-        return found
+            batch = {number: region for number, region in regions.items() if region.size == size}
+            pictures = [picture_of(region.of(frames[number]), *size) for number, region in batch.items()]
+            for (number, region), rows_P56 in zip(batch.items(), self._rows(pictures), strict=True):
+                persons[number] = _persons(
+                    self._best(rows_P56), region, pictures[0].shape[:2], frames[number]
+                )
+        return persons
 
     def _best(self, rows_P56: np.ndarray) -> np.ndarray:
+        """Return the rows of the persons whose scores are high enough, best first."""
         best_P = np.argsort(-rows_P56[:, -1], kind="stable")[: self._options.persons]
         score = self._options.score
-        # The default is for whoever is alone; any other value is meant for all.
-        least_P = np.full(len(best_P), _FURTHER if score == MovenetParameters().score else score)
+        # The default score applies to the best person only; a score that the user has set applies to all.
+        least_P = np.full(len(best_P), _MIN_FURTHER_SCORE if score == MovenetParameters().score else score)
         least_P[:1] = score
         result: np.ndarray = rows_P56[best_P][rows_P56[best_P, -1] >= least_P]
         return result
 
     def _in_order(self, persons: Persons) -> Persons:
-        """The persons of the next frame, in the order of their tracks."""
+        """Return the persons of the next frame, in the order of their tracks."""
         assert persons.keypoints_PJ3 is not None
         order_P = np.argsort(self._tracks.follow(persons.boxes_P4))
         return replace(
@@ -110,14 +119,14 @@ class MoveNet(SharedNetwork):
 
 
 def _persons(rows_P56: np.ndarray, region: Region, padded: Sequence[int], frame: np.ndarray) -> Persons:
-    """The network's output as persons with the score 1.
+    """Convert the network's output to persons with the score 1, in px of the frame.
 
     Args:
         rows_P56: per person y, x and certainty of 17 keypoints; y1, x1, y2, x2 of the box; the score of the
             person. Coordinates are fractions of the input.
-        region: that the input shows.
+        region: the part of the frame that the input shows.
         padded: height and width of the input, px.
-        frame: in which they are.
+        frame: the whole RGB frame.
     """
     size_2 = (np.array(padded) / region.size * region.of(frame).shape[:2])[::-1]
     points_PJ3 = rows_P56[:, : 3 * _JOINTS].reshape(-1, _JOINTS, 3)[:, :, [1, 0, 2]]
@@ -127,15 +136,16 @@ def _persons(rows_P56: np.ndarray, region: Region, padded: Sequence[int], frame:
 
 
 def reads_detail(options: MovenetParameters) -> bool:
-    """Whether the network's input is larger than a frame of 4:3 that was scaled early."""
+    """Return whether the network's input is larger than a frame of 4:3 that was scaled early."""
     return options.frame_long_side > EARLY_SIDE * 4 / 3
 
 
 def picture_of(frame: np.ndarray, height: int, width: int) -> np.ndarray:
-    """The network's input: the frame, scaled to this size (px), with black below and right of it.
+    """Scale a frame to this size (px), and pad it with black below and to the right for the network.
 
     Returns:
         ``uint8`` (h, w, 3) with sides that are multiples of 32 px.
     """
-    below, right = -height % CELL, -width % CELL
+    below = -height % CELL
+    right = -width % CELL
     return cv2.copyMakeBorder(resize(frame, (height, width)), 0, below, 0, right, cv2.BORDER_CONSTANT)

@@ -14,7 +14,7 @@ from cocon.config.schema.persons import MOVENET_PERSONS
 from cocon.registry.views import COCO_KEYPOINTS
 
 _JOINTS = len(COCO_KEYPOINTS)
-#: what :func:`read_maps` reads, by name in the file
+#: The names in the file of the tensors that :func:`read_maps` takes.
 MAPS = (
     "center_0/conv2d_4/BiasAdd",
     "box_offset_0/conv2d_6/BiasAdd",
@@ -30,7 +30,7 @@ _EQUAL = float(np.float16(1e-6))
 #: width of the weight around a predicted place, as a fraction of the shorter side of the map
 _NEAR = float(np.float16(0.3))
 #: keypoints below it do not count for the score of the person
-_SURE = float(np.float16(0.127))
+_MIN_KEYPOINT_SCORE = float(np.float16(0.127))
 
 
 def read_maps(
@@ -41,15 +41,15 @@ def read_maps(
     heat_offset_BHWD: torch.Tensor,
     way_BHWD: torch.Tensor,
 ) -> torch.Tensor:
-    """Persons from maps of h x w cells, y before x in all of them.
+    """Decode persons from the network's maps of h x w cells; y comes before x in all of them.
 
     Args:
         centre_BHW1: logits of there being the centre of a person.
         offset_BHW2: from the cell to the box's centre, cells.
-        size_BHW2: of the box, cells.
+        size_BHW2: the height and width of the box, in cells.
         heat_BHWJ: logits of there being a keypoint of a kind.
         heat_offset_BHWD: from the cell to the keypoint of each kind, (17, 2) in one axis, cells.
-        way_BHWD: from a person's centre to each keypoint, alike.
+        way_BHWD: the offset from a person's centre to each keypoint, in the same layout.
 
     Returns:
         float32 (B, 6, 56), as the file's own output: 17 times y, x and a score, then the box as y1, x1, y2,
@@ -64,8 +64,8 @@ def read_maps(
     half_BP2 = 0.5 * _at(size_BHW2, cell_BP).relu()
     box_BP22 = torch.stack([middle_BP2 - half_BP2, middle_BP2 + half_BP2], dim=2).minimum(limit_2).relu()
 
-    led_to_BPJ2 = cell_BP2[:, :, None] + _at(way_BHWD, cell_BP).unflatten(-1, (_JOINTS, 2))
-    heat_BPJN = _near(heat_BHWJ.sigmoid(), led_to_BPJ2, box_BP22)
+    regressed_BPJ2 = cell_BP2[:, :, None] + _at(way_BHWD, cell_BP).unflatten(-1, (_JOINTS, 2))
+    heat_BPJN = _weighted_heatmaps(heat_BHWJ.sigmoid(), regressed_BPJ2, box_BP22)
     place_BPJ = heat_BPJN.argmax(dim=-1)
     # The score at the place is the highest that any person gives it.
     keypoint_score_BPJ = heat_BPJN.amax(dim=1).gather(2, place_BPJ.transpose(1, 2)).transpose(1, 2)
@@ -74,7 +74,7 @@ def read_maps(
     index_BPJ2 = place_BPJ[..., None].expand(-1, -1, -1, 2)
     keypoints_BPJ2 = place_BPJ2 + offset_BNJ2.gather(1, index_BPJ2)
 
-    sure_BPJ = keypoint_score_BPJ > _SURE
+    sure_BPJ = keypoint_score_BPJ > _MIN_KEYPOINT_SCORE
     mean_BP = (sure_BPJ * keypoint_score_BPJ).sum(-1) / sure_BPJ.sum(-1).clamp(min=1)
     keypoints_BPJ3 = torch.cat([keypoints_BPJ2 / limit_2, keypoint_score_BPJ[..., None]], dim=-1)
     box_BP4 = (box_BP22 / limit_2).clamp(max=1).flatten(2)
@@ -82,7 +82,7 @@ def read_maps(
 
 
 def _centres(heat_BHW: torch.Tensor) -> tuple[torch.Tensor, torch.Tensor]:
-    """Scores and numbers of the cells (B, 6) of the best maxima; of equal ones the first in the map."""
+    """Return the scores and cell indices (B, 6) of the best local maxima; ties go to the first cell."""
     highest_BHW = F.max_pool2d(heat_BHW[:, None], _NEIGHBOURHOOD, 1, _NEIGHBOURHOOD // 2)[:, 0]
     maxima_BHW = torch.where(highest_BHW - heat_BHW < _EQUAL, heat_BHW, 0)
     score_BN, cell_BN = maxima_BHW.flatten(1).sort(dim=1, descending=True, stable=True)
@@ -90,17 +90,23 @@ def _centres(heat_BHW: torch.Tensor) -> tuple[torch.Tensor, torch.Tensor]:
 
 
 def _at(map_BHWD: torch.Tensor, cell_BP: torch.Tensor) -> torch.Tensor:
-    """The map's values (B, P, D) in the cells."""
+    """Return the map's values (B, P, D) in the cells."""
     index_BPD = cell_BP[..., None].expand(-1, -1, map_BHWD.shape[-1])
     return map_BHWD.flatten(1, 2).gather(1, index_BPD)
 
 
-def _near(heat_BHWJ: torch.Tensor, led_to_BPJ2: torch.Tensor, box_BP22: torch.Tensor) -> torch.Tensor:
-    """The heat of all N cells for each person's keypoints (B, P, J, N): near where they are, in the box."""
+def _weighted_heatmaps(
+    heat_BHWJ: torch.Tensor, regressed_BPJ2: torch.Tensor, box_BP22: torch.Tensor
+) -> torch.Tensor:
+    """Return each person's keypoint heatmaps (B, P, J, N) over all N cells.
+
+    They are weighted by the distance from the regressed keypoints, and are zero outside the person's box.
+    """
     height, width = heat_BHWJ.shape[1:3]
     cell_N = torch.arange(height * width, device=heat_BHWJ.device)
-    y_N, x_N = cell_N.div(width, rounding_mode="floor"), cell_N % width
-    distance_BPJN = (y_N - led_to_BPJ2[..., :1]).square() + (x_N - led_to_BPJ2[..., 1:]).square()
+    y_N = cell_N.div(width, rounding_mode="floor")
+    x_N = cell_N % width
+    distance_BPJN = (y_N - regressed_BPJ2[..., :1]).square() + (x_N - regressed_BPJ2[..., 1:]).square()
     weight_BPJN = (-distance_BPJN / (_NEAR * min(height, width))).exp()
     (y1, x1), (y2, x2) = (box_BP22[:, :, i].unbind(-1) for i in (0, 1))
     inside_BPN = (

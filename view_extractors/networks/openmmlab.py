@@ -76,7 +76,7 @@ class OpenMMLabNetwork:
         self.module = placed(module, device, in_float32)
 
     def normalise(self, x_BCHW: torch.Tensor) -> torch.Tensor:
-        """RGB pictures, ``float32`` (B, 3, H, W) in 0 .. 255 on the device, as the network expects them."""
+        """Normalise RGB pictures, ``float32`` (B, 3, H, W) from 0 to 255, as the network expects."""
         preprocessor = self.settings.model.data_preprocessor
         # The packages read pictures as BGR; a network either takes them so, or has them swapped.
         if not preprocessor.bgr_to_rgb:

@@ -1,4 +1,4 @@
-"""The result type of the networks: the persons in a frame; and how the R-CNNs' detections become them."""
+"""The persons that a network finds in a frame, and the conversion of R-CNN detections to them."""
 
 from __future__ import annotations
 
@@ -47,16 +47,17 @@ class Persons:
 def by_frame(
     found: Persons, counts: Sequence[int], frame: Sequence[int], size: Sequence[int]
 ) -> list[Persons]:
-    """The persons of each frame, from those of several frames in a row.
+    """Split the concatenated persons of several frames by frame, and scale them to px of the frames.
 
     Args:
-        found: with coordinates in px of a network's input.
+        found: all persons, with coordinates in px of the network's input.
         counts: how many of them each frame has.
         frame: shape of the frames.
         size: height and width of the network's input.
     """
     scale_2 = np.array([frame[1] / size[1], frame[0] / size[0]], np.float32)
-    scale_3, scale_4 = np.append(scale_2, np.float32(1)), np.tile(scale_2, 2)
+    scale_3 = np.append(scale_2, np.float32(1))
+    scale_4 = np.tile(scale_2, 2)
     return [
         Persons(
             found.boxes_P4[begin:end] * scale_4,
@@ -71,13 +72,13 @@ def by_frame(
 def best_persons(
     labels: Sequence[torch.Tensor], fields: Sequence[Sequence[torch.Tensor]], person: int, limit: int
 ) -> tuple[list[int], list[torch.Tensor]]:
-    """Of the detections of several frames, the first ones that are persons.
+    """Select the best persons among the detections of each of several frames.
 
     Args:
-        labels: of each frame's detections, best first.
+        labels: the classes of each frame's detections, best first.
         fields: what else is known of them, such as boxes and scores; each with a tensor per frame.
         person: the label of persons.
-        limit: of persons per frame.
+        limit: the largest number of persons per frame.
 
     Returns:
         How many there are in each frame; and each field for the persons of all frames, on the device.
@@ -89,11 +90,12 @@ def best_persons(
     ends = np.cumsum([0, *map(len, labels)])
     places = [begin + np.flatnonzero(is_person_A[begin:end])[:limit] for begin, end in pairwise(ends)]
     places_P = torch.from_numpy(np.concatenate(places)).to(labels[0].device)
-    return [len(of_frame) for of_frame in places], [torch.cat(list(field))[places_P] for field in fields]
+    counts = [len(frame_places) for frame_places in places]
+    return counts, [torch.cat(list(field))[places_P] for field in fields]
 
 
 def keypoint_certainty(logits_PJMN: np.ndarray, boxes_P4: np.ndarray, points_PJ2: np.ndarray) -> np.ndarray:
-    """How good keypoints are, expected from heatmaps that were trained with a softmax over their cells.
+    """Return the confidence of keypoints, from heatmaps that were trained with a softmax over their cells.
 
     The logits themselves have no meaning (a constant added to them does not change the softmax), and the
     probability of the best cell is small where annotators cannot place a keypoint to the cell. This is the
@@ -117,7 +119,7 @@ def keypoint_certainty(logits_PJMN: np.ndarray, boxes_P4: np.ndarray, points_PJ2
 
 
 def with_certainty(logits_PJMN: torch.Tensor, boxes_P4: torch.Tensor, points_PJ2: torch.Tensor) -> np.ndarray:
-    """Keypoints with their :func:`keypoint_certainty`; on a GPU the heatmaps, 200 kB a person, stay there.
+    """Append :func:`keypoint_certainty` to keypoints; the heatmaps, 200 kB a person, stay on a GPU.
 
     Args:
         logits_PJMN: heatmaps, on the device.
@@ -140,7 +142,7 @@ def with_certainty(logits_PJMN: torch.Tensor, boxes_P4: torch.Tensor, points_PJ2
 def _certainty_in_torch(
     logits_PJMN: torch.Tensor, boxes_P4: torch.Tensor, points_PJ2: torch.Tensor
 ) -> torch.Tensor:
-    """:func:`keypoint_certainty` on the device of the heatmaps."""
+    """Compute :func:`keypoint_certainty` on the device of the heatmaps."""
     import torch
 
     row_M, column_N = (torch.arange(n, device=logits_PJMN.device) for n in logits_PJMN.shape[2:])
@@ -152,14 +154,15 @@ def _certainty_in_torch(
 
 
 def _exponents(boxes_P4: Any, points_PJ2: Any, row_M: Any, column_N: Any, sigmas_J: Any) -> tuple[Any, Any]:
-    """The exponent of the similarity in two terms, (P, J, M) of rows and (P, J, N) of columns.
+    """Return the exponent of the similarity in two terms, (P, J, M) of rows and (P, J, N) of columns.
 
-    The arguments are all of NumPy or all of torch.
+    The arguments are either all NumPy arrays or all tensors.
     """
     x1_P, y1_P, x2_P, y2_P = boxes_P4.T
     x_PN = x1_P[:, None] + (x2_P - x1_P)[:, None] * (column_N + 0.5) / len(column_N)
     y_PM = y1_P[:, None] + (y2_P - y1_P)[:, None] * (row_M + 0.5) / len(row_M)
     area_P = (_AREA * (x2_P - x1_P) * (y2_P - y1_P)).clip(min=1e-9)
     tolerance_PJ1 = (2 * area_P[:, None] * (2 * sigmas_J) ** 2)[:, :, None]
-    dy_PJM, dx_PJN = y_PM[:, None] - points_PJ2[:, :, 1:], x_PN[:, None] - points_PJ2[:, :, :1]
+    dy_PJM = y_PM[:, None] - points_PJ2[:, :, 1:]
+    dx_PJN = x_PN[:, None] - points_PJ2[:, :, :1]
     return -(dy_PJM**2) / tolerance_PJ1, -(dx_PJN**2) / tolerance_PJ1

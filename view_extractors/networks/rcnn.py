@@ -24,12 +24,12 @@ if TYPE_CHECKING:
 
 #: the label of persons, in COCO's classes with and without the others
 PERSON = 1
-#: layers that give boxes, scores and the second head's logits
+#: The layers that give boxes, scores and the second head's logits stay in float32.
 _FLOAT32 = ("cls_logits", "bbox_pred", "box_predictor", "mask_fcn_logits", "kps_score_lowres")
 #: memory for a frame, per pixel of the network's input: tensors take 400 bytes in half precision (counted on
 #: a CPU), and convolutions need room
 _BYTES_PER_PIXEL = 1000
-#: longer sides than this many shorter ones are scaled further down; the weights were trained with it
+#: The longer side is at most this multiple of ``frame_short_side``, as in the training of the weights.
 _LONGEST_SIDE = 1333 / 800
 #: The mask head's targets and features are sampled as if pixel i had its centre at i, not at i + 0.5:
 #: its output for a box belongs half a pixel further right and down.
@@ -40,8 +40,8 @@ class Rcnn(SharedNetwork):
     """A detector of persons with a second head.
 
     Attributes:
-        name: of the network in torchvision, and of its weights.
-        epsilon: that is added to variances in the backbone's batch norm, as the weights were trained.
+        name: the name of the network in torchvision, and of its weights.
+        epsilon: the epsilon of the backbone's batch norm that the weights were trained with.
 
     Raises:
         CoConError: torchvision is not installed, or a GPU is requested and there is none.
@@ -73,7 +73,7 @@ class Rcnn(SharedNetwork):
         self._network = placed(network, self._device, _FLOAT32)
 
     def infer(self, frames: Sequence[np.ndarray]) -> list[Persons]:
-        """The persons in each RGB frame; as many frames at once as fit."""
+        """Return the persons in each RGB frame; as many frames at once as fit."""
         height, width = frames[0].shape[:2]
         longest = MAX_SIDE * min(height, width) // max(height, width)
         size = scaled_size(height, width, min(self._options.frame_short_side, longest))
@@ -88,7 +88,8 @@ class Rcnn(SharedNetwork):
             pixels_BCHW = scaled(frames, size, self._device) / 255
             with half_precision(self._device):
                 images, _ = self._network.transform(list(pixels_BCHW))
-                features, sizes = self._network.backbone(images.tensors), images.image_sizes
+                features = self._network.backbone(images.tensors)
+                sizes = images.image_sizes
             # In float32, because torchvision gives boxes the type of the features.
             proposals, _ = self._network.rpn(images, {name: x.float() for name, x in features.items()})
             with half_precision(self._device):
@@ -97,18 +98,18 @@ class Rcnn(SharedNetwork):
                 *fields, labels = heads.postprocess_detections(classes, offsets, proposals, sizes)
                 counts, (boxes_P4, scores_P) = best_persons(labels, fields, PERSON, self._options.persons)
                 logits = self._logits(heads, features, list(boxes_P4.split(counts)), sizes)
-            # What several frames have found leaves the device in one copy.
-            found_P5 = torch.cat([boxes_P4, scores_P[:, None]], dim=1).cpu()
-            found = self._persons(logits, found_P5[:, :4], found_P5[:, 4].numpy())
-        return by_frame(found, counts, frames[0].shape, sizes[0])
+            # The detections of all frames leave the device in one copy.
+            detections_P5 = torch.cat([boxes_P4, scores_P[:, None]], dim=1).cpu()
+            persons = self._persons(logits, detections_P5[:, :4], detections_P5[:, 4].numpy())
+        return by_frame(persons, counts, frames[0].shape, sizes[0])
 
     @abstractmethod
     def _logits(self, heads: Any, *regions: Any) -> Any:
-        """The second head's output for all frames together; regions are their features, boxes and sizes."""
+        """Run the second head on all frames together; ``regions`` are their features, boxes and sizes."""
 
     @abstractmethod
     def _persons(self, logits: torch.Tensor, boxes_P4: torch.Tensor, scores_P: np.ndarray) -> Persons:
-        """The persons of all frames together, in px of the network's input; the boxes are on the CPU."""
+        """Return the persons of all frames, in px of the network's input; the boxes are on the CPU."""
 
 
 class MaskRcnn(Rcnn):
@@ -118,11 +119,11 @@ class MaskRcnn(Rcnn):
     epsilon = 1e-5
 
     def _logits(self, heads: Any, *regions: Any) -> Any:
-        """(P, 28, 28)."""
+        """Return the logits of the persons' masks, (P, 28, 28)."""
         return heads.mask_predictor(heads.mask_head(heads.mask_roi_pool(*regions)))[:, PERSON]
 
     def _persons(self, logits: torch.Tensor, boxes_P4: torch.Tensor, scores_P: np.ndarray) -> Persons:
-        """With probabilities, float32 (28, 28) for each."""
+        """Return the persons with their masks, which are float32 probabilities (28, 28)."""
         masks_P = list(logits.sigmoid().cpu().numpy())
         return Persons(boxes_P4.numpy() + np.float32(_SHIFT), scores_P, masks_P=masks_P)
 
@@ -134,11 +135,11 @@ class KeypointRcnn(Rcnn):
     epsilon = 1e-30  # trained with 0, which torch 2.10 refuses; this changes no variance in float32
 
     def _logits(self, heads: Any, *regions: Any) -> Any:
-        """(P, 17, 56, 56)."""
+        """Return the logits of the keypoints' heatmaps, (P, 17, 56, 56)."""
         return heads.keypoint_predictor(heads.keypoint_head(heads.keypoint_roi_pool(*regions)))
 
     def _persons(self, logits: torch.Tensor, boxes_P4: torch.Tensor, scores_P: np.ndarray) -> Persons:
-        """With keypoints (all persons, 17, 3) in px of the network's input, and their certainty."""
+        """Return the persons with their keypoints (P, 17, 3): x and y in px of the input, and confidence."""
         from torchvision.models.detection.roi_heads import heatmaps_to_keypoints
 
         # It reads the size of each box: from the CPU's copy, because it would wait for the device each time.

@@ -1,4 +1,4 @@
-"""Frames as networks take them: scaled, or cut out.
+"""Scales and crops frames for the networks.
 
 On a CPU this is OpenCV's and Pillow's work. On a GPU the frames go there once, as bytes, and torch scales
 them with the same filters; the results differ by rounding.
@@ -21,14 +21,14 @@ from view_extractors.networks.devices import is_gpu, upload
 if TYPE_CHECKING:
     import torch
 
-#: OpenCV leaves out parts of pixels that are smaller
+#: OpenCV ignores a source pixel that overlaps a target pixel by less than this fraction.
 _LEAST_PART = 1e-3
-#: ``uint8`` (H, W, 3) each: arrays for a CPU, one tensor on a GPU
+#: Frames of ``uint8`` (H, W, 3): arrays for a CPU, or one tensor on a GPU.
 Frames: TypeAlias = "Sequence[np.ndarray] | torch.Tensor"
 
 
 def scaled(frames: Sequence[np.ndarray], size: tuple[int, int], device: torch.device) -> torch.Tensor:
-    """RGB frames of one size, scaled as :func:`view_extractors.base.resize` does it.
+    """Scale RGB frames of one size to ``size`` (h, w), as :func:`view_extractors.base.resize` does.
 
     Returns:
         ``float32`` (B, 3, h, w) on the device: whole numbers, 0 .. 255.
@@ -41,22 +41,24 @@ def scaled(frames: Sequence[np.ndarray], size: tuple[int, int], device: torch.de
 def scaled_by_pillow(
     frames: Sequence[np.ndarray], size: tuple[int, int], device: torch.device
 ) -> torch.Tensor:
-    """As :func:`scaled`, but as Pillow's BILINEAR does it: over a wider area when they shrink."""
+    """Scale frames like :func:`scaled`, but with Pillow's BILINEAR filter, which antialiases."""
     from torch.nn.functional import interpolate
 
     if not is_gpu(device):
         pillow = importlib.import_module("PIL.Image")  # comes with Detectron2
         pictures = (pillow.fromarray(np.ascontiguousarray(frame)) for frame in frames)
-        return upload([np.asarray(x.resize(size[::-1], pillow.BILINEAR)) for x in pictures], device).float()
+        return upload(
+            [np.asarray(picture.resize(size[::-1], pillow.BILINEAR)) for picture in pictures], device
+        ).float()
     x_BCHW = upload(frames, device).float()
     # As Pillow does it: first the rows, rounded to grey levels, and then the columns.
-    for between in ((x_BCHW.shape[2], size[1]), size):
-        x_BCHW = rounded(interpolate(x_BCHW, between, mode="bilinear", antialias=True))
+    for step_size in ((x_BCHW.shape[2], size[1]), size):
+        x_BCHW = rounded(interpolate(x_BCHW, step_size, mode="bilinear", antialias=True))
     return x_BCHW
 
 
 def resized(x_BCHW: torch.Tensor, size: tuple[int, int], by_area: bool) -> torch.Tensor:
-    """Planes scaled with OpenCV's INTER_AREA or else INTER_LINEAR, where they are.
+    """Scale planes on their device, with the filter of OpenCV's INTER_AREA or INTER_LINEAR.
 
     Args:
         x_BCHW: ``float32``.
@@ -75,11 +77,11 @@ def resized(x_BCHW: torch.Tensor, size: tuple[int, int], by_area: bool) -> torch
 def cut_out(
     frames: Frames, frame_N: np.ndarray, to_frame_N23: np.ndarray, size: tuple[int, int]
 ) -> torch.Tensor:
-    """Crops of frames by affine maps, bilinear, and black outside the frame, where the frames are.
+    """Crop frames by affine maps on their device, bilinearly; crops are black outside the frame.
 
     Args:
-        frames: of one size.
-        frame_N: the frame of each crop.
+        frames: the frames, all of one size.
+        frame_N: the index of each crop's frame.
         to_frame_N23: from pixel indices (x, y) of the crop to those of the frame.
         size: (h, w) of the crops.
 
@@ -89,13 +91,16 @@ def cut_out(
     import torch
 
     if not isinstance(frames, torch.Tensor):
-        maps, flags = zip(frame_N, to_frame_N23, strict=True), cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+        maps = zip(frame_N, to_frame_N23, strict=True)
+        flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
         crops = [cv2.warpAffine(frames[i], to_frame, size[::-1], flags=flags) for i, to_frame in maps]
         return upload(crops, torch.device("cpu")).float()
-    device, (height, width) = frames.device, frames.shape[1:3]
+    device = frames.device
+    height, width = frames.shape[1:3]
     maps_N23 = torch.from_numpy(np.asarray(to_frame_N23, np.float32)).to(device)
     first_N11 = torch.from_numpy(np.asarray(frame_N, np.int64)).to(device)[:, None, None] * (height * width)
-    row_H1, column_W = torch.arange(size[0], device=device)[:, None], torch.arange(size[1], device=device)
+    row_H1 = torch.arange(size[0], device=device)[:, None]
+    column_W = torch.arange(size[1], device=device)
     x_NHW, y_NHW = (
         m_N3[:, 0, None, None] * column_W + m_N3[:, 1, None, None] * row_H1 + m_N3[:, 2, None, None]
         for m_N3 in maps_N23.unbind(1)
@@ -103,7 +108,8 @@ def cut_out(
     # One pixel per row, as they are in memory.
     pixels_PC = frames.flatten(0, 2)
     result_NHWC = pixels_PC.new_zeros((*x_NHW.shape, pixels_PC.shape[1]), dtype=torch.float32)
-    left_NHW, top_NHW = x_NHW.floor(), y_NHW.floor()
+    left_NHW = x_NHW.floor()
+    top_NHW = y_NHW.floor()
     for row_NHW, column_NHW in itertools.product((top_NHW, top_NHW + 1), (left_NHW, left_NHW + 1)):
         inside_NHW = (column_NHW >= 0) & (column_NHW < width) & (row_NHW >= 0) & (row_NHW < height)
         weight_NHW = (1 - (x_NHW - column_NHW).abs()) * (1 - (y_NHW - row_NHW).abs()) * inside_NHW
@@ -113,19 +119,19 @@ def cut_out(
 
 
 def rounded(x: torch.Tensor) -> torch.Tensor:
-    """Grey levels; halves go up, as in OpenCV and Pillow."""
+    """Round to whole grey levels; halves go up, as in OpenCV and Pillow."""
     return (x + 0.5).floor()
 
 
 @functools.lru_cache(maxsize=16)
 def resize_weights(source: int, target: int, by_area: bool, device: torch.device) -> torch.Tensor:
-    """Weights of ``source`` pixels in each of ``target`` pixels, as OpenCV resizes.
+    """Return the matrix that resizes one axis from ``source`` to ``target`` pixels as OpenCV does.
 
     Args:
         source: pixels along one side.
-        target: likewise, of the result.
-        by_area: INTER_AREA, else INTER_LINEAR.
-        device: where they are wanted.
+        target: pixels along that side of the result.
+        by_area: use INTER_AREA in place of INTER_LINEAR.
+        device: the device of the matrix.
 
     Returns:
         ``float32`` (target, source).

@@ -46,10 +46,12 @@ class Rtmdet:
     def __init__(self, size: str, score: float, persons: int, device: torch.device) -> None:
         config = f"rtmdet/rtmdet_{size}_8xb32-300e_coco.py"
         self._network = OpenMMLabNetwork("mmdet", config, f"rtmdet-{size}", device, _FLOAT32)
-        self._score, self._persons, self._device = score, persons, device
+        self._score = score
+        self._persons = persons
+        self._device = device
 
     def __call__(self, frames: Frames) -> list[Persons]:
-        """The persons in RGB frames of one size: without keypoints, best first."""
+        """Return the persons in RGB frames of one size: without keypoints, best first."""
         parts = in_parts(frames, self._device, _BYTES)
         return [persons for part in parts for persons in self._detect(part)]
 
@@ -68,22 +70,24 @@ class Rtmdet:
             limit_4 = torch.tensor([width, height] * 2, device=boxes_BA4.device)
             boxes_BA4 = boxes_BA4.clamp(min=0).minimum(limit_4)
             frame_S, place_S = (scores_BA >= self._score).nonzero(as_tuple=True)
-            # What is sure in all frames leaves the device in one copy; the CPU suppresses these few boxes.
-            sure_S6 = torch.cat(
+            # The confident boxes of all frames leave the device in one copy; the CPU suppresses duplicates.
+            confident_S6 = torch.cat(
                 [boxes_BA4[frame_S, place_S], scores_BA[frame_S, place_S, None], frame_S[:, None]], dim=1
             ).cpu()
-            return [self._best(sure_S6[sure_S6[:, 5] == frame, :5]) for frame in range(len(frames))]
+            return [self._best(confident_S6[confident_S6[:, 5] == frame, :5]) for frame in range(len(frames))]
 
-    def _best(self, sure_A5: torch.Tensor) -> Persons:
+    def _best(self, confident_A5: torch.Tensor) -> Persons:
+        """Apply non-maximum suppression to rows of x1, y1, x2, y2 and score."""
         from torchvision.ops import nms
 
-        boxes_A4, scores_A = sure_A5[:, :4].contiguous(), sure_A5[:, 4].contiguous()
+        boxes_A4 = confident_A5[:, :4].contiguous()
+        scores_A = confident_A5[:, 4].contiguous()
         kept_P = nms(boxes_A4, scores_A, OVERLAP)[: self._persons]
         return Persons(boxes_A4[kept_P].numpy(), scores_A[kept_P].numpy())
 
 
 def letterbox(frames: Frames) -> tuple[torch.Tensor, np.ndarray]:
-    """Frames of one size in the upper left corner of the network's square, where they are.
+    """Scale frames of one size into the upper left corner of the network's square, on their device.
 
     Returns:
         ``float32`` (B, 3, 640, 640), and the scale in x and y, float32 (2,): px of the square per px of the
@@ -93,7 +97,8 @@ def letterbox(frames: Frames) -> tuple[torch.Tensor, np.ndarray]:
 
     height, width = frames[0].shape[:2]
     scale = INPUT_PX / max(height, width)
-    rows, columns = max(1, int(height * scale + 0.5)), max(1, int(width * scale + 0.5))
+    rows = max(1, int(height * scale + 0.5))
+    columns = max(1, int(width * scale + 0.5))
     if isinstance(frames, torch.Tensor):
         x_BCHW = rounded(resized(frames.permute(0, 3, 1, 2).float(), (rows, columns), by_area=False))
     else:
@@ -105,7 +110,7 @@ def letterbox(frames: Frames) -> tuple[torch.Tensor, np.ndarray]:
 def decode(
     scores_levels: Sequence[torch.Tensor], distances_levels: Sequence[torch.Tensor]
 ) -> tuple[torch.Tensor, torch.Tensor]:
-    """Boxes and scores of persons at all A places of the three levels.
+    """Return the persons' boxes and scores at all A locations of the three levels.
 
     Args:
         scores_levels: per level logits (B, 80, h, w).
@@ -117,7 +122,8 @@ def decode(
     """
     import torch
 
-    boxes, scores = [], []
+    boxes = []
+    scores = []
     for stride, logits_BCHW, distances_B4HW in zip(STRIDES, scores_levels, distances_levels, strict=True):
         rows, columns = (torch.arange(n, device=logits_BCHW.device) for n in logits_BCHW.shape[2:])
         y_HW, x_HW = torch.meshgrid(rows * stride, columns * stride, indexing="ij")

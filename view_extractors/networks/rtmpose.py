@@ -32,7 +32,7 @@ MARGIN = 1.25
 BINS_PER_PX = 2
 #: memory for a crop: tensors take 6 MB in half precision (counted on a CPU), and convolutions need room
 _BYTES = 16 << 20
-#: the index of its frame, and its map from :func:`crop_to_frame`
+#: The index of a crop's frame, and the crop's map from :func:`crop_to_frame`.
 Crop = tuple[int, np.ndarray]
 
 
@@ -58,21 +58,23 @@ class RtmPose(SharedNetwork):
             self._detector = Rtmdet(size, options.detection_score, options.persons, self._device)
 
     def infer(self, frames: Sequence[np.ndarray]) -> list[Persons]:
-        """The persons in RGB frames of one size, with keypoints."""
+        """Return the persons in RGB frames of one size, with keypoints."""
         source = stacked_on(frames, self._device) if is_gpu(self._device) else frames
         height, width = frames[0].shape[:2]
         whole_frame = Persons(np.array([[0, 0, width, height]], np.float32), np.ones(1, np.float32))
-        found = self._detector(source) if self._detector else [whole_frame] * len(frames)
-        crops = [(index, crop_to_frame(box)) for index, boxes in enumerate(found) for box in boxes.boxes_P4]
+        detections = self._detector(source) if self._detector else [whole_frame] * len(frames)
+        crops = [
+            (index, crop_to_frame(box)) for index, boxes in enumerate(detections) for box in boxes.boxes_P4
+        ]
         keypoints = map(in_frame, self._keypoints(source, crops), (to_frame for _, to_frame in crops))
-        return [self._persons(boxes, [next(keypoints) for _ in boxes.boxes_P4]) for boxes in found]
+        return [self._persons(boxes, [next(keypoints) for _ in boxes.boxes_P4]) for boxes in detections]
 
     def _keypoints(self, frames: Frames, crops: Sequence[Crop]) -> np.ndarray:
-        """Per crop (17, 3): x, y in pixels of the crop, and a score."""
+        """Return the keypoints of each crop, (N, 17, 3): x and y in pixels of the crop, and a score."""
         import torch
 
         module = self._network.module
-        found = [torch.zeros(0, 17, 3, device=self._device)]
+        batches = [torch.zeros(0, 17, 3, device=self._device)]
         with torch.inference_mode():
             for part in in_parts(crops, self._device, _BYTES):
                 frame_N, to_frame_N23 = map(np.stack, zip(*part, strict=True))
@@ -80,8 +82,8 @@ class RtmPose(SharedNetwork):
                 with half_precision(self._device):
                     features = module.backbone(x_NCHW)
                 # The head is small, and the places of its maxima are the result.
-                found.append(read_bins(*module.head([level_NCHW.float() for level_NCHW in features])))
-            return torch.cat(found).cpu().numpy()
+                batches.append(read_bins(*module.head([level_NCHW.float() for level_NCHW in features])))
+            return torch.cat(batches).cpu().numpy()
 
     def _persons(self, boxes: Persons, keypoints: Sequence[np.ndarray]) -> Persons:
         keypoints_PJ3 = np.array(keypoints, np.float32).reshape(-1, 17, 3)
@@ -90,7 +92,7 @@ class RtmPose(SharedNetwork):
 
 
 def crop_to_frame(box_4: np.ndarray) -> np.ndarray:
-    """The 2 x 3 map from pixel indices of the crop to those of the frame.
+    """Return the 2 x 3 map from pixel indices of the crop to those of the frame.
 
     The crop's middle is the box's middle, taken as a pixel index, as in the networks' training.
     """
@@ -101,7 +103,7 @@ def crop_to_frame(box_4: np.ndarray) -> np.ndarray:
 
 
 def read_bins(x_BJW: torch.Tensor, y_BJH: torch.Tensor) -> torch.Tensor:
-    """Keypoints (B, J, 3) from the scores along x and y: the places of the maxima, and the lower of both.
+    """Decode keypoints (B, J, 3): the positions of the maxima along x and y, and the lower maximum.
 
     Coordinates are pixel indices of the crop; scores are cut off at 0 and 1.
     """
@@ -114,6 +116,6 @@ def read_bins(x_BJW: torch.Tensor, y_BJH: torch.Tensor) -> torch.Tensor:
 
 
 def in_frame(keypoints_J3: np.ndarray, to_frame: np.ndarray) -> np.ndarray:
-    """Keypoints of a crop as px of the frame, with the corner of the first pixel at (0, 0)."""
+    """Map the keypoints of a crop to px of the frame, with the corner of the first pixel at (0, 0)."""
     points_J2 = keypoints_J3[:, :2] @ to_frame[:, :2].T + to_frame[:, 2] + 0.5
     return np.column_stack([points_J2, keypoints_J3[:, 2]])

@@ -24,7 +24,7 @@ from view_extractors.base import Resources
 from view_extractors.networks.devices import in_parts, stacked_on, torch_device
 from view_extractors.networks.litert import Runner, import_litert
 
-#: numbers of the format: a padding, types of elements, and activations
+# The format's codes for the padding SAME, for element types and for activations.
 _SAME = 0
 _FLOAT32, _FLOAT16, _INT32 = range(3)
 _TYPES = {_FLOAT32: np.float32, _FLOAT16: np.float16, _INT32: np.int32}
@@ -37,10 +37,10 @@ class _Operator:
     """An operator as the file describes it.
 
     Attributes:
-        name: of what it does.
-        options: of the kind that belongs to the name; bytes if the operator is not one of the format's own.
-        activation: number of the function that follows it.
-        inputs: tensors by number; -1: none.
+        name: the operator's name, such as ``CONV_2D``.
+        options: the operator's options; bytes for a custom operator.
+        activation: the code of the activation that follows it.
+        inputs: the indices of its input tensors; -1 marks one that is left out.
         output: the tensor that it makes.
     """
 
@@ -52,7 +52,7 @@ class _Operator:
 
 
 class TfliteNetwork:
-    """A network from a file.
+    """Runs the network of a TensorFlow Lite file with torch.
 
     Tensors are (B, H, W, C), as in the file, where B is 1 but stands for any number. Height and width are
     free where the file leaves them open.
@@ -90,7 +90,7 @@ class TfliteNetwork:
 
     @torch.inference_mode()
     def __call__(self, x_BHWC: Tensor) -> list[Tensor]:
-        """The outputs for a batch of inputs, which are of the type and the range that the file expects."""
+        """Run the network on a batch of the type and range that the file expects."""
         values: dict[int, Any] = {**self._constants, self._input: x_BHWC, -1: None}
         with torch.backends.cudnn.flags(enabled=torch.backends.cudnn.enabled, allow_tf32=False):
             for operator in self._operators:
@@ -109,13 +109,13 @@ def on_gpu(
     bytes_per_pixel: int,
     outputs: Sequence[str] = (),
 ) -> Runner:
-    """A file's network that takes as many pictures at once as fit the GPU's memory.
+    """Return a function that runs a file's network on as many pictures at once as fit the GPU's memory.
 
     Args:
         path: the file.
-        resources: with the device.
-        work: from the network and pictures ``uint8`` (B, H, W, 3) to a tensor with B items.
-        bytes_per_pixel: memory for a picture.
+        resources: names the device.
+        work: computes a tensor of B results from the network and ``uint8`` pictures (B, H, W, 3).
+        bytes_per_pixel: the memory that the network needs per input pixel.
         outputs: see :class:`TfliteNetwork`.
 
     Raises:
@@ -127,7 +127,7 @@ def on_gpu(
     def run(pictures: Sequence[np.ndarray]) -> list[np.ndarray]:
         pixels = pictures[0].shape[0] * pictures[0].shape[1] if pictures else 1
         parts = in_parts(pictures, device, bytes_per_pixel * pixels)
-        return [found for part in parts for found in work(network, stacked_on(part, device)).cpu().numpy()]
+        return [result for part in parts for result in work(network, stacked_on(part, device)).cpu().numpy()]
 
     return run
 
@@ -136,7 +136,7 @@ def on_gpu(
 
 
 def _read(path: Path) -> tuple[Any, list[_Operator], dict[int, np.ndarray]]:
-    """The graph, its operators in an order in which they can run, and its constants by number."""
+    """Return the graph, its operators in an order in which they can run, and its constants by number."""
     schema = import_litert("schema_py_generated", f"reading {path.name}")
     again = "delete it, and run it again"
     with reading(path, "TensorFlow Lite file", AssetError, missing=again, damaged=again):
@@ -144,7 +144,8 @@ def _read(path: Path) -> tuple[Any, list[_Operator], dict[int, np.ndarray]]:
         if content[4:8] != b"TFL3":
             raise AssetError(f"{path} is not a TensorFlow Lite file", again)
         model = schema.ModelT.InitFromPackedBuf(content, 0)
-        graph, arrays = model.subgraphs[0], {}
+        graph = model.subgraphs[0]
+        arrays = {}
         for i, tensor in enumerate(graph.tensors):
             data = model.buffers[tensor.buffer].data
             if data is not None and len(data) and tensor.type in _TYPES and tensor.sparsity is None:
@@ -157,15 +158,17 @@ def _operator(schema: Any, model: Any, operator: Any) -> _Operator:
     names = {number: name for name, number in vars(schema.BuiltinOperator).items() if isinstance(number, int)}
     code = model.operatorCodes[operator.opcodeIndex]
     # Old files have the number in the one field, new ones in the other or in both.
-    name, options = names[max(code.builtinCode, code.deprecatedBuiltinCode)], operator.builtinOptions
+    name = names[max(code.builtinCode, code.deprecatedBuiltinCode)]
+    options = operator.builtinOptions
     if name == "CUSTOM":
-        name, options = code.customCode.decode(), operator.customOptions
+        name = code.customCode.decode()
+        options = operator.customOptions
     activation = getattr(options, "fusedActivationFunction", 0)
     return _Operator(name, options, activation, operator.inputs.tolist(), int(operator.outputs[0]))
 
 
 def _indices(path: Path, graph: Any, operators: Sequence[_Operator], names: Sequence[str]) -> list[int]:
-    """Numbers of tensors by the first of their names, which their constants may share."""
+    """Return the indices of computed tensors by name; constants, which may share a name, are ignored."""
     made = [operator.output for operator in operators if operator.name != "DEQUANTIZE"]
     known = {graph.tensors[i].name.decode().partition(";")[0]: i for i in made}
     if missing := [name for name in names if name not in known]:
@@ -174,17 +177,18 @@ def _indices(path: Path, graph: Any, operators: Sequence[_Operator], names: Sequ
 
 
 def _needed(operators: Sequence[_Operator], outputs: Sequence[int]) -> list[_Operator]:
-    """The operators that the outputs depend on."""
-    wanted, found = set(outputs), []
+    """Return the operators that the outputs depend on."""
+    wanted = set(outputs)
+    needed = []
     for operator in reversed(operators):
         if operator.output in wanted:
             wanted.update(operator.inputs)
-            found.append(operator)
-    return found[::-1]
+            needed.append(operator)
+    return needed[::-1]
 
 
 def _unsupported_variant(operator: _Operator, tensors: Sequence[Any]) -> str:
-    """What :data:`OPERATORS` would compute wrongly, as words after the operator's name; else empty."""
+    """Describe a variant that :data:`OPERATORS` would compute wrongly; return "" for a supported one."""
     options = operator.options
     match operator.name:
         case "AVERAGE_POOL_2D" if options.padding == _SAME:
@@ -206,7 +210,7 @@ def _unsupported_variant(operator: _Operator, tensors: Sequence[Any]) -> str:
 
 
 def _on_planes(function: Callable[..., Tensor]) -> Callable[..., Tensor]:
-    """The function for (B, H, W, C): it gets another view of the same memory, torch's channels_last."""
+    """Wrap an operator on (B, C, H, W) so that it takes and returns (B, H, W, C), without a copy."""
 
     def run(options: Any, x_BHWC: Tensor, *others: Any) -> Tensor:
         return function(options, x_BHWC.permute(0, 3, 1, 2), *others).permute(0, 2, 3, 1)
@@ -216,14 +220,16 @@ def _on_planes(function: Callable[..., Tensor]) -> Callable[..., Tensor]:
 
 @_on_planes
 def _convolution(options: Any, x_BCHW: Tensor, weights_OHWI: Tensor, bias: Tensor | None = None) -> Tensor:
-    stride, dilation = (options.strideH, options.strideW), (options.dilationHFactor, options.dilationWFactor)
+    stride = (options.strideH, options.strideW)
+    dilation = (options.dilationHFactor, options.dilationWFactor)
     top = left = 0
     if options.padding == _SAME:
         total_y, total_x = (
             max((-(-size // s) - 1) * s + (k - 1) * d + 1 - size, 0)
             for size, k, s, d in zip(x_BCHW.shape[2:], weights_OHWI.shape[1:3], stride, dilation, strict=True)
         )
-        top, left = total_y // 2, total_x // 2
+        top = total_y // 2
+        left = total_x // 2
         # The odd pixel comes after; the convolution itself can only pad both sides alike.
         if total_y % 2 or total_x % 2:
             x_BCHW = F.pad(x_BCHW, (left, total_x - left, top, total_y - top))
@@ -238,20 +244,23 @@ def _depthwise(options: Any, x_BHWC: Tensor, weights_1HWO: Tensor, bias: Tensor 
 
 @_on_planes
 def _transposed_convolution(options: bytes, x_BCHW: Tensor, weights_OHWI: Tensor, bias: Tensor) -> Tensor:
-    """MediaPipe's own operator; its options are padding and the strides along x and y."""
+    """Apply MediaPipe's custom operator, whose options are the padding and the strides along x and y."""
     _, stride_x, stride_y = np.frombuffer(options, np.int32, 3).tolist()
-    kernel, stride = weights_OHWI.shape[1:3], (stride_y, stride_x)
+    kernel = weights_OHWI.shape[1:3]
+    stride = (stride_y, stride_x)
     more = [max(s - k, 0) for k, s in zip(kernel, stride, strict=True)]
     y_BCHW = F.conv_transpose2d(x_BCHW, weights_OHWI.permute(3, 0, 1, 2), bias, stride, output_padding=more)
     # What SAME cuts off before; the size of the output determines how much comes after.
     top, left = (max(k - s, 0) // 2 for k, s in zip(kernel, stride, strict=True))
-    height, width = x_BCHW.shape[2] * stride_y, x_BCHW.shape[3] * stride_x
+    height = x_BCHW.shape[2] * stride_y
+    width = x_BCHW.shape[3] * stride_x
     return y_BCHW[:, :, top : top + height, left : left + width]
 
 
 @_on_planes
 def _average_pooling(options: Any, x_BCHW: Tensor) -> Tensor:
-    kernel, stride = (options.filterHeight, options.filterWidth), (options.strideH, options.strideW)
+    kernel = (options.filterHeight, options.filterWidth)
+    stride = (options.strideH, options.strideW)
     return F.avg_pool2d(x_BCHW, kernel, stride)
 
 

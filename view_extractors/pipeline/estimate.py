@@ -46,13 +46,15 @@ from view_extractors.registry import extractor_of, on_gpu
 HELP = "estimate hours and bytes of an extraction, from a short measurement on this machine"
 
 _SAMPLE_FRAMES = 120
-#: videos of a manifest that are opened to learn how long they are, and that are measured
-_OPENED, _MEASURED = 20, 3
+#: This many videos of a manifest are opened to learn their length.
+_OPENED = 20
+#: This many of them are measured.
+_MEASURED = 3
 #: seconds that the measurement of one view may take, without its first batch
 _PATIENCE = 3.0
-#: frames at once, so that the slowest methods do not take much longer than that
+#: The batch on a CPU is small, so that the slowest methods do not overrun that time by much.
 _CPU_BATCH = 4
-#: frames of a sample that are used
+#: At most this many frames of a sample are used.
 _FRAMES = 240
 #: a file to measure with, or a range of one
 Sample = Path | tuple[Path, Span | None]
@@ -60,7 +62,7 @@ Sample = Path | tuple[Path, Span | None]
 
 @dataclass(frozen=True)
 class Cost:
-    """What one frame of a view costs.
+    """The time and storage that one frame of a view takes.
 
     Attributes:
         view: name of the view.
@@ -70,7 +72,7 @@ class Cost:
         decode: seconds on one core.
         inference: seconds on one core, or on one GPU.
         write: seconds on one core: scaling and encoding.
-        bytes: that are stored.
+        bytes: the size of the stored frame.
     """
 
     view: str
@@ -83,20 +85,20 @@ class Cost:
     bytes: float
 
     def seconds(self, cores: int, gpus: int) -> float:
-        """Per frame, when jobs of one thread keep all cores busy, and on GPUs one job each."""
+        """Return the wall time per frame, with a single-threaded job on every core, or one job per GPU."""
         if self.on_gpu:
             return max((self.decode + self.write) / cores, self.inference / gpus)
         return (self.decode + self.inference + self.write) / cores
 
 
 def published() -> dict[str, Extent]:
-    """By kind, the data sets whose extent is known before any file is there."""
+    """Return the known size of each public data set, by its kind."""
     extents = {kind: registry.source(kind).official.extent for kind in registry.SOURCES}
     return {kind: extent for kind, extent in extents.items() if extent}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``view-extractors estimate``."""
+    """Declare the arguments of ``view-extractors estimate``."""
     parser.set_defaults(run=run)
     add = parser.add_argument
     add("views", nargs="*", metavar="VIEW", help=f"the views to write: {', '.join(BACKENDS)} (default: all)")
@@ -140,7 +142,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(options: argparse.Namespace) -> None:
-    """Measure and print."""
+    """Measure the backends, and print the estimate."""
     settings = dict(options.settings)
     views = list(dict.fromkeys(options.views)) or list(BACKENDS)
     if unused := set(settings) - set(views):
@@ -159,14 +161,14 @@ def run(options: argparse.Namespace) -> None:
 
 
 def _amount(options: argparse.Namespace) -> tuple[Extent, list[Sample]]:
-    """What is to be extracted, and the videos to measure with, if there are any."""
+    """Return the amount of video to be extracted, and the videos to measure with, if there are any."""
     counted = options.videos is not None and options.frames is not None
     if [bool(options.dataset), bool(options.manifest), counted].count(True) != 1:
         raise CoConError(
             "nothing to estimate", "give one of --dataset, --manifest, or --videos with --frames"
         )
     if options.manifest:
-        amount, samples = _of_manifest(options.manifest, options.fps)
+        amount, samples = _manifest_amount(options.manifest, options.fps)
         return amount, options.sample or samples
     if options.dataset:
         amount = published()[options.dataset]
@@ -181,7 +183,8 @@ def _amount(options: argparse.Namespace) -> tuple[Extent, list[Sample]]:
     return amount, options.sample or []
 
 
-def _of_manifest(table: Path, fps: float) -> tuple[Extent, list[Sample]]:
+def _manifest_amount(table: Path, fps: float) -> tuple[Extent, list[Sample]]:
+    """Estimate the frames of a manifest from a few of its videos, and choose some to measure with."""
     paths: list[Sample] = [(row.path, row.span) for row in from_manifest(table).values()]
     frames: dict[Sample, float] = {}
     size = (0, 0)
@@ -202,7 +205,7 @@ def _opened(sample: Sample) -> contextlib.AbstractContextManager[VideoReader]:
 
 
 def _spread(paths: Sequence[Sample], count: int) -> list[Sample]:
-    """So many of the paths, at even distances."""
+    """Return up to ``count`` evenly spaced paths."""
     return [paths[i] for i in np.linspace(0, len(paths) - 1, min(count, len(paths))).astype(int)]
 
 
@@ -215,7 +218,14 @@ def measure(
 ) -> list[Cost]:
     """Decode, infer and encode frames of the samples, each extractor for a few seconds.
 
-    Costs are those of a stored frame, of which a second has at most ``fps``; 0: all are stored.
+    The costs are per stored frame.
+
+    Args:
+        extractors: the extractors to measure.
+        samples: the videos to measure with.
+        resources: the threads and the device.
+        batch_size: the frames per batch; None takes the default.
+        fps: the frames per second that are stored; 0 stores all.
 
     Raises:
         VideoError: a sample cannot be decoded.
@@ -232,29 +242,31 @@ def measure(
     costs = []
     for extractor in extractors:
         extractor.prepare(resources)
-        gpu, key = on_gpu(extractor, resources), network_key(extractor)
+        gpu = on_gpu(extractor, resources)
+        key = network_key(extractor)
         shares, network = networks.get(key, ("", None))
         if key and network is None:
-            network = key[0](key[1], resources)
+            network_class, network_options = key
+            network = network_class(network_options, resources)
             networks[key] = (extractor.view, network)
         frames = (batch_size or GPU_BATCH) if gpu else min(batch_size or _CPU_BATCH, _CPU_BATCH)
-        _spent(
-            extractor, network, [(videos[0][0], videos[0][1][:frames])], frames
-        )  # the first batch may compile something
-        spent = _spent(extractor, network, videos, frames)
+        # Warm up, because the first batch may compile something.
+        first_path, first_instants = videos[0]
+        _time_steps(extractor, network, [(first_path, first_instants[:frames])], frames)
+        spent = _time_steps(extractor, network, videos, frames)
         own_decode, infer = (0, 0) if shares else (decode, spent["infer"])
         stages = own_decode, infer + spent["process"], spent["write"]
         costs.append(Cost(extractor.view, extractor.backend, gpu, shares, *stages, spent["bytes"]))
     return costs
 
 
-def _spent(
+def _time_steps(
     extractor: Extractor,
     network: SharedNetwork | None,
     videos: Sequence[tuple[Path, list[Instant]]],
     batch_size: int,
 ) -> dict[str, float]:
-    """Send batches through an extractor for a while; per frame, seconds of each step and stored bytes."""
+    """Run an extractor for a few seconds; return each step's seconds and the stored bytes, per frame."""
     total = dict.fromkeys(("frames", "infer", "process", "write", "bytes"), 0.0)
 
     def timed(step: str, work: Callable[..., list[Any]], *arguments: Any) -> list[Any]:
@@ -279,8 +291,8 @@ def _spent(
         for first in range(0, len(instants), batch_size):
             batch = instants[first : first + batch_size]
             frames = [instant.frame for instant in batch]
-            found = timed("infer", network.infer, frames) if network else frames
-            results = timed("process", *work_of(extractor, batch, found))
+            inputs = timed("infer", network.infer, frames) if network else frames
+            results = timed("process", *work_of(extractor, batch, inputs))
             pending += [result for result in results if isinstance(result, Pending)]
             store([result for result in results if not isinstance(result, Pending)])
             total["frames"] += len(batch)
@@ -315,6 +327,7 @@ def _document(options: argparse.Namespace, amount: Extent, costs: Sequence[Cost]
 
 
 def _assumed(options: argparse.Namespace, amount: Extent, costs: Sequence[Cost]) -> Iterator[str]:
+    """Yield a line for each assumption of the estimate."""
     height, width = amount.size
     yield f"{amount.videos:,} videos, {amount.frames:,} frames of {width}x{height} px: {amount.source}"
     if options.fps:
@@ -349,8 +362,8 @@ def write_sample(path: Path, frames: int, size: tuple[int, int], codec: str) -> 
     """Encode a camera that pans over a coloured texture with as much detail as natural pictures.
 
     Args:
-        path: of the video.
-        frames: their number.
+        path: the video file to write.
+        frames: the number of frames.
         size: (height, width), px; made even, as video codecs need it.
         codec: FFmpeg's name of an encoder.
     """
@@ -358,7 +371,9 @@ def write_sample(path: Path, frames: int, size: tuple[int, int], codec: str) -> 
     wall = _texture(height, width + 2 * frames)
     with av.open(str(path), "w") as container:
         stream: Any = container.add_stream(codec, rate=Fraction(25))
-        stream.height, stream.width, stream.pix_fmt = height, width, "yuv420p"
+        stream.height = height
+        stream.width = width
+        stream.pix_fmt = "yuv420p"
         stream.bit_rate = 1_000_000
         for i in range(frames):
             picture = np.ascontiguousarray(wall[:, 2 * i : 2 * i + width])
@@ -368,7 +383,7 @@ def write_sample(path: Path, frames: int, size: tuple[int, int], codec: str) -> 
 
 
 def _texture(height: int, width: int) -> np.ndarray:
-    """``uint8`` (height, width, 3): noise of all scales, the coarser the stronger.
+    """Return ``uint8`` noise (height, width, 3) of all scales, in which coarser scales are stronger.
 
     Stored at 150 px, a frame takes 10 kB, as the mean of real clips does.
     """

@@ -31,14 +31,14 @@ class Summary:
         ok: videos without a fault.
         repaired: videos of which something is missing.
         skipped: videos of which no frame can be decoded.
-        frames: in all videos together.
+        frames: the number of frames in all videos.
         seconds: from the first video to the last; the networks are loaded before.
         busy: seconds that each stage was busy; stages that run at the same time add up to more than
             ``seconds``. Decode includes reading, write includes scaling and encoding, inference includes
             waiting for a GPU.
         advice: what in the videos makes a view misleading with these settings, and the option for it.
-        nobody: by view, the share of the shard's frames in which no person was found; None: it shows none.
-        backends: by view.
+        nobody: the share of frames without a detected person, by view; None for views that detect none.
+        backends: the name of each view's backend.
     """
 
     ok: int = 0
@@ -64,7 +64,7 @@ class Summary:
 
     @contextlib.contextmanager
     def at_work(self, stage: str) -> Iterator[None]:
-        """Count the time of the block as the stage's."""
+        """Add the time that the block takes to a stage's busy time."""
         began = time.perf_counter()
         try:
             yield
@@ -97,16 +97,16 @@ class Progress:
         """Add finished frames, out of the number that the video's file declares (0: none)."""
 
     def batches_halved(self, size: int) -> None:
-        """The GPU's memory was too small: batches have this size from now on."""
+        """Report that the GPU's memory was too small, and that batches now have this size."""
 
     def video(self, video_id: str, frames: int, reason: str) -> None:
-        """A video is done. No frames: it was skipped; a reason and frames: it was repaired."""
+        """Report a finished video. Without frames it was skipped; with frames and a reason, repaired."""
 
     def up_to_date(self, path: Path) -> None:
-        """This shard needs no work."""
+        """Report that a shard needs no work."""
 
     def finish(self, summary: Summary) -> None:
-        """All shards are written."""
+        """Report that all shards are written."""
 
 
 class ConsoleProgress(Progress):
@@ -114,16 +114,16 @@ class ConsoleProgress(Progress):
 
     def __init__(self) -> None:
         self._bar: tqdm[Any] | None = None
-        self._began = self._spoke = time.monotonic()
+        self._began = self._last_line_time = time.monotonic()
         self._videos = self._done = 0
         self._frames = self._finished_frames = self._expected = 0
 
     def start(self, videos: int) -> None:
         """Set the number of videos to extract."""
-        self.close()  # of a pass before
+        self.close()  # an earlier pass may have left a bar
         self._videos = videos
         self._done = self._frames = self._finished_frames = 0
-        self._began = self._spoke = time.monotonic()
+        self._began = self._last_line_time = time.monotonic()
         if videos and has_bars():
             self._bar = tqdm(desc=f"0 of {videos} videos", unit=" frames", dynamic_ncols=True)
 
@@ -134,15 +134,21 @@ class ConsoleProgress(Progress):
         if self._bar is not None:
             self._bar.total = self.total_frames
             self._bar.update(count)
-        elif time.monotonic() - self._spoke > _PATIENCE:
+        elif time.monotonic() - self._last_line_time > _PATIENCE:
             self._line(f"[{self._done + 1}/{self._videos}] in progress")
 
     def video(self, video_id: str, frames: int, reason: str) -> None:
-        """A video is done; frames is 0 when it was skipped."""
+        """Show a finished video; ``frames`` is 0 if it was skipped."""
         self._done += 1
-        self._finished_frames, self._expected = self._frames, 0
+        self._finished_frames = self._frames
+        self._expected = 0
         level = logging.WARNING if reason and not frames else logging.INFO
-        status = ("repaired" if frames else "SKIPPED") + f" ({reason})" if reason else "ok"
+        if not reason:
+            status = "ok"
+        elif frames:
+            status = f"repaired ({reason})"
+        else:
+            status = f"SKIPPED ({reason})"
         if self._bar is None:
             self._line(f"[{self._done}/{self._videos}] {video_id}: {frames} frames, {status}", level)
         else:
@@ -152,15 +158,15 @@ class ConsoleProgress(Progress):
             self._bar.set_description(f"{self._done} of {self._videos} videos")
 
     def batches_halved(self, size: int) -> None:
-        """The GPU's memory was too small."""
+        """Log the smaller batch size."""
         self._log(f"GPU memory is short: batches of {size} frames from now on")
 
     def up_to_date(self, path: Path) -> None:
-        """This shard needs no work."""
+        """Log that a shard needs no work."""
         self._log(f"{path} is up to date")
 
     def finish(self, summary: Summary) -> None:
-        """All shards are written."""
+        """Log the summary of the run, with its advice and missed detections."""
         self.close()
         if summary.videos:
             seconds = max(summary.seconds, 1e-3)
@@ -185,7 +191,7 @@ class ConsoleProgress(Progress):
 
     @property
     def total_frames(self) -> int | None:
-        """Frames of all videos, from the finished ones and the header of this one; None: unknown."""
+        """The frames of all videos, extrapolated from those seen so far; None if that is not possible yet."""
         current = max(self._expected, self._frames - self._finished_frames)
         known = self._done + bool(self._expected)
         if not known:
@@ -195,8 +201,9 @@ class ConsoleProgress(Progress):
         return round(self._finished_frames + current + left * mean)
 
     def _line(self, text: str, level: int = logging.INFO) -> None:
-        self._spoke = time.monotonic()
-        seconds = max(self._spoke - self._began, 1e-3)
+        """Log a line of progress, with the speed and the remaining time."""
+        self._last_line_time = time.monotonic()
+        seconds = max(self._last_line_time - self._began, 1e-3)
         total = self.total_frames
         left = (total - self._frames) * seconds / self._frames if total and self._frames else 0
         end = f", {duration(left)} left" if left >= 1 else ""

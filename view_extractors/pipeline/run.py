@@ -28,12 +28,12 @@ from view_extractors.pipeline.stages import Decoding, Stages
 
 log = logging.getLogger(__name__)
 
-#: the end of an id that a table of ranges gives: @12.000-15.500, @f300-f387, @12.000-end
+#: Matches an id that ends with its range of the file, such as @12.000-15.500, @f300-f387 or @12.000-end.
 _NAMES_RANGE = re.compile(r"@f?[0-9.]+-(f?[0-9.]+|end)$")
 
 
 def from_names(names: Sequence[Path]) -> dict[str, Path]:
-    """The paths of videos by id, from files and folders.
+    """Return the paths of videos by id, from files and folders.
 
     The id of a file is its name without the suffix; that of a file in a folder is its path from there,
     without the suffix: ``walk/a`` for ``videos/walk/a.mp4``, when the folder is ``videos``. Ids that would be
@@ -73,7 +73,7 @@ def from_names(names: Sequence[Path]) -> dict[str, Path]:
 
 
 def from_manifest(table: Path) -> dict[str, Video]:
-    """The rows of a CSV table with the columns ``id`` and ``path``, by id.
+    """Return the rows of a CSV table with the columns ``id`` and ``path``, by id.
 
     Raises:
         CoConError: the table is missing, is no such table, a cell is empty, or an id occurs twice.
@@ -87,12 +87,13 @@ def from_manifest(table: Path) -> dict[str, Video]:
 
 
 def files_there(rows: Mapping[str, Video]) -> dict[str, bool]:
-    """Whether a video's file was there when its manifest was made, by id, where that is recorded.
+    """Return whether a video's file was there when its manifest was made, by id, where that is recorded.
 
     Empty if most were missing: then the manifest was made before the videos arrived.
     """
     there = {key: row.there for key, row in rows.items() if row.there is not None}
-    return {} if 2 * sum(not found for found in there.values()) > len(rows) else there
+    missing = sum(not exists for exists in there.values())
+    return {} if 2 * missing > len(rows) else there
 
 
 def extract(
@@ -159,30 +160,33 @@ def extract(
             that names the video.
         OutputError: an output cannot be written; no video has been read.
     """
-    resources, progress = resources or Resources(), progress or Progress()
-    was_there, checksums, spans = was_there or {}, checksums or {}, spans or {}
+    resources = resources or Resources()
+    progress = progress or Progress()
+    was_there = was_there or {}
+    checksums = checksums or {}
+    spans = spans or {}
     cv2.setNumThreads(resources.threads)
-    wanted = []
+    outdated = []
     states = {path: FileState.of(path) for path in set(videos.values())}
     sources = {key: _with_range(states[path], key, spans.get(key)) for key, path in videos.items()}
-    how = Decoding(fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps, zoom)
-    decoding = {key: getattr(how, key) for key in DECODING if getattr(how, key)}
+    decoding_options = Decoding(fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps, zoom)
+    decoding = {key: getattr(decoding_options, key) for key in DECODING if getattr(decoding_options, key)}
     for output in outputs:
         if _up_to_date(output, sources, checksums, decoding):
             progress.up_to_date(output.path)
         else:
             check_output(output.path)
-            wanted.append(output)
+            outdated.append(output)
     check_content = functools.cache(_check_content)  # many ranges share a file
     for video_id, source in sources.items():
         listed = checksums.get(video_id)
-        if wanted and source.known and listed and Footage.of(videos[video_id]).is_file:
+        if outdated and source.known and listed and Footage.of(videos[video_id]).is_file:
             check_content(videos[video_id], listed)
             sources[video_id] = source._replace(sha256=listed)
     summary = Summary()
     writers: dict[ShardWriter, Extractor] = {}
     with contextlib.ExitStack() as stack, _full_disk_explained(writers):
-        for output in wanted:
+        for output in outdated:
             writer = ShardWriter(
                 output.path,
                 view=output.extractor.view,
@@ -196,15 +200,17 @@ def extract(
             log.debug("%s: %d of %d videos to do", output.path, len(writer.pending), len(sources))
             writers[writer] = output.extractor
         networks = {} if networks is None else networks
-        for small in (True, False):
+        # Views that accept frames which were scaled early share one decoding, and the others a second one.
+        for is_scaled in (True, False):
             group = {
-                w: each for w, each in writers.items() if small == (scale_early and not each.reads_detail)
+                writer: extractor
+                for writer, extractor in writers.items()
+                if is_scaled == (scale_early and not extractor.reads_detail)
             }
             if any(writer.pending for writer in group):
-                options = how._replace(scale_early=small), networks
-                summary = Stages(group, resources, batch_size, progress, was_there, *options).run(
-                    videos, spans
-                )
+                options = decoding_options._replace(scale_early=is_scaled)
+                stages = Stages(group, resources, batch_size, progress, was_there, options, networks)
+                summary = stages.run(videos, spans)
         missing = [video_id for video_id, there in was_there.items() if not there]
         for writer in writers:
             summary.nobody[writer.view] = nobody.share(writer.finish(max_failed_fraction, missing))
@@ -213,7 +219,7 @@ def extract(
 
 
 def _with_range(state: FileState, video_id: str, span: Span | None) -> FileState:
-    """The state that a stored video must have to be reused.
+    """Return the state that a stored video must have to be reused.
 
     Shards know a video by its id and its file. If the id does not name the range, the range shifts the file's
     time: another range under the same id is then extracted again, as a changed file is.
@@ -243,10 +249,10 @@ def _full_disk_explained(writers: Collection[ShardWriter]) -> Iterator[None]:
 
 def _check_content(path: Path, expected: str) -> None:
     """Refuse a file that has another sha256 than in the list of videos."""
-    found = sha256_of(path)
-    if found != expected:
+    actual = sha256_of(path)
+    if actual != expected:
         raise ShardError(
-            f"{path} is not the file in the list of videos: its sha256 is {found}, not {expected}",
+            f"{path} is not the file in the list of videos: its sha256 is {actual}, not {expected}",
             "get the file again, or write the list again (`cocon data check`)",
         )
 
@@ -254,13 +260,15 @@ def _check_content(path: Path, expected: str) -> None:
 def _up_to_date(
     output: Output, sources: Mapping[str, FileState], checksums: Mapping[str, str], decoding: dict[str, Any]
 ) -> bool:
+    """Return whether an intact shard already holds these videos, unchanged and with these settings."""
     try:
         written = output.path.stat().st_mtime_ns
         rows = verify(output.path)
         shard = Shard(output.path)
     except (OSError, ShardError):
         return False
-    view, parameters = output.extractor.view, output.extractor.parameters | decoding
+    view = output.extractor.view
+    parameters = output.extractor.parameters | decoding
     same = shard.view == view and essential(view, shard.parameters) == essential(view, parameters)
     if not same or [row.id for row in rows] != list(sources):
         return False

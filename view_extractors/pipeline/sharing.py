@@ -1,4 +1,4 @@
-"""Lets the regions of a video take turns at one decoding."""
+"""Lets several regions of a video share one decoding."""
 
 from collections import deque
 from collections.abc import Iterable, Iterator
@@ -10,9 +10,13 @@ T = TypeVar("T")
 
 
 def copies(frames: Iterator[T], count: int) -> list[Iterator[T]]:
-    """As :func:`itertools.tee`, which would hold 57 large frames, and give a VideoError to one copy only."""
+    """Return ``count`` independent iterators over the same frames.
+
+    :func:`itertools.tee` would hold 57 large frames at a time, and raise a VideoError in only one copy.
+    """
 
     def copy(link: list[Any]) -> Iterator[T]:
+        """Walk a shared linked list of [frame, next link]; whoever reaches its empty end extends it."""
         while True:
             if not link:
                 try:
@@ -31,10 +35,11 @@ def copies(frames: Iterator[T], count: int) -> list[Iterator[T]]:
 
 
 def in_turns(iterators: Iterable[Iterator[T]]) -> Iterator[T]:
-    """An item of each iterator after the other, until all have ended."""
+    """Yield one item of each iterator in turn, until all have ended."""
     waiting = deque(iterators)
     while waiting:
-        for item in (current := waiting.popleft()):
+        current = waiting.popleft()
+        for item in current:
             waiting.append(current)
             yield item
             break

@@ -44,18 +44,19 @@ from view_extractors.registry import on_gpu
 
 log = logging.getLogger(__name__)
 
-#: frames in a batch by default: few leave a GPU mostly idle, and a CPU gains nothing by many
-CPU_BATCH, GPU_BATCH = 16, 64
-#: batches that wait between two stages
+# The default frames per batch. Small batches leave a GPU mostly idle, and a CPU gains nothing by large ones.
+CPU_BATCH = 16
+GPU_BATCH = 64
+#: The number of batches that may wait between two stages.
 _DEPTH = 2
-#: instead, where inference runs on a GPU: bytes of the frames whose results are pending or wait to be written
+#: On a GPU, the queue before the writer is limited by the bytes of its frames, and not by ``_DEPTH``.
 _PENDING_BYTES = 256 << 20
 #: bytes of decoded frames in a batch: large frames come in smaller batches
 _BATCH_BYTES = 64 << 20
 
 
 class Decoding(NamedTuple):
-    """Which pictures the views get; see :func:`view_extractors.pipeline.run.extract`."""
+    """The options of the decoding, as described in :func:`view_extractors.pipeline.run.extract`."""
 
     fps: float
     brighten: bool
@@ -71,23 +72,23 @@ class WorkItem:
     """One video on its way through the stages.
 
     Attributes:
-        id: of the video.
-        path: of the video.
-        writers: the shards that lack it, each with an extractor of the video's own: while its last results
-            are written, the next video has begun.
-        span: the range of the file that is the video; None: all.
-        spools: per writer, where the stored frames go.
-        files: closes them.
-        expected_frames: how many the file declares; 0: none.
-        size: height and width of the video's frames, px.
-        fps: stored frames per second of the video.
-        networks: those that have begun with it; regions take turns, so each has shallow copies.
-        times: of the frames to be stored, s; final, like the next three, when decoding has ended.
-        end: of the last frame, s.
+        id: the video's id.
+        path: the video's file.
+        writers: the shards that lack the video, each with a copy of its extractor. The copy is needed because
+            the next video begins while the last results of this one are written.
+        span: the time range of the file to extract; None for all of it.
+        spools: one buffer of stored frames per writer.
+        files: closes the spools.
+        expected_frames: the number of frames that the file declares, or 0.
+        size: the height and width of the video's frames, in px.
+        fps: the stored frames per second.
+        networks: the networks that have started this video. Regions take turns, so each has shallow copies.
+        times: the time of each stored frame, in seconds. This and the next three are final after decoding.
+        end: the time at which the last frame ends, in seconds.
         reason: what was wrong with the file.
-        skipped: no frame can be decoded, or no view can store one, for this reason.
-        refused: the reason, per shard whose view cannot store the video; ``writers`` has it no longer.
-        once: per network and per writer, what keeps it from working on a repeated frame.
+        skipped: whether no frame can be decoded, or no view can store one.
+        refused: the shards whose view cannot store the video, with the reason. They leave ``writers``.
+        once: a cache per network and per writer, which avoids working on a repeated frame.
     """
 
     id: str
@@ -177,7 +178,7 @@ class Stages:
         progress: its methods are called at every step.
         was_there: whether a video's file was there when the videos were listed, where that is known.
         decoding: which pictures the views get.
-        networks: those that are loaded, by :func:`~view_extractors.base.network_key`; others are added.
+        networks: the loaded networks by :func:`~view_extractors.base.network_key`; missing ones are added.
     """
 
     writers: Mapping[ShardWriter, Extractor]
@@ -193,18 +194,21 @@ class Stages:
             extractor.prepare(self.resources)
         keys = {key for key in map(network_key, self.writers.values()) if key}
         for key in keys - self.networks.keys():
-            self.networks[key] = key[0](key[1], self.resources)
+            network_class, options = key
+            self.networks[key] = network_class(options, self.resources)
         self._on_gpu = any(on_gpu(extractor, self.resources) for extractor in self.writers.values())
         self._batch_size = self.batch_size or (GPU_BATCH if self._on_gpu else CPU_BATCH)
-        self._fitting = self._batch_size
+        self._fitting_batch_size = self._batch_size
         self._map: Callable[..., Iterable[Any]] = map
         self._open = contextlib.ExitStack()
         backends = {extractor.view: extractor.backend for extractor in self.writers.values()}
-        self._summary, self._advice = Summary(backends=backends), Advice()
+        self._summary = Summary(backends=backends)
+        self._advice = Advice()
 
     def run(self, videos: Mapping[str, Path], spans: Mapping[str, Span]) -> Summary:
         """Send the videos that a writer lacks through the stages."""
-        began, threads = time.perf_counter(), self.resources.threads
+        began = time.perf_counter()
+        threads = self.resources.threads
         depth = _DEPTH if threads > 1 or self._on_gpu else 0
         order = "at the same time" if depth else "in turn"
         log.debug("%d threads, device %s; the stages run %s", threads, self.resources.device, order)
@@ -227,22 +231,23 @@ class Stages:
     def _decode(
         self, videos: Mapping[str, Path], spans: Mapping[str, Span], pending: Mapping[ShardWriter, set[str]]
     ) -> Generator[tuple[WorkItem, list[Instant]], None, None]:
-        """Batches of RGB frames; an empty one ends its video. The regions of a file take turns."""
-        together: dict[Any, list[str]] = defaultdict(list)
+        """Yield batches of frames with their video; an empty batch ends it. Regions of a file take turns."""
+        ids_by_decoding: dict[Any, list[str]] = defaultdict(list)
         for video_id, path in videos.items():
             if lacking := tuple(writer for writer, ids in pending.items() if video_id in ids):
-                together[lacking, decoding_key(video_id, path, spans.get(video_id))].append(video_id)
-        for (lacking, _), ids in together.items():
+                ids_by_decoding[lacking, decoding_key(video_id, path, spans.get(video_id))].append(video_id)
+        for (lacking, _), ids in ids_by_decoding.items():
             items = [
                 WorkItem(key, videos[key], {w: copy.copy(self.writers[w]) for w in lacking}, spans.get(key))
                 for key in ids
             ]
-            with self._failures_kept(items):
+            with self._skipping_on_error(items):
                 yield from self._one_decoding(items)
             yield from ((item, []) for item in items)
 
     @contextlib.contextmanager
-    def _failures_kept(self, items: Sequence[WorkItem]) -> Iterator[None]:
+    def _skipping_on_error(self, items: Sequence[WorkItem]) -> Iterator[None]:
+        """Catch a VideoError, and mark the videos as skipped with its reason."""
         try:
             yield
         except VideoError as error:
@@ -253,25 +258,33 @@ class Stages:
                 item.reason = missing if isinstance(error, VideoMissingError) else error.message
 
     def _one_decoding(self, items: Sequence[WorkItem]) -> Iterator[tuple[WorkItem, list[Instant]]]:
-        """The batches of one video, or of some regions of one."""
-        how, first = self.decoding, items[0]
-        path, displayed = Footage.of(first.path).uncropped, how.as_displayed or bool(first.region)
+        """Decode a file once, and yield the batches of its video or of several regions of it."""
+        decoding = self.decoding
+        first = items[0]
+        path = Footage.of(first.path).uncropped
+        displayed = decoding.as_displayed or bool(first.region)
         with first.named_in_errors("decoding"), contextlib.ExitStack() as stack:
             with self._summary.at_work("decode"):
                 video = stack.enter_context(
-                    open_video(path, first.span, as_displayed=displayed, fill_gaps=how.fill_gaps)
+                    open_video(path, first.span, as_displayed=displayed, fill_gaps=decoding.fill_gaps)
                 )
             extractors = list(first.writers.values())
-            repeats = (
-                Repeats() if any(each.motion and not each.reference_fps for each in extractors) else None
+            uses_next_frame = any(
+                extractor.motion and not extractor.reference_fps for extractor in extractors
             )
+            repeats = Repeats() if uses_next_frame else None
             side = 0 if first.region else self._zoomed(first)[1]
             decoded = instants_for(
-                extractors, video, how.fps, repeats, always_pairs=how.skip_unchanged, short_side=side
+                extractors,
+                video,
+                decoding.fps,
+                repeats,
+                always_pairs=decoding.skip_unchanged,
+                short_side=side,
             )
             yield from in_turns(
-                self._batches(item, video, own)
-                for item, own in zip(items, copies(decoded, len(items)), strict=True)
+                self._batches(item, video, frames)
+                for item, frames in zip(items, copies(decoded, len(items)), strict=True)
             )
             if not first.skipped:
                 self._advice.add(first.id, video, displayed, repeats)
@@ -279,8 +292,10 @@ class Stages:
     def _batches(
         self, item: WorkItem, video: VideoReader, decoded: Iterator[Instant]
     ) -> Iterator[tuple[WorkItem, list[Instant]]]:
-        with self._failures_kept([item]):
-            instants, region = self._instants(item, decoded), item.region
+        """Yield the batches of one video, and start its extractors once the frame size is known."""
+        with self._skipping_on_error([item]):
+            instants = self._instants(item, decoded)
+            region = item.region
             share = share_kept(video.rate, self.decoding.fps)
             while batch := self._batch(instants, video if region else None):
                 if not any(item.size):
@@ -293,25 +308,34 @@ class Stages:
                 item.expected_frames = round(video.expected_frames * share)
                 item.times.extend(instant.time for instant in batch)
                 yield item, batch
-            item.fps, item.reason = video.fps * (len(item.times) / video.frames), video.reason
+            item.fps = video.fps * (len(item.times) / video.frames)
+            item.reason = video.reason
             item.end = video.end
 
     def _zoomed(self, item: WorkItem) -> tuple[float, int]:
-        """The factor of a video's sizes, and the shorter side that its frames are scaled to, px; 0: none."""
+        """Return a video's zoom, and the shorter side (px) that its frames are scaled to, or 0 for none."""
         zoom = self.decoding.zoom(item.path) if self.decoding.zoom else 1.0
         return zoom, round(max(zoom, 1) * EARLY_SIDE) if self.decoding.scale_early else 0
 
     def _instants(self, item: WorkItem, instants: Iterator[Instant]) -> Iterator[Instant]:
-        how, (zoom, side) = self.decoding, self._zoomed(item)
+        """Crop and brighten the decoded frames and replace unchanged ones, as far as the options ask."""
+        decoding = self.decoding
+        zoom, side = self._zoomed(item)
         for extractor in item.writers.values():
             extractor.zoom = zoom
         if region := item.region:
             instants = (instant.cropped(region, side) for instant in instants)
-        prepared: Callable[[Instant], Instant] = Instant.brightened if how.brighten else lambda each: each
-        return with_repeats(instants, prepared, zoom) if how.skip_unchanged else map(prepared, instants)
+        prepared: Callable[[Instant], Instant] = (
+            Instant.brightened if decoding.brighten else lambda instant: instant
+        )
+        return with_repeats(instants, prepared, zoom) if decoding.skip_unchanged else map(prepared, instants)
 
     def _batch(self, instants: Iterator[Instant], shared: VideoReader | None) -> list[Instant]:
-        """Of a ``shared`` video the whole pairs count: they wait for the other regions."""
+        """Take the next batch of frames, limited in number and in bytes.
+
+        If regions share a video, its uncropped frames count, because they stay in memory for the other
+        regions.
+        """
         with self._summary.at_work("decode"):
             batch = list(itertools.islice(instants, 1))
             if batch:
@@ -320,7 +344,7 @@ class Stages:
             return batch
 
     def _infer(self, item: WorkItem, batch: Sequence[Instant]) -> list[list[Any]]:
-        """The results of a batch, per writer of the item."""
+        """Return the results of a batch, per writer of the item."""
         frames = [instant.frame for instant in batch]
         extractors = list(item.writers.values())
         if item.skipped:
@@ -331,23 +355,23 @@ class Stages:
         for key in set(filter(None, keys)) - item.networks.keys():
             item.networks[key] = copy.copy(self.networks[key]) if item.region else self.networks[key]
             item.networks[key].start()
-        found = {
+        network_results = {
             key: item.once[key](partial(self._in_parts, network.infer), frames)
             for key, network in item.networks.items()
         }
         return [
-            self._in_parts(*work_of(extractor, batch, found[key] if key else frames))
+            self._in_parts(*work_of(extractor, batch, network_results[key] if key else frames))
             for extractor, key in zip(extractors, keys, strict=True)
         ]
 
     def _in_parts(self, function: Callable[[Sequence[Any]], list[Any]], batch: Sequence[Any]) -> list[Any]:
-        """The results for a batch, in parts that fit the GPU's memory; the size that fitted is kept.
+        """Apply a function to a batch, in parts that fit the GPU's memory; remember the size that fitted.
 
         The results do not change: no backend's result depends on how frames are cut into batches, and one
         that raises keeps its state (see :meth:`view_extractors.base.Extractor.process`).
         """
         results: list[Any] = []
-        while part := batch[: self._fitting]:
+        while part := batch[: self._fitting_batch_size]:
             try:
                 results += function(part)
                 batch = batch[len(part) :]
@@ -357,24 +381,24 @@ class Stages:
                 if len(part) == 1 or torch is None or not isinstance(error, torch.OutOfMemoryError):
                     raise
             # The exception has been released by now, and with it the memory of the failed call.
-            self._fitting = len(part) // 2
+            self._fitting_batch_size = len(part) // 2
             torch.cuda.empty_cache()
-            self.progress.batches_halved(self._fitting)
+            self.progress.batches_halved(self._fitting_batch_size)
         return results
 
     def _write(self, inferred: tuple[WorkItem, int, list[list[Any]]]) -> None:
         """Encode and write the results of so many frames; with 0 frames the video ends and is committed."""
         item, frames, results = inferred
         with self._summary.at_work("inference"), item.named_in_errors("inference"):
-            of_writers = [finished(new) for new in results]
+            results_by_writer = [finished(writer_results) for writer_results in results]
         with self._summary.at_work("write"), item.named_in_errors("writing"):
             if not item.spools:
                 self._open.push(item.files)
                 item.spools = [item.files.enter_context(writer.video(item.id)) for writer in item.writers]
-            for (writer, extractor), spool, new in zip(
-                item.writers.items(), item.spools, of_writers, strict=True
+            for (writer, extractor), spool, writer_results in zip(
+                item.writers.items(), item.spools, results_by_writer, strict=True
             ):
-                for frame in item.once[writer](partial(self._map, extractor.store), new):
+                for frame in item.once[writer](partial(self._map, extractor.store), writer_results):
                     spool.append(frame)
             if not frames:
                 item.commit()
@@ -392,5 +416,5 @@ def _bytes(batch: Sequence[Instant]) -> int:
 
 
 def _size(arrays: Sequence[Any]) -> int:
-    """Bytes of arrays; other results are small, or as large as the frames while they are pending."""
+    """Return the bytes of arrays. Other results are small, or counted as their frames while pending."""
     return sum(getattr(array, "nbytes", 0) for array in arrays)

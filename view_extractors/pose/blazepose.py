@@ -13,7 +13,7 @@ class BlazePosePose(PersonPose):
     network = BlazePose
 
     def pose(self, result: Person | None) -> np.ndarray:
-        """Keypoints as fractions of the frame, float32 (0 or 1, 17, 3)."""
+        """Return the keypoints as fractions of the frame, float32 (0 or 1, 17, 3)."""
         if result is None:
             return np.zeros((0, 17, 3), np.float32)
         height, width = self.frame_size

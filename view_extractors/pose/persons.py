@@ -29,7 +29,7 @@ class PersonPose(Extractor):
         self._tracks = ()
 
     def pose(self, result: Any) -> np.ndarray:
-        """The keypoints of one frame as they are stored; a frame without a person has none.
+        """Return the keypoints of one frame as they are stored; a frame without a person has none.
 
         Args:
             result: persons with keypoints; a backend with other results overrides this method.
@@ -47,7 +47,7 @@ class PersonPose(Extractor):
         return pose_PJ3
 
     def process(self, batch: Sequence[Any]) -> list[np.ndarray]:
-        """Keypoints as fractions of the frame, float32 (P, 17, 3)."""
+        """Return each frame's keypoints as fractions of the frame, float32 (P, 17, 3)."""
         poses = [self.pose(result) for result in batch]
         if self.settings.smoothing == "one_euro":
             poses, self._tracks = smooth(

@@ -1,4 +1,4 @@
-"""Whether videos show persons, from a few dozen frames: ``python -m view_extractors.pose.presence``.
+"""Decides from a few dozen frames whether videos show persons: ``python -m view_extractors.pose.presence``.
 
 MoveNet finds a "person" in many frames of animals, but with uncertain keypoints that lie elsewhere in another
 picture of the same thing. So it looks twice: at the frame, and at a mirrored close-up of what it found.
@@ -28,17 +28,17 @@ Range = tuple[str, float, float]
 _FRAMES = 48
 #: a frame with this much :func:`agreement` shows a person; animals reached 0.31, and 0.5 is usual for persons
 CONVINCING = 0.35
-#: so many of the frames must: persons may be away, or too blurred, for most of the time
+#: This many frames must show a person. It is few, because persons may be absent or blurred most of the time.
 _ENOUGH = 4
 #: side of the close-up, as a multiple of the person's box
 _MARGIN = 1.5
-#: of a keypoint's Gaussian, as a share of the close-up's side
+#: The width of a keypoint's Gaussian, as a share of the close-up's side.
 _SIGMA = 0.06
 _GOLDEN = (math.sqrt(5) - 1) / 2
 
 
 def agreement(first_J3: np.ndarray, second_PJ3: np.ndarray) -> float:
-    """The keypoint similarity of a pose and the most similar of some others, weighted by certainty; 0 to 1.
+    """Return a pose's confidence-weighted keypoint similarity to the closest of some others, from 0 to 1.
 
     Keypoints are x and y as shares of the close-up's side, and the certainty.
     """
@@ -47,7 +47,7 @@ def agreement(first_J3: np.ndarray, second_PJ3: np.ndarray) -> float:
 
 
 class TwoLooks:
-    """Gives an RGB frame the :func:`agreement` of its best person."""
+    """Scores an RGB frame by the :func:`agreement` of its best person with a mirrored close-up."""
 
     def __init__(self) -> None:
         self._far = MoveNet(MovenetParameters(persons=1), Resources(device="cpu"))
@@ -55,17 +55,18 @@ class TwoLooks:
 
     def __call__(self, frame: np.ndarray) -> float:
         """Run the network once, and again if it finds somebody."""
-        found = self._far.infer([frame])[0]
-        if not len(found.boxes_P4):
+        in_frame = self._far.infer([frame])[0]
+        if not len(in_frame.boxes_P4):
             return 0.0
-        square_4 = squares_around(found.boxes_P4, _MARGIN)[0]
+        square_4 = squares_around(in_frame.boxes_P4, _MARGIN)[0]
         close_up = np.ascontiguousarray(cut_out(frame, square_4)[:, ::-1])
-        again = self._near.infer([close_up])[0]
-        assert found.keypoints_PJ3 is not None
-        assert again.keypoints_PJ3 is not None
-        side, px = square_4[2] - square_4[0], len(close_up)
-        first_J3 = (found.keypoints_PJ3[0] - [*square_4[:2], 0]) / [side, side, 1]
-        second_PJ3 = (again.keypoints_PJ3[:, VIEWS["pose"].mirrored] - [px, 0, 0]) / [-px, px, 1]
+        in_close_up = self._near.infer([close_up])[0]
+        assert in_frame.keypoints_PJ3 is not None
+        assert in_close_up.keypoints_PJ3 is not None
+        side = square_4[2] - square_4[0]
+        px = len(close_up)
+        first_J3 = (in_frame.keypoints_PJ3[0] - [*square_4[:2], 0]) / [side, side, 1]
+        second_PJ3 = (in_close_up.keypoints_PJ3[:, VIEWS["pose"].mirrored] - [px, 0, 0]) / [-px, px, 1]
         return agreement(first_J3, second_PJ3)
 
 

@@ -29,8 +29,8 @@ class Track:
     Attributes:
         points_J2: where the keypoints were last, filtered, px.
         speed_J2: how fast they moved, filtered, px/s.
-        box: (4,) around the unfiltered keypoints, x1, y1, x2, y2.
-        frames: since then; 1: the frame before this one.
+        box: x1, y1, x2, y2 around the unfiltered keypoints.
+        frames: the number of frames since the person was last seen; 1 means the previous frame.
     """
 
     points_J2: np.ndarray
@@ -56,7 +56,7 @@ def smooth(
         tracks: what the call before returned; empty at the start of a video.
         size: (height, width) of the frame, px.
         fps: frames per second; 0: unknown.
-        parameters: of the filter.
+        parameters: the filter's cutoffs and its response to speed.
 
     Returns:
         The frames with other x and y, persons in the same order; and the tracks for the next call. The
@@ -68,21 +68,21 @@ def smooth(
     for pose_PJ3 in poses:
         points_PJ2 = pose_PJ3[:, :, :2] * scale
         boxes_P4 = np.concatenate([points_PJ2.min(axis=1), points_PJ2.max(axis=1)], axis=1)
-        known = pairs(boxes_P4, np.array([track.box for track in tracks]).reshape(-1, 4), OVERLAP)
-        found = [
-            _next(tracks[known[person]], points, box, rate, parameters)
-            if person in known
-            else Track(points, np.zeros_like(points), box)
-            for person, (points, box) in enumerate(zip(points_PJ2, boxes_P4, strict=True))
-        ]
+        matches = pairs(boxes_P4, np.array([track.box for track in tracks]).reshape(-1, 4), OVERLAP)
+        current = []
+        for person, (points, box) in enumerate(zip(points_PJ2, boxes_P4, strict=True)):
+            if person in matches:
+                current.append(_next(tracks[matches[person]], points, box, rate, parameters))
+            else:
+                current.append(Track(points, np.zeros_like(points), box))
         lost = [
             replace(track, frames=track.frames + 1)
             for number, track in enumerate(tracks)
-            if number not in known.values() and track.frames <= LOST_SECONDS * rate
+            if number not in matches.values() and track.frames <= LOST_SECONDS * rate
         ]
-        tracks = (*found, *lost)
+        tracks = (*current, *lost)
         result_PJ3 = pose_PJ3.copy()
-        for person, track in enumerate(found):
+        for person, track in enumerate(current):
             result_PJ3[person, :, :2] = track.points_J2 / scale
         results.append(result_PJ3)
     return results, tracks
@@ -91,7 +91,7 @@ def smooth(
 def _next(
     track: Track, points_J2: np.ndarray, box: np.ndarray, rate: float, parameters: OneEuroParameters
 ) -> Track:
-    """Algorithm 1 of the paper; the speed is a vector, and counts in sizes of the person."""
+    """Advance a track by the paper's Algorithm 1; the speed is a vector, measured in person sizes."""
     seconds = track.frames / rate
     slope_J2 = (points_J2 - track.points_J2) / seconds
     speed_J2 = _low_pass(slope_J2, track.speed_J2, parameters.speed_cutoff, seconds)
@@ -104,6 +104,6 @@ def _next(
 def _low_pass(
     value: np.ndarray, before: np.ndarray, cutoff: np.ndarray | float, seconds: float
 ) -> np.ndarray:
-    """One step of exponential smoothing with a cutoff in Hz."""
+    """Apply one step of exponential smoothing, with a cutoff in Hz."""
     weight = 1 / (1 + 1 / (2 * math.pi * cutoff * seconds))
     return weight * value + (1 - weight) * before

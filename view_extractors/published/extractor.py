@@ -19,7 +19,7 @@ from view_extractors.published.int8 import int8_encoder
 log = logging.getLogger(__name__)
 
 SEGMENT_SECONDS = 2.4
-#: share of a segment up to which a video is short
+#: A video of at most this share of a segment counts as short.
 _SHORT = 2 / 3
 #: the most frames of a segment that are kept to choose from: bounds the memory at high frame rates
 _CANDIDATES = 80
@@ -31,6 +31,7 @@ _encoders: dict[tuple[str, tuple[int, int], str, Resources], Encoder] = {}
 
 
 def _encoder(files: ModelFiles, inputs: Inputs, precision: str, resources: Resources) -> Encoder:
+    """Return the model's encoder, which is loaded on the first call."""
     key = (files.checksum, inputs.size, precision, resources)
     if key not in _encoders and precision == "int8":
         _encoders[key] = int8_encoder(files, inputs, resources.threads)
@@ -100,7 +101,8 @@ class Published(Extractor):
 
     def start(self, height: int, width: int) -> None:
         """Start a video."""
-        self.frame_size, self.stored_size = (height, width), (1, 1)
+        self.frame_size = (height, width)
+        self.stored_size = (1, 1)
         length = max(1, round(SEGMENT_SECONDS / frame_seconds(self.fps)))
         self._step = -(-length // _CANDIDATES)
         self._length = length - length % self._step
@@ -110,12 +112,14 @@ class Published(Extractor):
         self._vectors_TD = np.zeros(0)
 
     def process(self, batch: Sequence[np.ndarray]) -> list[np.ndarray]:
-        """The vectors of the segments that can no longer be joined by a tail."""
-        waiting, vectors = list(self._waiting), []
+        """Buffer frames, and return the vectors of each segment that a short tail can no longer extend."""
+        waiting = list(self._waiting)
+        vectors = []
         for frame in batch:
-            waiting.append(
-                waiting[-1] if len(waiting) % self._step else self._once(self._squeezed, [frame])[0]
-            )
+            if len(waiting) % self._step:  # not a candidate, so the frame before stands in for it
+                waiting.append(waiting[-1])
+            else:
+                waiting += self._once(self._squeezed, [frame])
             if len(waiting) >= 1.5 * self._length:
                 vectors += self._embedded(waiting[: self._length], self.frames)
                 waiting = waiting[self._length :]
@@ -123,7 +127,7 @@ class Published(Extractor):
         return vectors
 
     def finish(self) -> list[np.ndarray]:
-        """The vectors of the last segment."""
+        """Return the vectors of the last segment."""
         if not self._waiting:
             return []
         is_short = not self._seen and len(self._waiting) <= _SHORT * self._length
@@ -131,22 +135,25 @@ class Published(Extractor):
         return self._embedded(self._waiting, -(-self.frames // 2) if halved else self.frames)
 
     def _squeezed(self, frames: Sequence[np.ndarray]) -> list[np.ndarray]:
+        """Resize frames to the model's input size, without keeping their aspect ratio."""
         height, width = self.inputs.size
         shrinks = frames[0].shape[0] > height or frames[0].shape[1] > width
         method = cv2.INTER_AREA if shrinks else cv2.INTER_LINEAR
         return [cv2.resize(frame, (width, height), interpolation=method) for frame in frames]
 
     def _vectors(self, frames: list[np.ndarray]) -> np.ndarray:
-        """Of one input of the model; it does not run again for the very frames that it saw last."""
+        """Encode one input of the model; the last result is reused if the frames are the same objects."""
         if list(map(id, frames)) != list(map(id, self._seen)):
-            self._vectors_TD, self._seen = self._encode(self._pixels(frames)), frames
+            self._vectors_TD = self._encode(self._pixels(frames))
+            self._seen = frames
         return self._vectors_TD
 
     def _embedded(self, segment: Sequence[np.ndarray], frames: int) -> list[np.ndarray]:
-        together = self.inputs.frames > 1
-        count = frames if together else min(frames, len(segment))
+        """Encode ``frames`` evenly spaced frames of a segment, and give every frame the nearest vector."""
+        is_video_model = self.inputs.frames > 1
+        count = frames if is_video_model else min(frames, len(segment))
         seen_T = ((np.arange(count) + 0.5) * len(segment) / count).astype(int)
-        groups = seen_T[None] if together else seen_T[:, None]
+        groups = seen_T[None] if is_video_model else seen_T[:, None]
         vectors_TD = np.concatenate([self._vectors([segment[index] for index in group]) for group in groups])
         nearest_F = np.abs(np.arange(len(segment))[:, None] - seen_T).argmin(1)
         return [vectors_TD[index] for index in nearest_F]

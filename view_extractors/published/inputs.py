@@ -1,4 +1,4 @@
-"""What a pretrained model expects as input, read from its configuration without importing transformers."""
+"""Reads a pretrained model's input format from its configuration, without importing transformers."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -11,7 +11,7 @@ from cocon.files.hub import ModelFiles
 from cocon.registry.views import PHOTOGRAPH, VIEWS
 
 Pixels = Callable[[Sequence[np.ndarray]], np.ndarray]
-"""From ``uint8`` RGB frames (H, W, 3) to the input of a model, ``float32`` (T, 3, H, W)."""
+"""A function that maps ``uint8`` RGB frames (H, W, 3) to a model's input, ``float32`` (T, 3, H, W)."""
 
 
 @dataclass(frozen=True)
@@ -20,9 +20,9 @@ class Inputs:
 
     Attributes:
         size: height and width of its images, px.
-        mean: per channel, of values in [0, 1].
-        std: the same.
-        frames: how many it takes together; 1 for an image encoder.
+        mean: the mean of each channel, for values in [0, 1].
+        std: the standard deviation of each channel, for values in [0, 1].
+        frames: the number of frames that it takes together; 1 for an image encoder.
     """
 
     size: tuple[int, int]
@@ -32,7 +32,7 @@ class Inputs:
 
     @classmethod
     def of(cls, files: ModelFiles, *, own_processor: bool = True) -> Self:
-        """Read it; without ``own_processor``, ``processor_config.json`` is ignored.
+        """Read a model's input format; without ``own_processor``, ``processor_config.json`` is ignored.
 
         Raises:
             AssetError: the model does not say how large its images are.
@@ -53,12 +53,13 @@ class Inputs:
         mean = processor.get("image_mean", VIEWS[PHOTOGRAPH].mean)
         std = processor.get("image_std", VIEWS[PHOTOGRAPH].std)
         if not processor.get("do_normalize", True):
-            mean, std = [0.0], [1.0]
+            mean = [0.0]
+            std = [1.0]
         frames = vision.get("num_frames", 8) if config.get("model_type") == "xclip" else 1
         return cls((size[0], size[1]), mean, std, frames)
 
     def normalised(self, frames: Sequence[np.ndarray]) -> np.ndarray:
-        """``float32`` (T, 3, H, W) from ``uint8`` RGB frames of :attr:`size`."""
+        """Normalise ``uint8`` RGB frames of :attr:`size` to ``float32`` (T, 3, H, W)."""
         mean, std = (np.array(values, np.float32).reshape(-1, 1, 1) for values in (self.mean, self.std))
         frames_TCHW = np.stack(frames).transpose(0, 3, 1, 2).astype(np.float32, order="C")
         return (frames_TCHW - 255 * mean) / (255 * std)

@@ -29,7 +29,13 @@ _CHECKSUM_BYTES = 8
 
 
 def int8_encoder(files: ModelFiles, inputs: Inputs, threads: int) -> Callable[[np.ndarray], np.ndarray]:
-    """A function from one image or one clip, normalised (T, 3, H, W), to their vectors (T, D)."""
+    """Return a function that maps one normalised image or clip (T, 3, H, W) to vectors (T, D).
+
+    Args:
+        files: the model's downloaded files.
+        inputs: the model's input format.
+        threads: the number of CPU threads.
+    """
     import onnxruntime
 
     onnxruntime.disable_telemetry_events()  # for a program that imported it before cocon
@@ -43,7 +49,7 @@ def int8_encoder(files: ModelFiles, inputs: Inputs, threads: int) -> Callable[[n
 
 
 def converted(files: ModelFiles, inputs: Inputs) -> bytes:
-    """The int8 network in ONNX format, from the cache; a missing or damaged one is converted first."""
+    """Return the int8 network in ONNX format from the cache; a missing or damaged one is converted first."""
     # The checksum leaves out processor_config.json, which can state the size.
     size = "-{}x{}".format(*inputs.size) if "processor_config.json" in files.files else ""
     path = cache_folder() / "published" / f"{files.checksum}{size}.int8-{_CONVERSION}"
@@ -62,20 +68,24 @@ def converted(files: ModelFiles, inputs: Inputs) -> bytes:
 
 
 def _read(path: Path) -> bytes:
+    """Return a cached network, or no bytes if it is missing or fails its checksum."""
     if not path.exists():
         return b""
     with path.open("rb", buffering=0) as file:
-        checksum, network = file.read(_CHECKSUM_BYTES), file.readall()
+        checksum = file.read(_CHECKSUM_BYTES)
+        network = file.readall()
     return network if xxh64_digest(network) == checksum else b""
 
 
 def _exported(files: ModelFiles, inputs: Inputs) -> Any:
+    """Export the model's frame encoder to ONNX, in float32."""
     import onnx
     import torch
 
     from view_extractors.published.networks import FrameEncoder
 
-    encoder, file = FrameEncoder(files).eval(), io.BytesIO()
+    encoder = FrameEncoder(files).eval()
+    file = io.BytesIO()
     example = (torch.zeros(inputs.frames, 3, *inputs.size),)
     options: dict[str, Any] = {"input_names": ["frames"]}
     if inputs.frames > 1:
@@ -100,15 +110,18 @@ def quantise(model: Any) -> None:
     """
     from onnx import helper, numpy_helper
 
-    graph, node = model.graph, helper.make_node
+    graph = model.graph
+    node = helper.make_node
     constants = {tensor.name: tensor for tensor in graph.initializer}
     added = {"int8/axis": np.array([-1]), "int8/tiny": np.array(1e-12, np.float32)}
-    nodes, scaled = [], set()
-    for old in graph.node:
-        if old.op_type != "MatMul" or len(getattr(constants.get(old.input[1]), "dims", ())) != 2:
-            nodes.append(old)
+    nodes = []
+    scaled = set()
+    for old_node in graph.node:
+        if old_node.op_type != "MatMul" or len(getattr(constants.get(old_node.input[1]), "dims", ())) != 2:
+            nodes.append(old_node)
             continue
-        (x, w), y = old.input, old.output[0]
+        x, w = old_node.input
+        y = old_node.output[0]
         weight_IO = numpy_helper.to_array(constants[w])
         scale_O = np.maximum(np.abs(weight_IO).max(0), 1e-12) / _LARGEST_WEIGHT
         added |= {f"{w}/int8": np.rint(weight_IO / scale_O).astype(np.int8), f"{w}/scale": scale_O}
@@ -127,7 +140,7 @@ def quantise(model: Any) -> None:
             node("Mul", [f"{y}/unit_product", f"{x}/magnitude"], [y]),
         ]
     tensors = [*graph.initializer, *(numpy_helper.from_array(array, name) for name, array in added.items())]
-    used = {name for each in nodes for name in each.input}
+    used = {name for new_node in nodes for name in new_node.input}
     kept = [tensor for tensor in tensors if tensor.name in used]
     graph.CopyFrom(helper.make_graph(nodes, graph.name, graph.input, graph.output, kept))
     model.opset_import.append(helper.make_opsetid("com.microsoft", 1))

@@ -27,8 +27,9 @@ _OPTIONAL = ("sentencepiece", "protobuf", "torchvision", "pillow", "timm")
 
 @contextlib.contextmanager
 def _offline() -> Iterator[None]:
-    """``local_files_only`` covers a model's own files, but not the backbones and kernels that it names."""
-    before, huggingface_hub.constants.HF_HUB_OFFLINE = huggingface_hub.constants.HF_HUB_OFFLINE, True
+    """Block the hub, since ``local_files_only`` misses the backbones and kernels that a model names."""
+    before = huggingface_hub.constants.HF_HUB_OFFLINE
+    huggingface_hub.constants.HF_HUB_OFFLINE = True
     try:
         yield
     finally:
@@ -36,6 +37,7 @@ def _offline() -> Iterator[None]:
 
 
 def _load(loader: Any, files: ModelFiles, **options: Any) -> Any:
+    """Call ``loader.from_pretrained`` on local files, and turn its failures into an AssetError."""
     transformers.logging.set_verbosity_error()
     transformers.logging.disable_progress_bar()
     check_config(files.source, files.document("config.json"))
@@ -63,7 +65,7 @@ def _load(loader: Any, files: ModelFiles, **options: Any) -> Any:
 
 
 def load_model(files: ModelFiles) -> Any:
-    """The whole model, for inference; raises AssetError."""
+    """Load the whole model for inference; raises AssetError."""
     model, loading = _load(
         transformers.AutoModel, files, use_safetensors=True, dtype=torch.float32, output_loading_info=True
     )
@@ -76,7 +78,7 @@ def load_model(files: ModelFiles) -> Any:
 
 
 class FrameEncoder(torch.nn.Module):
-    """From normalised frames (T, 3, H, W) to a vector each, (T, D).
+    """Maps normalised frames (T, 3, H, W) to one vector each, (T, D).
 
     The vector is the projected class token for models with a text encoder, the class token and the mean of
     the patches for other vision transformers, and the mean over all positions for the rest.
@@ -121,14 +123,14 @@ class FrameEncoder(torch.nn.Module):
 
 
 def float32_encoder(files: ModelFiles, resources: Resources) -> Callable[[np.ndarray], np.ndarray]:
-    """:class:`FrameEncoder` on the CPU or a GPU, as a function of arrays."""
+    """Return a :class:`FrameEncoder` on the CPU or a GPU, wrapped to take and return arrays."""
     device = torch_device(resources, "published")
     encoder = FrameEncoder(files).to(device)
     return lambda frames_TCHW: encoder(torch.from_numpy(frames_TCHW).to(device)).cpu().numpy()
 
 
 def processor_of(files: ModelFiles, inputs: Inputs) -> Pixels:
-    """The model's own image processor, for frames that have the size of its input already.
+    """Return the model's own image processor, for frames that have the size of its input already.
 
     A model that comes without one gets ImageNet's normalisation, with a warning.
 
@@ -164,7 +166,7 @@ def processor_of(files: ModelFiles, inputs: Inputs) -> Pixels:
 
 
 def _only_normalises(settings: Mapping[str, Any]) -> bool:
-    """Whether the settings of a processor state a mean and a std, and nothing else that changes values."""
+    """Return whether a processor changes pixel values only by a stated mean and standard deviation."""
     further = any(value for key, value in settings.items() if re.search("flip|offset|include_top", key))
     to_unit = settings.get("do_rescale", True) and math.isclose(
         settings.get("rescale_factor", 1 / 255), 1 / 255
@@ -173,16 +175,21 @@ def _only_normalises(settings: Mapping[str, Any]) -> bool:
 
 
 def embed_texts(files: ModelFiles, texts: Sequence[str]) -> tuple[np.ndarray, list[str]]:
-    """The vectors of texts in the space of the frames' vectors, (N, D), and of each the end that is too long
-    for the model and was not read."""
-    model, tokenizer = load_model(files), _load(transformers.AutoTokenizer, files)
+    """Embed texts in the space of the frames' vectors.
+
+    Returns the vectors (N, D) and, for each text, the end that was too long for the model to read.
+    """
+    model = load_model(files)
+    tokenizer = _load(transformers.AutoTokenizer, files)
     length = model.config.text_config.max_position_embeddings
     # SigLIP was trained on lower case, and with padding: it reads the last position. CLIP's causal attention
     # never sees padding.
     siglip = model.config.model_type.startswith("siglip")
     options = {"padding": "max_length" if siglip else False, "truncation": True, "max_length": length}
-    tokenizer.truncation_side, room = "right", length - tokenizer.num_special_tokens_to_add()
-    vectors, unread = [], []
+    tokenizer.truncation_side = "right"
+    room = length - tokenizer.num_special_tokens_to_add()
+    vectors = []
+    unread = []
     for text in (text.lower() if siglip else text for text in texts):
         ids = tokenizer(text, return_tensors="pt", **options)["input_ids"]
         vectors.append(model.get_text_features(input_ids=ids).pooler_output)

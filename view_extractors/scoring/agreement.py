@@ -76,9 +76,9 @@ def pose_agreement(reference: Reference, poses_PJ3: np.ndarray) -> float:
     for expected_J3 in reference.poses_PJ3:
         is_confident_J = expected_J3[:, 2] >= _MIN_CONFIDENCE
         expected_K2 = expected_J3[is_confident_J, :2] * [width, height]
-        found_PK2 = poses_PJ3[:, is_confident_J, :2] * [width, height]
+        detected_PK2 = poses_PJ3[:, is_confident_J, :2] * [width, height]
         person_size = np.ptp(expected_K2, axis=0).max()
-        is_near_PK = np.linalg.norm(found_PK2 - expected_K2, axis=2) <= _TOLERANCE * person_size
+        is_near_PK = np.linalg.norm(detected_PK2 - expected_K2, axis=2) <= _TOLERANCE * person_size
         best = is_near_PK.mean(axis=1).max(initial=best)
     return float(best)
 

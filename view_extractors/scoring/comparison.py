@@ -34,7 +34,7 @@ class Known(NamedTuple):
 
 @dataclass(frozen=True)
 class Comparison:
-    """One backend.
+    """The scores and the cost of one backend.
 
     Attributes:
         view: the view it makes.
@@ -54,7 +54,7 @@ class Comparison:
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``view-extractors compare``."""
+    """Declare the arguments of ``view-extractors compare``."""
     parser.add_argument("--manifest", type=Path, required=True, help="CSV table with the columns id and path")
     parser.add_argument("--truth", type=Path, required=True, help="folder with one .npz file per video")
     parser.add_argument(
@@ -80,9 +80,10 @@ def run(options: argparse.Namespace) -> None:
     if options.videos < 1:
         raise CoConError("--videos must be at least 1")
     listed = {key: row.path for key, row in from_manifest(options.manifest).items()}
-    known, pairs = _some(options.videos, listed, options.truth, options.manifest), None
+    known = _choose_videos(options.videos, listed, options.truth, options.manifest)
+    pairs = None
     if folder := options.two_persons:
-        pairs = _some(options.videos, from_names([folder / "videos"]), folder / "truth", folder)
+        pairs = _choose_videos(options.videos, from_names([folder / "videos"]), folder / "truth", folder)
     rows = [
         _compare(entry, known, pairs, options) for view in options.views for entry in BACKENDS[view].values()
     ]
@@ -92,8 +93,8 @@ def run(options: argparse.Namespace) -> None:
         write_json(options.output, document | ({"two_persons": list(pairs.videos)} if pairs else {}))
 
 
-def _some(count: int, videos: Mapping[str, Path], truth: Path, source: Path) -> Known:
-    """So many of the videos whose truth is in a folder, evenly spread."""
+def _choose_videos(count: int, videos: Mapping[str, Path], truth: Path, source: Path) -> Known:
+    """Return up to ``count`` evenly spaced videos among those that have a file in the folder ``truth``."""
     known = [(key, path) for key, path in videos.items() if (truth / f"{key}.npz").is_file()]
     if not known:
         raise CoConError(f"no video of {source} has ground truth in {truth}")
@@ -103,11 +104,14 @@ def _some(count: int, videos: Mapping[str, Path], truth: Path, source: Path) -> 
 
 def _compare(entry: Backend, known: Known, pairs: Known | None, options: argparse.Namespace) -> Comparison:
     """Extract the videos with a backend and score the result; ``pairs`` have several persons in a frame."""
-    view, backend, resources = entry.view, entry.name, Resources(device=options.device)
+    view = entry.view
+    backend = entry.name
+    resources = Resources(device=options.device)
     if advice := to_install(entry):
         return Comparison(view, backend, absent=f"not installed: {advice}")
 
     def scored(videos: Mapping[str, Path], truth: Path) -> tuple[float, dict[str, Figures]]:
+        """Return the CPU milliseconds per frame, and the figures by view."""
         with tempfile.TemporaryDirectory() as folder:
             output = Output(extractor_of(view, f"{{backend: {backend}}}"), Path(folder) / view / "00000.h5")
             began = time.process_time()
@@ -117,7 +121,7 @@ def _compare(entry: Backend, known: Known, pairs: Known | None, options: argpars
     try:
         scored(dict(list(known.videos.items())[:1]), known.truth)  # the first use loads or compiles
         ms_per_frame, figures = scored(*known)
-        of_pairs = scored(*pairs)[1] if pairs and view in MEASURES_OF_SEVERAL else {}
+        pair_figures = scored(*pairs)[1] if pairs and view in MEASURES_OF_SEVERAL else {}
     except AssetError as error:
         return Comparison(view, backend, absent=error.message)
     if view not in figures:
@@ -125,28 +129,31 @@ def _compare(entry: Backend, known: Known, pairs: Known | None, options: argpars
             f"the ground truth in {known.truth} has several persons in a frame",
             "pass its folder as --two-persons, and the demo's truth to --truth",
         )
-    if pairs and of_pairs and of_several(view) not in of_pairs:
+    if pairs and pair_figures and of_several(view) not in pair_figures:
         raise CoConError(
             f"the ground truth in {pairs.truth} has one person in a frame",
             "create others with `cocon render --persons 2`",
         )
-    return Comparison(view, backend, ms_per_frame, figures[view], several=of_pairs.get(of_several(view), {}))
+    return Comparison(
+        view, backend, ms_per_frame, figures[view], several=pair_figures.get(of_several(view), {})
+    )
 
 
 def _table(rows: Iterable[Comparison]) -> str:
-    """One line per backend; then one more of each that was compared on videos with several persons."""
-    lines, of_pairs = [], []
+    """Format a line per backend, and a second table for the videos with several persons."""
+    lines = []
+    pair_lines = []
     for row in rows:
-        text = row.absent or f"{row.ms_per_frame:8.1f} CPU ms/frame  {_in_line(row.figures)}"
+        text = row.absent or f"{row.ms_per_frame:8.1f} CPU ms/frame  {_format_figures(row.figures)}"
         lines.append(f"{row.view:<5} {row.backend:<12} {text}")
         if row.several:
-            of_pairs.append(f"{row.view:<5} {row.backend:<12} {_in_line(row.several)}")
-    if of_pairs:
-        lines += ["", "several persons in a frame:", *of_pairs]
+            pair_lines.append(f"{row.view:<5} {row.backend:<12} {_format_figures(row.several)}")
+    if pair_lines:
+        lines += ["", "several persons in a frame:", *pair_lines]
     return "\n".join(lines)
 
 
-def _in_line(figures: Figures) -> str:
+def _format_figures(figures: Figures) -> str:
     return ", ".join(
         f"{name} {value:.3g}"
         for name, value in figures.items()

@@ -39,7 +39,7 @@ _NOT_BY_FRAME = ("size", "flow", "flow_index")
 _AGAIN = "render the videos again"
 _reading = partial(reading, what="file of the truth", error=CoConError, missing=_AGAIN, damaged=_AGAIN)
 _EXCHANGE = {"left": "right", "right": "left"}
-#: where the joint of the other side stands
+#: For each joint, the index of its counterpart on the other side of the body.
 OTHER_SIDE = [
     COCO_KEYPOINTS.index("_".join(_EXCHANGE.get(word, word) for word in name.split("_")))
     for name in COCO_KEYPOINTS
@@ -65,13 +65,15 @@ def score(shards: Path, truth: Path, shard_count: int | None = None) -> dict[str
             shard_set = ShardSet.of_folder(Path(shards) / view, shard_count)
             files = [(info, Path(truth) / f"{info.id}.npz") for info in shard_set.videos.values()]
             pairs = [(info, path) for info, path in files if info.usable and path.is_file()]
-            several = [pair for pair in pairs if view in MEASURES_OF_SEVERAL and _is_of_several(pair[1])]
+            several = [
+                pair for pair in pairs if view in MEASURES_OF_SEVERAL and _has_several_persons(pair[1])
+            ]
             alone = [pair for pair in pairs if pair not in several]
             if alone:
                 figures[view] = {"videos": float(len(alone)), **measure(shard_set, alone)}
             if several:
-                found = MEASURES_OF_SEVERAL[view](shard_set, several)
-                figures[of_several(view)] = {"videos": float(len(several)), **found}
+                measured = MEASURES_OF_SEVERAL[view](shard_set, several)
+                figures[of_several(view)] = {"videos": float(len(several)), **measured}
     if not figures:
         raise CoConError(
             f"no video of the folders {', '.join(MEASURES)} in {shards} has ground truth in {truth}",
@@ -81,12 +83,12 @@ def score(shards: Path, truth: Path, shard_count: int | None = None) -> dict[str
 
 
 def of_several(view: str) -> str:
-    """The key of the figures of videos with several persons."""
+    """Return the key of the figures of videos with several persons."""
     return f"{view}, several persons"
 
 
-def _is_of_several(path: Path) -> bool:
-    """Whether a file of the truth has an axis of persons.
+def _has_several_persons(path: Path) -> bool:
+    """Return whether a file of the truth has an axis of persons.
 
     Raises:
         CoConError: it is not a truth file.
@@ -96,13 +98,13 @@ def _is_of_several(path: Path) -> bool:
 
 
 def _load(path: Path, shards: ShardSet, info: VideoInfo, names: tuple[str, ...]) -> Truth:
-    """Some arrays of a truth, of the frames that are stored.
+    """Load arrays of a video's ground truth, reduced to the frames that are stored.
 
     Args:
-        path: the file.
-        shards: of a view.
-        info: of the same video in them.
-        names: of the arrays.
+        path: the file of the ground truth.
+        shards: the shards of one view.
+        info: the video's entry in these shards.
+        names: the names of the arrays.
 
     Raises:
         CoConError: it is not a truth file, or belongs to another rendering.
@@ -131,7 +133,8 @@ def _load(path: Path, shards: ShardSet, info: VideoInfo, names: tuple[str, ...])
 def _check(truth: Truth, frames: int, persons: tuple[int, ...]) -> None:
     """Raise a ValueError for an array of another kind of number or shape; ``persons`` is (P,), or empty."""
     height, width = map(int, truth.get("size", (0, 0)))
-    flow_index, bits = truth.get("flow_index", np.zeros(0)), (height, math.ceil(width / 8))
+    flow_index = truth.get("flow_index", np.zeros(0))
+    bits = (height, math.ceil(width / 8))
     expected = {
         "joints": ("f", (frames, *persons, JOINTS, 2)),
         "joints_visible": ("b", (frames, *persons, JOINTS)),
@@ -151,12 +154,12 @@ def _check(truth: Truth, frames: int, persons: tuple[int, ...]) -> None:
 
 
 def _true_masks(packed_HB: np.ndarray, truth: Truth, info: VideoInfo) -> np.ndarray:
-    """Masks at the stored size: where at least half of the area belongs to the person.
+    """Return the true masks at the stored size; a pixel is set if the person covers most of it.
 
     Args:
         packed_HB: ``mask_packed`` or ``persons_packed``, (..., H, W / 8).
-        truth: with ``size``.
-        info: has the stored size.
+        truth: the ground truth, whose ``size`` is read.
+        info: the video's entry, which has the stored size.
 
     Returns:
         Bool (..., h, w).
@@ -171,24 +174,26 @@ def _true_masks(packed_HB: np.ndarray, truth: Truth, info: VideoInfo) -> np.ndar
 
 
 def torso(joints_J2: np.ndarray) -> float:
-    """Size of the torso in the units of the joints."""
-    (left, right), (left_hip, right_hip) = joints_J2[_SHOULDERS], joints_J2[_HIPS]
+    """Return the size of the torso, in the units of the joints."""
+    left, right = joints_J2[_SHOULDERS]
+    left_hip, right_hip = joints_J2[_HIPS]
     lines = ((left + right - left_hip - right_hip) / 2, left - right_hip, right - left_hip)
     return float(max(np.linalg.norm(line) for line in lines))
 
 
 def score_pose(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
-    """Detection rate, and PCK@0.2 of the best scored person over the joints inside the frame.
+    """Return the detection rate, and the best person's PCK@0.2 over the joints inside the frame.
 
     A joint is correct within 0.2 of the torso's size, the largest of the two diagonals from shoulder to hip
     and the line between the middles of shoulders and hips. Frames without a person count in the detection
     rate only.
     """
-    detected, correct = [], []
+    detected = []
+    correct = []
     for info, path in pairs:
         truth = _load(path, shards, info, ("joints", "joints_visible"))
-        found = shards.keypoints(info.id)
-        for persons, joints, visible in zip(found, truth["joints"], truth["joints_visible"], strict=True):
+        poses = shards.keypoints(info.id)
+        for persons, joints, visible in zip(poses, truth["joints"], truth["joints_visible"], strict=True):
             detected.append(len(persons) > 0)
             if len(persons):
                 best = persons[persons[:, :, 2].mean(axis=1).argmax()]
@@ -197,17 +202,17 @@ def score_pose(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures
 
 
 def _near(found_J2: np.ndarray, joints_J2: np.ndarray) -> np.ndarray:
-    """Which keypoints are correct, bool (17,)."""
+    """Return which keypoints are correct, bool (17,)."""
     return np.asarray(np.linalg.norm(found_J2 - joints_J2, axis=1) < PCK_RADIUS * torso(joints_J2))
 
 
 def _in_pixels(keypoints: np.ndarray, info: VideoInfo) -> np.ndarray:
-    """X and y as in the truth: it has pixel centres at integers, the shard has pixel corners there."""
+    """Convert stored x and y to the px of the ground truth, which has pixel centres at integers."""
     return np.asarray(keypoints[..., :2] * np.array([info.source_width, info.source_height]) - 0.5)
 
 
 def score_mask(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
-    """Intersection over union at the stored size, both masks cut at 0.5, mean over frames with a person."""
+    """Return the mean IoU over frames with a person, at the stored size and with masks cut at 0.5."""
     ratios = []
     for info, path in pairs:
         truth = _load(path, shards, info, ("mask_packed", "size"))
@@ -216,13 +221,13 @@ def score_mask(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures
 
 
 def _overlaps(found_THW: np.ndarray, truth: Truth, info: VideoInfo) -> list[float]:
-    """Intersection over union of each frame that has a person."""
+    """Return the intersection over union of each frame that has a person."""
     masks = zip(_true_masks(truth["mask_packed"], truth, info), found_THW, strict=True)
-    return [(true & found).sum() / (true | found).sum() for true, found in masks if true.any()]
+    return [(true & predicted).sum() / (true | predicted).sum() for true, predicted in masks if true.any()]
 
 
 def score_flow(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
-    """Mean end-point error in px of the stored size, everywhere and on the person.
+    """Return the mean end-point error in px of the stored size, everywhere and on the person.
 
     ``still`` is the error of a flow that is zero everywhere, i.e. the mean true motion.
     """
@@ -231,13 +236,15 @@ def score_flow(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures
     for info, path in pairs:
         truth = _load(path, shards, info, ("flow_index", "flow", "mask_packed", "size"))
         person_THW = _true_masks(truth["mask_packed"], truth, info)[truth["flow_index"]]
-        found_FHW2 = bytes_to_flow(shards.read(info.id, truth["flow_index"]), bounds[info.id])
-        for found, raw, person in zip(found_FHW2, truth["flow"], person_THW, strict=True):
+        predicted_FHW2 = bytes_to_flow(shards.read(info.id, truth["flow_index"]), bounds[info.id])
+        for predicted, raw, person in zip(predicted_FHW2, truth["flow"], person_THW, strict=True):
             true = rescale_flow(raw.astype(np.float32) / 64, (info.height, info.width))
-            error, still = np.linalg.norm(found - true, axis=2), np.linalg.norm(true, axis=2)
+            error = np.linalg.norm(predicted - true, axis=2)
+            still = np.linalg.norm(true, axis=2)
             sums[:3] += error.size, error.sum(), still.sum()
             sums[3:] += person.sum(), error[person].sum(), still[person].sum()
-    everywhere, on_person = sums[:3] / max(sums[0], 1), sums[3:] / max(sums[3], 1)
+    everywhere = sums[:3] / max(sums[0], 1)
+    on_person = sums[3:] / max(sums[3], 1)
     return {
         "end-point error": float(everywhere[1]),
         "end-point error, still": float(everywhere[2]),
@@ -254,40 +261,49 @@ def _bound(shard: Shard) -> float:
 
 
 def score_poses_of_several(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
-    """How many persons are found, and PCK@0.2 of those.
+    """Return how many persons are found, and PCK@0.2 of those.
 
     In each frame, true and found persons are matched (see :func:`match`); a found person without a match is a
     false positive. PCK@0.2 is taken over all joints inside the picture, whether another person hides them or
     not; ``in sight`` leaves hidden ones out. ``lost persons as wrong`` counts the joints of persons who are
     not found, too, as wrong.
     """
-    false, found, smaller_found = [], [], []  # per frame; per person
-    correct, in_sight, smaller_correct, with_lost = [], [], [], []  # per joint
+    false_positives = []  # per frame
+    # These have one entry per true person and frame.
+    is_matched = []
+    smaller_found = []
+    # These have one entry per joint.
+    correct = []
+    in_sight = []
+    smaller_correct = []
+    with_lost = []
     for info, path in pairs:
         truth = _load(path, shards, info, ("joints", "joints_inside", "joints_visible"))
         smallest = _smallest(truth)
-        for t, found_FJ3 in enumerate(shards.keypoints(info.id)):
-            joints_PJ2, inside_PJ = truth["joints"][t], truth["joints_inside"][t]
-            found_FJ2 = _in_pixels(found_FJ3, info)
-            matches = match(joints_PJ2, inside_PJ, found_FJ2)
-            false.append(len(found_FJ2) - len(matches))
-            for person in _counting(truth, t):
-                found.append(person in matches)
+        for t, detected_FJ3 in enumerate(shards.keypoints(info.id)):
+            joints_PJ2 = truth["joints"][t]
+            inside_PJ = truth["joints_inside"][t]
+            detected_FJ2 = _in_pixels(detected_FJ3, info)
+            matches = match(joints_PJ2, inside_PJ, detected_FJ2)
+            false_positives.append(len(detected_FJ2) - len(matches))
+            for person in _visible_persons(truth, t):
+                is_matched.append(person in matches)
                 near_J = np.zeros(JOINTS, bool)
                 if person in matches:
-                    near_J = _near(found_FJ2[matches[person]], joints_PJ2[person])
+                    near_J = _near(detected_FJ2[matches[person]], joints_PJ2[person])
                     correct += list(near_J[inside_PJ[person]])
                     in_sight += list(near_J[truth["joints_visible"][t, person]])
                 with_lost += list(near_J[inside_PJ[person]])
                 if person == smallest:
                     smaller_found.append(person in matches)
-                    smaller_correct += list(near_J[inside_PJ[person]]) if person in matches else []
+                    if person in matches:
+                        smaller_correct += list(near_J[inside_PJ[person]])
     return {
-        "frames": float(len(false)),
-        "persons": float(len(found)),
-        "persons found": _mean(found),
+        "frames": float(len(false_positives)),
+        "persons": float(len(is_matched)),
+        "persons found": _mean(is_matched),
         "persons found, the smaller": _mean(smaller_found),
-        "false persons per frame": _mean(false),
+        "false persons per frame": _mean(false_positives),
         "PCK@0.2": _mean(correct),
         "PCK@0.2, in sight": _mean(in_sight),
         "PCK@0.2, the smaller": _mean(smaller_correct),
@@ -296,37 +312,38 @@ def score_poses_of_several(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]
 
 
 def match(joints_PJ2: np.ndarray, inside_PJ: np.ndarray, found_FJ2: np.ndarray) -> dict[int, int]:
-    """Which found person is which true person: the nearest two first, up to :data:`MATCH_RADIUS`.
+    """Match detected persons to true ones greedily, nearest first, up to :data:`MATCH_RADIUS`.
 
     Near is the mean distance of the keypoints over the joints inside the picture, in units of the true torso,
     with left and right exchanged if that is nearer.
 
     Args:
-        joints_PJ2: of the true persons.
+        joints_PJ2: the joints of the true persons.
         inside_PJ: joints inside the picture; a person without any has no match.
-        found_FJ2: of the found persons, in the same units.
+        found_FJ2: the keypoints of the detected persons, in the same units.
 
     Returns:
         Index of the found person by that of the true one.
     """
-    apart_PF = np.full((len(joints_PJ2), len(found_FJ2)), np.inf)
+    distance_PF = np.full((len(joints_PJ2), len(found_FJ2)), np.inf)
     for person, (joints_J2, inside_J) in enumerate(zip(joints_PJ2, inside_PJ, strict=True)):
         if inside_J.any() and len(found_FJ2):
-            ways = [
+            distances = [
                 np.linalg.norm(found_FJ2[:, order][:, inside_J] - joints_J2[inside_J], axis=2).mean(axis=1)
                 for order in (list(range(JOINTS)), OTHER_SIDE)
             ]
-            apart_PF[person] = np.min(ways, axis=0) / torso(joints_J2)
+            distance_PF[person] = np.min(distances, axis=0) / torso(joints_J2)
     matches: dict[int, int] = {}
-    while apart_PF.size and apart_PF.min() < MATCH_RADIUS:
-        person, found = divmod(int(apart_PF.argmin()), len(found_FJ2))
-        matches[person] = found
-        apart_PF[person], apart_PF[:, found] = np.inf, np.inf
+    while distance_PF.size and distance_PF.min() < MATCH_RADIUS:
+        person, detection = divmod(int(distance_PF.argmin()), len(found_FJ2))
+        matches[person] = detection
+        distance_PF[person] = np.inf
+        distance_PF[:, detection] = np.inf
     return matches
 
 
 def score_masks_of_several(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:
-    """How much of the persons is covered, at the stored size and with masks cut at 0.5.
+    """Return how much of the persons is covered, at the stored size and with masks cut at 0.5.
 
     ``IoU`` is that of the union of all persons, mean over frames with a person. ``persons covered`` is the
     part of what is in sight of a person that the found mask covers, mean over persons; a person is found if
@@ -334,36 +351,38 @@ def score_masks_of_several(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]
     """
     ratios: list[float] = []
     covered: list[float] = []
-    of_smaller: list[float] = []
+    smaller_covered: list[float] = []
     for info, path in pairs:
         names = ("mask_packed", "size", "persons_packed", "joints", "joints_visible")
         truth = _load(path, shards, info, names)
         persons_TPHW = _true_masks(truth["persons_packed"], truth, info)
-        found_THW = shards.read(info.id, np.arange(info.frames))[..., 0] > 127
+        predicted_THW = shards.read(info.id, np.arange(info.frames))[..., 0] > 127
         smallest = _smallest(truth)
-        ratios += _overlaps(found_THW, truth, info)
-        for t, found_HW in enumerate(found_THW):
-            for person in _counting(truth, t):
+        ratios += _overlaps(predicted_THW, truth, info)
+        for t, predicted_HW in enumerate(predicted_THW):
+            for person in _visible_persons(truth, t):
                 in_sight_HW = persons_TPHW[t, person]
                 if in_sight_HW.any():
-                    covered.append(float(found_HW[in_sight_HW].mean()))
-                    of_smaller += covered[-1:] if person == smallest else []
+                    covered.append(float(predicted_HW[in_sight_HW].mean()))
+                    if person == smallest:
+                        smaller_covered.append(covered[-1])
     return {
         "frames": float(len(ratios)),
         "persons": float(len(covered)),
         "IoU": _mean(ratios),
         "persons covered": _mean(covered),
-        "persons covered, the smaller": _mean(of_smaller),
+        "persons covered, the smaller": _mean(smaller_covered),
         "persons found": _mean([part >= COVERED for part in covered]),
     }
 
 
-def _counting(truth: Truth, t: int) -> list[int]:
-    """The persons that count in frame ``t``."""
+def _visible_persons(truth: Truth, t: int) -> list[int]:
+    """Return the persons of whom at least half of the joints are visible in frame ``t``."""
     return [person for person, seen_J in enumerate(truth["joints_visible"][t]) if 2 * seen_J.sum() >= JOINTS]
 
 
 def _smallest(truth: Truth) -> int:
+    """Return the index of the person with the smallest mean torso."""
     sizes_PT = [[torso(joints) for joints in joints_TJ2] for joints_TJ2 in truth["joints"].swapaxes(0, 1)]
     return int(np.mean(sizes_PT, axis=1).argmin())
 

@@ -13,18 +13,19 @@ from torch import Tensor
 
 from view_extractors.flow.tvl1.scheme import Scheme
 
-#: from (pictures (T, 1, H, W) of a level, flow, dual, scheme, number of the level) to flow and dual; flow is
-#: (T - 1, 2, H, W): u, v; the dual (T - 1, 4, H, W): of u and v in x, of u and v in y
+#: Solves one pyramid level. It takes the pictures (T, 1, H, W), flow, dual, scheme and the level's number,
+#: and returns the new flow and dual. The flow (T - 1, 2, H, W) holds u and v. The dual (T - 1, 4, H, W) holds
+#: the x components for u and v, then the y components.
 Refine = Callable[[Tensor, Tensor, Tensor, Scheme, int], tuple[Tensor, Tensor]]
 
 
 def flow_of_pairs(pictures_THW: Tensor, scheme: Scheme, refine: Refine) -> Tensor:
-    """The flow between neighbours, (T - 1, 2, H, W), px.
+    """Return the flow between consecutive pictures, (T - 1, 2, H, W) in px, from coarse to fine.
 
     Args:
-        pictures_THW: ``float32``.
+        pictures_THW: the grey pictures, as ``float32``.
         scheme: the parameters of the method.
-        refine: this module's, or that of :mod:`view_extractors.flow.tvl1.fused`.
+        refine: solves one level; :func:`refine`, or that of :mod:`view_extractors.flow.tvl1.fused`.
     """
     levels = [pictures_THW[:, None]]
     for size in scheme.sizes(*pictures_THW.shape[1:])[1:]:
@@ -52,18 +53,26 @@ def refine(
     """Warp and iterate; a pair whose flow has converged is left unchanged.
 
     The host waits for the device once per warp, to check whether any pair still changes.
+
+    Args:
+        level_T1HW: the pictures at this level of the pyramid.
+        flow: the initial flow, (T - 1, 2, H, W).
+        dual: the initial dual variables, (T - 1, 4, H, W).
+        scheme: the parameters of the method.
+        number: the level's number; 0 is the finest.
     """
-    first_B1HW, second_B3HW = level_T1HW[:-1], with_gradient(level_T1HW[1:])
-    moves_B111 = torch.ones_like(flow[:, :1, :1, :1], dtype=torch.bool)
+    first_B1HW = level_T1HW[:-1]
+    second_B3HW = with_gradient(level_T1HW[1:])
+    is_active_B111 = torch.ones_like(flow[:, :1, :1, :1], dtype=torch.bool)
     for _ in range(scheme.warps_at(number)):
-        new = median_filter(flow, scheme.median_filter)
-        data = linearise(first_B1HW, second_B3HW, new, scheme.lambda_ * scheme.theta)
-        new, new_dual = iterate(new, dual, data, scheme, scheme.iterations_at(number))
-        change_B111 = (new - flow).square().sum(1, keepdim=True).mean((2, 3), keepdim=True)
-        flow = torch.where(moves_B111, new, flow)
-        dual = torch.where(moves_B111, new_dual, dual)
-        moves_B111 = moves_B111 & (change_B111 >= scheme.epsilon**2)
-        if not moves_B111.any():
+        new_flow = median_filter(flow, scheme.median_filter)
+        data = linearise(first_B1HW, second_B3HW, new_flow, scheme.lambda_ * scheme.theta)
+        new_flow, new_dual = iterate(new_flow, dual, data, scheme, scheme.iterations_at(number))
+        change_B111 = (new_flow - flow).square().sum(1, keepdim=True).mean((2, 3), keepdim=True)
+        flow = torch.where(is_active_B111, new_flow, flow)
+        dual = torch.where(is_active_B111, new_dual, dual)
+        is_active_B111 = is_active_B111 & (change_B111 >= scheme.epsilon**2)
+        if not is_active_B111.any():
             break
     return flow, dual
 
@@ -73,7 +82,7 @@ def _scaled(planes_BCHW: Tensor, size: tuple[int, int]) -> Tensor:
 
 
 def with_gradient(pictures_B1HW: Tensor) -> Tensor:
-    """(B, 3, H, W): value and central differences in x and y, with replicated borders."""
+    """Return the pictures and their central differences in x and y, (B, 3, H, W); borders are replicated."""
     padded = F.pad(pictures_B1HW, (1, 1, 1, 1), mode="replicate")
     dx = (padded[..., 1:-1, 2:] - padded[..., 1:-1, :-2]) / 2
     dy = (padded[..., 2:, 1:-1] - padded[..., :-2, 1:-1]) / 2
@@ -81,7 +90,7 @@ def with_gradient(pictures_B1HW: Tensor) -> Tensor:
 
 
 def median_filter(planes_BCHW: Tensor, width: int) -> Tensor:
-    """Median of the width × width neighbourhood, with replicated borders.
+    """Return the median of each width × width neighbourhood, with replicated borders.
 
     Among half of the values plus one, the smallest and the largest cannot be the median. They are dropped and
     the next value is added, until all values have been used.
@@ -99,7 +108,7 @@ def median_filter(planes_BCHW: Tensor, width: int) -> Tensor:
 
 
 def _without_extremes(values: list[Tensor]) -> list[Tensor]:
-    """All but the smallest and the largest, in any order."""
+    """Drop the smallest and the largest value at each pixel; the others come in any order."""
     for i in range(1, len(values)):
         values[0], values[i] = torch.minimum(values[0], values[i]), torch.maximum(values[0], values[i])
     for i in range(1, len(values) - 1):
@@ -108,7 +117,7 @@ def _without_extremes(values: list[Tensor]) -> list[Tensor]:
 
 
 def sample(planes_BCHW: Tensor, flow_B2HW: Tensor) -> Tensor:
-    """The planes at (x + u, y + v), with replicated borders.
+    """Sample the planes bicubically at (x + u, y + v), with replicated borders.
 
     Unlike ``grid_sample``, whose coordinates are fractions of the width, this is exact at whole pixels.
     """
@@ -116,8 +125,10 @@ def sample(planes_BCHW: Tensor, flow_B2HW: Tensor) -> Tensor:
     flat = planes_BCHW.flatten(2)
     x_BHW = (flow_B2HW[:, 0] + torch.arange(width, device=flow_B2HW.device)).clamp(-2, width + 1)
     y_BHW = (flow_B2HW[:, 1] + torch.arange(height, device=flow_B2HW.device)[:, None]).clamp(-2, height + 1)
-    columns, rows = x_BHW.floor(), y_BHW.floor()
-    x_weights, y_weights = _cubic(x_BHW - columns), _cubic(y_BHW - rows)
+    columns = x_BHW.floor()
+    rows = y_BHW.floor()
+    x_weights = _cubic(x_BHW - columns)
+    y_weights = _cubic(y_BHW - rows)
     total = torch.zeros_like(planes_BCHW)
     for j, y_weight in enumerate(y_weights):
         row = (rows.long() + (j - 1)).clamp(0, height - 1) * width
@@ -129,7 +140,7 @@ def sample(planes_BCHW: Tensor, flow_B2HW: Tensor) -> Tensor:
 
 
 def _cubic(t: Tensor) -> tuple[Tensor, Tensor, Tensor, Tensor]:
-    """Keys' kernel with a = -3/4."""
+    """Return the four weights of cubic interpolation at the offset ``t`` (Keys' kernel, a = -3/4)."""
     s = 1 - t
     return (
         -0.75 * t * s * s,
@@ -142,7 +153,13 @@ def _cubic(t: Tensor) -> tuple[Tensor, Tensor, Tensor, Tensor]:
 def linearise(
     first_B1HW: Tensor, second_B3HW: Tensor, flow_B2HW: Tensor, weight: float
 ) -> tuple[Tensor, Tensor, Tensor]:
-    """The residual around the flow, as in :func:`view_extractors.flow.tvl1.loops.linearise`.
+    """Linearise the residual around the flow, as :func:`view_extractors.flow.tvl1.loops.linearise` does.
+
+    Args:
+        first_B1HW: the first picture of each pair.
+        second_B3HW: the second picture, with its gradient.
+        flow_B2HW: the current flow, in px.
+        weight: lambda · theta.
 
     Returns:
         rho (B, 1, H, W), the gradient's direction (B, 2, H, W) and the bound (B, 1, H, W).
@@ -159,15 +176,25 @@ def linearise(
 def iterate(
     flow: Tensor, dual: Tensor, data: tuple[Tensor, Tensor, Tensor], scheme: Scheme, iterations: int
 ) -> tuple[Tensor, Tensor]:
-    """Flow and dual after some iterations (Zach et al., eq. 13 to 15); the arguments are not modified.
+    """Return the flow and dual after some iterations (Zach et al., eq. 13 to 15), as new tensors.
 
     The dual is kept with a zero before its first and after its last difference, which makes the divergence
     a plain difference.
+
+    Args:
+        flow: the current flow, (B, 2, H, W).
+        dual: the current dual variables, (B, 4, H, W).
+        data: the result of :func:`linearise`.
+        scheme: the parameters of the method.
+        iterations: the number of iterations.
     """
     rho, normal, bound = data
-    padded_x, padded_y = F.pad(dual[:, :2], (1, 0)), F.pad(dual[:, 2:], (0, 0, 1, 0))
-    dual_x, dual_y = padded_x[..., 1:], padded_y[..., 1:, :]
-    dx, dy = torch.zeros_like(flow), torch.zeros_like(flow)
+    padded_x = F.pad(dual[:, :2], (1, 0))
+    padded_y = F.pad(dual[:, 2:], (0, 0, 1, 0))
+    dual_x = padded_x[..., 1:]
+    dual_y = padded_y[..., 1:, :]
+    dx = torch.zeros_like(flow)
+    dy = torch.zeros_like(flow)
     for _ in range(iterations):
         step = torch.clamp(-(rho + (normal * flow).sum(1, keepdim=True)), -bound, bound)
         divergence = padded_x.diff(dim=3) + padded_y.diff(dim=2)

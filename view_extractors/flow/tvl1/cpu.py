@@ -14,7 +14,7 @@ from view_extractors.flow.tvl1.scheme import Scheme
 
 
 class Level(NamedTuple):
-    """A picture at one level of its pyramid, ``float32``; and the same :func:`with_gradient`."""
+    """One level of a pyramid: the ``float32`` picture, and in ``pixels`` its :func:`with_gradient`."""
 
     picture_HW: np.ndarray
     pixels: np.ndarray
@@ -25,13 +25,14 @@ class Planes:
 
     Attributes:
         flow: u and v.
-        before: what they were before the last median filter.
-        dual: of u in x and y, of v in x and y.
+        before: the flow before the last median filter.
+        dual: the dual variables: x and y for u, then x and y for v.
         data: the linearised data term.
     """
 
     def __init__(self, height: int, width: int) -> None:
-        self.height, self.width = height, width
+        self.height = height
+        self.width = width
         self.flow = np.zeros((2, height + 1, width + 1), np.float32)
         self.before = np.zeros_like(self.flow)
         self.dual = np.zeros((4, height + 1, width + 1), np.float32)
@@ -39,16 +40,16 @@ class Planes:
 
     @property
     def flow_pixels(self) -> np.ndarray:
-        """u and v, (2, H, W)."""
+        """A view of u and v without the padding, (2, H, W)."""
         return self.flow[:, :-1, :-1]
 
     def start_from(self, coarser: Planes) -> None:
         """Scale up flow and dual of the coarser level."""
         factors = (self.width / coarser.width, self.height / coarser.height)
-        for mine, theirs, factor in zip(self.flow_pixels, coarser.flow_pixels, factors, strict=True):
-            mine[:] = self._scaled_up(theirs) * np.float32(factor)
-        for mine, theirs in zip(self.dual[:, 1:, :-1], coarser.dual[:, 1:, :-1], strict=True):
-            mine[:] = self._scaled_up(theirs)
+        for fine, coarse, factor in zip(self.flow_pixels, coarser.flow_pixels, factors, strict=True):
+            fine[:] = self._scaled_up(coarse) * np.float32(factor)
+        for fine, coarse in zip(self.dual[:, 1:, :-1], coarser.dual[:, 1:, :-1], strict=True):
+            fine[:] = self._scaled_up(coarse)
         # No difference leads across the border.
         self.dual[0::2, :, -2:] = 0
         self.dual[1::2, -1] = 0
@@ -56,7 +57,8 @@ class Planes:
     def refine(self, first: Level, second: Level, scheme: Scheme, number: int) -> None:
         """Filter, warp and iterate until the flow converges, at this level of the pyramid (0: the finest)."""
         size = (self.height, self.width)
-        theta, rate = np.float32(scheme.theta), np.float32(scheme.rate)
+        theta = np.float32(scheme.theta)
+        rate = np.float32(scheme.rate)
         for _ in range(scheme.warps_at(number)):
             self.flow, self.before = self.before, self.flow
             for old, new in zip(self.before, self.flow, strict=True):
@@ -73,7 +75,7 @@ class Planes:
 
 
 def pyramid(picture_HW: np.ndarray, scheme: Scheme) -> list[Level]:
-    """All levels of a ``uint8`` picture, the finest first."""
+    """Return all pyramid levels of a ``uint8`` picture, the finest first."""
     pictures: list[np.ndarray] = [picture_HW.astype(np.float32)]
     for height, width in scheme.sizes(*picture_HW.shape)[1:]:
         pictures.append(cv2.resize(pictures[-1], (width, height), interpolation=cv2.INTER_LINEAR))
@@ -81,7 +83,7 @@ def pyramid(picture_HW: np.ndarray, scheme: Scheme) -> list[Level]:
 
 
 def flows(pictures_THW: np.ndarray, scheme: Scheme) -> Iterator[np.ndarray]:
-    """The flow between neighbours, one after the other: ``float32`` (H, W, 2), px."""
+    """Yield the flow between consecutive pictures, as ``float32`` (H, W, 2) in px."""
     for first, second in pairwise(pyramid(picture_HW, scheme) for picture_HW in pictures_THW):
         coarser: Planes | None = None
         for number in reversed(range(len(first))):

@@ -47,22 +47,23 @@ class Tvl1(FlowExtractor):
             self._queue = FlowQueue(Tvl1OnGpu(self._scheme, torch_device(resources, "flow")))
 
     def process_instants(self, instants: Sequence[Instant]) -> list[Any]:
-        """The result of each pair; the threads of a CPU share them."""
+        """Return the flow of each frame's pair; on a CPU, the pairs are divided among the threads."""
         if self._queue or self.resources.threads == 1:
             return super().process_instants(instants)
         with ThreadPoolExecutor(self.resources.threads) as pool:
-            return self._of_instants(instants, pool.map)
+            return self._flow_of_instants(instants, pool.map)
 
     def between(self, pictures: list[np.ndarray], scale: float = 1.0) -> list[Any]:
-        """Flow from a CPU; from a GPU pending bytes, see the base class."""
+        """Return float flow on a CPU, and ``Pending`` quantised flow on a GPU."""
         if self._queue:
             return self._queue.submit(pictures, self.stored_size, self.settings.bound, scale)
         return super().between(pictures, scale)
 
     def flows(self, pictures: np.ndarray) -> np.ndarray:
-        """Motion between neighbours on a CPU, see the base class."""
-        pairs, threads = len(pictures) - 1, self.resources.threads
-        if 1 in (threads, pairs):
+        """Compute the flow between consecutive pictures on the CPU, see :meth:`FlowExtractor.flows`."""
+        pairs = len(pictures) - 1
+        threads = self.resources.threads
+        if threads == 1 or pairs == 1:
             return np.stack(list(cpu.flows(pictures, self._scheme)))
         ends = [pairs * part // threads for part in range(threads + 1)]
         parts = [pictures[begin : end + 1] for begin, end in pairwise(ends) if end > begin]

@@ -20,14 +20,15 @@ from numba.core import cgutils
 from numba.extending import intrinsic
 
 PAD = 4
-#: pixels per block, and iterations under way at once: what they touch stays in a cache of 1 to 2 MiB
-_BLOCK, _DEPTH = 8192, 5
+# The pixels per block, and the iterations in progress at once. Their data fit a cache of 1 to 2 MiB.
+_BLOCK = 8192
+_DEPTH = 5
 _float = np.float32
 _OPTIONS: Any = {"fastmath": True, "nogil": True, "error_model": "numpy"}
 
 
 def compiled(function: Callable[..., Any]) -> Any:
-    """The compiled function; its code is cached on disk if a folder is writable.
+    """Compile a function with Numba, and cache its code on disk if a folder is writable.
 
     Numba writes to ``__pycache__`` next to the source, else to the user's cache folder, else to
     ``NUMBA_CACHE_DIR``, under a temporary name first, so that several processes may do so at once. Without a
@@ -41,13 +42,14 @@ def compiled(function: Callable[..., Any]) -> Any:
 
 @intrinsic
 def _weighted(typing: Any, pixels: Any, index: Any, stride: Any, x_weights: Any, y_weights: Any) -> Any:
-    """Weighted sum of the n × n pixels from ``index`` on, all channels at once.
+    """Return the weighted sum of the n × n pixels from ``index`` on, for all channels at once.
 
     Numba does not vectorise over the 4 channels by itself; here a row of n pixels is one vector.
 
     Args:
         pixels: ``float32`` (4 · pixels,), 4 channels side by side.
-        index, stride: of the first pixel, and from row to row, in pixels.
+        index: the position of the first pixel.
+        stride: the number of pixels from one row to the next.
         x_weights, y_weights: tuples of n weights.
 
     Returns:
@@ -62,7 +64,7 @@ def _weighted(typing: Any, pixels: Any, index: Any, stride: Any, x_weights: Any,
         return builder.shuffle_vector(vector, ir.Constant(vector.type, ir.Undefined), mask)
 
     def spread(builder: Any, weights: list[Any]) -> Any:
-        """Each weight 4 · taps / len(weights) times."""
+        """Return a vector that repeats each weight 4 · taps / len(weights) times."""
         vector = ir.Constant(ir.VectorType(ir.FloatType(), taps), ir.Undefined)
         for number, weight in enumerate(weights):
             vector = builder.insert_element(vector, weight, ir.Constant(lane, number))
@@ -70,9 +72,11 @@ def _weighted(typing: Any, pixels: Any, index: Any, stride: Any, x_weights: Any,
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         data = context.make_array(signature.args[0])(context, builder, arguments[0]).data
-        start, fast = arguments[1], ("fast",)
+        start = arguments[1]
+        fast = ("fast",)
         # Types are passed wherever LLVM needs them: its pointers do not have any.
-        pixel, row_type = ir.FloatType(), ir.VectorType(ir.FloatType(), 4 * taps)
+        pixel = ir.FloatType()
+        row_type = ir.VectorType(ir.FloatType(), 4 * taps)
         total = None
         for weight in cgutils.unpack_tuple(builder, arguments[4]):
             offset = builder.shl(start, ir.Constant(start.type, 2))
@@ -86,7 +90,8 @@ def _weighted(typing: Any, pixels: Any, index: Any, stride: Any, x_weights: Any,
         length = 4 * taps
         while length > 4:
             length //= 2
-            low, high = list(range(length)), list(range(length, 2 * length))
+            low = list(range(length))
+            high = list(range(length, 2 * length))
             total = builder.fadd(shuffled(builder, total, low), shuffled(builder, total, high), flags=fast)
         channels = [builder.extract_element(total, ir.Constant(lane, c)) for c in range(3)]
         return context.make_tuple(builder, signature.return_type, channels)
@@ -96,8 +101,9 @@ def _weighted(typing: Any, pixels: Any, index: Any, stride: Any, x_weights: Any,
 
 @compiled
 def _cubic(t):
-    """Keys' kernel with a = -3/4, which OpenCV uses."""
-    s, one = _float(1) - t, _float(1)
+    """Return the four weights of cubic interpolation (Keys' kernel with a = -3/4, as in OpenCV)."""
+    s = _float(1) - t
+    one = _float(1)
     return (
         _float(-0.75) * t * s * s,
         (_float(1.25) * t - _float(2.25)) * t * t + one,
@@ -108,7 +114,7 @@ def _cubic(t):
 
 @compiled
 def with_gradient(picture_HW):
-    """The picture and its central differences in x and y, with replicated borders.
+    """Return the picture and its central differences in x and y, with replicated borders.
 
     Args:
         picture_HW: ``float32``.
@@ -120,10 +126,12 @@ def with_gradient(picture_HW):
     out = np.zeros((height + 2 * PAD, width + 2 * PAD, 4), np.float32)
     for row in range(height + 2 * PAD):
         y = min(max(row - PAD, 0), height - 1)
-        above, below = max(y - 1, 0), min(y + 1, height - 1)
+        above = max(y - 1, 0)
+        below = min(y + 1, height - 1)
         for column in range(width + 2 * PAD):
             x = min(max(column - PAD, 0), width - 1)
-            left, right = max(x - 1, 0), min(x + 1, width - 1)
+            left = max(x - 1, 0)
+            right = min(x + 1, width - 1)
             out[row, column, 0] = picture_HW[y, x]
             out[row, column, 1] = _float(0.5) * (picture_HW[y, right] - picture_HW[y, left])
             out[row, column, 2] = _float(0.5) * (picture_HW[below, x] - picture_HW[above, x])
@@ -132,14 +140,17 @@ def with_gradient(picture_HW):
 
 @compiled
 def _sample_row(pixels, y, u, v, height, width, out):
-    """Value and gradient at (x + u, y + v) for a row of pixels; ``out`` is (3, W)."""
+    """Write the value and gradient at (x + u, y + v) for one row of pixels into ``out``, (3, W)."""
     stride = np.uint64(width + 2 * PAD)
-    pad, two = _float(PAD), _float(2)
+    pad = _float(PAD)
+    two = _float(2)
     for x in range(width):
         to_x = min(max(_float(x) + u[x], -two), _float(width + 1)) + pad
         to_y = min(max(_float(y) + v[x], -two), _float(height + 1)) + pad
-        column, row = np.int32(to_x), np.int32(to_y)
-        s, t = to_x - _float(column), to_y - _float(row)
+        column = np.int32(to_x)
+        row = np.int32(to_y)
+        s = to_x - _float(column)
+        t = to_y - _float(row)
         index = np.uint64(row - 1) * stride + np.uint64(column - 1)
         out[0, x], out[1, x], out[2, x] = _weighted(pixels, index, stride, _cubic(s), _cubic(t))
 
@@ -165,24 +176,32 @@ def linearise(first, pixels, u, v, width, weight, rho, nx, ny, bound):
     tiny = _float(1e-6)
     for y in range(height):
         _sample_row(pixels, y, u[y], v[y], height, width, row)
-        first_y, u_y, v_y = first[y], u[y], v[y]
-        rho_y, nx_y, ny_y, bound_y = rho[y], nx[y], ny[y], bound[y]
+        first_y = first[y]
+        u_y = u[y]
+        v_y = v[y]
+        rho_y = rho[y]
+        nx_y = nx[y]
+        ny_y = ny[y]
+        bound_y = bound[y]
         for x in range(width):
-            gx, gy = row[1, x], row[2, x]
+            gx = row[1, x]
+            gy = row[2, x]
             square = gx * gx + gy * gy
             inverse = _float(1) / np.sqrt(max(square, tiny))
             bound_y[x] = weight * square * inverse
             gx *= inverse
             gy *= inverse
-            nx_y[x], ny_y[x] = gx, gy
+            nx_y[x] = gx
+            ny_y[x] = gy
             rho_y[x] = (row[0, x] - first_y[x]) * inverse - gx * u_y[x] - gy * v_y[x]
 
 
 @compiled
 def _primal(u, v, ux, ux_left, uy, uy_above, vx, vx_left, vy, vy_above, rho, nx, ny, bound, theta):
-    """Thresholding (eq. 15) and u = v + theta div p (eq. 13), for all pixels of ``rho``."""
+    """Update the flow in place, by thresholding (eq. 15) and u = v + theta div p (eq. 13)."""
     for i in range(rho.size):
-        u_i, v_i = u[i], v[i]
+        u_i = u[i]
+        v_i = v[i]
         step = min(max(-(rho[i] + nx[i] * u_i + ny[i] * v_i), -bound[i]), bound[i])
         u[i] = u_i + step * nx[i] + theta * (ux[i] - ux_left[i] + uy[i] - uy_above[i])
         v[i] = v_i + step * ny[i] + theta * (vx[i] - vx_left[i] + vy[i] - vy_above[i])
@@ -190,10 +209,11 @@ def _primal(u, v, ux, ux_left, uy, uy_above, vx, vx_left, vy, vy_above, rho, nx,
 
 @compiled
 def _dual(u, u_right, u_below, px, py, rate):
-    """p = (p + rate grad u) / (1 + rate |grad u|) (eq. 14), for all pixels of ``px``."""
+    """Update the dual in place: p = (p + rate grad u) / (1 + rate |grad u|) (eq. 14)."""
     one = _float(1)
     for i in range(px.size):
-        dx, dy = u_right[i] - u[i], u_below[i] - u[i]
+        dx = u_right[i] - u[i]
+        dy = u_below[i] - u[i]
         scale = one / (one + rate * np.sqrt(dx * dx + dy * dy))
         px[i] = (px[i] + rate * dx) * scale
         py[i] = (py[i] + rate * dy) * scale
@@ -201,11 +221,19 @@ def _dual(u, u_right, u_below, px, py, rate):
 
 @compiled
 def _primal_rows(flow, dual, data, begin, end, height, width, theta):
+    """Update the flow in the rows from ``begin`` to ``end``, and replicate it into the padding."""
     stride = width + 1
-    a, b = begin * stride, end * stride
-    c, d = a + stride, b + stride
-    u, v = flow[0], flow[1]
-    ux, uy, vx, vy = dual[0], dual[1], dual[2], dual[3]
+    # [a:b] are these rows of a flat plane, and [c:d] the same rows of the dual, which lies one row lower.
+    a = begin * stride
+    b = end * stride
+    c = a + stride
+    d = b + stride
+    u = flow[0]
+    v = flow[1]
+    ux = dual[0]
+    uy = dual[1]
+    vx = dual[2]
+    vy = dual[3]
     _primal(
         u[a:b], v[a:b],
         ux[c:d], ux[c - 1 : d - 1], uy[c:d], uy[a:b],
@@ -214,19 +242,26 @@ def _primal_rows(flow, dual, data, begin, end, height, width, theta):
     )  # fmt: skip
     for y in range(begin, end):
         k = y * stride + width
-        u[k], v[k] = u[k - 1], v[k - 1]
+        u[k] = u[k - 1]
+        v[k] = v[k - 1]
     if end == height:
         for k in range(b, b + stride):
-            u[k], v[k] = u[k - stride], v[k - stride]
+            u[k] = u[k - stride]
+            v[k] = v[k - stride]
 
 
 @compiled
 def _dual_rows(flow, dual, begin, end, width, rate):
+    """Update the dual in the rows from ``begin`` to ``end``, and reset its padding to zero."""
     stride = width + 1
-    a, b = begin * stride, end * stride
-    c, d = a + stride, b + stride
+    a = begin * stride
+    b = end * stride
+    c = a + stride
+    d = b + stride
     for k in range(2):
-        u, px, py = flow[k], dual[2 * k], dual[2 * k + 1]
+        u = flow[k]
+        px = dual[2 * k]
+        py = dual[2 * k + 1]
         _dual(u[a:b], u[a + 1 : b + 1], u[c:d], px[c:d], py[c:d], rate)
         for y in range(begin, end):
             px[(y + 2) * stride - 1] = 0
@@ -234,7 +269,7 @@ def _dual_rows(flow, dual, begin, end, width, rate):
 
 @compiled
 def iterate(flow, dual, data, height, width, theta, rate, iterations):
-    """Iterate in place.
+    """Run iterations of TV-L1, updating the flow and the dual in place.
 
     A block's iteration needs its own and the next row's flow, so each iteration follows the one before it
     one block behind, and its dual step one row behind.
@@ -244,9 +279,9 @@ def iterate(flow, dual, data, height, width, theta, rate, iterations):
         dual: ``float32`` (4, (H + 1) (W + 1)): dual of u in x, in y, and of v, a row lower than the flow.
         data: ``float32`` (4, H (W + 1)): what :func:`linearise` makes.
         height, width: H, W.
-        theta: tightness.
+        theta: the coupling of the flow and its auxiliary copy.
         rate: tau / theta.
-        iterations: how many.
+        iterations: the number of iterations.
     """
     rows = max(1, _BLOCK // (width + 1))
     blocks = (height + rows - 1) // rows
@@ -266,11 +301,12 @@ def iterate(flow, dual, data, height, width, theta, rate, iterations):
 
 @compiled
 def mean_square_change(flow, before, height, width):
-    """Mean square of the difference of two flows (2, H + 1, W + 1) over their H × W pixels, px²."""
+    """Return the mean squared difference (px²) of two flows (2, H + 1, W + 1), without their padding."""
     total = 0.0
     for k in range(2):
         for y in range(height):
-            now, then = flow[k, y, :width], before[k, y, :width]
+            now = flow[k, y, :width]
+            then = before[k, y, :width]
             row = _float(0)
             for x in range(width):
                 row += (now[x] - then[x]) * (now[x] - then[x])

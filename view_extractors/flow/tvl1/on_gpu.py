@@ -1,4 +1,4 @@
-"""TV-L1 on a GPU, from the pictures' bytes to the stored ones.
+"""TV-L1 on a GPU, from grey pictures to quantised flow.
 
 Pictures are uploaded as bytes, and two bytes per stored pixel are downloaded. Importing this imports torch.
 """
@@ -22,12 +22,12 @@ from view_extractors.networks.devices import at_once, host_bytes, stacked_on
 
 log = logging.getLogger(__name__)
 
-#: pixels of all pairs that are worked on at once, at most: enough to keep a large GPU busy
+#: The largest number of pixels in a batch of pairs, which is enough to keep a large GPU busy.
 _PIXELS = 1 << 25
 #: bytes of memory per pixel of a pair, with the planes of all levels
 _BYTES_PER_PIXEL = 250
-#: px by which rounding may move the flow of the pair that is tried first
-_APART = 0.01
+#: How far (px) the fused kernels may differ from plain torch in :func:`check`.
+_TOLERANCE = 0.01
 
 
 class Tvl1OnGpu:
@@ -40,43 +40,45 @@ class Tvl1OnGpu:
     """
 
     def __init__(self, scheme: Scheme, device: torch.device, refine: batched.Refine | None = None) -> None:
-        self._scheme, self._device = scheme, device
+        self._scheme = scheme
+        self._device = device
         self._refine = refine or best_refine(device)
         self._pixels = _PIXELS
 
     def at_once(self, height: int, width: int) -> int:
-        """How many pairs of such pictures to compute together."""
+        """Return how many pairs of such pictures to compute together."""
         pairs = max(1, self._pixels // (height * width))
         if self._device.type != "cuda":
             return pairs
         return min(pairs, at_once(self._device, _BYTES_PER_PIXEL * height * width))
 
     def flows(self, pictures: Sequence[np.ndarray]) -> np.ndarray:
-        """Motion between neighbours, ``float32`` (T - 1, H, W, 2), px; pictures are ``uint8`` (H, W)."""
+        """Return the flow (px) between ``uint8`` pictures (H, W), as ``float32`` (T - 1, H, W, 2)."""
         parts = [flow.permute(0, 2, 3, 1).contiguous() for flow in self._parts(pictures)]
         return np.concatenate([part.cpu().numpy() for part in parts])
 
     def stored(
         self, pictures: Sequence[np.ndarray], size: tuple[int, int], bound: float | np.ndarray
     ) -> np.ndarray:
-        """The same, scaled to ``size`` and as bytes, ``uint8`` (T - 1, h, w, 2).
+        """Return the flow scaled to ``size`` and quantised, as ``uint8`` (T - 1, h, w, 2).
 
         The bytes are those of :func:`~view_extractors.flow.base.rescale_flow` and
         :func:`~view_extractors.flow.base.flow_to_bytes`; ``bound`` is one for all pairs, or one for each.
         """
-        kept = host_bytes((len(pictures) - 1, *size, 2), self._device)
-        bounds, done = np.full(len(pictures) - 1, bound, np.float32), 0
+        output = host_bytes((len(pictures) - 1, *size, 2), self._device)
+        bounds = np.full(len(pictures) - 1, bound, np.float32)
+        done = 0
         for flow in self._parts(pictures):
             part = slice(done, done + len(flow))
-            kept[part].copy_(stored_bytes(flow, size, bounds[part]), non_blocking=True)
+            output[part].copy_(stored_bytes(flow, size, bounds[part]), non_blocking=True)
             done += len(flow)
         if self._device.type == "cuda":
             torch.cuda.current_stream(self._device).synchronize()
-        return kept.numpy()
+        return output.numpy()
 
     @torch.inference_mode()
     def _parts(self, pictures: Sequence[np.ndarray]) -> Iterator[Tensor]:
-        """Flow (n, 2, H, W) of as many pairs as fit, on the device."""
+        """Yield the flow (n, 2, H, W) on the device, for as many pairs at a time as fit."""
         height, width = pictures[0].shape
         pixels_THW = stacked_on(pictures, self._device)
         begin = 0
@@ -88,7 +90,7 @@ class Tvl1OnGpu:
                 begin += len(flow)
 
     def _flow(self, part_THW: Tensor) -> Tensor | None:
-        """The flow of a part; None if it did not fit: from then on parts are smaller."""
+        """Return the flow of some pictures; if memory runs out, halve later batches and return None."""
         try:
             return batched.flow_of_pairs(part_THW.float(), self._scheme, self._refine)
         except torch.OutOfMemoryError:
@@ -102,7 +104,7 @@ class Tvl1OnGpu:
 
 @dataclass(frozen=True)
 class Request:
-    """Neighbours of one video.
+    """Consecutive pictures of one video whose flow is to be computed.
 
     Attributes:
         pictures: ``uint8`` (H, W), at least two.
@@ -119,7 +121,7 @@ class Request:
     stored: Future[np.ndarray] = field(default_factory=Future)
 
     def fits(self, other: "Request") -> bool:
-        """Whether both can be in one batch."""
+        """Return whether this request can share a batch with another."""
         same = (self.size, self.bound) == (other.size, other.bound)
         return same and self.pictures[0].shape == other.pictures[0].shape
 
@@ -141,7 +143,7 @@ class FlowQueue:
     def submit(
         self, pictures: Sequence[np.ndarray], size: tuple[int, int], bound: float, scale: float = 1.0
     ) -> list[Pending]:
-        """The stored flow ``uint8`` (h, w, 2) of each pair of neighbours, pending; see :class:`Request`."""
+        """Queue a :class:`Request`, and return a pending ``uint8`` flow (h, w, 2) for each pair."""
         request = Request(pictures, size, bound, scale)
         self._waiting.append(request)
         self._thread.submit(self._work)
@@ -160,7 +162,8 @@ class FlowQueue:
                 room -= len(waiting[0].pictures)
                 batch.append(waiting.popleft())
             pictures, begins = joined(batch)
-            scales = np.repeat([each.scale for each in batch], np.diff([*begins, len(pictures) - 1]))
+            pair_counts = np.diff([*begins, len(pictures) - 1])
+            scales = np.repeat([request.scale for request in batch], pair_counts)
             stored = self._gpu.stored(pictures, first.size, first.bound / scales)
         except BaseException as error:
             for request in batch:
@@ -171,10 +174,10 @@ class FlowQueue:
 
 
 def joined(batch: Sequence[Request]) -> tuple[list[np.ndarray], list[int]]:
-    """The pictures of all requests in one sequence, and the index of each request's first picture.
+    """Concatenate the pictures of all requests; also return the index of each request's first one.
 
-    A request that goes on where the one before ends shares a picture with it. Between others is a pair of
-    pictures that belongs to nobody.
+    A request that continues the previous one shares a picture with it. At other boundaries, the flow of one
+    pair is computed and not used.
     """
     pictures: list[np.ndarray] = []
     begins = []
@@ -188,7 +191,7 @@ def joined(batch: Sequence[Request]) -> tuple[list[np.ndarray], list[int]]:
 
 @functools.cache
 def best_refine(device: torch.device) -> batched.Refine:
-    """The fused kernels if they run here with correct results; else single torch operations and a message.
+    """Return the fused kernels if they work on this device; otherwise warn, and return plain torch.
 
     Triton comes with torch where there is a GPU, but it needs a C compiler and a GPU that it supports.
     """
@@ -214,12 +217,14 @@ def check(refine: batched.Refine, device: torch.device) -> None:
         ArithmeticError: the flows differ.
     """
     scheme = Scheme(0.15, 0.3, 2, 0.8, warps=2, iterations=7, epsilon=0.0, median_filter=3)
-    y_H1, x_W = torch.arange(45.0, device=device)[:, None], torch.arange(70.0, device=device)
+    y_H1 = torch.arange(45.0, device=device)[:, None]
+    x_W = torch.arange(70.0, device=device)
     pair_2HW = torch.stack(
         [120 + 60 * torch.sin((x_W + shift) / 4) * torch.cos((y_H1 - shift) / 5) for shift in (0.0, 0.7)]
     )
     with torch.inference_mode():
-        found, expected = (batched.flow_of_pairs(pair_2HW, scheme, way) for way in (refine, batched.refine))
-    apart = float((found - expected).abs().max())
-    if not apart < _APART:  # also true for NaN
-        raise ArithmeticError(f"their flow is {apart:.3g} px away from the correct flow")
+        actual = batched.flow_of_pairs(pair_2HW, scheme, refine)
+        expected = batched.flow_of_pairs(pair_2HW, scheme, batched.refine)
+    difference = float((actual - expected).abs().max())
+    if not difference < _TOLERANCE:  # also true for NaN
+        raise ArithmeticError(f"their flow is {difference:.3g} px away from the correct flow")

@@ -4,9 +4,9 @@ from dataclasses import dataclass
 
 from cocon.config.schema import Tvl1PresetParameters
 
-#: time step of the dual; the method diverges above (see Chambolle 2004 for the proof of half of it)
+#: The time step of the dual. Larger ones diverge; Chambolle (2004) proves convergence for half of it.
 TAU = 0.25
-#: px; no level of the pyramid is smaller
+#: The smallest side of a pyramid level, in px.
 _LEAST_SIDE = 16
 
 
@@ -21,7 +21,7 @@ class Scheme:
         scale_step: size of a level relative to the finer one.
         warps: times that the second picture is warped at the finest level, at most.
         iterations: per warp, at the finest level.
-        epsilon: px; a level ends after a warp that changed the flow by less, root mean square.
+        epsilon: a level ends after a warp that changes the flow by less than this (root mean square, px).
         median_filter: width of the filter before each warp, px; 1: none.
     """
 
@@ -40,15 +40,15 @@ class Scheme:
         return TAU / self.theta
 
     def iterations_at(self, level: int) -> int:
-        """Iterations per warp; the smaller pictures of coarser levels have more, at little cost."""
+        """Return the iterations per warp; coarser levels get more, which costs little."""
         return round(self.iterations / self.scale_step**level)
 
     def warps_at(self, level: int) -> int:
-        """Warps, at most; only where the flow is still far off do coarser levels use all of them."""
+        """Return the largest number of warps; coarse levels use all only while the flow is far off."""
         return self.warps if level == 0 else 2 * self.warps
 
     def sizes(self, height: int, width: int) -> list[tuple[int, int]]:
-        """Sizes (h, w) of the pyramid's levels, the finest first."""
+        """Return the sizes (h, w) of the pyramid's levels, the finest first."""
         sizes = [(height, width)]
         for level in range(1, self.scales):
             factor = self.scale_step**level
@@ -70,6 +70,6 @@ _PRESETS = {
 
 
 def scheme_of(options: Tvl1PresetParameters) -> Scheme:
-    """The preset's parameters, overridden by the options."""
+    """Return the preset's parameters, overridden by the options."""
     given = options.model_dump(exclude={"preset"}, exclude_none=True)
     return Scheme(**{**_PRESETS[options.preset], **given})

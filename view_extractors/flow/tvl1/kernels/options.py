@@ -1,8 +1,8 @@
-"""How the kernels are compiled."""
+"""Options for compiling the Triton kernels."""
 
 from typing import Any
 
-#: compiled once for any numbers, and for planes anywhere in memory
+#: Makes Triton compile a kernel once, for all picture sizes and all alignments in memory.
 ANY: dict[str, Any] = {
     "do_not_specialize": ["height", "width", "rows", "parts"],
     "do_not_specialize_on_alignment": [
