@@ -213,7 +213,10 @@ class Plan:
         job = getattr(self.config.jobs, f"pretrain_{stage}")
         held_out = settings.validation_fraction
         videos = self.roles.pretrained
-        clips = self.length(preset)[0] * videos * (1 - held_out + held_out / 3)
+        section = getattr(settings, stage)
+        caches_gradients = section.contrasted_clips(job.processes) > section.batch_size * job.processes
+        training_cost = 4 / 3 if caches_gradients else 1  # caching needs a second forward pass
+        clips = self.length(preset)[0] * videos * ((1 - held_out) * training_cost + held_out / 3)
         gpus = self._gpu * job.nodes * job.gpus
         kept = int(running_settings(job, settings).get("keep_checkpoints", job.keep_checkpoints))
         weights = _FLOAT_BYTES * sum(self.rates.parameters[view] for view in views)

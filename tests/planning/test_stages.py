@@ -40,9 +40,9 @@ def test_what_jobs_cost() -> None:
     rgb, persons = found["extract rgb"], found["extract pose mask"]
     assert (rgb.count, rgb.seconds, rgb.bytes) == (5, pytest.approx(240), 12e6)
     assert (persons.count, persons.seconds, persons.bytes) == (5, pytest.approx(480), 24e6)
-    # 100 epochs of 720 training clips and 80 that are only looked at
-    assert found["stage1 flow"].seconds == pytest.approx(100 * (720 + 80 / 3))
-    assert found["stage2 cocon"].seconds == pytest.approx(3 * 60 * (720 + 80 / 3))
+    # 100 epochs of 720 training clips, each with a second forward pass, and 80 that are only looked at
+    assert found["stage1 flow"].seconds == pytest.approx(100 * (720 * 4 / 3 + 80 / 3))
+    assert found["stage2 cocon"].seconds == pytest.approx(3 * 60 * (720 * 4 / 3 + 80 / 3))
     assert found["features rgb"].seconds == pytest.approx(1000 * 0.25)
     assert found["finetune pose"].seconds == pytest.approx(100 * 700 + 200 * 0.25)
     assert found["linear mask"].seconds == pytest.approx(1e-6 * 700 * 2000)
@@ -75,7 +75,7 @@ def test_protocols_cost_what_their_settings_say() -> None:
 
 def test_counted_operations_stand_in_for_a_gpu_that_is_not_here() -> None:
     found = jobs(plan(config_with(), gpus=2, gpu_tflops=10))
-    assert found["stage1 flow"].seconds == pytest.approx(0.1 * 100 * (720 + 80 / 3))
+    assert found["stage1 flow"].seconds == pytest.approx(0.1 * 100 * (720 * 4 / 3 + 80 / 3))
     on_gpus = {each.row for each in found.values() if each.gpus}
     assert on_gpus == {"pretrain_stage1", "pretrain_stage2", "features", "finetune"}
     on_cpu = config_with(device="cpu")
@@ -84,7 +84,7 @@ def test_counted_operations_stand_in_for_a_gpu_that_is_not_here() -> None:
 
 def test_several_processes_share_the_clips_of_a_training() -> None:
     several = {"pretrain_stage2": {"nodes": 2, "gpus": 4, "threads": 8}}
-    settings = Config.model_validate({**config_with().model_dump(), "jobs": several})
+    settings = config_with(jobs=several)
     stage2 = jobs(plan(settings, gpus=8))["stage2 cocon"]
     assert (stage2.gpus, stage2.threads) == (8, 16)
     assert stage2.seconds == pytest.approx(3 * 60 * (720 + 80 / 3) / 8)
@@ -198,7 +198,7 @@ def test_before_the_lists_are_there_a_public_data_set_has_its_published_numbers(
 
 def test_steps_of_the_optimiser_are_whole_epochs_of_the_videos_there_are() -> None:
     """720 of 800 videos are trained on: 45 batches of 16, and 5 of 8 processes."""
-    steps = {"stage1": {"steps": 1000}, "stage2": {"steps": 500, "accumulate": 2}}
+    steps = {"stage1": {"steps": 1000, "batch_size": 16}, "stage2": {"steps": 500, "accumulate": 2}}
     evaluation = {
         "pretrainings": ["cocon", "cmc"],
         "protocols": ["linear", "finetune"],
@@ -216,8 +216,8 @@ def test_steps_of_the_optimiser_are_whole_epochs_of_the_videos_there_are() -> No
 
 
 def test_a_training_grows_with_the_videos() -> None:
-    recipe = {"pretraining": {"stage2": {"steps": 90, "min_epochs": 5}, "stage1": {"steps": 90}}}
+    recipe = {"pretraining": {"stage2": {"steps": 90, "min_epochs": 10}, "stage1": {"steps": 90}}}
     many = plan(config_with(recipe))
-    few = replace(many, roles=replace(ROLES, pretrained=40))
-    assert (few.length("cocon"), many.length("cocon")) == ((45, 2), (5, 45))
-    assert "cocon trains for 5 epochs of 45 steps" in tables(document_of(many, 8))
+    few = replace(many, roles=replace(ROLES, pretrained=160))
+    assert (few.length("cocon"), many.length("cocon")) == ((45, 2), (10, 11))
+    assert "cocon trains for 10 epochs of 11 steps" in tables(document_of(many, 8))

@@ -54,7 +54,7 @@ def test_a_changed_key_of_the_recipe_is_one_line(key: str, value: Any, paper: An
             "pretraining.stage2.global_batch_size: 16 (paper: 64)",
         ),
         ("jobs.pretrain_stage1.gpus", 8, "pretraining.stage1.global_batch_size: 128 (paper: 64)"),
-        (f"{RECIPE}.pretraining.stage2.steps", 9, "pretraining.stage2.epochs: 9 steps (paper: 60)"),
+        (f"{RECIPE}.evaluation.finetune.steps", 9, "evaluation.finetune.epochs: 9 steps (paper: 100)"),
         ("datasets.hmdb51.pretrain_on", "", "pretrain_on: hmdb51 (paper: ucf101)"),
         ("datasets.hmdb51.splits", ["1"], "splits: [1] (paper: [1, 2, 3])"),
         ("views", ["rgb", "flow"], "views: [flow, rgb] (paper: [flow, mask, pose, rgb])"),

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from cocon.config.schema import Recipe
-from cocon.files import write_json, write_text
+from cocon.files import read_json, write_json, write_text
 from cocon.registry.pretrainings import PRETRAININGS
 from cocon.report.inputs import Inputs
 from cocon.report.sections import accuracy
@@ -61,6 +61,15 @@ def test_published_figures_stand_beside_those_of_the_same_protocol(tmp_path: Pat
     page = shown(accuracy, Inputs(tmp_path, settings=ReportSettings(kind="hmdb51")))
     assert [row[:2] for row in page.rows(1)] == [["Linear probe", "CoCLR"]]
     assert page.texts(".note")[-1].endswith("Sources: Han et al. 2020, arXiv 2010.09709.")
+
+
+def test_differences_from_the_paper_stand_below_its_figures(tmp_path: Path) -> None:
+    summarised(tmp_path, [{}])
+    setting = {"kind": "hmdb51", "pretrained_on": "ucf101", "layers": [2, 2, 2, 2], "pixels": 128, "views": 4}
+    setting["differences"] = ["clip.stride: 2 (paper: 3)"]
+    write_json(tmp_path / "summary.json", read_json(tmp_path / "summary.json") | {"setting": setting})
+    page = shown(accuracy, Inputs(tmp_path, settings=ReportSettings(kind="hmdb51")))
+    assert page.texts(".differences")[0].endswith("paper (1) clip.stride: 2 (paper: 3)")
 
 
 @pytest.mark.parametrize(
