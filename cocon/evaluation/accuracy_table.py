@@ -26,8 +26,8 @@ from cocon.text.terminal import aligned as in_columns
 T = TypeVar("T")
 KeyT = TypeVar("KeyT")
 
-COLUMNS = 100  # of a terminal
-#: A view without a place of its own has that of its kind of features.
+COLUMNS = 100  # the width of a terminal
+#: The order of rows and columns. A view that is not listed takes the position of its kind of features.
 _ORDERS = {
     "protocol": list(PROTOCOLS),
     "pretraining": list(PRETRAININGS),
@@ -53,8 +53,9 @@ class Accuracy:
     """The mean of rows over splits and seeds; their intervals are combined as if these were independent.
 
     Attributes:
+        value: the mean top-1 accuracy, from 0 to 1.
         low, high: the ends of the 95 % interval.
-        sd: standard deviation over the splits, of a sample; None for one split.
+        sd: the sample standard deviation over the splits; None for one split.
         mean_class: mean accuracy per class; None if the classes are of one size.
         recall: R@k by k.
         weights: the views' shares of an ensemble.
@@ -62,9 +63,11 @@ class Accuracy:
     """
 
     def __init__(self, rows: Sequence[Result]) -> None:
-        self.rows, self.tradeoffs = rows, rows[0].tradeoffs
+        self.rows = rows
+        self.tradeoffs = rows[0].tradeoffs
         self.value = mean(row.top1 for row in rows)
-        below, above = (sum((row.ci95[end] - row.top1) ** 2 for row in rows) ** 0.5 for end in (0, 1))
+        below = sum((row.ci95[0] - row.top1) ** 2 for row in rows) ** 0.5
+        above = sum((row.ci95[1] - row.top1) ** 2 for row in rows) ** 0.5
         self.low = max(0.0, self.value - below / len(rows))
         self.high = min(1.0, self.value + above / len(rows))
         self.n = sum(row.n for row in rows)
@@ -82,33 +85,41 @@ class Accuracy:
 
 
 class AccuracyTable:
-    """The rows of one protocol.
+    """The results of one protocol, averaged into a cell for each view and pretraining.
 
     Attributes:
-        cells: by view, then by pretraining, both in order. Beside a pretraining with frozen views, the
-            ``ensemble`` of one without them stands under ``ensemble_trained``: it joins the same views.
-        groups: the views by a heading that says their origin; one empty heading if all are our encoders.
-        baseline: what ``chance`` is called.
+        cells: the accuracies by view and then by pretraining, both in display order.
+        groups: the views under headings that say their origin; one empty heading if all are our encoders.
+        unequal: whether the classes differ in size.
+        baseline: the title of the row that shows ``chance``.
     """
 
     def __init__(self, results: Sequence[Result]) -> None:
         self.protocol = results[0].task.protocol
-        frozen = {row.task.pretraining for row in results if _has_frozen_views(row.task.view)}
-        places = grouped(results, lambda row: (row.task.view, row.task.pretraining))
-        for name in {name for _, name in places} - frozen if frozen else ():
-            if (ENSEMBLE, name) in places:
-                places[ENSEMBLE_TRAINED, name] = places.pop((ENSEMBLE, name))
-        self.pretrainings = ordered("pretraining", (name for _, name in places))
+        with_frozen_views = {row.task.pretraining for row in results if _has_frozen_views(row.task.view)}
+        rows_by_cell = grouped(results, lambda row: (row.task.view, row.task.pretraining))
+        if with_frozen_views:
+            # The ensemble of a pretraining without frozen views equals the others' ``ensemble_trained``.
+            for name in {name for _, name in rows_by_cell} - with_frozen_views:
+                if (ENSEMBLE, name) in rows_by_cell:
+                    rows_by_cell[ENSEMBLE_TRAINED, name] = rows_by_cell.pop((ENSEMBLE, name))
+        self.pretrainings = ordered("pretraining", (name for _, name in rows_by_cell))
         self.cells = {
-            view: {name: Accuracy(places[view, name]) for name in self.pretrainings if (view, name) in places}
-            for view in ordered("view", (view for view, _ in places))
+            view: {
+                name: Accuracy(rows_by_cell[view, name])
+                for name in self.pretrainings
+                if (view, name) in rows_by_cell
+            }
+            for view in ordered("view", (view for view, _ in rows_by_cell))
         }
         is_untrained = self.pretrainings == [RANDOM]
         ours = "Untrained encoders" if is_untrained else "CoCon's encoders, pretrained here without labels"
         origins = _ORIGINS | dict.fromkeys(filter(is_ours, self.cells), ours)
         if any(row.tradeoffs for row in results):
             origins[ENSEMBLE] = "The views that the model takes"
-        self.groups = grouped(self.cells, lambda v: origins.get(v, "Pretrained models") if frozen else "")
+        self.groups = grouped(
+            self.cells, lambda view: origins.get(view, "Pretrained models") if with_frozen_views else ""
+        )
         self.chance = mean(row.chance for row in results)
         self.unequal = any(row.mean_class is not None for row in results)
         # With classes of one size the two are the same, and rows without mean_class know chance only.
@@ -118,7 +129,7 @@ class AccuracyTable:
         self.tested = [max(row.n for row in results if row.task.split == split) for split in self.splits]
 
     def weights(self, pretraining: str) -> dict[str, float]:
-        """The share of each single view in the ensemble of all; empty if it is unknown or only a baseline."""
+        """Return each view's weight in the full ensemble; nothing if unknown, or for the baseline."""
         ensemble = self.cells.get(ENSEMBLE, {}).get(pretraining)
         if not ensemble or not ensemble.weights or (pretraining == RANDOM and len(self.pretrainings) > 1):
             return {}
@@ -127,23 +138,21 @@ class AccuracyTable:
 
 
 def format_tables(results: Sequence[Result]) -> str:
-    """One aligned table per data set and protocol: a row per view, a column per pretraining, per cent."""
+    """Format a table per data set and protocol, with a row per view and a column per pretraining."""
     groups = grouped(sorted(results, key=position), lambda row: (row.task.dataset, row.task.protocol))
     return "\n\n".join(_format_table(dataset, AccuracyTable(rows)) for (dataset, _), rows in groups.items())
 
 
 def _format_table(dataset: str, table: AccuracyTable) -> str:
-    several = len(table.splits) > 1
-    splits = f"mean of splits {listed_splits(table.splits)}" if several else f"split {table.splits[0]}"
-    about = f"{splits}; {span(table.tested)} {what_is_tested(table.protocol)}" + (
-        "" if several else "; 95 % intervals"
-    )
+    """Format one table in per cent. If it is wider than a terminal, it continues in further blocks."""
+    tested = f"{span(table.tested)} {what_is_tested(table.protocol)}"
+    if len(table.splits) > 1:
+        about = f"mean of splits {listed_splits(table.splits)}; {tested}"
+    else:
+        about = f"split {table.splits[0]}; {tested}; 95 % intervals"
     lines = [f"{dataset}: {heading(table.protocol)}, % ({about})"]
-    names = [
-        "view",
-        *(f"  {view}" if "" not in table.groups else view for view in table.cells),
-        table.baseline,
-    ]
+    indent = "" if "" in table.groups else "  "
+    names = ["view", *(indent + view for view in table.cells), table.baseline]
     blocks = [[names]]
     for pretraining in table.pretrainings:
         columns = _columns(table, pretraining)
@@ -155,7 +164,9 @@ def _format_table(dataset: str, table: AccuracyTable) -> str:
         by_view = dict(zip(table.cells, rows, strict=True))
         lines += [head, rule]
         for origin, views in table.groups.items():
-            lines += [*([origin] if origin else []), *(by_view[view] for view in views)]
+            if origin:
+                lines.append(origin)
+            lines += [by_view[view] for view in views]
         lines.append(baseline)
     if min(table.coverage) < 100:
         lines.append(f"{span(table.coverage)} % of the listed test videos could be evaluated.")
@@ -163,47 +174,57 @@ def _format_table(dataset: str, table: AccuracyTable) -> str:
 
 
 def _columns(table: AccuracyTable, pretraining: str) -> list[list[str]]:
-    """Accuracy, mean per class and weight, where they apply; each from the heading to the baseline."""
+    """Return a pretraining's columns of text: accuracy and, where they apply, class mean and weight."""
     cells = [row.get(pretraining) for row in table.cells.values()]
-    behind = [_spread(cell) if cell else "" for cell in cells]
-    width = max(map(len, behind))
+    spreads = [_spread(cell) if cell else "" for cell in cells]
+    width = max(map(len, spreads))
     figures = [*(f"{100 * cell.value:.1f}" if cell else "-" for cell in cells), f"{100 * table.chance:.1f}"]
-    texts = [f"{figure} {spread:<{width}}" for figure, spread in zip(figures, [*behind, ""], strict=True)]
+    texts = [f"{figure} {spread:<{width}}" for figure, spread in zip(figures, [*spreads, ""], strict=True)]
     columns = [[column_title(pretraining), *texts]]
     if table.unequal:
-        means = [(c.value if c.mean_class is None else c.mean_class) if c else None for c in cells]
-        columns.append(["class mean", *("-" if one is None else f"{100 * one:.1f}" for one in means), ""])
+        columns.append(["class mean", *map(_class_mean, cells), ""])
     if weights := table.weights(pretraining):
-        columns.append(["weight", *(f"{weights[v]:.2f}" if v in weights else "" for v in table.cells), ""])
+        columns.append(
+            ["weight", *(f"{weights[view]:.2f}" if view in weights else "" for view in table.cells), ""]
+        )
     return columns
 
 
+def _class_mean(cell: Accuracy | None) -> str:
+    if cell is None:
+        return "-"
+    accuracy = cell.value if cell.mean_class is None else cell.mean_class
+    return f"{100 * accuracy:.1f}"
+
+
 def _spread(cell: Accuracy) -> str:
-    return f"({100 * cell.low:.0f}-{100 * cell.high:.0f})" if cell.sd is None else f"(sd {100 * cell.sd:.1f})"
+    if cell.sd is None:
+        return f"({100 * cell.low:.0f}-{100 * cell.high:.0f})"
+    return f"(sd {100 * cell.sd:.1f})"
 
 
 def column_title(pretraining: str) -> str:
-    """The name of a pretraining; that of the baseline with its meaning."""
+    """Return the name of a pretraining, with an explanation if it is the untrained baseline."""
     return f"{RANDOM} (untrained)" if pretraining == RANDOM else pretraining
 
 
 def is_published(view: str) -> bool:
-    """Whether a view of the results is a pretrained model."""
+    """Return whether a view of the results is a pretrained model."""
     return view_named(view).is_pretrained
 
 
 def is_ours(view: str) -> bool:
-    """Whether a view of the results consists of encoders that are trained here."""
+    """Return whether a view of the results consists of encoders that are trained in the project."""
     return view_named(view).is_encoded or view == ENSEMBLE_TRAINED
 
 
 def _has_frozen_views(view: str) -> bool:
-    """Whether a pretraining with this row has any: only then are there several ensembles."""
+    """Return whether this is a frozen view, or an ensemble that exists only beside frozen views."""
     return view_named(view).is_frozen or view in (ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED)
 
 
 def grouped(items: Iterable[T], key: Callable[[T], KeyT]) -> dict[KeyT, list[T]]:
-    """The items by their key, both in the order in which they come."""
+    """Group items by a key, keeping the order of both."""
     groups: dict[KeyT, list[T]] = {}
     for item in items:
         groups.setdefault(key(item), []).append(item)
@@ -211,46 +232,49 @@ def grouped(items: Iterable[T], key: Callable[[T], KeyT]) -> dict[KeyT, list[T]]
 
 
 def span(counts: Sequence[int]) -> str:
-    """From the smallest to the largest, "70-79"; one number if all are the same."""
+    """Format the range of some numbers as "70-79", or as one number if all are equal."""
     return "-".join(map(str, sorted({min(counts), max(counts)})))
 
 
 def what_is_tested(protocol: str) -> str:
-    """What the accuracy of a protocol counts."""
+    """Return the noun for the things that a protocol's accuracy counts."""
     return "held-out frames" if protocol == SEGMENTATION else "test videos"
 
 
 def heading(protocol: str) -> str:
-    """What a table of a protocol shows; a row with a name of its own has that."""
+    """Return the title of a protocol's table. A user's own variant is titled by its name."""
     return PROTOCOLS[protocol].heading if protocol in PROTOCOLS else protocol
 
 
 def listed_splits(splits: Sequence[str]) -> str:
-    """Names of splits in a few words: "1, 2, 3", or "1 to 10" where there are many."""
+    """Format the names of splits as "1, 2, 3", or as "1 to 10" if there are many."""
     many = len(splits) > 5 and list(splits) == [str(n) for n in range(1, len(splits) + 1)]
     return f"1 to {len(splits)}" if many else ", ".join(splits)
 
 
 def aligned(table: list[list[str]]) -> str:
-    """The table in columns, with a rule below the headings."""
+    """Format rows of text as aligned columns, with a rule below the headings."""
     head, *lines = in_columns(table).split("\n")
     return "\n".join([head, "-" * max(map(len, [head, *lines])), *lines])
 
 
 def rank(kind: str, name: str) -> tuple[int, str]:
-    """Position of a ``protocol``, ``pretraining`` or ``view`` in tables; unknown ones are alphabetical."""
+    """Return the sort key of a ``protocol``, ``pretraining`` or ``view``. Unknown names come last."""
     order = _ORDERS[kind]
-    known = name if name in order or kind != "view" else view_named(name).features
-    return (order.index(known) if known in order else len(order), name)
+    entry = name
+    if kind == "view" and name not in order:
+        entry = view_named(name).features
+    index = order.index(entry) if entry in order else len(order)
+    return index, name
 
 
 def ordered(kind: str, names: Iterable[str]) -> list[str]:
-    """Each name once, by :func:`rank`."""
+    """Return the distinct names, sorted by :func:`rank`."""
     return sorted(set(names), key=lambda name: rank(kind, name))
 
 
 def position(result: Result) -> tuple[object, ...]:
-    """Sort key of a row: protocol, pretraining, view, split, seed."""
+    """Return the key that sorts results by data set, protocol, pretraining, view, split and seed."""
     task = result.task
     ranks = (rank(kind, getattr(task, kind)) for kind in ("protocol", "pretraining", "view"))
     return (task.dataset, *ranks, len(task.split), task.split, task.seed)

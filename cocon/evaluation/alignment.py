@@ -1,4 +1,4 @@
-"""Soft alignment of two videos: cosines of all their blocks (Rai et al. 2021)."""
+"""Features for the soft alignment of two videos by the cosines of all their blocks (Rai et al. 2021)."""
 
 import numpy as np
 import torch
@@ -10,17 +10,17 @@ from cocon.losses.instances import instance_features
 from cocon.models.network import ViewNetwork
 from cocon.shards import ShardSet
 
-#: N, the blocks of a whole video in the paper's heatmaps
+#: N, the number of blocks that a whole video has in the paper's heatmaps.
 BLOCKS = 18
 
 
 def block_frames(length: int, clip: Clip) -> np.ndarray:
-    """Frames of blocks that are spread evenly from the first to the last frame of a video, (N, K).
+    """Return the frame indices, (N, K), of blocks that are spread evenly over a whole video.
 
     The blocks of a short video overlap; a video shorter than a block is stretched to one.
 
     Args:
-        length: frames of the video.
+        length: the number of frames in the video.
         clip: frames per block K and the stride between them.
     """
     steps = clip.frames_per_block - 1
@@ -31,13 +31,13 @@ def block_frames(length: int, clip: Clip) -> np.ndarray:
 
 
 def block_features(network: ViewNetwork, shards: ShardSet, video_id: str, clip: Clip) -> np.ndarray:
-    """The instance features h of the blocks of a whole video, unit rows (N, D), framed as one clip.
+    """Return the instance features h of a video's blocks as unit rows, (N, D). All blocks share one crop.
 
     Args:
         network: the encoder of the shards' view, on any device; put into evaluation mode.
         shards: the frames.
         video_id: the video; it must not have been skipped.
-        clip: what the network was trained on.
+        clip: the clip settings that the network was trained with.
     """
     info = shards.videos[video_id]
     frames_NK = block_frames(info.frames, clip)

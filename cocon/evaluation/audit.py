@@ -1,4 +1,4 @@
-"""What could make an accuracy misleading, and what to do next: duplicates, label errors, a learning curve."""
+"""The findings of an audit and their file: duplicates, likely label errors and a learning curve."""
 
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -17,9 +17,9 @@ class Duplicates:
     """Test videos of a split, each with the training video that is most like it; the clearest come first.
 
     Attributes:
-        copies: pictures and motion match.
-        same_scene: only the pictures look alike, as in two clips of one recording.
-        confirmed: those of ``same_scene`` in which details match, and not only colours.
+        copies: the pairs whose pictures and motion match.
+        same_scene: the pairs in which only the pictures look alike, as in two clips of one recording.
+        confirmed: the test videos of ``same_scene`` whose details match too, and not only their colours.
     """
 
     copies: dict[str, str] = field(default_factory=dict)
@@ -29,7 +29,7 @@ class Duplicates:
 
 @dataclass(frozen=True)
 class LabelIssue:
-    """A video whose label a classifier contradicts that was fitted without it; scores are probabilities."""
+    """A video whose label disagrees with a classifier that has not seen it. Scores are probabilities."""
 
     video: str
     given_label: str
@@ -40,10 +40,14 @@ class LabelIssue:
 
 @dataclass(frozen=True)
 class CurvePoint:
-    """The mean accuracy per class with at most ``per_class`` labelled videos a class, ``videos`` in all.
+    """One point of a learning curve.
 
-    It is measured ``on`` folds of the training videos or on the test videos; on unlabelled videos it is no
-    accuracy, but the agreement with a fit on all labels.
+    Attributes:
+        per_class: the maximum number of labelled videos per class.
+        videos: the total number of labelled videos.
+        accuracy: the mean accuracy per class. On unlabelled videos it is the agreement with a fit on all
+            labels.
+        on: where it was measured: ``folds`` of the training videos, ``test`` or ``unlabelled`` videos.
     """
 
     per_class: int
@@ -54,13 +58,14 @@ class CurvePoint:
 
 @dataclass(frozen=True)
 class Audit:
-    """What ``audit.json`` holds.
+    """The content of ``audit.json``.
 
     Attributes:
-        duplicates: by split.
-        label_issues: of the first split, the clearest first.
-        learning_curve: on folds of the training videos of the first split.
-        training_videos: how many of them these two used, and how many there are; zeros without features.
+        duplicates: the duplicates of each split.
+        label_issues: the doubtful labels of the first split, the clearest first.
+        learning_curve: accuracy against the number of labels, for the first split.
+        training_videos: how many training videos the last two used, and how many there are; zeros without
+            features.
     """
 
     duplicates: dict[str, Duplicates]
@@ -70,7 +75,7 @@ class Audit:
 
 
 def write_audit(audit: Audit, path: Path) -> None:
-    """Write it as JSON, atomically."""
+    """Write an audit as JSON, atomically."""
     write_json(path, asdict(audit))
 
 
@@ -80,6 +85,6 @@ def read_audit(path: Path) -> Audit:
     Raises:
         DatasetError: The file is missing or holds something else.
     """
-    again = "delete it and run `cocon audit` again"
-    with reading(path, "file of an audit", DatasetError, missing="run `cocon audit` first", damaged=again):
+    hint = "delete it and run `cocon audit` again"
+    with reading(path, "file of an audit", DatasetError, missing="run `cocon audit` first", damaged=hint):
         return as_type(Audit, read_object(path))

@@ -1,4 +1,4 @@
-"""Trained classifiers: their files, and the labels that they give to videos.
+"""Saves and loads fine-tuned classifiers, and labels stored videos with them.
 
 The files are like those of the encoders of :mod:`cocon.training.network_file`.
 """
@@ -94,7 +94,17 @@ def class_probabilities(
     workers: Workers,
     crops: Literal[1, 10] = 1,
 ) -> np.ndarray:
-    """Mean softmax over the half-overlapping windows of each video and their crops, (n, classes).
+    """Return each video's mean softmax over its half-overlapping windows and their crops, (n, classes).
+
+    Args:
+        classifier: Maps clips (B, N, C, K, H, W) to logits; it is put into evaluation mode.
+        shards: The frames of its view.
+        video_ids: The videos; none may have been skipped.
+        clip: The blocks, frames and crop of a window.
+        device: The device that the classifier is on.
+        batch_size: Windows per forward pass.
+        workers: Processes that decode; 0: this one; auto: several on a GPU.
+        crops: 1 for the centre; 10 for the centre and the corners, each also mirrored.
 
     Raises:
         DatasetError: Probabilities are not finite numbers.
@@ -145,21 +155,21 @@ def predict(
         ConfigError: A view has no usable weight.
         DatasetError: No video is usable in all views.
     """
-    chosen = view_weights(classifiers, weights)
+    checked_weights = view_weights(classifiers, weights)
     loaded = {view: load_classifier(path, view) for view, path in classifiers.items()}
-    (first, classes), *others = ((view, info.classes) for view, (_, info) in loaded.items())
-    for view, theirs in others:
-        if theirs != classes:
+    (first_view, classes), *others = ((view, info.classes) for view, (_, info) in loaded.items())
+    for view, other_classes in others:
+        if other_classes != classes:
             raise CheckpointError(
-                f"the classifiers of {first} and {view} have different classes",
+                f"the classifiers of {first_view} and {view} have different classes",
                 "give classifiers of the same data set",
             )
-    sets = {view: ShardSet.of_folder(shards / view, shard_count) for view in classifiers}
+    shard_sets = {view: ShardSet.of_folder(shards / view, shard_count) for view in classifiers}
     for view, (_, info) in loaded.items():
-        _check_extraction(classifiers[view], info, sets[view])
-    listed = list(dict.fromkeys(video for shard_set in sets.values() for video in shard_set.videos))
+        _check_extraction(classifiers[view], info, shard_sets[view])
+    listed = list(dict.fromkeys(video for shard_set in shard_sets.values() for video in shard_set.videos))
     ids = listed
-    for shard_set in sets.values():
+    for shard_set in shard_sets.values():
         ids = usable_videos(shard_set, ids)
     if not ids:
         raise DatasetError(
@@ -168,9 +178,9 @@ def predict(
         )
     total_NC = np.zeros((len(ids), len(classes)))
     for view, (classifier, info) in loaded.items():
-        total_NC += chosen[view] * class_probabilities(
+        total_NC += checked_weights[view] * class_probabilities(
             classifier.to(device),
-            sets[view],
+            shard_sets[view],
             ids,
             info.clip,
             device=device,
@@ -180,25 +190,29 @@ def predict(
     kept = set(ids)
     if left_out := [video for video in listed if video not in kept]:
         log.warning("%d videos cannot be classified: %s", len(left_out), ", ".join(left_out[:5]))
-    return [
-        {"video": video, "label": classes[int(p_C.argmax())], "probability": f"{p_C.max():.4f}"}
-        | {f"p_{name}": f"{value:.4f}" for name, value in zip(classes, p_C, strict=True)}
-        for video, p_C in zip(ids, total_NC / sum(chosen.values()), strict=True)
-    ]
+    rows = []
+    for video, p_C in zip(ids, total_NC / sum(checked_weights.values()), strict=True):
+        row = {"video": video, "label": classes[int(p_C.argmax())], "probability": f"{p_C.max():.4f}"}
+        row |= {f"p_{name}": f"{value:.4f}" for name, value in zip(classes, p_C, strict=True)}
+        rows.append(row)
+    return rows
 
 
 def _check_extraction(path: Path, info: ClassifierInfo, shards: ShardSet) -> None:
     """Refuse shards that were extracted with other settings than the classifier's training shards."""
-    expected, view = info.extraction, info.task.view
-    if not expected:  # in its project the training shards say it
+    expected = info.extraction
+    view = info.task.view
+    if not expected:  # an older file; the training shards may still be in its project
         projects = [folder for folder in path.resolve().parents[:6] if folder.name == info.task.dataset]
-        found = [shard for folder in projects for shard in sorted(folder.glob(f"shards/{view}/[0-9]*.h5"))]
-        if not found:
+        shard_files = [
+            shard for folder in projects for shard in sorted(folder.glob(f"shards/{view}/[0-9]*.h5"))
+        ]
+        if not shard_files:
             log.warning(
                 "%s does not record how its training shards were extracted: use the same settings", path
             )
             return
-        expected = ShardSet(found[:1]).shards[0].parameters
+        expected = ShardSet(shard_files[:1]).shards[0].parameters
     given = common_parameters(shards.shards)
     if keys := sorted(differing(view, expected, given) - {*VERSIONS}):
         changes = (

@@ -20,10 +20,11 @@ def _signature(shards: ShardSet, video: str) -> np.ndarray:
 
 
 class _Signatures(Mapping[str, np.ndarray]):
-    """Reads a video only when it is compared: those of a large data set would not fit in memory."""
+    """The signatures of videos, read on demand because those of a large data set exceed the memory."""
 
     def __init__(self, shards: ShardSet, ids: Sequence[str]) -> None:
-        self._shards, self._ids = shards, ids
+        self._shards = shards
+        self._ids = ids
 
     def __getitem__(self, video: str) -> np.ndarray:
         return _signature(self._shards, video)
@@ -36,13 +37,13 @@ class _Signatures(Mapping[str, np.ndarray]):
 
 
 def spaced_frames(shards: ShardSet, video: str) -> np.ndarray:
-    """The frames by which a video is compared with all others, ``uint8`` (8, H, W, C)."""
+    """Return the evenly spaced frames by which a video is compared, ``uint8`` (8, H, W, C)."""
     last = min(FRAMES, shards.videos[video].frames) - 1
     return shards.read(video, np.linspace(0, last, SKETCH_FRAMES).round())
 
 
 def find_duplicates(shards: ShardSet, splits: Sequence[Split]) -> dict[str, Duplicates]:
-    """The duplicates between the labelled training and test videos of each split, by its name.
+    """Return the duplicates between labelled training and test videos, by the name of the split.
 
     Eight frames are read of every video, and up to 100 of the candidates for copies. Scenes are compared in
     rgb only, among at most ``MOST_SCENES`` videos. In another view, videos without any motion are left out,
@@ -51,26 +52,30 @@ def find_duplicates(shards: ShardSet, splits: Sequence[Split]) -> dict[str, Dupl
     Raises:
         ShardError: A frame is damaged.
     """
-    sketches, looks = {}, {}
+    sketches = {}
+    histograms = {}
     listed = list(dict.fromkeys(video for split in splits for video in (*split.train, *split.test)))
     sample = {listed[row] for row in np.random.default_rng(0).permutation(len(listed))[:MOST_SCENES]}
     for video in listed:
-        if (info := shards.videos.get(video)) and info.usable:
+        info = shards.videos.get(video)
+        if info and info.usable:
             frames_THWC = spaced_frames(shards, video)
             if shards.view == PHOTOGRAPH and video in sample:
-                looks[video] = colour_histogram(list(frames_THWC))
+                histograms[video] = colour_histogram(list(frames_THWC))
             if shards.view == PHOTOGRAPH or np.ptp(frames_THWC, axis=0).any():
                 sketches[video] = sketch(signature(frames_THWC))
-    scenes = Scenes(looks, partial(spaced_frames, shards)) if looks else None
-    found = {}
+    scenes = Scenes(histograms, partial(spaced_frames, shards)) if histograms else None
+
+    duplicates = {}
     for split in splits:
-        test, train = (
-            _Signatures(shards, [v for v in part if v in sketches]) for part in (split.test, split.train)
-        )
+        test = _Signatures(shards, [video for video in split.test if video in sketches])
+        train = _Signatures(shards, [video for video in split.train if video in sketches])
         copies: dict[str, str] = {}
         for video, original, _ in sorted(find_copies(test, train, sketches), key=lambda pair: -pair[2]):
             copies.setdefault(video, original)
-        shared = scenes.shared([v for v in split.test if v not in copies], split.train) if scenes else {}
+        not_copied = [video for video in split.test if video not in copies]
+        shared = scenes.shared(not_copied, split.train) if scenes else {}
+        same_scene = {video: match.video for video, match in shared.items()}
         confirmed = [video for video, match in shared.items() if match.confirmed]
-        found[split.name] = Duplicates(copies, {v: match.video for v, match in shared.items()}, confirmed)
-    return found
+        duplicates[split.name] = Duplicates(copies, same_scene, confirmed)
+    return duplicates

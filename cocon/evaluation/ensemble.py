@@ -26,7 +26,7 @@ log = logging.getLogger(__name__)
 
 
 def view_weights(views: Mapping[str, object], weights: Mapping[str, float]) -> dict[str, float]:
-    """The weights of ``views``, checked.
+    """Select the weights of ``views``, and check them.
 
     Raises:
         ConfigError: A weight is missing, negative or not finite, or no weight is positive.
@@ -56,7 +56,15 @@ def fuse_features(
     weights: Mapping[str, float],
     settings: Section,
 ) -> Scores:
-    """Evaluate all views together: their features joined, if the protocol can, else their probabilities.
+    """Evaluate all views together, by joined features if the protocol can, else by mean probabilities.
+
+    Args:
+        protocol: The name of a protocol that reads features.
+        task: Identifies the result.
+        split: The training and test videos.
+        features: The features of each view.
+        weights: The weight of each view.
+        settings: The protocol's settings.
 
     Raises:
         DatasetError: Too few videos have all views.
@@ -73,18 +81,20 @@ def _fusion(
     weights: Mapping[str, float],
     settings: Section,
 ) -> Callable[[list[str]], Scores]:
-    """A function from some of the views to the scores of their ensemble; no view is fitted twice."""
+    """Return a function that scores the ensemble of any subset of the views, fitting no view twice."""
     entry = PROTOCOLS[protocol]
     if entry.joined:
         join = entry.load_joined()
         return lambda views: join(task, split, {view: features[view] for view in views}, weights, settings)
     evaluate = entry.load()
-    scores = {v: evaluate(replace(task, view=v), split, table, settings) for v, table in features.items()}
+    scores = {
+        name: evaluate(replace(task, view=name), split, table, settings) for name, table in features.items()
+    }
     return lambda views: fuse_probabilities({view: scores[view] for view in views}, weights)
 
 
 def fuse_probabilities(scores: Mapping[str, ClassScores], weights: Mapping[str, float]) -> ClassScores:
-    """Weighted mean of class probabilities.
+    """Return the weighted mean of the views' class probabilities, for the videos that all have.
 
     Args:
         scores: Scores by view, of one pretraining and protocol.
@@ -93,25 +103,33 @@ def fuse_probabilities(scores: Mapping[str, ClassScores], weights: Mapping[str, 
     Raises:
         DatasetError: The scores are of different tasks, classes or labels, or share no video.
     """
-    task = _common("task", {v: replace(s.task, view=VIEW) for v, s in scores.items()})
-    _common("classes", {v: s.classes for v, s in scores.items()})
-    _common("test list", {v: s.listed for v, s in scores.items()})
+    task = _common("task", {view: replace(scores[view].task, view=VIEW) for view in scores})
+    _common("classes", {view: scores[view].classes for view in scores})
+    _common("test list", {view: scores[view].listed for view in scores})
     first = next(iter(scores.values()))
-    row_of = {view: {video: row for row, video in enumerate(s.ids)} for view, s in scores.items()}
-    ids = [video for video in first.ids if all(video in found for found in row_of.values())]
+    rows_by_view = {
+        view: {video: row for row, video in enumerate(view_scores.ids)}
+        for view, view_scores in scores.items()
+    }
+    ids = [video for video in first.ids if all(video in row_by_id for row_by_id in rows_by_view.values())]
     if not ids:
         raise DatasetError(
             f"no test video has scores in all of: {', '.join(scores)}",
             "leave out the view with the most missing videos (see `cocon shards show --status`)",
         )
-    rows = {view: [found[video] for video in ids] for view, found in row_of.items()}
-    labels = _common("labels", {view: tuple(s.labels[rows[view]]) for view, s in scores.items()})
-    weighted_VNC = np.stack([weights[view] * s.probabilities[rows[view]] for view, s in scores.items()])
+    rows = {view: [row_by_id[video] for video in ids] for view, row_by_id in rows_by_view.items()}
+    labels = _common(
+        "labels", {view: tuple(view_scores.labels[rows[view]]) for view, view_scores in scores.items()}
+    )
+    weighted_VNC = np.stack(
+        [weights[view] * view_scores.probabilities[rows[view]] for view, view_scores in scores.items()]
+    )
     mean_NC = (weighted_VNC.sum(0) / sum(weights[view] for view in scores)).astype(np.float32)
     return replace(first, task=task, ids=ids, labels=np.array(labels), probabilities=mean_NC)
 
 
 def _common(what: str, values: Mapping[str, ValueT]) -> ValueT:
+    """Return the value that all views share, or raise DatasetError if they differ."""
     (view, value), *others = values.items()
     for other_view, other in others:
         if other != value:
@@ -131,36 +149,43 @@ def best_views(
     weights: Mapping[str, float],
     settings: Section,
 ) -> list[str]:
-    """The views whose ensemble is right about most training videos, each evaluated from other groups.
+    """Return the subset of the views whose ensemble has the best cross-validated accuracy.
 
-    Of the sets within half a standard error of the best one the largest is taken. If there are too few groups
-    to compare, all views are.
+    Among the subsets within half a standard error of the best, the largest is taken. With too few groups to
+    cross-validate, all views are returned.
 
     Args:
-        protocol: that reads features.
-        task: what is evaluated.
-        split: whose training videos are used, and no others.
-        groups: by video; without one, a video is a group of its own.
-        features: by view.
-        weights: of the views in the ensemble.
-        settings: the protocol's section.
+        protocol: the name of a protocol that reads features.
+        task: identifies the result.
+        split: only its training videos are used.
+        groups: the group of each video id; a video without one stands alone.
+        features: the features of each view.
+        weights: the weight of each view in the ensemble.
+        settings: the protocol's settings.
     """
     views = [view for view in features if weights[view] > 0]
-    sets = [list(chosen) for size in range(len(views), 0, -1) for chosen in combinations(views, size)]
-    hits: list[list[bool]] = [[] for _ in sets]
+    subsets = [list(subset) for size in range(len(views), 0, -1) for subset in combinations(views, size)]
+    hits: list[list[bool]] = [[] for _ in subsets]
     for fold in folds_of(split, groups, features):
         fuse = _fusion(protocol, task, fold, features, weights, settings)
-        for of_set, chosen in zip(hits, sets, strict=True):
-            of_set += fuse(chosen).hits().tolist()
+        for subset_hits, subset in zip(hits, subsets, strict=True):
+            subset_hits += fuse(subset).hits().tolist()
     if not hits[0]:
         log.warning("the training videos are of too few groups to choose views: all are in the ensemble")
         return views
-    right_S = np.mean(hits, axis=1)
-    best = right_S.max()
-    near = best - 0.5 * np.sqrt(best * (1 - best) / len(hits[0]))
-    found = max(np.flatnonzero(right_S >= near), key=lambda place: (len(sets[place]), right_S[place]))
+    accuracies_S = np.mean(hits, axis=1)
+    best = accuracies_S.max()
+    min_accuracy = best - 0.5 * np.sqrt(best * (1 - best) / len(hits[0]))
+    winner = max(
+        np.flatnonzero(accuracies_S >= min_accuracy),
+        key=lambda index: (len(subsets[index]), accuracies_S[index]),
+    )
     log.info(
         "%s of %s, on training videos: %.1f %% with %s, %.1f %% with all views",
-        *(protocol, task.pretraining, 100 * right_S[found], ", ".join(sets[found]), 100 * right_S[0]),
+        protocol,
+        task.pretraining,
+        100 * accuracies_S[winner],
+        ", ".join(subsets[winner]),
+        100 * accuracies_S[0],
     )
-    return sets[found]
+    return subsets[winner]

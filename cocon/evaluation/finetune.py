@@ -48,8 +48,8 @@ class ClassifierTrainer(Loop[LabelledClip]):
     """Trains a classifier; the loop itself is :class:`Loop`.
 
     Args:
-        context: Of the run; in one process.
-        classifier: From x_BNCKHW to logits (B, classes); on its device, trained in place.
+        context: The device, seed, state and loggers of the run, which has a single process.
+        classifier: Maps x_BNCKHW to logits (B, classes). It is on its device, and is trained in place.
         clips: Training clips.
         settings: Optimiser and schedule.
         section: Name of these settings below ``evaluation``, for hints.
@@ -64,7 +64,9 @@ class ClassifierTrainer(Loop[LabelledClip]):
         *,
         section: str,
     ) -> None:
-        self.classifier, self.clips, self.labelling = classifier, clips, settings
+        self.classifier = classifier
+        self.clips = clips
+        self.labelling = settings
         batch_size = min(settings.batch_size, len(clips))
         device = context.world.device
         batch_bytes = batch_size * clip_bytes(clips.clip, [clips.view])
@@ -90,25 +92,34 @@ class ClassifierTrainer(Loop[LabelledClip]):
         )
 
     def threads(self) -> AbstractContextManager[None]:
-        """Small operations get one thread, and another one loads the next batch."""
+        """Return a context in which small operations get one thread, while another loads the next batch."""
         clip = self.clips.clip
         pixels = self.batch_size * clip.frames * crop_size(clip, self.clips.view) ** 2
         return divided_threads(self.world.device, pixels)
 
     def make_optimiser(self) -> torch.optim.Optimizer:
-        """One parameter group, or two if the backbone has its own learning rate: head and backbone.
+        """Build the optimiser, with a second parameter group if the backbone has its own learning rate.
 
         The first group has the scheduled learning rate.
         """
         settings = self.labelling
         groups: list[dict[str, Any]] = [{"params": self.parameters}]
         if settings.backbone_rate < 1:
-            backbone = {id(parameter) for parameter in self.classifier.backbone()}
-            head = [p for p in self.parameters if id(p) not in backbone]
-            below = [p for p in self.parameters if id(p) in backbone]
-            groups = [{"params": head}, {"params": below, "factor": settings.backbone_rate}]
+            backbone_ids = {id(parameter) for parameter in self.classifier.backbone()}
+            head_parameters = [
+                parameter for parameter in self.parameters if id(parameter) not in backbone_ids
+            ]
+            backbone_parameters = [
+                parameter for parameter in self.parameters if id(parameter) in backbone_ids
+            ]
+            groups = [
+                {"params": head_parameters},
+                {"params": backbone_parameters, "factor": settings.backbone_rate},
+            ]
         groups = [group for group in groups if group["params"]]
-        rate, decay, fused = settings.learning_rate, settings.weight_decay, self.switches.fused or None
+        rate = settings.learning_rate
+        decay = settings.weight_decay
+        fused = self.switches.fused or None
         if settings.optimiser == "sgd":
             return torch.optim.SGD(
                 groups, lr=rate, momentum=settings.momentum, weight_decay=decay, fused=fused
@@ -116,7 +127,7 @@ class ClassifierTrainer(Loop[LabelledClip]):
         return torch.optim.Adam(groups, lr=rate, weight_decay=decay, fused=fused)
 
     def loss_of(self, batch: LabelledClip, number: int) -> dict[str, Tensor]:
-        """Cross-entropy, and the accuracy on the augmented training clips."""
+        """Return the cross-entropy and the accuracy on a batch of augmented training clips."""
         device = self.world.device
         generator = self.seeded("classifier", "labelled clips", self.epoch, number)
         x_u8_BTCHW = batch.frames.to(device, non_blocking=True)
@@ -142,8 +153,8 @@ class FinetuneJob:
         split: Name of the split.
         output: The ``.json`` of metrics; scores (.npz) and log (.log.jsonl) go to the same folder.
         state: Folder for the states of unfinished runs.
-        settings: Of the protocol, clip and number of bootstrap resamples.
-        seed: Of everything random.
+        settings: The settings of the protocol and the clip, and the number of bootstrap resamples.
+        seed: The seed of everything random.
         protocol: Selects the section of the settings.
         name: Name of the row in the table; empty: the protocol.
         shard_count: Shards of the view; None: all that are there.
@@ -256,7 +267,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
 def _description(
     job: FinetuneJob, clip: Clip, shards: ShardSet, labels: dict[str, int], classes: tuple[str, ...]
 ) -> dict[str, Any]:
-    """Everything that the trained classifier depends on; ``run`` names its purpose."""
+    """Return everything that the trained classifier depends on. The entry ``run`` names its purpose."""
     infos = shards.videos
     return {
         "run": {

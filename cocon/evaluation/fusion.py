@@ -1,6 +1,7 @@
-"""The ensemble of views by ``evaluation.ensemble_views``, and its scores on test videos.
+"""Fits the ensemble of views that ``evaluation.ensemble_views`` asks for, and scores test videos with it.
 
-With ``best``, the protocols' measurements choose the views. It is fitted by :mod:`cocon.classifiers.clips`.
+With ``weighted``, the weights of the views are learned. Otherwise they are given, and ``best`` also selects a
+subset of the views by cross-validation. The classifiers themselves are in :mod:`cocon.classifiers.clips`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -34,14 +35,14 @@ def fit_classifier(
     """Fit the ensemble of the linear probe on the labelled videos that every view has.
 
     Args:
-        features: by view.
-        labels: class number by id; of two classes or more.
+        features: the features of each view.
+        labels: the class index of each video id, with at least two classes.
         classes: number of classes; one without a video gets the probability 0.
-        groups: by id; without one, a video is a group of its own.
+        groups: the group of each video id; a video without one stands alone.
         method: ``evaluation.ensemble_views``. ``weighted`` is ridge regression on the joined views, with a
             softmax that is calibrated on held-out groups; else a logistic regression per view.
-        weights: by view; a view that is not named has 1. Not read with ``weighted``.
-        settings: of the logistic regressions.
+        weights: the weight of each view, by default 1. They are ignored with ``weighted``.
+        settings: the settings of the logistic regressions.
 
     Raises:
         DatasetError: features are not finite.
@@ -62,7 +63,7 @@ def fit_similarity(
     weights: Mapping[str, float],
     settings: Retrieval,
 ) -> Similarity:
-    """Fit the ensemble of retrieval; arguments and errors as of :func:`fit_classifier`.
+    """Fit the similarity for retrieval. Arguments and errors are those of :func:`fit_classifier`.
 
     ``ids`` are the gallery, on which features are standardised. ``labels`` may be empty: then no weights are
     learned.
@@ -87,9 +88,16 @@ def fuse_weighted(
     unlabelled: Sequence[str] = (),
     switches: ClassifierSwitches | None = None,
 ) -> tuple[Scores, dict[str, float]]:
-    """The scores of a split's test videos with weights that are learned on its training videos, and these.
+    """Learn the views' weights on the training videos, and return the test scores and these weights.
 
-    Only the classifier reads the ``unlabelled`` videos and the ``switches``; retrieval does not.
+    Args:
+        task: identifies the result.
+        split: the training and test videos.
+        groups: the group of each video id.
+        features: the features of each view.
+        settings: the protocol's settings, which decide between retrieval and classification.
+        unlabelled: ids of videos for self-training. Retrieval ignores them.
+        switches: say whether views may be left out. Retrieval ignores them.
 
     Raises:
         DatasetError: Too few videos or classes are in all views, or features are not finite.
@@ -98,18 +106,26 @@ def fuse_weighted(
         training = TrainingSet.of(split, groups, features, unlabelled, switches)
         return scores_of(task, split, training), training.shares
     train, test = split.available(set(in_all(features, [*split.train, *split.test])))
-    x_train, x_test = (
-        {view: table.vectors(ids) for view, table in features.items()} for ids in (train, test)
-    )
+    x_train = {view: table.vectors(train) for view, table in features.items()}
+    x_test = {view: table.vectors(test) for view, table in features.items()}
     similarity = fit_similarity(features, train, split.train, groups, "weighted", {}, settings)
-    rows = similarity.embed(x_test), similarity.embed(x_train)
-    return ranked(task, split, test, train, *rows, settings), similarity.weights
+    scores = ranked(task, split, test, train, similarity.embed(x_test), similarity.embed(x_train), settings)
+    return scores, similarity.weights
 
 
 def fuse_cheapest(
     task: Task, split: Split, training: TrainingSet, framing: str
 ) -> tuple[ClassScores, Shares, Mapping[str, Tradeoff]]:
-    """The scores of the test videos by the delivered views, their shares, and accuracy against cost.
+    """Choose the views by their cost, as a saved model does, and evaluate that choice.
+
+    Args:
+        task: identifies the result.
+        split: holds the test videos.
+        training: the training videos of that split.
+        framing: the value of ``clip.framing``, which affects what views cost.
+
+    Returns:
+        The test scores of the default classifier, its weights, and the accuracy and cost of every classifier.
 
     Raises:
         DatasetError: No test video is in all views, or features are not finite.
@@ -124,8 +140,16 @@ def fuse_cheapest(
 
 
 def scores_of(task: Task, split: Split, training: TrainingSet, shares: Shares | None = None) -> ClassScores:
-    """The scores of a split's test videos by :meth:`TrainingSet.classifier`."""
-    classifier, test = training.classifier(len(split.classes), shares), in_all(training.features, split.test)
+    """Fit a classifier, and return its scores of the test videos.
+
+    Args:
+        task: identifies the result.
+        split: holds the test videos.
+        training: the training videos of that split.
+        shares: the weights of the views to use; by default the learned ones.
+    """
+    classifier = training.classifier(len(split.classes), shares)
+    test = in_all(training.features, split.test)
     x = {view: training.features[view].vectors(test) for view in classifier.weights}
     return ClassScores.of(task, split, test, classifier.probabilities(x))
 
@@ -139,10 +163,11 @@ def _fixed_shares(
     weights: Mapping[str, float],
     settings: Linear | Retrieval,
 ) -> dict[str, float]:
-    """The given weights, of all views or of the best subset, as shares."""
+    """Return the given weights of all views, or of the best subset, scaled to add up to 1."""
     weights = {view: weights.get(view, 1.0) for view in features}
     views = [view for view in features if weights[view] > 0]
     if method == "best" and len(features) > 1 and split.train:
         task = Task("", next(iter(features.values())).pretraining, ENSEMBLE, protocol, "", 0)
         views = best_views(protocol, task, split, groups, features, weights, settings)
-    return {view: weights[view] / sum(weights[each] for each in views) for view in views}
+    total = sum(weights[view] for view in views)
+    return {view: weights[view] / total for view in views}

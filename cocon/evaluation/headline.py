@@ -22,7 +22,7 @@ class Headline:
 
     Args:
         results: at least one row.
-        pretraining: whose accuracy; by default, or if it has none, that of the one which is delivered.
+        pretraining: the pretraining to report. If it is empty or has no results, the main one is used.
 
     Attributes:
         title: what was measured.
@@ -37,52 +37,63 @@ class Headline:
         name = pretraining if pretraining in table.pretrainings else main_of(table.pretrainings)
         cells = {view: row[name] for view, row in table.cells.items() if name in row}
         # An ensemble follows the views that it joins, so the last of some views stands for them all.
-        *_, view = cells
-        self.accuracy = cells[view]
-        costs = self.accuracy.tradeoffs
-        fewer = costs and costs[DELIVERED].views != costs[ALL_VIEWS].views
-        joined = "the model's views" if fewer else "all views" if view == ENSEMBLE else view
-        self.title = f"{heading(protocol)}, {joined}, pretraining {name}"
-        ours = [one for one in cells if is_ours(one) or "" in table.groups]
+        *_, overall_view = cells
+        self.accuracy = cells[overall_view]
+        tradeoffs = self.accuracy.tradeoffs
+        if tradeoffs and tradeoffs[DELIVERED].views != tradeoffs[ALL_VIEWS].views:
+            views_title = "the model's views"
+        elif overall_view == ENSEMBLE:
+            views_title = "all views"
+        else:
+            views_title = overall_view
+        self.title = f"{heading(protocol)}, {views_title}, pretraining {name}"
+
+        ours = [view for view in cells if is_ours(view) or "" in table.groups]
+        pretrained = [view for view in cells if is_published(view) or view == ENSEMBLE_PUBLISHED]
+        encoders = "untrained encoders" if name == RANDOM else "encoders"
         origins = {
-            f"CoCon's {'untrained ' * (name == RANDOM)}encoders alone": ours,
+            f"CoCon's {encoders} alone": ours,
             "keypoint statistics alone": [SKELETON],
             "without pretrained models": [ENSEMBLE_LOCAL],
-            "pretrained models alone": [
-                one for one in cells if is_published(one) or one == ENSEMBLE_PUBLISHED
-            ],
+            "pretrained models alone": pretrained,
         }
-        self.parts = {
-            origin: cells[views[-1]].value
-            for origin, views in origins.items()
-            if views and views[-1] in cells and views[-1] != view
-        }
+        self.parts = {}
+        for origin, views in origins.items():
+            if views and views[-1] in cells and views[-1] != overall_view:
+                self.parts[origin] = cells[views[-1]].value
+
         untrained = table.cells[ours[-1]].get(RANDOM) if ours and name != RANDOM else None
         self.baselines = {"untrained encoders": untrained.value} if untrained else {}
         self.baselines[table.baseline] = self.accuracy.chance
 
     def warnings(self) -> Iterator[str]:
-        """Sentences on why the result may say less than it seems to."""
-        result, rows = self.accuracy, self.accuracy.rows
-        copies, no_copies = _without([(row.top1, row.copies, row.top1_without_copies) for row in rows])
-        scenes, no_scenes = _without(
+        """Yield sentences on why the result may mean less than it seems to."""
+        result = self.accuracy
+        rows = self.accuracy.rows
+        copies, without_copies = _without([(row.top1, row.copies, row.top1_without_copies) for row in rows])
+        scenes, without_scenes = _without(
             [(row.top1, row.same_scene, row.top1_without_same_scene) for row in rows]
         )
         if copies:
             what = "is a copy of a training video" if copies == 1 else "are copies of training videos"
-            yield f"{copies:,} of {result.n:,} test videos {what}. {_remainder(no_copies)}"
-        if scenes > copies and (no_scenes is None or (no_copies or 0) - no_scenes >= _NOTICEABLE):
-            what = f"probably show{'s' * (scenes == 1)} the same scene as a training video"
-            yield f"{scenes:,} of {result.n:,} test videos {what}. {_remainder(no_scenes)}"
+            yield f"{copies:,} of {result.n:,} test videos {what}. {_remainder(without_copies)}"
+        scenes_matter = without_scenes is None or (without_copies or 0) - without_scenes >= _NOTICEABLE
+        if scenes > copies and scenes_matter:
+            verb = "shows" if scenes == 1 else "show"
+            what = f"probably {verb} the same scene as a training video"
+            yield f"{scenes:,} of {result.n:,} test videos {what}. {_remainder(without_scenes)}"
         if result.low <= result.chance:
             guess = "always predicting the most frequent class" if self.table.unequal else "chance"
             yield f"The result is not clearly better than {guess} ({100 * result.chance:.1f} %)."
 
 
 def _without(rows: Sequence[tuple[float, int | None, float | None]]) -> tuple[int, float | None]:
-    """The number of videos left out and the mean accuracy on the rest; a row is top-1 and these two."""
-    left = [without if count else top1 for top1, count, without in rows]
-    known = [accuracy for accuracy in left if accuracy is not None]
+    """Return the total number of leaked test videos, and the mean accuracy without them.
+
+    Each row holds a result's accuracy, its number of leaked videos, and its accuracy without these.
+    """
+    accuracies = [without if count else top1 for top1, count, without in rows]
+    known = [accuracy for accuracy in accuracies if accuracy is not None]
     return sum(count or 0 for _, count, _ in rows), mean(known) if known else None
 
 

@@ -1,4 +1,4 @@
-"""Labels that are likely wrong, and what more labels would give; both from held-out predictions."""
+"""Finds likely label errors and computes a learning curve, both from held-out predictions."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -19,13 +19,20 @@ from cocon.evaluation.fusion import fit_classifier
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import Features
 
-_MOST_VIDEOS = 5000  # that the classifier is fitted on
-_CONFIDENT = 0.7  # probability of the predicted class
-_DOUBTED = 0.2  # probability of the given label, as a share of what is usual in its class
+#: The classifier is fitted on at most this many videos.
+_MOST_VIDEOS = 5000
+#: A label is disputed only if another class has at least this probability.
+_CONFIDENT = 0.7
+#: Its own probability must also be below this fraction of the mean in its class.
+_DOUBTED = 0.2
+#: The numbers of labelled videos per class at which the curve is measured.
 _PER_CLASS = (1, 2, 5, 10, 20, 50, 100, 200)
-_DRAWS = 4  # of the labelled videos, for each fold and number
-_CURVE_VIDEOS = 1000  # labelled ones, and those that a curve without folds is measured on, at most
-_ENOUGH = 50  # videos for a curve whose steps are more than noise
+#: Random draws of the labelled videos for each fold and point.
+_DRAWS = 4
+#: A curve without folds is fitted on at most this many videos, and measured on as many.
+_CURVE_VIDEOS = 1000
+#: On fewer videos than this, the steps of a curve are noise.
+_ENOUGH = 50
 
 
 def check_labels(
@@ -35,9 +42,14 @@ def check_labels(
     settings: EnsembleSettings,
     unlabelled: Sequence[str] = (),
 ) -> tuple[list[LabelIssue], list[CurvePoint], int]:
-    """Likely label errors, the learning curve, and the number of training videos that were examined.
+    """Return likely label errors, the learning curve, and the number of training videos examined.
 
-    ``unlabelled`` are the split's other training videos, see :func:`learning_curve`.
+    Args:
+        split: the labelled videos.
+        groups: the group of each video id.
+        features: the features of each view.
+        settings: how the views are combined.
+        unlabelled: the ids of the split's other training videos, see :func:`learning_curve`.
 
     Raises:
         DatasetError: Too few videos or classes are in all views, or features are not finite.
@@ -51,16 +63,18 @@ def check_labels(
         test={video: split.test[video] for video in test},
     )
     probabilities, classifier = held_out_probabilities(split, groups, features, settings)
-    curve = learning_curve(split, groups, features, classifier, [v for v in unlabelled if v in known_ids])
+    unlabelled = [video for video in unlabelled if video in known_ids]
+    curve = learning_curve(split, groups, features, classifier, unlabelled)
     return label_issues(split, probabilities), curve, len(classifier.held_out)
 
 
 def held_out_probabilities(
     split: Split, groups: Mapping[str, str], features: Mapping[str, Features], settings: EnsembleSettings
 ) -> tuple[dict[str, np.ndarray], LinearEnsemble]:
-    """The probabilities (C,) of the videos of a split, which all views must have, and its classifier.
+    """Return the held-out probabilities (C,) of a split's videos by id, and the fitted classifier.
 
     Training videos are judged by fits without their group, test videos by the fit on the training videos.
+    The arguments are those of :func:`check_labels`, but every video must have all views.
     """
     test = list(split.test)
     classifier = fit_classifier(
@@ -79,7 +93,7 @@ def held_out_probabilities(
 
 
 def label_issues(split: Split, probabilities: Mapping[str, np.ndarray]) -> list[LabelIssue]:
-    """The videos whose held-out probabilities (C,) clearly favour another class, the clearest first.
+    """Return the videos whose held-out probabilities clearly favour another class, the clearest first.
 
     As in confident learning (Northcutt et al. 2021, arXiv 1911.00068), a label's probability is compared with
     the mean of its class: the labels of a class that is rare or hard to recognise are not all suspected.
@@ -88,17 +102,14 @@ def label_issues(split: Split, probabilities: Mapping[str, np.ndarray]) -> list[
     given = {video: float(row_C[labels[video]]) for video, row_C in probabilities.items()}
     labels_N = np.array([labels[video] for video in given], int)
     usual_C = np.bincount(labels_N, list(given.values())) / np.maximum(np.bincount(labels_N), 1)
-    issues = [
-        LabelIssue(
-            video,
-            split.classes[labels[video]],
-            given[video],
-            split.classes[row_C.argmax()],
-            float(row_C.max()),
-        )
-        for video, row_C in probabilities.items()
-        if row_C.max() >= _CONFIDENT and given[video] < _DOUBTED * usual_C[labels[video]]
-    ]
+    issues = []
+    for video, row_C in probabilities.items():
+        label = labels[video]
+        if row_C.max() >= _CONFIDENT and given[video] < _DOUBTED * usual_C[label]:
+            predicted = split.classes[row_C.argmax()]
+            issues.append(
+                LabelIssue(video, split.classes[label], given[video], predicted, float(row_C.max()))
+            )
     return sorted(issues, key=lambda issue: issue.given_score - issue.predicted_score)
 
 
@@ -109,52 +120,67 @@ def learning_curve(
     classifier: LinearEnsemble,
     unlabelled: Sequence[str] = (),
 ) -> list[CurvePoint]:
-    """The mean accuracy per class from 1, 2, 5, ... labelled videos a class to all.
+    """Return the mean accuracy per class with 1, 2, 5, ... labelled videos per class, up to all.
 
     Each point is ridge regression on the views as ``classifier`` weights them, on folds of the training
     videos; without folds there is no curve. Beside many ``unlabelled`` videos the labelled ones may have been
     chosen, and their folds estimate nothing. The curve is then measured on the test videos. With too few of
     these it is the agreement, on unlabelled videos, with the fit on all labels.
+
+    Args:
+        split: the labelled videos, which must have all views.
+        groups: the group of each video id.
+        features: the features of each view.
+        classifier: supplies the weights and scalers of the views.
+        unlabelled: the ids of the split's other training videos.
     """
     if len(unlabelled) < max(_ENOUGH, len(split.train) / 4):
-        on, folds = "folds", list(folds_of(split, groups, features))
+        measured_on = "folds"
+        folds = list(folds_of(split, groups, features))
     else:
-        on = "test" if len(split.test) >= _ENOUGH else "unlabelled"
-        judged = split.test if on == "test" else dict.fromkeys(unlabelled, 0)
-        parts = (
-            {v: part[v] for v in sorted_by_hash(part, "curve")[:_CURVE_VIDEOS]}
-            for part in (split.train, judged)
-        )
-        folds = [Split(split.name, split.classes, *parts)]
+        measured_on = "test" if len(split.test) >= _ENOUGH else "unlabelled"
+        judged = split.test if measured_on == "test" else dict.fromkeys(unlabelled, 0)
+        folds = [Split(split.name, split.classes, _curve_sample(split.train), _curve_sample(judged))]
     if not folds:
         return []
     labels = {**folds[0].train, **folds[0].test}
-    ids, labels_N = list(labels), np.array(list(labels.values()))
-    row_of = {video: row for row, video in enumerate(ids)}
+    ids = list(labels)
+    labels_N = np.array(list(labels.values()))
+    row_by_id = {video: row for row, video in enumerate(ids)}
     kernel_NN = np.zeros((len(ids), len(ids)))
     for view, probe in classifier.probes.items():
         x_ND = probe.scaler.unit(features[view].vectors(ids))
         kernel_NN += probe.share * (x_ND @ x_ND.T)
 
     def predicted(train_N: np.ndarray) -> np.ndarray:
+        """Fit on these rows, and return the predicted class of every video."""
         classes_K, numbers_N = np.unique(labels_N[train_N], return_inverse=True)
         return np.asarray(classes_K[kernel_scores(kernel_NN, train_N, numbers_N, len(classes_K)).argmax(1)])
 
-    if on == "unlabelled":
+    if measured_on == "unlabelled":
         count = len(folds[0].train)
         labels_N[count:] = predicted(np.arange(count))[count:]
     largest = max(count for fold in folds for count in Counter(fold.train.values()).values())
-    rng, points = np.random.default_rng(0), []
+    rng = np.random.default_rng(0)
+    points = []
     for per_class in (*(count for count in _PER_CLASS if 1.2 * count < largest), largest):
-        sizes, tested, hits = [], [], []
+        sizes = []
+        tested = []
+        hits = []
         for fold in folds * (_DRAWS if per_class < largest else 1):
-            train_N, test_N = (np.array([row_of[v] for v in part]) for part in (fold.train, fold.test))
+            train_N = np.array([row_by_id[video] for video in fold.train])
+            test_N = np.array([row_by_id[video] for video in fold.test])
             classes_K = np.unique(labels_N[train_N])
-            drawn = [rng.permutation(train_N[labels_N[train_N] == one])[:per_class] for one in classes_K]
+            drawn = [rng.permutation(train_N[labels_N[train_N] == label])[:per_class] for label in classes_K]
             train_N = np.concatenate(drawn)
             sizes.append(len(train_N))
             tested += labels_N[test_N].tolist()
             hits += (predicted(train_N) == labels_N)[test_N].tolist()
-        accuracy = mean(np.bincount(tested, hits)[one] / count for one, count in Counter(tested).items())
-        points.append(CurvePoint(per_class, round(mean(sizes)), float(accuracy), on))
+        accuracy = mean(np.bincount(tested, hits)[label] / count for label, count in Counter(tested).items())
+        points.append(CurvePoint(per_class, round(mean(sizes)), float(accuracy), measured_on))
     return points
+
+
+def _curve_sample(labels: Mapping[str, int]) -> dict[str, int]:
+    """Return a reproducible sample of the labelled videos."""
+    return {video: labels[video] for video in sorted_by_hash(labels, "curve")[:_CURVE_VIDEOS]}

@@ -24,10 +24,10 @@ from cocon.machine.host_to_device import sent_together
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 
-_AREA = 0.5, 1.0
-_ASPECT = 3 / 4, 4 / 3
-_FLIP = 0.5
-#: kinds of jitter, in the order in which they act
+_AREA_RANGE = 0.5, 1.0
+_ASPECT_RANGE = 3 / 4, 4 / 3
+_FLIP_PROBABILITY = 0.5
+#: The kinds of colour jitter, in the order in which they are applied.
 _COLOURS = ("brightness", "contrast", "saturation", "hue")
 
 
@@ -86,8 +86,9 @@ class LabelledClips(Dataset[LabelledClip]):
 def _resized_crop(
     frames_FHWC: np.ndarray, rows: np.ndarray, size: int, generator: np.random.Generator
 ) -> Tensor:
-    """A random part of the T frames in ``rows``, scaled to ``size`` px: ``uint8`` (T, C, size, size)."""
-    area, aspect = generator.uniform(*_AREA), np.exp(generator.uniform(*np.log(_ASPECT)))
+    """Crop the T frames in ``rows`` at random and scale them, giving ``uint8`` (T, C, size, size)."""
+    area = generator.uniform(*_AREA_RANGE)
+    aspect = np.exp(generator.uniform(*np.log(_ASPECT_RANGE)))
     height, width = frames_FHWC.shape[1:3]
     crop = resized_crop_at(height, width, generator.random(2), area, aspect)
     return torch.from_numpy(scaled(crop.of(frames_FHWC)[rows], size)).permute(0, 3, 1, 2)
@@ -96,7 +97,7 @@ def _resized_crop(
 def augment_clips(
     x_u8_BTCHW: Tensor, view: str, clip: Clip, jitter: float, generator: torch.Generator
 ) -> Tensor:
-    """Mirror every second clip and change the colours of some rgb clips, alike in all their frames.
+    """Mirror half of the clips at random, and jitter the colours of some rgb clips, alike in all frames.
 
     Brightness, contrast, saturation and hue vary as much as in pretraining.
 
@@ -112,15 +113,18 @@ def augment_clips(
     """
     drawn = _draws(len(x_u8_BTCHW), VIEWS[view].content == "photograph", jitter, generator)
     draws = sent_together({name: values.float() for name, values in drawn.items()}, x_u8_BTCHW.device)
-    if (way := way_on(x_u8_BTCHW.device)) is not by_operations:
-        return way(x_u8_BTCHW, view, _of_frames(draws, x_u8_BTCHW.shape[1]), clip)
+    augment = way_on(x_u8_BTCHW.device)
+    if augment is not by_operations:  # this device has a faster implementation
+        return augment(x_u8_BTCHW, view, _per_frame_draws(draws, x_u8_BTCHW.shape[1]), clip)
     x_BTCHW = mirror_some(x_u8_BTCHW, draws["flipped"] > 0, view)
     if "chosen" not in draws:
         return normalise(x_BTCHW, view, clip)
     chosen_B = draws.pop("chosen") > 0
     if x_BTCHW.device.type == "cpu":  # saves time on a CPU
         chosen = chosen_B.nonzero().squeeze(1)
-        x_BTCHW[chosen] = _recoloured(x_BTCHW[chosen], {name: v[chosen] for name, v in draws.items()})
+        x_BTCHW[chosen] = _recoloured(
+            x_BTCHW[chosen], {name: draw_B[chosen] for name, draw_B in draws.items()}
+        )
     else:
         recoloured_BTCHW = _recoloured(x_BTCHW.clone(), draws)
         x_BTCHW = torch.where(chosen_B.view(-1, 1, 1, 1, 1), recoloured_BTCHW, x_BTCHW)
@@ -128,9 +132,8 @@ def augment_clips(
 
 
 def _draws(count: int, colours: bool, jitter: float, generator: torch.Generator) -> dict[str, Tensor]:
-    """The random numbers for a batch, one per clip and kind; colours are drawn for the selected clips
-    only."""
-    draws = {"flipped": torch.rand(count, generator=generator) < _FLIP}
+    """Draw a batch's random numbers, one per clip and kind. Only ``chosen`` clips draw colours."""
+    draws = {"flipped": torch.rand(count, generator=generator) < _FLIP_PROBABILITY}
     if colours:
         chosen_B = torch.rand(count, generator=generator) < jitter
         if chosen := int(chosen_B.sum()):
@@ -142,18 +145,20 @@ def _draws(count: int, colours: bool, jitter: float, generator: torch.Generator)
     return draws
 
 
-def _of_frames(draws: Mapping[str, Tensor], frames: int) -> dict[str, Tensor]:
-    """The random numbers as pretraining has them, a factor per frame: 1 in clips that keep their colours."""
-    found = {"flipped": draws["flipped"]}
-    for name in _COLOURS if "chosen" in draws else ():
-        values_F = draws[name].repeat_interleave(frames)
-        found[name] = values_F if name == "hue" else 1 + values_F
-    return found
+def _per_frame_draws(draws: Mapping[str, Tensor], frames: int) -> dict[str, Tensor]:
+    """Repeat each clip's colour jitter for its frames, in the form that pretraining's augmentation takes."""
+    per_frame = {"flipped": draws["flipped"]}
+    if "chosen" in draws:
+        for name in _COLOURS:
+            values_F = draws[name].repeat_interleave(frames)
+            per_frame[name] = values_F if name == "hue" else 1 + values_F
+    return per_frame
 
 
 def _recoloured(x_BTCHW: Tensor, draws: Mapping[str, Tensor]) -> Tensor:
-    """Clips in [0, 1], with the same colours in all frames of a clip; they may be overwritten."""
-    x_FCHW, frames = x_BTCHW.flatten(0, 1), x_BTCHW.shape[1]
+    """Apply each clip's colour jitter to all its frames. The input, in [0, 1], may be overwritten."""
+    x_FCHW = x_BTCHW.flatten(0, 1)
+    frames = x_BTCHW.shape[1]
     brightness_F, contrast_F, saturation_F, hue_F = (
         draws[name][:, None].expand(-1, frames).flatten() for name in _COLOURS
     )

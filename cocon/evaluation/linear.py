@@ -14,16 +14,23 @@ from cocon.features.clips.table import Features
 
 
 def evaluate(task: Task, split: Split, features: Features, settings: Linear) -> ClassScores:
-    """Fit logistic regression on the training videos; probabilities of the test videos.
+    """Fit a logistic regression on the training videos, and return the probabilities of the test videos.
 
     The input is the concatenation of mean and maximum of the encoder's features and the aggregator's
     state, each dimension standardised on the training videos.
+
+    Args:
+        task: Identifies the result.
+        split: The training and test videos.
+        features: The features of one view.
+        settings: The regularisation and the iteration limit.
 
     Raises:
         DatasetError: Too few videos or classes (see `Split.available`), or features that are not finite.
     """
     train, test = split.available(features.rows)
-    x_train_ND, x_test_ND = features.vectors(train), features.vectors(test)
+    x_train_ND = features.vectors(train)
+    x_test_ND = features.vectors(test)
     return ClassScores.of(task, split, test, _probabilities(split, train, x_train_ND, x_test_ND, settings))
 
 
@@ -32,10 +39,10 @@ class FrameSize:
     """Accuracy of logistic regression on log aspect ratio and log size, on the test videos of a split.
 
     Attributes:
-        split: its name.
+        split: the name of the split.
         sizes: number of different sizes (width and height) of training and test videos.
-        top1: accuracy.
-        n: test videos.
+        top1: the accuracy, from 0 to 1.
+        n: the number of test videos.
     """
 
     split: str
@@ -51,7 +58,7 @@ def classes_by_size(split: Split, sizes: Mapping[str, tuple[int, int]]) -> Frame
     aspect ratio, and much of the size, of what it is given. This is the baseline for such data sets.
 
     Args:
-        split: labels.
+        split: the labelled training and test videos.
         sizes: width and height in px by video.
 
     Raises:
@@ -70,7 +77,7 @@ def classes_by_size(split: Split, sizes: Mapping[str, tuple[int, int]]) -> Frame
 def _probabilities(
     split: Split, train: list[str], x_train_ND: np.ndarray, x_test_ND: np.ndarray, settings: Linear
 ) -> np.ndarray:
-    """Fit on the rows of the videos ``train``; probabilities of the classes for the other rows."""
+    """Fit on the videos ``train``, and return the class probabilities of the test rows."""
     labels = [split.train[video] for video in train]
     scaler, weight_DC, bias_C = fit_logistic(x_train_ND, labels, len(split.classes), settings)
     return softmax(scaler.standard(x_test_ND) @ weight_DC + bias_C).astype(x_test_ND.dtype)

@@ -53,17 +53,22 @@ class Tradeoff:
 class Result:
     """One row of ``summary.json``. Accuracies are fractions in [0, 1].
 
-    ``coverage`` is the fraction of the test list that could be evaluated; ``chance`` is the
-    share of the most frequent class; ``recall`` maps k to R@k (retrieval only); ``weights`` are those of the
-    views in an ensemble; ``mean_class`` is the mean accuracy per class, None if the classes are of one size.
-
-    ``copies`` counts the test videos that are copies of training videos, ``same_scene`` those that show the
-    scene of one, copies included; ``top1_without_copies`` and ``top1_without_same_scene`` are the accuracies
-    on the other test videos. All four are None if there is nothing to leave out, the latter two also if
-    nothing is left.
-
-    ``tradeoffs`` has accuracy against cost by a name of :data:`TRADEOFFS`, if the views were chosen by their
-    cost; the row is then that of the delivered ones.
+    Attributes:
+        task: what was evaluated.
+        top1: the accuracy.
+        ci95: its 95 % confidence interval.
+        coverage: the fraction of the listed test videos that could be evaluated.
+        n: the number of these videos.
+        chance: the share of the most frequent class.
+        recall: R@k by k, for retrieval only.
+        weights: the weight of each view, for an ensemble only.
+        mean_class: the mean accuracy per class; None if all classes have the same size.
+        copies: the number of test videos that are copies of training videos; None if there are none.
+        top1_without_copies: the accuracy on the others; None if no video is a copy, or all are.
+        same_scene: like ``copies``, but also counting test videos that show the scene of a training video.
+        top1_without_same_scene: the accuracy without these.
+        tradeoffs: the accuracy and cost of each classifier in :data:`TRADEOFFS`, if views were chosen by
+            their cost. The other figures are then those of the model's default classifier.
     """
 
     task: Task
@@ -82,11 +87,10 @@ class Result:
     tradeoffs: Mapping[str, Tradeoff] = field(default_factory=dict)
 
     def row(self) -> dict[str, Any]:
-        """The result as a flat mapping that JSON can hold; R@k becomes the column ``r<k>``."""
+        """Return the result as a flat mapping for JSON, in which R@k is the column ``r<k>``."""
         identity = asdict(self.task)
         seed = identity.pop("seed")
-        tradeoffs = {name: asdict(one) | {"views": list(one.views)} for name, one in self.tradeoffs.items()}
-        return {
+        row = {
             **identity,
             "top1": self.top1,
             "ci95": list(self.ci95),
@@ -94,15 +98,21 @@ class Result:
             "n": self.n,
             "chance": self.chance,
             "seed": seed,
-            **({"weights": dict(self.weights)} if self.weights else {}),
-            **{f"r{k}": value for k, value in sorted(self.recall.items())},
-            **{key: getattr(self, key) for key in OPTIONAL if getattr(self, key) is not None},
-            **({"tradeoffs": tradeoffs} if tradeoffs else {}),
         }
+        if self.weights:
+            row["weights"] = dict(self.weights)
+        row |= {f"r{k}": value for k, value in sorted(self.recall.items())}
+        row |= {key: getattr(self, key) for key in OPTIONAL if getattr(self, key) is not None}
+        if self.tradeoffs:
+            row["tradeoffs"] = {
+                name: asdict(tradeoff) | {"views": list(tradeoff.views)}
+                for name, tradeoff in self.tradeoffs.items()
+            }
+        return row
 
     @classmethod
     def from_row(cls, row: Mapping[str, Any]) -> Result:
-        """The inverse of `row`; for use within :func:`cocon.files.checked.reading`.
+        """Restore a result from the mapping that :meth:`row` returned.
 
         Raises:
             ValueError: The mapping is not a row of metrics.
@@ -112,23 +122,23 @@ class Result:
 
 
 def mean_class_accuracy(labels_N: np.ndarray, hits_N: np.ndarray) -> float | None:
-    """The mean of the classes' accuracies (balanced accuracy); None if all classes have as many videos."""
+    """Return the balanced accuracy, or None if all classes have the same number of videos."""
     _, class_N, counts_C = np.unique(labels_N, return_inverse=True, return_counts=True)
     return float((np.bincount(class_N, hits_N) / counts_C).mean()) if np.ptp(counts_C) else None
 
 
 def deviation(figures: Sequence[float]) -> float | None:
-    """The standard deviation of a sample; None of a single figure."""
+    """Return the sample standard deviation, or None for a single figure."""
     return stdev(figures) if len(figures) > 1 else None
 
 
 def ranks_of(results: Sequence[Result]) -> list[int]:
-    """Every k that some of the results have an R@k of, in order."""
+    """Return, in order, every k for which any of the results has an R@k."""
     return sorted({k for result in results for k in result.recall})
 
 
 def interval(hits_N: np.ndarray, resamples: int, seed: int) -> tuple[float, float]:
-    """Percentile bootstrap interval of an accuracy (Efron 1979), over test videos.
+    """Return the percentile bootstrap interval of an accuracy over test videos (Efron 1979).
 
     Drawing N videos with replacement, k of N being correct, gives Binomial(N, k / N) correct ones:
     the number is drawn from that law directly, which is the same bootstrap in O(resamples).
@@ -141,20 +151,21 @@ def interval(hits_N: np.ndarray, resamples: int, seed: int) -> tuple[float, floa
         resamples: Number of bootstrap resamples.
         seed: Seed of the resampling.
     """
-    hits, n = int(hits_N.sum()), len(hits_N)
+    hits = int(hits_N.sum())
+    n = len(hits_N)
     if min(hits, n - hits) < _FEW:
         return wilson_interval(hits, n)
     return percentiles(np.random.default_rng(seed).binomial(n, hits / n, resamples) / n)
 
 
 def percentiles(values_R: np.ndarray) -> tuple[float, float]:
-    """The ends of the middle 95 % of resampled figures."""
+    """Return the ends of the middle 95 % of resampled figures."""
     low, high = np.quantile(values_R, [(1 - LEVEL) / 2, (1 + LEVEL) / 2])
     return float(low), float(high)
 
 
 def wilson_interval(hits: int, n: int) -> tuple[float, float]:
-    """Score interval of a proportion (Wilson 1927, Journal of the American Statistical Association 22).
+    """Return the 95 % score interval of a proportion (Wilson 1927, JASA 22).
 
     The proportions p whose distance to hits / n is at most z standard deviations sqrt(p (1 - p) / n), z the
     two-sided quantile of the normal law. It is never a point, and includes 0 or 1 if that was observed.

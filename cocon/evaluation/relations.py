@@ -51,7 +51,7 @@ class ClassRelations:
     collapsed: tuple[str, ...] = ()
 
     def document(self) -> dict[str, object]:
-        """The results as JSON can hold them, with the names of classes instead of numbers."""
+        """Return the results for JSON, with class names in place of indices."""
         names_C = np.array(self.classes)
         return {
             "classes": list(self.classes),
@@ -86,7 +86,8 @@ def relate(split: Split, features: Mapping[str, Features], settings: Relations) 
             "classes cannot be told apart",
             "lower evaluation.relations.neighbours",
         )
-    cosines, nearest = {}, {}
+    cosines = {}
+    nearest = {}
     for view, table in features.items():
         unit_ND = unit_rows(table.select("encoder", ids).astype(np.float64))
         means_CD = unit_rows(np.stack([unit_ND[labels_N == label].mean(0) for label in present]))
@@ -100,20 +101,29 @@ def relate(split: Split, features: Mapping[str, Features], settings: Relations) 
     if collapsed:
         log.warning("all classes have the same features in %s: nothing is nearest", ", ".join(collapsed))
         shared_C = np.zeros_like(shared_C)
+    chance_per_class = chance_of_sharing(
+        len(present) - 1, len(features), settings.neighbours, settings.shared
+    )
     return ClassRelations(
         classes=tuple(split.classes[number] for number in present),
         cosines=cosines,
         nearest=nearest,
         shared=shared_C,
         agreeing=int((shared_C >= settings.shared).sum()),
-        chance=len(present)
-        * chance_of_sharing(len(present) - 1, len(features), settings.neighbours, settings.shared),
+        chance=len(present) * chance_per_class,
         collapsed=collapsed,
     )
 
 
 def chance_of_sharing(others: int, views: int, k: int, least: int) -> float:
-    """Probability that ``views`` random k-subsets of ``others`` classes have ``least`` in common, or more."""
+    """Return the probability that views agree on a class's nearest classes by chance.
+
+    Args:
+        others: the number of other classes.
+        views: the number of views, each of which picks its nearest classes at random.
+        k: how many each view picks.
+        least: how many all views must have in common.
+    """
     sizes = np.zeros(k + 1)  # distribution of the size of the intersection so far
     sizes[k] = 1.0
     for _ in range(views - 1):
@@ -152,7 +162,7 @@ def likeness(features: Features, split: Split, groups: Mapping[str, str]) -> Lik
     videos are one group, as in a fold, every video is its own group.
 
     Args:
-        features: of a view; ``encoder`` is used.
+        features: the features of one view; ``encoder`` is used.
         split: labels of the test videos.
         groups: group of each video; a video without one is its own group.
 

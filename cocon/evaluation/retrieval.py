@@ -18,6 +18,12 @@ _QUERIES_AT_ONCE = 256
 def evaluate(task: Task, split: Split, features: Features, settings: Retrieval) -> NeighbourScores:
     """Rank the training videos by cosine similarity to each test video.
 
+    Args:
+        task: Identifies the result.
+        split: Gallery (training videos) and queries (test videos).
+        features: The features of one view.
+        settings: The ranks to report, and what is compared.
+
     Raises:
         DatasetError: Too few videos or classes (see `Split.available`), or features that are not finite.
     """
@@ -62,7 +68,17 @@ def ranked(
     gallery_MD: np.ndarray,
     settings: Retrieval,
 ) -> NeighbourScores:
-    """The neighbours of test videos among training videos, by the dot products of their rows."""
+    """Return the nearest training videos of each test video, by the dot products of their vectors.
+
+    Args:
+        task: Identifies the result.
+        split: Supplies the labels.
+        queries: The ids of the N test videos.
+        gallery: The ids of the M training videos.
+        query_ND: The vectors of the test videos.
+        gallery_MD: The vectors of the training videos.
+        settings: The ranks to report.
+    """
     neighbours, similarity = nearest(query_ND, gallery_MD, max(KEPT_NEIGHBOURS, *settings.ranks))
     return NeighbourScores(
         task=task,
@@ -82,7 +98,7 @@ def ranked(
 def _vectors(
     features: Features, queries: list[str], gallery: list[str], settings: Retrieval
 ) -> tuple[np.ndarray, np.ndarray]:
-    """What is compared of queries (N, D) and gallery (M, D) in a view: rows of length 1, or 0.
+    """Return one view's scaled vectors of the queries (N, D) and the gallery (M, D), of length 1 or 0.
 
     Plain cosines spread differently in each view, and the view with the widest spread decides for all.
     """
@@ -91,7 +107,13 @@ def _vectors(
 
 
 def fit_scaler(features: Features, gallery: list[str], settings: Retrieval) -> Scaler:
-    """What makes the compared rows of a view: the plain mean, or more features, standardised."""
+    """Return the scaler that selects and standardises the features that retrieval compares.
+
+    Args:
+        features: The features of one view.
+        gallery: The ids of the videos to fit on.
+        settings: Without ``standardise``, only the encoder's mean features are kept, unchanged.
+    """
     if not settings.standardise:
         return Scaler.identity(features.encoder.shape[1])
     names = ("encoder", "encoder_max") if features.temporal is None else features.arrays
@@ -99,7 +121,7 @@ def fit_scaler(features: Features, gallery: list[str], settings: Retrieval) -> S
 
 
 def nearest(query_ND: np.ndarray, gallery_MD: np.ndarray, k: int) -> tuple[np.ndarray, np.ndarray]:
-    """The k gallery rows of largest dot product with each query, best first, ties by index.
+    """Find the k gallery rows with the largest dot product for each query, best first, ties by index.
 
     A gallery of fewer than k rows is returned whole.
 
@@ -107,7 +129,8 @@ def nearest(query_ND: np.ndarray, gallery_MD: np.ndarray, k: int) -> tuple[np.nd
         Indices (N, k) int64 and dot products (N, k) float32.
     """
     k = min(k, len(gallery_MD))
-    indices, values = [], []
+    indices = []
+    values = []
     for start in range(0, len(query_ND), _QUERIES_AT_ONCE):
         similarity_QM = query_ND[start : start + _QUERIES_AT_ONCE] @ gallery_MD.T
         candidates_QK = np.sort(np.argpartition(-similarity_QM, k - 1, axis=1)[:, :k], axis=1)

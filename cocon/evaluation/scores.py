@@ -17,6 +17,7 @@ from cocon.files.checked import CHECKSUM, as_type, check_finite, checksum_of_arr
 
 _DIVERGED = "the training diverged, or the encoder is damaged: look at its loss, and lower the learning rate"
 
+#: The arrays that every file of scores has.
 _COMMON = {"ids", "classes", "labels", "listed", "chance", "task"}
 
 
@@ -25,6 +26,7 @@ class ClassScores:
     """Probabilities of the classes, for each test video.
 
     Shapes: ``ids`` and ``labels`` (n,), ``probabilities`` (n, classes), float32, rows sum to 1.
+    ``listed`` counts all test videos, even those without scores. ``chance`` is the largest class's share.
     """
 
     task: Task
@@ -37,20 +39,20 @@ class ClassScores:
 
     @classmethod
     def of(cls, task: Task, split: Split, ids: list[str], probabilities_NC: np.ndarray) -> ClassScores:
-        """Scores of ``ids``, test videos of ``split``, with their labels from the split."""
+        """Build the scores of the test videos ``ids``, taking their labels from ``split``."""
         labels_N = np.array([split.test[video] for video in ids])
         return cls(task, ids, split.classes, labels_N, probabilities_NC, len(split.test), split.chance)
 
     def hits(self) -> np.ndarray:
-        """Whether the most probable class is the right one, bool (n,)."""
+        """Return whether the most probable class is the right one, bool (n,)."""
         return np.asarray(self.probabilities.argmax(1) == self.labels)
 
     def recall(self) -> dict[int, float]:
-        """Nothing: a classifier has no R@k."""
+        """Return an empty mapping, because a classifier has no R@k."""
         return {}
 
     def arrays(self) -> dict[str, np.ndarray]:
-        """What the file has of this kind of scores only."""
+        """Return the arrays that only a file of class scores has."""
         return {"probabilities": self.probabilities.astype(np.float32)}
 
     @classmethod
@@ -97,15 +99,15 @@ class NeighbourScores:
         return np.asarray(same.any(1))
 
     def hits(self) -> np.ndarray:
-        """Whether the nearest training video has the right class (R@1), bool (n,)."""
+        """Return whether the nearest training video has the right class (R@1), bool (n,)."""
         return self._found_within(1)
 
     def recall(self) -> dict[int, float]:
-        """R@k for every reported k but 1: a video of the right class is among the k nearest."""
+        """Return R@k for each reported k above 1: how often the k nearest include the right class."""
         return {k: float(self._found_within(k).mean()) for k in self.ranks if k > 1}
 
     def arrays(self) -> dict[str, np.ndarray]:
-        """What the file has of this kind of scores only."""
+        """Return the arrays that only a file of neighbours has."""
         return {
             "gallery_ids": np.array(self.gallery_ids),
             "gallery_labels": self.gallery_labels.astype(np.int64),
@@ -114,7 +116,7 @@ class NeighbourScores:
         }
 
 
-#: what a protocol returns
+#: What a protocol returns.
 Scores = ClassScores | NeighbourScores
 
 
@@ -131,13 +133,14 @@ def write_result(
         scores: What a protocol returned.
         output: Path of the ``.json`` file.
         bootstrap: Number of resamples for the 95 % interval; or the interval, where rows are not independent.
-        weights: Of an ensemble, by view.
-        tradeoffs: Of an ensemble whose views were chosen by their cost.
+        weights: The weight of each view, for an ensemble.
+        tradeoffs: Accuracy against cost, for an ensemble whose views were chosen by their cost.
 
     Raises:
         DatasetError: Scores are not finite; nothing is written then.
     """
-    task, hits_N = scores.task, scores.hits()
+    task = scores.task
+    hits_N = scores.hits()
     whose = f"of {task.protocol}, {task.pretraining}, {task.view},"
     if isinstance(scores, ClassScores):
         check_finite(f"the probabilities {whose}", scores.ids, scores.probabilities, _DIVERGED)
@@ -178,17 +181,17 @@ def _save(path: Path, scores: Scores) -> None:
 
 
 def read_scores(path: Path, *needed: str) -> dict[str, np.ndarray]:
-    """The arrays of a file of scores, of a classifier or of neighbours.
+    """Read the arrays in a file of class scores or of neighbours.
 
     Raises:
         DatasetError: The file is missing, damaged, holds something else, or lacks a ``needed`` array.
     """
-    again = (
+    hint = (
         "pass the .npz file that `cocon evaluate` or `cocon finetune` wrote for this view; "
         "if it is one, delete it and run the protocol again"
     )
     with reading(
-        path, "file of scores", DatasetError, missing="run the protocol for this view", damaged=again
+        path, "file of scores", DatasetError, missing="run the protocol for this view", damaged=hint
     ):
         arrays = read_npz(path)
         if absent := _COMMON.union(needed) - arrays.keys():
@@ -197,9 +200,9 @@ def read_scores(path: Path, *needed: str) -> dict[str, np.ndarray]:
 
 
 def hits_in(scores: Mapping[str, np.ndarray]) -> np.ndarray:
-    """Whether each test video was classified correctly, bool (n,); of what `read_scores` returned."""
+    """Return whether each test video is correct, bool (n,), given the result of `read_scores`."""
     if "neighbours" in scores:
-        found_N = scores["gallery_labels"][scores["neighbours"][:, 0]]
+        predicted_N = scores["gallery_labels"][scores["neighbours"][:, 0]]
     else:
-        found_N = scores["probabilities"].argmax(1)
-    return np.asarray(found_N == scores["labels"])
+        predicted_N = scores["probabilities"].argmax(1)
+    return np.asarray(predicted_N == scores["labels"])

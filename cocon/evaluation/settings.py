@@ -33,11 +33,12 @@ class ProtocolSettings(Section):
     """A section for each of several protocols; one of them is used."""
 
     def of(self, protocol: str) -> Section:
-        """The section of a protocol."""
+        """Return the settings of the protocol with this name."""
         section: Section = getattr(self, protocol)
         return section
 
 
+# These base classes get a field for each registered protocol, which a type checker cannot follow.
 if TYPE_CHECKING:
     _OnFeatures = ProtocolSettings
     _OnFrames = ProtocolSettings

@@ -34,22 +34,22 @@ from cocon.files.checked import as_type, parse_object, read_object, reading
 from cocon.registry.published_models import published_model
 from cocon.registry.views import PHOTOGRAPH
 
-_FIRST = "run the evaluation first"
-_AGAIN = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
+_HINT_IF_MISSING = "run the evaluation first"
+_HINT_IF_DAMAGED = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
 _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]
 _FIGURES = ["top1", "ci95_low", "ci95_high", "coverage", "n", "chance", "seed"]
-#: marks a stored note that is left out: the tables show the weights of the views
+#: Stored notes with this text are not shown, because the tables have the weights of the views.
 _VIEWS_OF_ENSEMBLE = ": the ensemble is of "
 
 
 @dataclass(frozen=True)
 class Summary:
-    """What ``summary.json`` holds.
+    """The content of ``summary.json``.
 
     Attributes:
         results: The rows.
-        seen: See :func:`seen_sentence`.
-        notes: See :func:`notes_on`.
+        seen: For each split, how many test videos the encoders were pretrained on, and how many it has.
+        notes: Sentences on failed trainings and on supervised initial weights.
         setting: Which published figures are comparable; None: none are shown.
         label_issues: How many labels the audit doubts.
         no_accuracy: Why there are no rows yet.
@@ -68,7 +68,7 @@ class Summary:
         return self.warnings_on(Headline(self.results)) if self.results else []
 
     def warnings_on(self, headline: Headline) -> list[str]:
-        """The same for the result of any of its pretrainings."""
+        """Return the warnings for the headline of any one pretraining."""
         return [*headline.warnings(), *(note for note in self.notes if _VIEWS_OF_ENSEMBLE not in note)]
 
     @property
@@ -99,7 +99,9 @@ def read_results(paths: Iterable[Path]) -> dict[Path, Result]:
     sources: dict[object, Path] = {}
     results = {}
     for path in paths:
-        with reading(path, "file of metrics", DatasetError, missing=_FIRST, damaged=_AGAIN):
+        with reading(
+            path, "file of metrics", DatasetError, missing=_HINT_IF_MISSING, damaged=_HINT_IF_DAMAGED
+        ):
             result = results[path] = Result.from_row(read_object(path))
         if result.task in sources:
             raise DatasetError(
@@ -110,10 +112,12 @@ def read_results(paths: Iterable[Path]) -> dict[Path, Result]:
 
 
 def reviewed(result: Result, scores: Path, duplicates: Duplicates) -> Result:
-    """The row with its baseline, mean accuracy per class and accuracies without duplicates.
+    """Return the result with its baseline, mean accuracy per class, and accuracies without duplicates.
 
-    They are computed from the file ``scores``, so rows stored without them get them too. Without that file
-    the row stays as it is.
+    Args:
+        result: A row of metrics, which may have been stored without these figures.
+        scores: Its ``.npz`` file, from which they are computed. If it is missing, the row stays as it is.
+        duplicates: The test videos that resemble training videos.
 
     Raises:
         DatasetError: The file is damaged.
@@ -121,7 +125,9 @@ def reviewed(result: Result, scores: Path, duplicates: Duplicates) -> Result:
     if not scores.is_file():
         return result
     arrays = read_scores(scores)
-    ids, labels_N, hits_N = arrays["ids"].tolist(), arrays["labels"], hits_in(arrays)
+    ids = arrays["ids"].tolist()
+    labels_N = arrays["labels"]
+    hits_N = hits_in(arrays)
     figures: dict[str, Any] = {
         "chance": float(np.bincount(labels_N).max() / len(labels_N)),
         "mean_class": mean_class_accuracy(labels_N, hits_N),
@@ -136,7 +142,7 @@ def reviewed(result: Result, scores: Path, duplicates: Duplicates) -> Result:
 
 
 def write_summary(summary: Summary, output: Path, csv: Path) -> None:
-    """Write the rows as a table to ``csv``; to ``output`` (.json) also their means and what else there is."""
+    """Write the whole summary to ``output`` as JSON, and only its rows to ``csv``."""
     results = summary.results
     rows = [result.row() for result in results]
     ranks = [f"r{k}" for k in ranks_of(results)]
@@ -144,10 +150,9 @@ def write_summary(summary: Summary, output: Path, csv: Path) -> None:
     optional = [key for key in OPTIONAL if any(key in row for row in rows)]
     write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks, *optional])
     document: dict[str, object] = {"rows": rows, "means": means_over_splits(results)}
-    more = {
-        key: getattr(summary, key) for key in ("seen", "notes", "warnings", "label_issues", "no_accuracy")
-    }
-    document |= {key: value for key, value in more.items() if value}
+    for key in ("seen", "notes", "warnings", "label_issues", "no_accuracy"):
+        if value := getattr(summary, key):
+            document[key] = value
     if summary.setting:
         document["setting"] = summary.setting.model_dump(mode="json")
         document["published"] = [cell.row() for cell in summary.published]
@@ -160,13 +165,13 @@ def read_summary(path: Path) -> Summary:
     Raises:
         DatasetError: The file is missing, no summary, or has a setting that this version does not support.
     """
-    with reading(path, "summary", DatasetError, missing=_FIRST, damaged=_AGAIN):
+    with reading(path, "summary", DatasetError, missing=_HINT_IF_MISSING, damaged=_HINT_IF_DAMAGED):
         document = read_object(path)
         return as_type(Summary, document | {"results": [Result.from_row(row) for row in document["rows"]]})
 
 
 def means_over_splits(results: Sequence[Result]) -> list[dict[str, Any]]:
-    """Mean and standard deviation over the splits, for each encoder, view, protocol and seed.
+    """Return the mean and standard deviation over splits, for each encoder, view, protocol and seed.
 
     ``sd`` is that of a sample (divided by one less than the number of splits), and null for one split.
     ``coverage`` is the smallest one.
@@ -185,7 +190,7 @@ def means_over_splits(results: Sequence[Result]) -> list[dict[str, Any]]:
 
 
 def seen_sentence(seen: Mapping[str, Sequence[int]]) -> str:
-    """A note on encoders that were pretrained on test videos; empty if they were not.
+    """Return a note that the encoders were pretrained on test videos, or "" if they were not.
 
     Args:
         seen: how many test videos the encoders were pretrained on, and of how many, by split.
@@ -194,27 +199,32 @@ def seen_sentence(seen: Mapping[str, Sequence[int]]) -> str:
         return ""
     splits = {split: seen[split] for split in in_order(seen)}
     whole = [split for split, (count, total) in splits.items() if count == total]
-    parts = [f"all of split{'s' * (len(whole) > 1)} {listed_splits(whole)}"] if whole else []
-    parts += [
-        f"{count:,} of {total:,} of split {split}"
-        for split, (count, total) in splits.items()
-        if count < total
-    ]
+    parts = []
+    if whole:
+        noun = "splits" if len(whole) > 1 else "split"
+        parts.append(f"all of {noun} {listed_splits(whole)}")
+    for split, (count, total) in splits.items():
+        if count < total:
+            parts.append(f"{count:,} of {total:,} of split {split}")
     return f"Pretraining included test videos, without their labels (transductive): {', '.join(parts)}."
 
 
 def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[str]:
-    """Sentences to read with the figures: trainings that failed, and encoders that began with labels.
+    """Return notes on trainings that failed, and on encoders that started from supervised weights.
 
     Args:
         results: The rows.
         encoders: Folder with one folder per pretraining; those of other splits lie in ``split<N>`` beside it.
     """
+    if encoders is None:
+        return []
     notes: list[str] = []
     for name in dict.fromkeys(result.task.pretraining for result in results):
-        for folder in [encoders, *encoders.parent.glob("split*/pretrain")] if encoders else []:
-            if (log := folder / name / "log.jsonl").is_file():
-                *_, last = list(read_lines(log)) or [{}]
+        for folder in [encoders, *encoders.parent.glob("split*/pretrain")]:
+            log = folder / name / "log.jsonl"
+            if log.is_file():
+                entries = list(read_lines(log))
+                last = entries[-1] if entries else {}
                 notes += [f"{name}: {finding}" for finding in last.get("findings", [])]
             if weights := _initial_weights(folder / name / f"{PHOTOGRAPH}.safetensors"):
                 notes.append(
@@ -225,16 +235,18 @@ def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[st
 
 
 def _initial_weights(checkpoint: Path) -> str:
-    """The data set whose published weights an encoder started from; empty: none, or it is not known."""
+    """Return the data set whose weights an encoder started from, or "" if none or unknown."""
     with suppress(OSError, ValueError, KeyError, MemoryError, OverflowError), checkpoint.open("rb") as file:
         # The header of a safetensors file: a summary needs neither that package nor torch.
-        header = parse_object(file.read(int.from_bytes(file.read(8), "little")))
-        return str(parse_object(header["__metadata__"]["cocon"])["network"]["weights"]).replace("random", "")
+        header_length = int.from_bytes(file.read(8), "little")
+        header = parse_object(file.read(header_length))
+        weights = str(parse_object(header["__metadata__"]["cocon"])["network"]["weights"])
+        return "" if weights == "random" else weights
     return ""
 
 
 def read_lines(path: Path) -> Iterator[dict[str, Any]]:
-    """The objects of a JSON lines file; a line that a killed run left unfinished is passed over."""
+    """Yield the objects of a JSON lines file, skipping a line that a killed run left unfinished."""
     for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
         try:
             value = json.loads(line)
@@ -245,7 +257,7 @@ def read_lines(path: Path) -> Iterator[dict[str, Any]]:
 
 
 def format_summary(summary: Summary) -> str:
-    """All that a summary says, as text; the result and its warnings come last, where people look."""
+    """Format a summary for the terminal. The result and its warnings come last, where people look."""
     if not summary.results:
         return _wrapped([summary.no_accuracy])
     headline = Headline(summary.results)
@@ -259,7 +271,8 @@ def format_summary(summary: Summary) -> str:
             lines.append(f"{name}: " + ", ".join(f"{what} {100 * x:.1f}" for what, x in figures.items()))
     lines += [f"Warning: {warning}" for warning in summary.warnings]
     if count := summary.label_issues:
-        lines.append(f"The report shows {count:,} label{'s' * (count > 1)} that the classifier disputes.")
+        noun = "labels" if count > 1 else "label"
+        lines.append(f"The report shows {count:,} {noun} that the classifier disputes.")
     parts = (
         format_tables(summary.results),
         format_cells(summary.published),
@@ -274,7 +287,7 @@ def _wrapped(sentences: Iterable[str]) -> str:
 
 
 def format_cells(cells: Sequence[PaperCell]) -> str:
-    """Published figures and ours as a table in per cent, with their sources below; empty without any."""
+    """Format published figures beside ours, in per cent and with their sources, or "" without any."""
     if not cells:
         return ""
     table = [["test", "model", "sees", "network", "views", "pretrained on", "published", "ours", "coverage"]]
