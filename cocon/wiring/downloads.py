@@ -21,6 +21,7 @@ from cocon.wiring import checked
 from cocon.wiring.machine import Machine
 from cocon.wiring.patches import options
 from cocon.workflow import downloads
+from cocon.workflow.backend_choice import uses_conda
 from cocon.workflow.project import Project
 
 
@@ -146,7 +147,7 @@ class Downloads:
             cores = min(available_cores(), workflow.resource_settings.cores or available_cores())
         gpus = self._machine.gpus.here if self._machine.gpus.of_job() else 0
         conda_prefix = None
-        if self._machine.uses_conda:
+        if self._machine.uses_conda or any(uses_conda(self._config, name) for name in new_datasets):
             conda_prefix = Path(workflow.deployment_settings.conda_prefix or ".snakemake/conda")
         listings = {}
         for name in new_datasets:

@@ -8,10 +8,15 @@ from snakemake.settings.types import DeploymentMethod
 
 from cocon.machine.gpu import Survey, find_gpus
 from cocon.machine.host import gpu_count
-from cocon.wiring.patches.planning import plans_for_cluster
+from cocon.wiring.patches.planning import enable_conda, plans_for_cluster
+from cocon.workflow import backend_choice
 from cocon.workflow.gpu_start import GpuWork, prepare_gpus
 from cocon.workflow.project import Project
 from cocon.workflow.resources import Gpus
+
+_RULES_WITH_BACKENDS = ("check_backend", "extract")
+#: The CUDA version that conda assumes for the nodes of a cluster; its builds run on any driver of CUDA 12.
+_CLUSTER_CUDA = "12.9"
 
 
 class Machine:
@@ -35,6 +40,17 @@ class Machine:
     def uses_conda(self) -> bool:
         """Whether backends run in conda environments of their own, as with ``--sdm conda``."""
         return DeploymentMethod.CONDA in self._workflow.deployment_settings.deployment_method
+
+    def prepare_conda(self) -> None:
+        """Switch conda on if a planned job needs it for a backend that was chosen for the user."""
+        config = self._project.config
+        jobs = [job for job in self._workflow.dag.needrun_jobs() if job.rule.name in _RULES_WITH_BACKENDS]
+        datasets = {job.wildcards.dataset for job in jobs if job.conda_env_spec}
+        if any(backend_choice.uses_conda(config, dataset) for dataset in datasets):
+            enable_conda(self._workflow)
+        if self.uses_conda and self.gpus.of_job() and not self.gpus.here:
+            # On a login node without a GPU, conda would install Detectron2's build for CPUs.
+            os.environ.setdefault("CONDA_OVERRIDE_CUDA", _CLUSTER_CUDA)
 
     def count_gpus(self, *, ask_torch: bool) -> None:
         """Let as many local jobs have a GPU at a time as there are GPUs, unless ``--resources`` is given.

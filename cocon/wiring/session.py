@@ -7,6 +7,7 @@ from typing import Any
 
 from snakemake.logging import logger
 
+from cocon.config.backends import store_backends
 from cocon.config.compat.defaults import kept_keys
 from cocon.config.compat.releases import keep_release, release_for
 from cocon.config.ignored import notices
@@ -24,9 +25,12 @@ from cocon.wiring.patches import cluster, internal, options, planning, rule_name
 from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import read_settings
 from cocon.workflow import extraction
+from cocon.workflow.backend_choice import choose_backends
 from cocon.workflow.locks import RunLocks
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project
+
+_EXTRACTING_RULES = ("check_backend", "extract", "extract_persons")
 
 
 class Session:
@@ -72,7 +76,6 @@ class Session:
         cluster.join_options(self.workflow.rules)
         rule_names.overwrite_as_named(self.workflow, logger.warning)
         if self.workflow.is_main_process:
-            self._report_settings()
             planning.around_planning(self.workflow, self._before_planning, self._after_planning)
 
     @property
@@ -93,6 +96,8 @@ class Session:
     @checked
     def _before_planning(self) -> None:
         self.machine.count_gpus(ask_torch=self._is_real_run)
+        choose_backends(self.config, has_gpu=self.machine.gpus.of_job() > 0)
+        self._report_settings()
         if self._is_real_run and self.machine.is_cluster():
             keep_configuration(Path(".snakemake/slurm_commands"))
         rule_names.group_as_named(self.workflow)
@@ -109,6 +114,7 @@ class Session:
     def _after_planning(self) -> None:
         self.downloads.after_planning()
         self.reruns.after_planning()
+        self.machine.prepare_conda()
         if not self._is_real_run:
             return
         if any(self.workflow.dag.needrun_jobs()) or self.project.records.has_unsaved_notes:
@@ -149,6 +155,7 @@ class Session:
     @checked
     def _prepare_jobs(self) -> None:
         """Prepare for the jobs that are known; a download adds more, and then this is called again."""
+        self.machine.prepare_conda()
         self._lock()
         if not self.workflow.touch:
             self._fetch_models()
@@ -170,9 +177,12 @@ class Session:
         extraction.fetch_weights(self.config, jobs, conda=self.machine.uses_conda)
 
     def _prepare_results(self) -> None:
-        """Note the release whose defaults apply, and guard the results against an interruption."""
+        """Note the release and the backends that apply, and guard the results against an interruption."""
         for dataset in self.reruns.datasets:
             keep_release(self.config.results / dataset, release_for(self.config, dataset))
+        jobs = [job for job in self.workflow.dag.needrun_jobs() if job.rule.name in _EXTRACTING_RULES]
+        for dataset in {job.wildcards.dataset for job in jobs}:
+            store_backends(self.config, dataset)
         if not self.workflow.touch:
             self.reruns.before_jobs()
 

@@ -20,6 +20,7 @@ from cocon.registry.backends import backend_named
 from cocon.registry.published_models import PUBLISHED, published_model
 from cocon.registry.views import VIEWS, view_named
 from cocon.versions import STAGES, extraction_version
+from cocon.workflow.backend_choice import configfile_option, uses_conda
 from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_options
 from cocon.workflow.lists import as_text, identity_of_table, said_by_shard
 from cocon.workflow.project import Project, split_of_suffix
@@ -163,9 +164,12 @@ def fetch_weights(config: Config, jobs: Iterable[tuple[str, str, str]], *, conda
         for name in sorted({name for names in mmpose for name in names}):
             weights.fetch(name)
     except AssetError as error:
+        way_out = "add `--config 'views=[rgb,flow]'` to run without these views"
+        if mmpose and any(config.datasets[dataset].published for dataset, _ in _extracted(jobs)):
+            way_out = f"add `{configfile_option('light_backends.yaml')}` to use the light backends"
         raise AssetError(
             f"the weights for mask and pose are not in the cache and out of reach ({error.message})",
-            f"add `--config 'views=[rgb,flow]'` to run without these views; or {error.hint}",
+            f"{way_out}; or {error.hint}",
         ) from error
 
 
@@ -330,11 +334,12 @@ def environment(config: Config, dataset: str, view: str = "pose") -> str | None:
 
     As the rules see it; None for most backends. Without a view, of the pass that gives mask and pose.
     """
-    name = (
-        view_named(view).is_picture
-        and backend_named(view, backend_of(config.recipe_of(dataset), view)).environment
-    )
-    return f"../envs/{name}.yml" if name else None
+    if not view_named(view).is_picture:
+        return None
+    backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
+    if not backend.environment or backend.name in config.interpreters:
+        return None
+    return f"../envs/{backend.environment}.yml"
 
 
 def python(config: Config, dataset: str, view: str = "pose", conda: bool = False) -> str:
@@ -346,6 +351,7 @@ def python(config: Config, dataset: str, view: str = "pose", conda: bool = False
     backend = backend_of(config.recipe_of(dataset), view) if view_named(view).is_picture else ""
     if backend in config.interpreters:
         return shlex.quote(str(config.interpreters[backend]))
+    conda = conda or uses_conda(config, dataset)
     # Activating an environment replaces conda's base where it stands on the path, behind our own folder.
     return '"$CONDA_PREFIX/bin/python"' if conda and environment(config, dataset, view) else "python"
 

@@ -119,6 +119,12 @@ class Paths:
         """An empty file that tells the jobs of a shard's views that the pass for all of them is done."""
         return f"{self.dataset(dataset)}/shards/.one_pass_{shard}"
 
+    def backend_check(
+        self, dataset: str = "{dataset}", view: str = "{view}", backend: str = "{backend}"
+    ) -> str:
+        """Return the empty file that tells the extractions that a backend has passed its check."""
+        return f"{self.dataset(dataset)}/.checked_{view}_{backend}"
+
     def encoder(self, dataset: str, run: str, pretraining: str, view: str) -> str:
         """An encoder that was trained on a data set."""
         return f"{self.run(dataset, run)}pretrain/{pretraining}/{view}.safetensors"

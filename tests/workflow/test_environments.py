@@ -131,6 +131,31 @@ def test_one_file_gives_the_paper_masks_of_detectron2_and_poses_of_mmpose(workfl
     assert "Execute" not in without_conda
 
 
+def test_with_a_gpu_and_conda_the_paper_gets_them_without_an_option(workflow, conda):
+    workflow.configure(shipped_with_few_shards() | {"device": "cuda"})
+    official_lists(workflow.folder, "data/{}/lists")
+    stand_in_videos(workflow.folder, ["hmdb51"])
+    output = workflow.shown("extract_hmdb51")
+    assert "masks from detectron2 and poses from mmpose" in output
+    assert jobs_in(output) == {"check_backend": 2, "extract": 4, "extract_hmdb51": 1}
+    created = re.findall(r"Conda environment \S+/(\w+).yml will be created", output)
+    assert sorted(created) == ["detectron2", "mmpose"]
+    assert pythons(output)["mask"] == pythons(output)["pose"] == '"$CONDA_PREFIX/bin/python"'
+    assert not (workflow.folder / "results/hmdb51/backends.yaml").exists()
+
+    output = workflow.run("-n", "results/hmdb51/shards/rgb/00000.h5")
+    assert jobs_in(output) == {"extract": 1}
+    assert "will be created" not in output
+
+
+def test_the_check_of_a_backend_repeats_no_finished_shard(configured):
+    configured({"mask": "detectron2", "pose": "mmpose"}).finish("extract_mine")
+    workflow = configured({"mask": "detectron2", "pose": "detectron2"})
+    assert workflow.plan("extract_mine") == {"check_backend": 1, "extract": 1, "extract_mine": 1}
+    unchecked = workflow.plan("extract_mine", "--config", "jobs={extract: {check_backends: false}}")
+    assert unchecked == {"extract": 1, "extract_mine": 1}
+
+
 def test_with_conda_a_backend_runs_in_the_python_of_its_environment(configured, conda):
     """With conda's base active, a bare `python` would be the one beside Snakemake."""
     workflow = configured({"mask": "detectron2", "pose": "mmpose"}, interpreters={"mmpose": "/opt/python"})

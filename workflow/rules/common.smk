@@ -17,7 +17,7 @@ from cocon.wiring import checked, extra_inputs
 from cocon.wiring.bindings import Bindings, output_folder, shards_folder, snakemake_environment
 from cocon.wiring.session import Session
 from cocon.wiring.targets import inputs_by_target
-from cocon.workflow import ablations, encoders, evaluation, extraction, model, observed, tables
+from cocon.workflow import ablations, backend_check, encoders, evaluation, extraction, model, observed, tables
 from cocon.workflow import events as event_jobs
 from cocon.workflow import motifs as motif_jobs
 from cocon.workflow import wildcards as values

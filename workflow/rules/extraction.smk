@@ -139,10 +139,41 @@ EXTRACT = (
 )
 
 
+# MoveNet runs beside Snakemake, and the backend in its own Python.
+rule check_backend:
+    input:
+        videos=bind_wildcards(extraction.rendered),
+    output:
+        temp(touch(PATHS.backend_check())),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/check_{{view}}_{{backend}}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/check_{{view}}_{{backend}}.tsv"
+    wildcard_constraints:
+        view="mask|pose",
+    conda:
+        bind_view(extraction.environment)
+    resources:
+        **growing(mem_mb=bind_view(GPUS.memory_mb_of_extraction), runtime=60),
+        gpu=bind_view(GPUS.of_extraction),
+    params:
+        listing=bind_wildcards(backend_check.listing),
+        table=f"{RESULTS}/{{dataset}}/logs/check_{{view}}_{{backend}}.videos.csv",
+        options=bind_wildcards(backend_check.options),
+        python=bind_view(extraction.python),
+    message:
+        "Checking the {wildcards.view}s of {wildcards.backend} against MoveNet, on frames of {wildcards.dataset}"
+    shell:
+        "cocon index {params.listing:q} --output {params.table:q} > {log:q} 2>&1 && "
+        "cocon lease --gpus {resources.gpu} -- view-extractors check {wildcards.view} --manifest {params.table:q}"
+        " --python {params.python} {params.options:q} > {log:q} 2>&1 && tail -n 1 {log:q}"
+
+
 rule extract_in_one_pass:
     input:
         videos=bind_wildcards(extraction.rendered),
         models=bind_wildcards(extra_inputs.one_pass_models),
+        checks=bind_wildcards(extra_inputs.one_pass_checks),
     output:
         temp(touch(PATHS.one_pass())),
     log:
@@ -173,6 +204,7 @@ rule extract:
     input:
         unpack(inputs(extraction.extract, reads=["videos", "model"])),
         one_pass=bind_wildcards(extra_inputs.after_one_pass),
+        checks=bind_wildcards(extra_inputs.after_backend_checks),
     output:
         stored(PATHS.shard()),
     log:
@@ -210,6 +242,7 @@ rule extract_persons:
     input:
         unpack(inputs(extraction.extract, reads=["videos", "model"])),
         one_pass=bind_wildcards(extra_inputs.after_one_pass),
+        one_network=bind_wildcards(extra_inputs.only_if_one_network),
     output:
         mask=stored(PATHS.shard(view="mask")),
         pose=stored(PATHS.shard(view="pose")),

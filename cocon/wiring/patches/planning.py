@@ -9,6 +9,7 @@ from typing import Any
 from snakemake.api import DAGApi
 from snakemake.io import IOFile
 from snakemake.logging import logger
+from snakemake.settings.types import DeploymentMethod
 from snakemake_interface_logger_plugins.common import LogEvent
 from snakemake_interface_storage_plugins.io import Mtime
 
@@ -63,6 +64,14 @@ def set_rerun_triggers(workflow: Any, triggers: Iterable[Any]) -> None:
     """
     replace(workflow.dag_settings, "rerun_triggers", frozenset(triggers))
     replace(workflow, "log_missing_metadata_info", lambda: None)
+
+
+def enable_conda(workflow: Any) -> None:
+    """Act as if ``--sdm conda`` were given, which a Snakefile cannot ask for otherwise.
+
+    Snakemake creates the environments after each planning, and hands the option on to the jobs of a cluster.
+    """
+    internal(workflow, "deployment_settings.imply_deployment_method")(DeploymentMethod.CONDA)
 
 
 def list_changes_by(dag: Any, has_changed: Callable[[Any, str], bool]) -> None:
