@@ -17,6 +17,7 @@ ROOT_FILES = {
     "SECURITY.md": "security.md",
     "config.yaml": "config.yaml",
     "CITATION.cff": "CITATION.cff",
+    "examples/own_training_loop.py": "examples/own_training_loop.py",
     "examples/read_a_shard.py": "examples/read_a_shard.py",
     "examples/embed_a_folder.py": "examples/embed_a_folder.py",
 }

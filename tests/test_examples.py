@@ -100,3 +100,13 @@ def test_the_table_of_jigsaws(tmp_path: Path) -> None:
         "Needle_Passing_B001.avi,3.000,3.500,G5,B",
         "Needle_Passing_C002.avi,1.000,3.000,G1,C",
     ]
+
+
+def test_an_own_training_loop_learns() -> None:
+    done = run("own_training_loop.py")
+    assert done.returncode == 0, done.stderr
+    *steps, embeddings = done.stdout.splitlines()
+    first, *later = (float(line.split()[3]) for line in steps)
+    assert min(later) < 0.75 * first
+    assert "sync/rgb-mask" in steps[-1]
+    assert embeddings == "embeddings: (5, 32)"
