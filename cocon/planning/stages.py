@@ -160,7 +160,8 @@ class Plan:
         if footprints and self.runs.keys() - {RANDOM, STAGE1}:
             trainings.append(("stage2", footprints))
         needs = (
-            need_of(self.recipe, *training, bf16=bf16, labelled=self.roles.train) for training in trainings
+            need_of(self.recipe, *training, bf16=bf16, labelled=self.roles.train, jobs=self.config.jobs)
+            for training in trainings
         )
         return max(filter(None, needs), key=lambda need: need.bytes, default=None)
 

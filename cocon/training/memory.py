@@ -9,7 +9,7 @@ import sys
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 
-from cocon.config.schema import Clip, Finetune, Network, Recipe, Training
+from cocon.config.schema import Clip, Finetune, Jobs, Network, Recipe, Training
 from cocon.registry.encoders import KEYPOINT_MLP
 from cocon.registry.views import VIEWS
 from cocon.text.terminal import say
@@ -41,12 +41,14 @@ class Need:
         batch_size: clips.
         weights: bytes, whatever the batch.
         per_clip: bytes.
+        global_batch_size: the clips that are contrasted together, if the recipe fixes them.
     """
 
     key: str
     batch_size: int
     weights: int
     per_clip: int
+    global_batch_size: int | None = None
 
     @property
     def bytes(self) -> int:
@@ -59,7 +61,13 @@ class Need:
 
 
 def need_of(
-    recipe: Recipe, section: str, footprints: Sequence[Footprint], *, bf16: bool, labelled: int
+    recipe: Recipe,
+    section: str,
+    footprints: Sequence[Footprint],
+    *,
+    bf16: bool,
+    labelled: int,
+    jobs: Jobs | None = None,
 ) -> Need | None:
     """The need of a training; None if the count does not bound it: compiled, or with a frozen encoder.
 
@@ -69,19 +77,30 @@ def need_of(
         footprints: of the views that it trains together.
         bf16: whether the card has instructions for it.
         labelled: training videos with a label; a batch of fine-tuning has no more clips.
+        jobs: the numbers of GPUs, which decide whether gradients are cached; None: assume they are not.
     """
     settings: Training = recipe.pretraining
+    global_batch = None
+    caches_gradients = False
     if section in ("stage1", "stage2"):
-        key, batch = f"pretraining.{section}", getattr(settings, section).batch_size
+        stage = getattr(settings, section)
+        key = f"pretraining.{section}"
+        batch = stage.batch_size
+        if jobs is not None:
+            processes = getattr(jobs, f"pretrain_{section}").processes
+            global_batch = stage.global_batch_on(processes)
+            caches_gradients = stage.contrasted_clips(processes) > batch * processes
     else:
         protocol = recipe.evaluation.section(section)
         if not isinstance(protocol, Finetune) or not protocol.backbone_rate:
             return None
         settings, key, batch = protocol, f"evaluation.{section}", min(protocol.batch_size, labelled)
     half = settings.amp == "fp16" or (bf16 and settings.amp != "off")
-    per_clip = sum(each.per_clip_in_half if half else each.per_clip for each in footprints)
+    by_view = [each.per_clip_in_half if half else each.per_clip for each in footprints]
+    # Gradient caching holds the activations of one view at a time.
+    per_clip = max(by_view, default=0) if caches_gradients else sum(by_view)
     weights = sum(each.weights for each in footprints)
-    return None if settings.compile else Need(f"{key}.batch_size", batch, weights, per_clip)
+    return None if settings.compile else Need(f"{key}.batch_size", batch, weights, per_clip, global_batch)
 
 
 def footprint_of(view: str, clip: Clip, network: Network) -> Footprint:

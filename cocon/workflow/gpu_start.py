@@ -111,7 +111,8 @@ def _needs(project: Project, dataset: str, work: Sequence[GpuWork], card: Card) 
         videos, split = project.lists.videos(dataset), job.wildcards.get("split", "")
         labelled = sum(bool(video.label) and video.splits.get(split) == TRAIN for video in videos)
         each = [footprints[view] for view in trained if view in footprints]  # observed views need little
-        if each and (need := need_of(recipe, section, each, bf16=card.has_bf16, labelled=labelled)):
+        need = need_of(recipe, section, each, bf16=card.has_bf16, labelled=labelled, jobs=project.config.jobs)
+        if each and need:
             yield need
 
 
@@ -135,6 +136,9 @@ def check_fit(need: Need, card: Card, recipe: str) -> str:
     )
     batch = need.batch_within(_COMFORTABLE * card.memory) // 2 * 2  # some losses take clips in pairs
     cure = f"lower it to {batch}, and raise accumulate beside it" if batch else "choose a smaller recipe"
+    if batch and need.global_batch_size:
+        batch = max(size for size in range(1, batch + 1) if need.batch_size % size == 0)
+        cure = f"lower it to {batch}, and write `global_batch_size: {need.global_batch_size}` beside it"
     if need.bytes > card.memory:
         raise ConfigError(fault, f"{cure}; or set `device: cpu`")
     return f"{fault}; if it runs out of memory, {cure}"

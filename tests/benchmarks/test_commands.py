@@ -111,6 +111,12 @@ def test_both_training_steps_have_the_same_loss() -> None:
     assert found["trainer"]["loss"] == pytest.approx(found["plain"]["loss"], rel=1e-3)
 
 
+def test_gradient_caching_needs_less_memory_than_one_batch_of_all_views() -> None:
+    found = smoke("global_batch")
+    assert found["stage2"]["memory"] < 1
+    assert found["ratio"] == pytest.approx(1 / found["stage2"]["time"], abs=0.001)
+
+
 def test_published_times_the_search_for_ten_windows(timed: Timed) -> None:
     assert timed(published, "_best", lambda best, *_: (len(best[1]) / 4, best[1])) == {"ranking_seconds": 2.5}
 

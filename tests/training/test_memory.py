@@ -5,7 +5,7 @@ import pytest
 import torch
 
 from cocon.config.load import load_config
-from cocon.config.schema import Clip, Network, Recipe
+from cocon.config.schema import Clip, Jobs, Network, Recipe
 from cocon.models.network import build_network
 from cocon.training.memory import Footprint, footprint_of, need_of
 
@@ -37,6 +37,15 @@ def test_the_precision_is_that_of_the_card(settings: dict, bf16: bool, expected:
     recipe = Recipe.model_validate({"pretraining": settings})
     need = need_of(recipe, "stage2", [Footprint(5, 100, 60)] * 2, bf16=bf16, labelled=0)
     assert (need and need.bytes) == expected
+
+
+@pytest.mark.parametrize(("gpus", "per_clip"), [(1, 60), (2, 60), (4, 80)])
+def test_gradient_caching_holds_one_view_at_a_time(gpus: int, per_clip: int) -> None:
+    footprints = [Footprint(5, 100, 60), Footprint(5, 30, 20)]
+    need = need_of(
+        Recipe(), "stage2", footprints, bf16=True, labelled=0, jobs=Jobs(pretrain_stage2={"gpus": gpus})
+    )
+    assert need.bytes == 10 + 16 * per_clip
 
 
 def test_a_frozen_encoder_keeps_nothing() -> None:
