@@ -17,7 +17,7 @@ report: "workflow/report/workflow.rst"
 
 
 wildcard_constraints:
-    dataset=values.any_of(CONFIG.listed_datasets),
+    dataset=values.any_of([*CONFIG.listed_datasets, *CONFIG.variants]),
     run=values.RUN,
     suffix=r"(_\w+)?",
     view=values.any_of([*CONFIG.views, SKELETON, *values.published_views(CONFIG)]),

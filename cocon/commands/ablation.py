@@ -4,16 +4,36 @@ A path may be a pattern of several files: ``evaluation/{cpc,cocon}/rgb/linear_sp
 """
 
 import argparse
+from collections.abc import Iterable
 from pathlib import Path
+
+from pydantic import Field
 
 from cocon.commands.summary import Seen
 from cocon.config.load import parse_settings
+from cocon.config.schema import Section
 from cocon.datasets.labelled_split import groups_in
 from cocon.errors import ConfigError
 from cocon.evaluation.ablation import format_ablation, gather, read_ablation, write_ablation
+from cocon.evaluation.sweep import VariantFiles, gather_sweep
 from cocon.files import output_file
 from cocon.text.brace_paths import expanded
 from cocon.text.terminal import say
+
+
+class _Variant(Section):
+    """The label of one variant of a sweep, and the patterns of its files."""
+
+    label: str
+    metrics: tuple[str, ...] = Field(min_length=1)
+    relations: tuple[str, ...] = ()
+    neighbours: tuple[str, ...] = ()
+
+
+class _Sweep(Section):
+    """The value of ``--sweep``."""
+
+    variants: tuple[_Variant, ...] = Field(min_length=1)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -21,6 +41,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     source = parser.add_mutually_exclusive_group(required=True)
     source.add_argument(
         "--metrics", nargs="+", metavar="JSON", help="metrics files, with their scores next to them"
+    )
+    source.add_argument(
+        "--sweep", help='JSON or a file: {"variants": [...]}, each with label, metrics, relations, neighbours'
     )
     source.add_argument("--show", type=Path, metavar="ABLATION", help="print the tables of an ablation")
     parser.add_argument(
@@ -53,12 +76,26 @@ def run(args: argparse.Namespace) -> None:
         say(format_ablation(read_ablation(args.show)))
         return
     if args.output is None or args.csv is None:
-        raise ConfigError("--metrics needs output files", "give --output and --csv")
-    metrics, relations, neighbours, sizes = (
-        [Path(path) for path in expanded(patterns)]
-        for patterns in (args.metrics, args.relations, args.neighbours, args.sizes)
-    )
+        option = "--sweep" if args.sweep else "--metrics"
+        raise ConfigError(f"{option} needs output files", "give --output and --csv")
     groups = groups_in(args.manifest) if args.manifest else {}
-    ablation = gather(metrics, relations, neighbours, sizes, groups, parse_settings(args.seen, Seen).root)
+    seen = parse_settings(args.seen, Seen).root
+    sizes = _files(args.sizes)
+    if args.metrics:
+        ablation = gather(
+            _files(args.metrics), _files(args.relations), _files(args.neighbours), sizes, groups, seen
+        )
+    else:
+        variants = [
+            VariantFiles(
+                variant.label, _files(variant.metrics), _files(variant.relations), _files(variant.neighbours)
+            )
+            for variant in parse_settings(args.sweep, _Sweep).variants
+        ]
+        ablation = gather_sweep(variants, sizes, groups, seen)
     write_ablation(ablation, args.output, args.csv)
     say(format_ablation(ablation))
+
+
+def _files(patterns: Iterable[str]) -> list[Path]:
+    return [Path(path) for path in expanded(patterns)]

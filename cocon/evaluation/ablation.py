@@ -40,6 +40,8 @@ NEAR = "same class among the nearest"
 COSINE = "cosine of one class"
 REFERENCES = ("random", "cmc", "cpc")
 """The reference pretrainings; every other one is compared with those present."""
+FIRST_VARIANT = "first_variant"
+"""In a sweep, the reference that stands for the same pretraining with the first value of each key."""
 
 _Key = tuple[str, str, str]
 _FLAT = ("difference", "low", "high", "p", "clear")
@@ -64,6 +66,7 @@ class AblationCell:
         n: tested videos, of all splits together.
         interval: 95 % interval over the test videos, see :func:`cocon.evaluation.paired.accuracy_interval`.
         comparisons: with other pretrainings on the same test videos.
+        variant: the values of the swept keys; empty without a sweep.
     """
 
     measure: str
@@ -78,6 +81,12 @@ class AblationCell:
     n: int = 0
     interval: tuple[float, float] | None = None
     comparisons: tuple[PairedDifference, ...] = ()
+    variant: str = ""
+
+    @property
+    def row_name(self) -> str:
+        """The name of the cell's row in printed tables."""
+        return f"{self.pretraining} {self.variant}".strip()
 
 
 @dataclass(frozen=True)
@@ -140,7 +149,7 @@ def gather(
     cells = [_cell(*key, values) for key, values in figures.items()]
     for cell in cells:
         _check_repetitions(cell, cells[0])
-    hits, of_frames = _all_hits(results)
+    hits, of_frames = read_hits(results)
     groups = {**groups, **of_frames}
     cells = [_compared(cell, hits, groups) for cell in cells] + _of_neighbours(neighbours)
     frame_sizes = [FrameSize(**_read(path, "sizes", "sizes", "top1")) for path in sizes]
@@ -192,7 +201,7 @@ def _check_repetitions(cell: AblationCell, first: AblationCell) -> None:
             )
 
 
-def _all_hits(results: Mapping[Path, Result]) -> tuple[dict[_Key, Hits], dict[str, str]]:
+def read_hits(results: Mapping[Path, Result]) -> tuple[dict[_Key, Hits], dict[str, str]]:
     """The hits of every encoder, and the groups that scores name; nothing where some scores are not there."""
     groups: dict[str, str] = {}
     found: dict[_Key, dict[tuple[int, str], Any]] = defaultdict(dict)
@@ -241,8 +250,10 @@ def _of_neighbours(paths: Iterable[Path]) -> list[AblationCell]:
 def write_ablation(ablation: AblationResult, output: Path, csv: Path) -> None:
     """Write everything to ``output``, and the cells as a table to ``csv``."""
     columns = [name for name in AblationCell.__dataclass_fields__ if name not in ("interval", "comparisons")]
+    if not any(cell.variant for cell in ablation.cells):
+        columns.remove("variant")
     flat = [_flat(cell) for cell in ablation.cells]
-    compared = [f"{name}_{key}" for name in REFERENCES for key in _FLAT]
+    compared = [f"{name}_{key}" for name in (FIRST_VARIANT, *REFERENCES) for key in _FLAT]
     used = [column for column in compared if any(column in row for row in flat)]
     write_csv(csv, flat, [*columns, "ci95_low", "ci95_high", *used])
     write_json(output, asdict(ablation))
@@ -277,7 +288,7 @@ def format_ablation(ablation: AblationResult) -> str:
     classes on whose nearest classes all views agree.
     """
     measures = grouped(ablation.cells, lambda cell: cell.measure)
-    agreement = {cell.pretraining: cell for cell in measures.pop(AGREEMENT, [])}
+    agreement = {cell.row_name: cell for cell in measures.pop(AGREEMENT, [])}
     alike = [_likeness(measure, measures.pop(measure)) for measure in (NEAR, COSINE) if measure in measures]
     tables = []
     for measure, cells in measures.items():
@@ -299,10 +310,10 @@ def _by_view(texts: Mapping[tuple[str, str], str], absent: str) -> list[list[str
 def _accuracies(
     measure: str, cells: list[AblationCell], agreement: dict[str, AblationCell], ablation: AblationResult
 ) -> str:
-    head, *rows = _by_view({(cell.pretraining, cell.view): _text(cell) for cell in cells}, _text(None))
+    head, *rows = _by_view({(cell.row_name, cell.view): _text(cell) for cell in cells}, _text(None))
     views, sizes = len(head) - 1, ablation.frame_sizes
     for row in rows:
-        tested = span([cell.n for cell in cells if cell.pretraining == row[0]])
+        tested = span([cell.n for cell in cells if cell.row_name == row[0]])
         row += [tested, _text(agreement.get(row[0]), 1)]
     if any(of_split.sizes > 1 for of_split in sizes):
         known = _number(100 * mean(of_split.top1 for of_split in sizes))
@@ -315,16 +326,17 @@ def _accuracies(
 
 def _differences(measure: str, cells: list[AblationCell]) -> Iterator[str]:
     """Tables of the differences to each reference, and what the bootstrap draws: groups, or single videos."""
-    for reference in REFERENCES:
+    for reference in (FIRST_VARIANT, *REFERENCES):
         found = {
-            (cell.pretraining, cell.view): one
+            (cell.row_name, cell.view): one
             for cell in cells
             for one in cell.comparisons
             if one.reference == reference
         }
         if found:
             table = _by_view({place: _difference(one) for place, one in found.items()}, "- ")
-            title = f"{heading(measure)}: difference to {reference} on the same {what_is_tested(measure)}"
+            name = cells[0].variant if reference == FIRST_VARIANT else reference
+            title = f"{heading(measure)}: difference to {name} on the same {what_is_tested(measure)}"
             count = span([one.groups for one in found.values()])
             units = "videos" if all(one.groups == one.n for one in found.values()) else "groups of videos"
             drawn = f"{count} {units} are drawn; *: the interval excludes 0, and p < 0.05"
@@ -338,7 +350,7 @@ def _difference(one: PairedDifference) -> str:
 
 def _likeness(measure: str, cells: list[AblationCell]) -> str:
     text = _text if measure == NEAR else _cosine
-    table = _by_view({(cell.pretraining, cell.view): text(cell) for cell in cells}, _text(None))
+    table = _by_view({(cell.row_name, cell.view): text(cell) for cell in cells}, _text(None))
     means = _means(cells[0])
     if measure == COSINE:
         title = f"Mean cosine of test videos of one class (in brackets: of different classes; {means})"

@@ -4,6 +4,7 @@
 """
 
 import re
+from collections import defaultdict
 from collections.abc import Iterable
 from itertools import product
 
@@ -11,6 +12,23 @@ from itertools import product
 def one_of(names: Iterable[str]) -> str:
     """Return the brace pattern that stands for each of the names, such as ``{a,b}``."""
     return "{" + ",".join(names) + "}"
+
+
+def packed(paths: Iterable[str]) -> list[str]:
+    """Return a few brace patterns that expand to just these paths, though perhaps in another order."""
+    patterns = [tuple(path.split("/")) for path in paths]
+    for position in reversed(range(max(map(len, patterns), default=0))):
+        # Patterns that differ only in the name at this position become one.
+        names_by_context = defaultdict(list)
+        for parts in patterns:
+            names_by_context[parts[:position], parts[position + 1 :], len(parts)] += parts[
+                position : position + 1
+            ]
+        patterns = []
+        for (before, after, _), names in names_by_context.items():
+            middle = [one_of(names)] if len(names) > 1 else names
+            patterns.append((*before, *middle, *after))
+    return ["/".join(parts) for parts in patterns]
 
 
 def expanded(patterns: Iterable[str]) -> list[str]:

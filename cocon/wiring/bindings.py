@@ -8,6 +8,7 @@ from typing import Any
 
 from cocon.wiring import checked
 from cocon.wiring.session import Session
+from cocon.workflow.input_folders import common_folder
 from cocon.workflow.jobs import Job
 
 RuleFunction = Callable[..., Any]
@@ -138,7 +139,7 @@ def with_signature(function: RuleFunction) -> RuleFunction:
 @with_signature
 def shards_folder(wildcards: Any, input: Any) -> str:
     """Return the folder that has a subfolder of shards per view, or "" if the job reads no shards."""
-    return str(os.path.dirname(os.path.dirname(input.shards[0]))) if input.shards else ""
+    return common_folder(map(os.path.dirname, input.shards)) if input.shards else ""
 
 
 def output_folder(wildcards: Any, output: Any) -> str:

@@ -11,6 +11,7 @@ from cocon.config.backends import store_backends
 from cocon.config.compat.defaults import kept_keys
 from cocon.config.compat.releases import keep_release, release_for
 from cocon.config.ignored import notices
+from cocon.config.sweeps import add_variants
 from cocon.errors import OutputError
 from cocon.files import check_folder
 from cocon.machine.host import put_commands_on_path
@@ -29,6 +30,7 @@ from cocon.workflow.backend_choice import choose_backends
 from cocon.workflow.locks import RunLocks
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project
+from cocon.workflow.shared_paths import SharedPaths
 
 _EXTRACTING_RULES = ("check_backend", "extract", "extract_persons")
 
@@ -64,6 +66,9 @@ class Session:
         self.config, self.default_datasets = read_settings(workflow, document)
         self.project = Project(self.config, look=workflow.is_main_process)
         extraction.set_aside_faulty_demos(self.project)
+        add_variants(self.config)
+        if self.config.variants:
+            self.project.paths = SharedPaths(self.project)
         self.machine = Machine(workflow, self.project)
         self.downloads = Downloads(workflow, self.project, self.machine, checkpoints)
         self.reruns = Reruns(workflow, self.project)

@@ -16,6 +16,8 @@ def inputs_by_target(session: Session, bindings: Bindings) -> dict[str, Any]:
     targets: dict[str, Any] = {}
 
     for name in config.datasets:
+        if name in config.variants:  # only the target of its ablation makes it
+            continue
         files_by_verb = {
             "eval": bind(tables.target, dataset=name),
             "pretrain": bind(encoders.target, dataset=name),

@@ -3,16 +3,24 @@
 Commands get files as patterns, see :mod:`cocon.text.brace_paths`: the length of a command line is limited.
 """
 
+import json
 import os
+from collections.abc import Mapping, Sequence
+from itertools import product
 
-from cocon.config.keys_read import values_of
+from cocon.config.keys_read import Document, values_of
 from cocon.config.schema import Config
+from cocon.config.sweeps import grid, variant_label, variant_name
+from cocon.errors import ConfigError
 from cocon.registry.pretrainings import RANDOM, STAGE1
-from cocon.text.brace_paths import expanded, one_of
+from cocon.text.brace_paths import expanded, one_of, packed
 from cocon.versions import STAGES
 from cocon.workflow.evaluated import Cell, ablation_rows, with_starts
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
+
+#: paths by kind: metrics, scores, relations and neighbours
+_Files = dict[str, list[str]]
 
 
 def relations(project: Project, dataset: str, run: str, pretraining: str, split: str) -> Job:
@@ -55,34 +63,90 @@ def frame_size(project: Project, dataset: str, split: str) -> Job:
 
 
 def compare(project: Project, dataset: str, ablation: str) -> Job:
-    """The table of an ablation."""
-    paths, protocols = project.paths, one_of(project.config.ablations[ablation].protocols)
-    runs = [(run, one_of(names), split) for (run, split), names in _runs(project, ablation).items()]
-    views, splits = ablation_rows(project.config, dataset), project.lists.compared_splits(ablation)
-    cells = [Cell(run, pretrainings, one_of(views), protocols, split) for run, pretrainings, split in runs]
-    patterns = {
-        "metrics": [paths.metrics(dataset, *cell) for cell in cells],
-        "relations": [paths.relations(dataset, *where) for where in runs] if len(views) > 1 else [],
-        "neighbours": [paths.neighbours(dataset, *where) for where in runs],
-        "sizes": [paths.frame_size(dataset, one_of(splits))],
+    """Return the job that writes the table of an ablation, with all variants if it has a sweep."""
+    paths = project.paths
+    section = project.config.ablations[ablation]
+    splits = project.lists.compared_splits(ablation)
+    cells = _cells(project, ablation)
+    files_by_label = {
+        variant_label(changes): _compared_files(project, variant_name(dataset, changes), cells)
+        for changes in grid(section)
     }
-    if all(
-        map(
-            project.config.recipe_of(dataset).evaluation.reads_steps,
-            project.config.ablations[ablation].protocols,
-        )
-    ):
-        patterns = {"metrics": patterns["metrics"]}  # the others are of clips
-    files = {name: expanded(found) for name, found in patterns.items()}
-    files["scores"] = expanded(paths.scores(dataset, *cell) for cell in cells)
+    inputs: dict[str, list[str]] = {}
+    for kind in ("metrics", "scores", "relations", "neighbours"):
+        inputs[kind] = sorted({file for files in files_by_label.values() for file in files[kind]})
+    if inputs["neighbours"]:
+        inputs["sizes"] = [paths.frame_size(dataset, split) for split in splits]
+    depends: Document = {"version": STAGES["ablation"], "metrics": sorted(cell.name for cell in cells)}
+    # Under a section of the recipe, so that it also differs from a record that lacks the key.
+    depends["evaluation"] = {"sweep": json.dumps(section.sweep) if section.sweep else None}
+    options: Document
+    if section.sweep:
+        _check_that_keys_are_read(project, ablation, files_by_label)
+        variants = [{"label": label, **_patterns(files)} for label, files in files_by_label.items()]
+        options = {"sweep": {"variants": variants}}
+    else:
+        options = _patterns(inputs)
     return project.job(
         f"{paths.dataset(dataset)}/ablation_{ablation}.json",
         f"ablation {ablation}",
-        {**files, "manifest": paths.manifest(dataset)},
-        {"version": STAGES["ablation"], "metrics": sorted(expanded(cell.name for cell in cells))},
-        **patterns,
+        {**inputs, "manifest": paths.manifest(dataset)},
+        depends,
+        **options,
+        sizes=inputs.get("sizes"),
         seen={split: counts for split, counts in project.lists.seen(dataset).items() if split in splits},
     )
+
+
+def _cells(project: Project, ablation: str) -> list[Cell]:
+    """Return every metric of an ablation; in a sweep, each variant has all of these."""
+    section = project.config.ablations[ablation]
+    views = ablation_rows(project.config, section.dataset)
+    return [
+        Cell(run, pretraining, view, protocol, split)
+        for (run, split), pretrainings in _runs(project, ablation).items()
+        for pretraining, view, protocol in product(pretrainings, views, section.protocols)
+    ]
+
+
+def _compared_files(project: Project, dataset: str, cells: Sequence[Cell]) -> _Files:
+    """Return the files that a data set or a variant contributes to the table."""
+    paths = project.paths
+    files: _Files = {
+        "metrics": [paths.metrics(dataset, *cell) for cell in cells],
+        "scores": [paths.scores(dataset, *cell) for cell in cells],
+        "relations": [],
+        "neighbours": [],
+    }
+    evaluation = project.config.recipe_of(dataset).evaluation
+    if all(evaluation.reads_steps(cell.protocol) for cell in cells):
+        return files  # relations and neighbours need clips
+    encoders = dict.fromkeys((cell.run, cell.pretraining, cell.split) for cell in cells)
+    files["neighbours"] = [paths.neighbours(dataset, *encoder) for encoder in encoders]
+    if len({cell.view for cell in cells}) > 1:
+        files["relations"] = [paths.relations(dataset, *encoder) for encoder in encoders]
+    return files
+
+
+def _patterns(files: _Files) -> _Files:
+    """Return the files that the command is given; it finds the scores beside the metrics."""
+    return {kind: packed(files[kind]) for kind in ("metrics", "relations", "neighbours")}
+
+
+def _check_that_keys_are_read(project: Project, ablation: str, files_by_label: Mapping[str, _Files]) -> None:
+    """Raise a ``ConfigError`` if all values of a swept key lead to the same files."""
+    section = project.config.ablations[ablation]
+    for key, values in section.sweep.items():
+        has_effect = any(
+            files_by_label[variant_label(changes)]
+            != files_by_label[variant_label({**changes, key: values[0]})]
+            for changes in grid(section)
+        )
+        if len(values) > 1 and not has_effect:
+            raise ConfigError(
+                f"ablations.{ablation}.sweep: no result of this ablation depends on {key}",
+                "sweep another key, or add a pretraining or a protocol that reads it",
+            )
 
 
 def curves(project: Project, dataset: str, ablation: str) -> Job:
@@ -103,7 +167,11 @@ def curves(project: Project, dataset: str, ablation: str) -> Job:
 
 def with_curves(config: Config) -> list[str]:
     """The ablations whose trainings are measured while they run."""
-    trained = [name for name, section in config.ablations.items() if set(section.pretrainings) - {RANDOM}]
+    trained = [
+        name
+        for name, section in config.ablations.items()
+        if set(section.pretrainings) - {RANDOM} and not section.sweep
+    ]
     return trained if config.jobs.pretrain_stage2.probe_every else []
 
 

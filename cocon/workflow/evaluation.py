@@ -97,7 +97,7 @@ def classifier_keys(config: Config, dataset: str, *, of_model: bool = False) -> 
     evaluation = config.recipe_of(dataset).evaluation
     keys = chosen_keys(evaluation, ClassifierSwitches.model_fields.keys() - {"cheapest_views"})
     # Without frozen views, an ablation compares this very ensemble between pretrainings.
-    compared = any(ablation.dataset == dataset for ablation in config.ablations.values())
+    compared = any(ablation.dataset == config.original_of(dataset) for ablation in config.ablations.values())
     if of_model:
         keys["cheapest_views"] = evaluation.cheapest_views and (
             not compared or bool(config.frozen_views_of(dataset))

@@ -79,6 +79,8 @@ class VideoLists:
         Raises:
             CoConError: the list is missing or contradicts itself, or too many files are missing.
         """
+        if dataset in self.config.variants:
+            return self.listing(self.config.original_of(dataset))
         settings = self.config.datasets[dataset]
         with _named(dataset):
             listing = listing_of(settings)
@@ -94,6 +96,8 @@ class VideoLists:
 
     def _pretrained(self, dataset: str) -> list[Video]:
         """The same videos, with the roles that count for the pretraining."""
+        if dataset in self.config.variants and not self.config.recipe_of(dataset).pretraining.reads_labels:
+            return self.pretrained(self.config.original_of(dataset))
         videos = self.listing(dataset).pretrained
         if dataset in self._with_current_roles:
             return videos
@@ -112,6 +116,8 @@ class VideoLists:
 
     def _states(self, dataset: str) -> dict[str, FileState] | None:
         """The state of each file, unless it does not count."""
+        if dataset in self.config.variants:
+            return self.files(self.config.original_of(dataset))
         videos, _, pretrained, untrimmed = self.listing(dataset)
         listed = [*videos, *pretrained] if untrimmed else videos
         return states_of(listed) if tracked(self.config.datasets[dataset]) else None

@@ -39,7 +39,11 @@ def observed_views(config: Config) -> list[str]:
 
 def rendered(config: Config) -> list[str]:
     """The data sets whose videos are rendered."""
-    return [name for name, settings in config.datasets.items() if settings.rendered]
+    return [
+        name
+        for name, settings in config.datasets.items()
+        if settings.rendered and name not in config.variants
+    ]
 
 
 def rendering(config: Config) -> dict[str, str]:
@@ -53,7 +57,11 @@ def rendering(config: Config) -> dict[str, str]:
 
 def published(config: Config) -> list[str]:
     """The data sets that can be downloaded."""
-    return [name for name, settings in config.datasets.items() if settings.published]
+    return [
+        name
+        for name, settings in config.datasets.items()
+        if settings.published and name not in config.variants
+    ]
 
 
 def datasets_of(config: Config, ablations: Iterable[str]) -> str:

@@ -185,3 +185,24 @@ def test_relations_and_ablations_of_earlier_versions_are_read(tables: Tables) ->
     write_json(Path("a.json"), {"cells": old, "rows": [], "relations": []})
     assert run("ablation", "--show", "a.json") == 0
     assert cells()["cocon"].mean == 0.85
+
+
+def test_a_sweep_compares_each_variant_with_the_first(capsys: pytest.CaptureFixture[str]) -> None:
+    """The variants share the results of random; with the second one, cocon is right about every video."""
+    labels = np.repeat([0, 1], 20)
+    task = Task("demo", "cocon", "rgb", "linear", "1", 0)
+    scores = ClassScores(task, VIDEOS, ("jump", "run"), labels, np.eye(2, dtype=np.float32)[labels], 40, 0.5)
+    write_result(scores, Path("better/linear1.json"), bootstrap=10)
+    variants = [
+        {"label": "x=2", "metrics": ["seed0/{random,cocon}/linear1.json"]},
+        {"label": "x=1", "metrics": ["seed0/random/linear1.json", "better/linear1.json"]},
+    ]
+    write_json(Path("sweep.json"), {"variants": variants})
+    assert run("ablation", "--sweep", "sweep.json", "--output", "a.json", "--csv", "a.csv") == 0
+    assert "difference to x=2 on the same" in capsys.readouterr().out
+    *others, better = read_csv(Path("a.csv"))
+    assert [row["first_variant_difference"] for row in others] == ["", "", ""]
+    assert (better["pretraining"], better["variant"]) == ("cocon", "x=1")
+    assert float(better["first_variant_difference"]) == pytest.approx(3 / 20)
+    assert 0 < float(better["first_variant_low"]) < 3 / 20 < float(better["first_variant_high"])
+    assert float(better["random_difference"]) == pytest.approx(10 / 20)

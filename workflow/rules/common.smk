@@ -4,8 +4,6 @@
 # rule the files of that job, by the kinds that `reads` lists. `parameters` gives it the options of its command,
 # and a last command that records the settings which the result was made with.
 
-import os
-
 from cocon.config.schema.jobs import GpuJob
 from cocon.machine.host import code_for_others
 from cocon.evaluation.motifs.result import MOTIFS
@@ -21,6 +19,7 @@ from cocon.workflow import ablations, backend_check, encoders, evaluation, extra
 from cocon.workflow import events as event_jobs
 from cocon.workflow import motifs as motif_jobs
 from cocon.workflow import wildcards as values
+from cocon.workflow.input_folders import common_folder
 from cocon.workflow.jobs import cli_options
 from cocon.workflow.resources import scaled_by_videos
 

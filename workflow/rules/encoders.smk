@@ -81,7 +81,7 @@ rule pretrain_stage2:
         **parameters(encoders.pretrain_stage2),
         nodes=JOBS.pretrain_stage2.nodes,
         processes=JOBS.pretrain_stage2.gpus,
-        init=lambda wildcards, input: os.path.dirname(input.start[0]),
+        init=lambda wildcards, input: common_folder(input.start),
     message:
         "Pretraining all views of {wildcards.dataset} together with the loss {wildcards.pretraining} (stage 2)"
     shell:

@@ -1,11 +1,12 @@
 """The whole of ``config.yaml``: its top level, recipes and ablations, and what must fit together."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Literal, NamedTuple, Self
 
 from pydantic import Field, PrivateAttr, ValidationInfo, field_validator, model_validator
 
+from cocon.config import merged
 from cocon.config.schema.base import Name, Place, PositiveInt, Section, ViewName
 from cocon.config.schema.clip import Clip
 from cocon.config.schema.datasets import Dataset, DemoDataset, FolderDataset, ObservedView
@@ -42,6 +43,26 @@ class Recipe(Section):
         }
         return self.model_copy(update={"extraction": self.extraction.model_copy(update=sections)})
 
+    def document_with(self, changes: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the keys that are set, with other values for some dotted keys; it is not validated."""
+        document = self.model_dump(mode="json", by_alias=True, exclude_unset=True)
+        for key, value in changes.items():
+            *sections, name = key.split(".")
+            change = {name: value}
+            if name in ("epochs", "steps"):  # either replaces the other
+                change = {"epochs": None, "steps": None} | change
+            for section in reversed(sections):
+                change = {section: change}
+            document = merged(document, change)
+        return document
+
+
+class Variant(NamedTuple):
+    """A data set of a sweep: the ``original`` one, with ``changes`` of its recipe by dotted key."""
+
+    original: str
+    changes: Mapping[str, Any]
+
 
 class Ablation(Section):
     """What the terms of the loss are worth: several pretrainings by one budget, over several seeds."""
@@ -55,6 +76,17 @@ class Ablation(Section):
     splits: tuple[Name, ...] = Field(
         (), description="splits of the data set; empty: all that it is evaluated on"
     )
+    sweep: dict[str, tuple[Any, ...]] = Field(
+        {}, description="values to compare, by dotted key of the recipe; of several keys, all combinations"
+    )
+
+    @field_validator("sweep")
+    @classmethod
+    def _values_differ(cls, sweep: dict[str, tuple[Any, ...]]) -> dict[str, tuple[Any, ...]]:
+        for key, values in sweep.items():
+            if not values or any(values.count(value) > 1 for value in values):
+                raise ValueError(f"{key} needs a list of different values")
+        return sweep
 
 
 class Config(Section):
@@ -108,6 +140,8 @@ class Config(Section):
     paper: tuple[str, ...] = Field((), description="data sets that fill the paper's table of results")
     _kept: dict[str, Recipe] = PrivateAttr(default_factory=dict)
     _chosen_backends: dict[str, dict[str, str]] = PrivateAttr(default_factory=dict)
+    _variants: dict[str, Variant] = PrivateAttr(default_factory=dict)
+    _variant_recipes: dict[tuple[str, ...], Recipe] = PrivateAttr(default_factory=dict)
     _listed: dict[str, Dataset] = PrivateAttr(default_factory=dict)
     _faults: dict[str, CoConError] = PrivateAttr(default_factory=dict)
 
@@ -149,6 +183,20 @@ class Config(Section):
         """Raise the error for which ``datasets.NAME``, ``ablations.NAME`` or ``paper`` was set aside."""
         if key in self._faults:
             raise self._faults[key]
+
+    def faults_stopping(self, keys: Collection[str]) -> list[str]:
+        """Check the recipes again, and describe what stops any of these ``datasets`` or ``ablations``."""
+        faults = [*_faults_of_trainings(self), *_faults_of_data_sets(self)]
+        return [fault.text for fault in faults if any(key in keys for key in fault.stops or ())]
+
+    @property
+    def variants(self) -> dict[str, Variant]:
+        """The data sets that :func:`cocon.config.sweeps.add_variants` has added, by name."""
+        return self._variants
+
+    def original_of(self, dataset: str) -> str:
+        """Return the data set that a variant of a sweep is derived from; for any other, itself."""
+        return self._variants[dataset].original if dataset in self._variants else dataset
 
     def faulty(self, section: str) -> list[str]:
         """The names of the ``datasets`` or ``ablations`` that were set aside."""
@@ -204,11 +252,22 @@ class Config(Section):
         """
         recipe = self.recipes[self.datasets[dataset].recipe]
         recipe = self._kept.get(dataset, recipe) if kept_defaults else recipe
-        if backends := self._chosen_backends.get(dataset):
+        if dataset in self._variants:
+            recipe = self._recipe_of_variant(dataset)
+        elif backends := self._chosen_backends.get(dataset):
             recipe = recipe.with_backends(backends)
         if recipe.clip.follows and recipe.clip.follows not in self.views_of(dataset):
             return recipe.model_copy(update={"clip": recipe.clip.model_copy(update={"framing": "whole"})})
         return recipe
+
+    def _recipe_of_variant(self, dataset: str) -> Recipe:
+        original, changes = self._variants[dataset]
+        key = (dataset, *self._chosen_backends.get(original, {}).values())  # these may be chosen later
+        if key not in self._variant_recipes:
+            self._variant_recipes[key] = Recipe.model_validate(
+                self.recipe_of(original).document_with(changes)
+            )
+        return self._variant_recipes[key]
 
     def keep_recipe(self, dataset: str, recipe: Recipe) -> None:
         """Give a data set the defaults that it was made with, see :mod:`cocon.config.compat.defaults`."""
