@@ -11,6 +11,7 @@ from itertools import product
 from cocon.config.keys_read import Document, values_of
 from cocon.config.schema import Config
 from cocon.config.sweeps import grid, variant_label, variant_name
+from cocon.datasets.manifest import TEST
 from cocon.errors import ConfigError
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.text.brace_paths import expanded, one_of, packed
@@ -123,9 +124,20 @@ def _compared_files(project: Project, dataset: str, cells: Sequence[Cell]) -> _F
         return files  # relations and neighbours need clips
     encoders = dict.fromkeys((cell.run, cell.pretraining, cell.split) for cell in cells)
     files["neighbours"] = [paths.neighbours(dataset, *encoder) for encoder in encoders]
-    if len({cell.view for cell in cells}) > 1:
+    if len({cell.view for cell in cells}) > 1 and _has_enough_classes(project, dataset, cells):
         files["relations"] = [paths.relations(dataset, *encoder) for encoder in encoders]
     return files
+
+
+def _has_enough_classes(project: Project, dataset: str, cells: Sequence[Cell]) -> bool:
+    """Return whether every split tests more classes than the relations list for each class."""
+    nearest = project.config.recipe_of(dataset).evaluation.relations.neighbours
+    labelled = [video for video in project.lists.videos(dataset) if video.label]
+    for split in {cell.split for cell in cells}:
+        classes = {video.label for video in labelled if video.splits.get(split) == TEST}
+        if len(classes) <= nearest:
+            return False
+    return True
 
 
 def _patterns(files: _Files) -> _Files:

@@ -40,7 +40,7 @@ def choose_backends(config: Config, *, has_gpu: bool) -> None:
 
 def uses_conda(config: Config, dataset: str) -> bool:
     """Return whether a data set's extraction runs in conda environments even without ``--sdm conda``."""
-    chosen = config.chosen_backends.get(dataset, {})
+    chosen = config.chosen_backends.get(config.original_of(dataset), {})
     is_missing = any(not is_installed(config, view, backend) for view, backend in chosen.items())
     return is_missing and _can_use_conda(config)
 

@@ -335,8 +335,7 @@ def test_ablations(two_videos) -> None:
         "features": 2 * runs,
         "evaluate_features": 2 * 2 * runs,
         "ensemble": 2 * runs,
-        "relations": runs,
-        "neighbours": runs,
+        "neighbours": runs,  # and no relations, which need more classes
         "frame_size": 1,
         "compare": 1,
         "ablation_few": 1,

@@ -6,7 +6,8 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.workflow.conftest import Workflow, document_with, jobs_in, write_table
+from cocon.text.brace_paths import expanded
+from tests.workflow.conftest import Workflow, document_with, jobs_in, with_keys, write_table
 
 RECIPE = {
     "pretraining": {"stage1": {"batch_size": 4}, "stage2": {"batch_size": 4}, "validation_fraction": 0},
@@ -155,7 +156,8 @@ def test_one_video_for_pretraining_only_is_common_to_all_folds(tmp_path: Path) -
 def test_an_ablation_is_of_all_splits_and_seeds(tmp_path: Path) -> None:
     project = prepared(tmp_path)
     few = {"dataset": "mine", "seeds": 2, "pretrainings": ["random", "cpc_sync", "cmc"]}
-    project.configure(document() | {"ablations": {"few": few}})
+    of_two_classes = {"recipes.r.evaluation.relations": {"neighbours": 1, "shared": 1}}
+    project.configure(with_keys(document(), of_two_classes | {"ablations.few": few}))
     shown = project.shown("ablation_few")
     plan = jobs_in(shown)
     project.configure(document() | {"ablations": {"few": few | {"splits": ["2"]}}})
@@ -167,10 +169,10 @@ def test_an_ablation_is_of_all_splits_and_seeds(tmp_path: Path) -> None:
     # Random encoders are the same for all splits, and there are two views.
     assert (plan["initialise"], plan["features"]) == (2 * 2, 2 * 2 + 2 * 2 * trained)
     assert (plan["relations"], plan["neighbours"], plan["frame_size"]) == (3 * trained, 3 * trained, 2)
-    assert "results/mine/seed1/split2/evaluation/{cpc_sync,cmc}/{rgb,flow,ensemble}/" in shown
-    assert (
-        "results/mine/seed1/evaluation/{random}/{rgb,flow,ensemble}/{linear,retrieval}_split2.json" in shown
-    )
+    patterns = shown.split("cocon ablation --metrics ")[1].split(" --")[0].replace("'", "").split()
+    for folder in ("split2/evaluation/{cpc_sync,cmc}", "evaluation/random"):
+        wanted = "results/mine/seed1/" + folder + "/{rgb,flow,ensemble}/{linear,retrieval}_split2.json"
+        assert set(expanded([wanted])) <= set(expanded(patterns))
     assert (second["pretrain_stage2"], second["evaluate_features"], second["frame_size"]) == (4, 3 * 2 * 4, 1)
     assert (together["pretrain_stage2"], together["evaluate_features"]) == (2 * 2, 2 * 3 * 2 * trained)
 
