@@ -67,12 +67,7 @@ class PretrainSettings(InitSettings):
     @classmethod
     def _global_batch_only_if_given(cls, pretraining: Pretraining) -> Pretraining:
         """Drop the default of recipes: a single command has no project that would keep its former batch."""
-        stages = {}
-        for name in ("stage1", "stage2"):
-            stage = getattr(pretraining, name)
-            if "global_batch_size" not in stage.model_fields_set:
-                stages[name] = stage.model_copy(update={"global_batch_size": None})
-        return pretraining.model_copy(update=stages)
+        return pretraining.without_default_global_batch()
 
 
 @dataclass(frozen=True)

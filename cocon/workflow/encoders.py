@@ -51,10 +51,10 @@ def pretrain_stage2(project: Project, dataset: str, run: str, pretraining: str) 
 
 
 def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views: list[str]) -> Job:
-    project.lists.check_batches(dataset)
     config, paths = project.config, project.paths
     stage, preset = (STAGE1, "cpc") if pretraining == STAGE1 else ("stage2", pretraining)
     recipe, job = config.recipe_of(dataset), getattr(config.jobs, f"pretrain_{stage}")
+    recipe = recipe.model_copy(update={"pretraining": project.lists.check_batches(dataset)})
     seed, split = paths.seed_of(run), paths.pretrained_on(dataset, run)
     # The command gets whole sections, so that no key can be lost on its way.
     settings = {name: changed_keys(getattr(recipe, name)) for name in ("clip", "network", "pretraining")}

@@ -7,6 +7,7 @@ belong to the tables that training and evaluation read. Times count in whole sec
 import contextlib
 import gc
 import hashlib
+import logging
 import os
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
@@ -14,7 +15,7 @@ from operator import lt
 from pathlib import Path
 from typing import Any
 
-from cocon.config.schema import Config, Dataset
+from cocon.config.schema import Config, Dataset, Pretraining
 from cocon.config.schema.extraction import DECODING, Extraction
 from cocon.data.training_videos import check_batches
 from cocon.datasets.findings import check_videos
@@ -37,6 +38,8 @@ from cocon.shards import Shard
 from cocon.shards.format import FileState
 from cocon.video import Footage
 from cocon.workflow.rounds import as_pretrained
+
+log = logging.getLogger(__name__)
 
 _NAMED = 3  # of changed files
 Identity = dict[str, Any]
@@ -258,15 +261,27 @@ class VideoLists:
                 )
             check_labels(self.config.datasets[dataset], videos)
 
-    def _check_batches(self, dataset: str) -> None:
+    def _check_batches(self, dataset: str) -> Pretraining:
         """Check that the videos of a data set fill the batches of its trainings, with the labels they need.
+
+        Returns:
+            The settings to train with. They lack the default global batch if the videos do not fill it.
 
         Raises:
             CoConError: there are too few of them.
         """
+        pretraining = self.config.recipe_of(dataset).pretraining
+        try:
+            self._check_pretraining(dataset, pretraining)
+        except CoConError as error:
+            pretraining = pretraining.without_default_global_batch()
+            self._check_pretraining(dataset, pretraining)
+            log.warning(f"{error.message}, so each process contributes only batch_size clips")
+        return pretraining
+
+    def _check_pretraining(self, dataset: str, pretraining: Pretraining) -> None:
         settings, jobs = self.config.datasets[dataset], self.config.jobs
         processes = {"stage1": jobs.pretrain_stage1.processes, "stage2": jobs.pretrain_stage2.processes}
-        pretraining = self.config.recipe_of(dataset).pretraining
         videos = self.videos(dataset)
         with _named(dataset):
             for split in pretraining_splits(settings, videos):

@@ -225,6 +225,8 @@ def of_jobs(path: str) -> dict[str, int]:
 #: where another_value() finds none
 VALUES: dict[str, Any] = {
     "network.views": {"rgb": {"width": 32}},
+    "pretraining.stage1.global_batch_size": 32,
+    "pretraining.stage2.global_batch_size": 32,
     "pretraining.result": "best",
     "pretraining.milestones": [0.5],
     "pretraining.loggers": ["wandb"],
@@ -322,6 +324,7 @@ def keys_by_plan() -> list[dict[str, Any]]:
     for path in ACTIVE:
         section, _, key = path.rpartition(".")
         alone = key in (*UNITS["steps"], *VIEWS, "encoder", "backend", "nodes", "gpus") or "_flip" in key
+        alone |= key == "global_batch_size"  # it has to be a multiple of batch_size
         group = path if alone else f"{section}{sorted(EXPECTED[path].items())}"
         groups.setdefault(group, {})[path] = KEYS[path]
     return list(groups.values())

@@ -24,8 +24,9 @@ def card_of(gibibytes: float, capability: str = "8.6") -> Survey:
     return Survey((Card(0, "RTX", int(gibibytes * 2**30), capability),))
 
 
-def start(found: Survey, *work: GpuWork, device: str = "auto") -> None:
-    project = Mock(config=config_with(device=device), **{"lists.videos.return_value": []})
+def start(found: Survey, *work: GpuWork, device: str = "auto", gpus: int = 4) -> None:
+    config = config_with(device=device, jobs={"pretrain_stage2": {"gpus": gpus}})
+    project = Mock(config=config, **{"lists.videos.return_value": []})
     log = Mock(wraps=logging.getLogger("test"))
     prepare_gpus(project, found, work, log)
     assert all(len(call.args) == 1 for call in log.mock_calls), "Snakemake would print the format"
@@ -83,7 +84,8 @@ def test_a_training_that_cannot_fit_stops_the_run(caplog: pytest.LogCaptureFixtu
     fault = r"\.pretraining.stage2.batch_size: 16, training needs at least 8.0 GiB, and the GPU RTX has 6.0"
     with pytest.raises(ConfigError, match=fault) as error:
         start(card_of(6, "7.5"), FLOW, STAGE2)
-    assert error.value.hint.startswith("lower it to 8,")
+    assert error.value.hint.startswith("lower it to 8, and write `global_batch_size: 64`")
+    start(card_of(6, "7.5"), STAGE2, gpus=1)  # it caches gradients, and holds one view at a time
     start(card_of(5), STAGE2)
     assert "at least 4.0 GiB, and the GPU RTX has 5.0 GiB; if it runs out of memory, lower" in caplog.text
 

@@ -298,6 +298,15 @@ class Pretraining(Probing, Training):
             found |= dict.fromkeys(("best_every", "best_videos"), reason)
         return found
 
+    def without_default_global_batch(self) -> Self:
+        """Return a copy in which a stage has a ``global_batch_size`` only if the user has set it."""
+        stages = {}
+        for name in ("stage1", "stage2"):
+            stage = getattr(self, name)
+            if "global_batch_size" not in stage.model_fields_set:
+                stages[name] = stage.model_copy(update={"global_batch_size": None})
+        return self.model_copy(update=stages)
+
     def scales_all_crops_of(self, view: str) -> bool:
         """Whether pretraining scales every crop of a view, so that a crop may be larger than the frames."""
         scales = view in self.augmentation.resized_crop
