@@ -1,4 +1,4 @@
-"""Of each section of the configuration, the keys that a stage depends on, with their values.
+"""Picks the settings that each stage depends on from the configuration.
 
 The records of results (:mod:`cocon.workflow.jobs`) and those of unfinished trainings are made of these,
 and compared by :func:`differences`.
@@ -44,7 +44,7 @@ class Learning(Protocol):
 
     @property
     def clip(self) -> Clip:
-        """What the network sees."""
+        """The length and the size of the clips."""
 
     @property
     def network(self) -> Network:
@@ -52,12 +52,11 @@ class Learning(Protocol):
 
     @property
     def pretraining(self) -> Pretraining:
-        """How it is trained."""
+        """The settings of both stages."""
 
 
 def values_of(section: BaseModel, without: Collection[str] = ()) -> Document:
-    """The keys of a section with their values; one that counts as the default (``as_default``) is the
-    default."""
+    """Return a section's values, with the default in place of any that ``as_default`` equates with it."""
     document = section.model_dump(mode="json", by_alias=True, exclude=set(without))
     for key, value in getattr(section, "as_default", {}).items():
         if key in document and getattr(section, key) == value:
@@ -66,18 +65,18 @@ def values_of(section: BaseModel, without: Collection[str] = ()) -> Document:
 
 
 def defaults_of(recipe: Recipe | None = None) -> dict[str, Any]:
-    """The values of a recipe by their dotted keys; without one, all defaults."""
+    """Return the values of a recipe by dotted key; without a recipe, the defaults."""
     return flat((recipe or Recipe()).model_dump(mode="json", by_alias=True))
 
 
 def clip_settings(clip: Clip, views: Sequence[str], without: Collection[str] = ()) -> Document:
-    """The section ``clip``, with the crops of these views only; ``pooling`` counts for features alone."""
+    """Return the section ``clip`` with only these views' crops, and without ``pooling`` and ``without``."""
     crops = {view: size for view, size in clip.crop.items() if view in views}
     return {"clip": values_of(clip, {"crop", "pooling", *without}) | {"crop": crops}}
 
 
 def mirror_settings(recipe: Recipe, views: Collection[str]) -> Document:
-    """Whether features ignore mirroring, if that counts for any of these views: as the pretraining does."""
+    """Return whether features ignore mirroring, as the pretraining does; nothing if no view reads that."""
     pooled = recipe.clip.pooling == "temporal" and any(view_named(view).is_picture for view in views)
     return (
         {"mirror": recipe.pretraining.augmentation.flips["pose"] > 0} if pooled or SKELETON in views else {}
@@ -85,22 +84,24 @@ def mirror_settings(recipe: Recipe, views: Collection[str]) -> Document:
 
 
 def network_settings(network: Network, views: Sequence[str]) -> Document:
-    """The section ``network``, with what belongs to these views only."""
+    """Return the part of the section ``network`` that applies to these views."""
     if len(views) == 1:
         return {"network": values_of(network.of(views[0]), {"views"})}
-    own = {"encoder", *SHAPE}
-    shapes = {view: values_of(network.of(view), Network.model_fields.keys() - own) for view in views}
-    return {"network": values_of(network, {*own, "views", "keypoint_encoder"}) | {"views": shapes}}
+    per_view_keys = {"encoder", *SHAPE}
+    shapes = {
+        view: values_of(network.of(view), Network.model_fields.keys() - per_view_keys) for view in views
+    }
+    return {"network": values_of(network, {*per_view_keys, "views", "keypoint_encoder"}) | {"views": shapes}}
 
 
 def loss_settings(loss: Loss, preset: str, views: Sequence[str]) -> Document:
-    """The keys of the loss that the terms of a preset read."""
+    """Return the settings of the loss that the terms of a preset read for these views."""
     read = keys_read(preset, loss.model_dump(), together=len(views) > 1)
     return {key: value for key, value in values_of(loss).items() if key in read}
 
 
 def augmentation_settings(augmentation: Augmentation, views: Sequence[str]) -> Document:
-    """The keys of the augmentation that act on these views."""
+    """Return the settings of the augmentation that act on these views."""
     idle = {f"{view}_flip" for view in VIEWS if view not in views}
     resized = [view for view in augmentation.resized_crop if view in views]
     if not any(view_named(view).content == "photograph" for view in views):
@@ -117,14 +118,14 @@ def augmentation_settings(augmentation: Augmentation, views: Sequence[str]) -> D
 def pretraining_settings(
     learning: Learning, stage: str, preset: str, views: Sequence[str], processes: int = 1
 ) -> Document:
-    """Sections ``clip``, ``network`` and ``pretraining`` of one stage, with what it reads of them.
+    """Return the settings of ``clip``, ``network`` and ``pretraining`` that one stage reads.
 
     Args:
         learning: the sections.
         stage: ``stage1`` or ``stage2``.
         preset: terms of the loss.
-        views: that are trained together.
-        processes: that train together.
+        views: the views that are trained together.
+        processes: the number of processes that train together.
     """
     settings = learning.pretraining
     idle = {*RUNNING, *settings.idle, "stage1", "stage2", "loss", "augmentation"}
@@ -160,9 +161,9 @@ def process_settings(settings: Pretraining, stage: str, processes: int) -> Docum
 
 
 def pooling(learning: Learning, preset: str, views: Sequence[str]) -> Document:
-    """How the loss pools maps of locations; empty if it is the original way.
+    """Return the version of the loss's spatial pooling, or nothing where it equals the first version.
 
-    Originally, maps of all sizes but these were averaged as a whole.
+    The first version averaged maps as a whole, unless they had 1 to 4 or 7 locations along a side.
     """
     sizes = {learning.network.of(view).entry.locations(learning.clip.crop.get(view, 1)) for view in views}
     compares = len(views) > 1 and any(TERMS[name].of != PREDICTIONS for name in PRESETS[preset].terms)
@@ -170,31 +171,35 @@ def pooling(learning: Learning, preset: str, views: Sequence[str]) -> Document:
 
 
 def training_settings(section: Finetune) -> Document:
-    """The keys of fine-tuning that decide what is learned; keys of the test are not included."""
+    """Return the settings of fine-tuning that decide what is learned, without those of the test."""
     return values_of(section, {*RUNNING, "like", "test_crops", *section.idle})
 
 
 def protocol_settings(section: BaseModel) -> Document:
-    """What the result of a protocol depends on, of its section."""
+    """Return the settings of a protocol's section that its result depends on."""
     if isinstance(section, Finetune):
         return {**training_settings(section), "test_crops": section.test_crops}
     return values_of(section, {"like"})
 
 
 def shown_in_report(recipe: Recipe, views: Sequence[str]) -> Document:
-    """The recipe as far as any result of a data set depends on it: what its report shows."""
+    """Return the settings that any result of a data set depends on, which its report shows."""
     evaluation = recipe.evaluation
-    evaluated = dict.fromkeys(name for each in evaluation.protocols for name in evaluation.evaluated_by(each))
+    evaluated = dict.fromkeys(
+        name for protocol in evaluation.protocols for name in evaluation.evaluated_by(protocol)
+    )
     stages = [pretraining_settings(recipe, "stage1", "cpc", [view]) for view in views]
     stages += [pretraining_settings(recipe, "stage2", name, views) for name in evaluated if name in PRESETS]
     shown: Document = {key: getattr(evaluation, key) for key in ("protocols", "bootstrap", "ensemble_views")}
-    frames = [isinstance(evaluation.section(name), Finetune) for name in evaluation.protocols]
-    shown |= {} if all(frames) else {"pretrainings": evaluation.pretrainings}
-    shown |= {"finetune_pretrainings": evaluation.finetune_pretrainings} if any(frames) else {}
+    reads_frames = [isinstance(evaluation.section(name), Finetune) for name in evaluation.protocols]
+    if not all(reads_frames):
+        shown["pretrainings"] = evaluation.pretrainings
+    if any(reads_frames):
+        shown["finetune_pretrainings"] = evaluation.finetune_pretrainings
     for name in evaluation.protocols:
         part = protocol_settings(evaluation.section(name))
-        own = {"own": {name: {"like": evaluation.kind(name), **part}}}
-        shown = merged(shown, own if name in evaluation.own else {name: part})
+        as_own_protocol = {"own": {name: {"like": evaluation.kind(name), **part}}}
+        shown = merged(shown, as_own_protocol if name in evaluation.own else {name: part})
     if len(views) > 1:
         shown["ensemble"] = {view: w for view, w in evaluation.ensemble.items() if view in views}
         shown["relations"] = values_of(evaluation.relations)
@@ -208,8 +213,7 @@ def shown_in_report(recipe: Recipe, views: Sequence[str]) -> Document:
 
 
 def running_settings(job: BaseModel, section: BaseModel) -> dict[str, Any]:
-    """The keys that a user has set and documents leave out: :data:`RUNNING`, and
-    those whose earlier defaults count as defaults.
+    """Return the settings that the user has set but records leave out: :data:`RUNNING` and ``as_default``.
 
     Args:
         job: a section of ``jobs``; what is set there counts.
@@ -225,7 +229,7 @@ def running_settings(job: BaseModel, section: BaseModel) -> dict[str, Any]:
 def differences(
     then: Mapping[str, Any], now: Mapping[str, Any], usual: Mapping[str, Any], *, complete: bool = False
 ) -> dict[str, tuple[Any, Any]]:
-    """The keys of ``now`` that had another value ``then``, with both values.
+    """Return the old and the new value of each key of ``now`` that had another value ``then``.
 
     Keys of ``then`` alone do not count: what reads them was chosen by another key, which differs as well.
 
@@ -235,15 +239,16 @@ def differences(
         usual: the defaults of a recipe, by dotted key.
         complete: whether a key that is none of a recipe's counts where ``then`` lacks it.
     """
-    was, found = flat(then), {}
+    recorded = flat(then)
+    changed = {}
     for key, value in flat(now).items():
-        if key not in was and key.partition(".")[0] not in Recipe.model_fields and not complete:
+        if key not in recorded and key.partition(".")[0] not in Recipe.model_fields and not complete:
             continue
-        of_all = re.sub(r"\.views\.\w+", "", key)  # counts where a view has no key of network of its own
-        places = (was, key), (was, of_all), (usual, key), (usual, of_all)
+        general_key = re.sub(r"\.views\.\w+", "", key)  # applies to a view without its own network key
+        places = (recorded, key), (recorded, general_key), (usual, key), (usual, general_key)
         before = next((values[name] for values, name in places if name in values), None)
         # A record may spell out a value that counts as the default.
         unset = Training.as_default.get(key.rpartition(".")[2], value) == before
         if before != value and not (unset and value == usual.get(key)):
-            found[key] = (before, value)
-    return found
+            changed[key] = (before, value)
+    return changed

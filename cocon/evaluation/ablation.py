@@ -139,25 +139,27 @@ def gather(
         figures[task.protocol, task.pretraining, task.view].append(
             _Value(task.seed, task.split, result.top1, result.chance, result.n)
         )
-    found = sorted(
+    relation_rows = sorted(
         (_read(path, "relations", "pretraining", "seed", "agreeing", "chance") for path in relations),
         key=lambda row: (*rank("pretraining", row["pretraining"]), row["seed"]),
     )
-    for row in found:  # a row without a split is of the first
+    for row in relation_rows:  # a row without a split is of the first
         value = _Value(row["seed"], str(row.get("split", "1")), row["agreeing"], row["chance"])
         figures[AGREEMENT, row["pretraining"], "all"].append(value)
     cells = [_cell(*key, values) for key, values in figures.items()]
     for cell in cells:
         _check_repetitions(cell, cells[0])
-    hits, of_frames = read_hits(results)
-    groups = {**groups, **of_frames}
-    cells = [_compared(cell, hits, groups) for cell in cells] + _of_neighbours(neighbours)
+    hits, frame_groups = read_hits(results)
+    groups = {**groups, **frame_groups}
+    cells = [_compared(cell, hits, groups) for cell in cells] + _neighbour_cells(neighbours)
     frame_sizes = [FrameSize(**_read(path, "sizes", "sizes", "top1")) for path in sizes]
-    return AblationResult(cells, [result.row() for result in results.values()], found, frame_sizes, seen)
+    return AblationResult(
+        cells, [result.row() for result in results.values()], relation_rows, frame_sizes, seen
+    )
 
 
 def _read(path: Path, command: str, *entries: str) -> dict[str, Any]:
-    """What ``cocon <command>`` wrote; it is known by its ``entries``."""
+    """Read a file that ``cocon <command>`` has written, and check that it has these entries."""
     hint = f"run `cocon {command}` for it"
     with reading(path, f"file of {command}", DatasetError, missing=hint, damaged=hint):
         document = read_object(path)
@@ -167,11 +169,13 @@ def _read(path: Path, command: str, *entries: str) -> dict[str, Any]:
 
 
 def _cell(measure: str, pretraining: str, view: str, values: Sequence[_Value]) -> AblationCell:
-    by_seed, by_split = grouped(values, lambda v: v.seed), grouped(values, lambda v: v.split)
-    figures = [mean(v.figure for v in by_seed[seed]) for seed in sorted(by_seed)]
+    """Average the figures of one cell over the splits, and then over the seeds."""
+    by_seed = grouped(values, lambda v: v.seed)
+    by_split = grouped(values, lambda v: v.split)
+    seed_means = [mean(v.figure for v in by_seed[seed]) for seed in sorted(by_seed)]
     splits = tuple(in_order(by_split))
-    of_splits = [mean(v.figure for v in by_split[split]) for split in splits]
-    if len(values) != len(figures) * len(splits):
+    split_means = [mean(v.figure for v in by_split[split]) for split in splits]
+    if len(values) != len(seed_means) * len(splits):
         raise DatasetError(
             f"{pretraining}/{view}, {measure} has no results for a split of some seed",
             "give the files of all splits with every seed",
@@ -180,18 +184,18 @@ def _cell(measure: str, pretraining: str, view: str, values: Sequence[_Value]) -
         measure,
         pretraining,
         view,
-        mean(figures),
-        deviation(figures),
+        mean(seed_means),
+        deviation(seed_means),
         mean(value.chance for value in values),
         tuple(sorted(by_seed)),
         splits,
-        deviation(of_splits),
+        deviation(split_means),
         sum(value.n for value in by_seed[min(by_seed)]),
     )
 
 
 def _check_repetitions(cell: AblationCell, first: AblationCell) -> None:
-    """All figures of a table are means over the same."""
+    """Raise a ``DatasetError`` unless two cells are means over the same seeds and splits."""
     for what, mine, others in (("seeds", cell.seeds, first.seeds), ("splits", cell.splits, first.splits)):
         if mine != others:
             raise DatasetError(
@@ -202,24 +206,26 @@ def _check_repetitions(cell: AblationCell, first: AblationCell) -> None:
 
 
 def read_hits(results: Mapping[Path, Result]) -> tuple[dict[_Key, Hits], dict[str, str]]:
-    """The hits of every encoder, and the groups that scores name; nothing where some scores are not there."""
+    """Return the hits of every cell, and the groups that the scores name; nothing if scores are missing."""
     groups: dict[str, str] = {}
-    found: dict[_Key, dict[tuple[int, str], Any]] = defaultdict(dict)
+    hits_by_cell: dict[_Key, dict[tuple[int, str], Any]] = defaultdict(dict)
     for path, result in results.items():
-        task, file = result.task, path.with_suffix(".npz")
+        task = result.task
+        file = path.with_suffix(".npz")
         if not file.exists():
             log.warning("there are no scores %s: pairwise comparisons are left out", file)
             return {}, {}
         scores = read_scores(file)
         tested = scores["ids"].tolist(), hits_in(scores)
         groups |= zip(tested[0], scores.get("groups", ()), strict=False)
-        found[task.protocol, task.pretraining, task.view][task.seed, task.split] = tested
-    return {key: hits_of(repetitions) for key, repetitions in found.items()}, groups
+        hits_by_cell[task.protocol, task.pretraining, task.view][task.seed, task.split] = tested
+    return {key: hits_of(repetitions) for key, repetitions in hits_by_cell.items()}, groups
 
 
 def _compared(cell: AblationCell, hits: Mapping[_Key, Hits], groups: Mapping[str, str]) -> AblationCell:
-    """The cell with its interval and comparisons, if there are hits of it."""
-    mine, seed = hits.get((cell.measure, cell.pretraining, cell.view)), cell.seeds[0]
+    """Return the cell with its interval and its paired differences, if its hits are known."""
+    mine = hits.get((cell.measure, cell.pretraining, cell.view))
+    seed = cell.seeds[0]
     if mine is None:
         return cell
     comparisons = tuple(
@@ -230,16 +236,17 @@ def _compared(cell: AblationCell, hits: Mapping[_Key, Hits], groups: Mapping[str
     return replace(cell, interval=accuracy_interval(mine, groups, seed), comparisons=comparisons)
 
 
-def _of_neighbours(paths: Iterable[Path]) -> list[AblationCell]:
-    """Cells of what ``cocon neighbours`` found; a split without a result is left out."""
+def _neighbour_cells(paths: Iterable[Path]) -> list[AblationCell]:
+    """Return the cells of what ``cocon neighbours`` has found, without the splits that have no result."""
     figures: dict[_Key, list[_Value]] = defaultdict(list)
     for path in paths:
         document = _read(path, "neighbours", "pretraining", "seed", "split", "views")
-        seed, split = document["seed"], document["split"]
-        for view, found in document["views"].items():
+        seed = document["seed"]
+        split = document["split"]
+        for view, measured in document["views"].items():
             for measure, figure, chance in ((NEAR, "share", "chance"), (COSINE, "same", "other")):
-                if found[figure] is not None and found[chance] is not None:
-                    value = _Value(seed, split, found[figure], found[chance], found["n"])
+                if measured[figure] is not None and measured[chance] is not None:
+                    value = _Value(seed, split, measured[figure], measured[chance], measured["n"])
                     figures[measure, document["pretraining"], view].append(value)
     order = sorted(
         figures, key=lambda key: (key[0] == COSINE, rank("pretraining", key[1]), rank("view", key[2]))
@@ -260,13 +267,14 @@ def write_ablation(ablation: AblationResult, output: Path, csv: Path) -> None:
 
 
 def _flat(cell: AblationCell) -> dict[str, Any]:
-    """A cell as a row of a table; ``random_difference`` is that to random, and so on."""
+    """Return a cell as a row of the CSV file, where ``random_difference`` is its difference to random."""
     row = asdict(cell)
-    row["seeds"], row["splits"] = " ".join(map(str, cell.seeds)), " ".join(cell.splits)
+    row["seeds"] = " ".join(map(str, cell.seeds))
+    row["splits"] = " ".join(cell.splits)
     row["ci95_low"], row["ci95_high"] = cell.interval or ("", "")
-    for one in cell.comparisons:
-        figures = asdict(one) | {"clear": int(one.clear)}
-        row |= {f"{one.reference}_{key}": figures[key] for key in _FLAT}
+    for comparison in cell.comparisons:
+        figures = asdict(comparison) | {"clear": int(comparison.clear)}
+        row |= {f"{comparison.reference}_{key}": figures[key] for key in _FLAT}
     return row
 
 
@@ -282,9 +290,9 @@ def read_ablation(path: Path) -> AblationResult:
 
 
 def format_ablation(ablation: AblationResult) -> str:
-    """Per protocol a table of accuracies, and of differences to each reference; then of class similarity.
+    """Format each protocol's accuracies and paired differences, and then the similarity within classes.
 
-    A row per pretraining, a column per view. In a table of accuracies the last column is the number of
+    Rows are pretrainings, and columns views. In a table of accuracies the last column is the number of
     classes on whose nearest classes all views agree.
     """
     measures = grouped(ablation.cells, lambda cell: cell.measure)
@@ -300,7 +308,7 @@ def format_ablation(ablation: AblationResult) -> str:
 
 
 def _by_view(texts: Mapping[tuple[str, str], str], absent: str) -> list[list[str]]:
-    """Headings and a row per pretraining, with a column per view; ``texts`` are by pretraining and view."""
+    """Lay out texts, given by row and view, as a heading and rows; ``absent`` fills the gaps."""
     views = ordered("view", (view for _, view in texts))
     names = dict.fromkeys(pretraining for pretraining, _ in texts)
     rows = [[name, *(texts.get((name, view), absent) for view in views)] for name in names]
@@ -310,14 +318,16 @@ def _by_view(texts: Mapping[tuple[str, str], str], absent: str) -> list[list[str
 def _accuracies(
     measure: str, cells: list[AblationCell], agreement: dict[str, AblationCell], ablation: AblationResult
 ) -> str:
+    """Format the accuracies of a protocol, followed by the baselines."""
     head, *rows = _by_view({(cell.row_name, cell.view): _text(cell) for cell in cells}, _text(None))
-    views, sizes = len(head) - 1, ablation.frame_sizes
+    views = len(head) - 1
+    sizes = ablation.frame_sizes
     for row in rows:
         tested = span([cell.n for cell in cells if cell.row_name == row[0]])
         row += [tested, _text(agreement.get(row[0]), 1)]
-    if any(of_split.sizes > 1 for of_split in sizes):
-        known = _number(100 * mean(of_split.top1 for of_split in sizes))
-        rows.append(["frame size", *[known] * views, f"{sum(of_split.n for of_split in sizes)}", ""])
+    if any(baseline.sizes > 1 for baseline in sizes):
+        by_frame_size = _number(100 * mean(baseline.top1 for baseline in sizes))
+        rows.append(["frame size", *[by_frame_size] * views, f"{sum(baseline.n for baseline in sizes)}", ""])
     expected = _number(next(iter(agreement.values())).chance) if agreement else ""
     chance = ["chance", *[_number(100 * cells[0].chance)] * views, "", expected]
     table = [row if agreement else row[:-1] for row in ([*head, "n", "classes agreeing"], *rows, chance)]
@@ -325,30 +335,35 @@ def _accuracies(
 
 
 def _differences(measure: str, cells: list[AblationCell]) -> Iterator[str]:
-    """Tables of the differences to each reference, and what the bootstrap draws: groups, or single videos."""
+    """Yield a table of the paired differences to each reference that is present."""
     for reference in (FIRST_VARIANT, *REFERENCES):
-        found = {
-            (cell.row_name, cell.view): one
+        differences = {
+            (cell.row_name, cell.view): paired
             for cell in cells
-            for one in cell.comparisons
-            if one.reference == reference
+            for paired in cell.comparisons
+            if paired.reference == reference
         }
-        if found:
-            table = _by_view({place: _difference(one) for place, one in found.items()}, "- ")
+        if differences:
+            table = _by_view({place: _difference(paired) for place, paired in differences.items()}, "- ")
             name = cells[0].variant if reference == FIRST_VARIANT else reference
             title = f"{heading(measure)}: difference to {name} on the same {what_is_tested(measure)}"
-            count = span([one.groups for one in found.values()])
-            units = "videos" if all(one.groups == one.n for one in found.values()) else "groups of videos"
+            count = span([paired.groups for paired in differences.values()])
+            units = (
+                "videos"
+                if all(paired.groups == paired.n for paired in differences.values())
+                else "groups of videos"
+            )
             drawn = f"{count} {units} are drawn; *: the interval excludes 0, and p < 0.05"
             yield f"{title}, points [95 % interval]\n{drawn}\n{aligned(table)}"
 
 
-def _difference(one: PairedDifference) -> str:
-    interval = f"[{100 * one.low:+.1f}, {100 * one.high:+.1f}]"
-    return f"{100 * one.difference:+.1f} {interval}{'*' if one.clear else ' '}"
+def _difference(paired: PairedDifference) -> str:
+    interval = f"[{100 * paired.low:+.1f}, {100 * paired.high:+.1f}]"
+    return f"{100 * paired.difference:+.1f} {interval}{'*' if paired.clear else ' '}"
 
 
 def _likeness(measure: str, cells: list[AblationCell]) -> str:
+    """Format the table of nearest videos, or that of cosines."""
     text = _text if measure == NEAR else _cosine
     table = _by_view({(cell.row_name, cell.view): text(cell) for cell in cells}, _text(None))
     means = _means(cells[0])
@@ -362,14 +377,16 @@ def _likeness(measure: str, cells: list[AblationCell]) -> str:
 
 def _means(cell: AblationCell) -> str:
     """Describe what the means and deviations are taken over."""
-    seeds, splits = len(cell.seeds), len(cell.splits)
+    seeds = len(cell.seeds)
+    splits = len(cell.splits)
     if seeds == 1:
         return f"mean ± standard deviation of {splits} splits" if splits > 1 else "one seed"
-    found = f"mean ± standard deviation of {seeds} seeds"
-    return f"{found}; means over splits {listed_splits(cell.splits)}" if splits > 1 else found
+    text = f"mean ± standard deviation of {seeds} seeds"
+    return f"{text}; means over splits {listed_splits(cell.splits)}" if splits > 1 else text
 
 
 def _text(cell: AblationCell | None, scale: float = 100, digits: int = 1) -> str:
+    """Format a cell's mean and its deviation over seeds or, with one seed, over splits."""
     if cell is None:
         return "-" + _PAD
     spread = cell.sd if len(cell.seeds) > 1 else cell.sd_splits

@@ -18,9 +18,10 @@ _alone = False
 
 @contextlib.contextmanager
 def alone() -> Iterator[None]:
-    """A context without gathering or summing: every process computes as if it were the only one."""
+    """Turn gathering and summing off, so that every process computes as if it were the only one."""
     global _alone
-    before, _alone = _alone, True
+    before = _alone
+    _alone = True
     try:
         yield
     finally:
@@ -28,14 +29,14 @@ def alone() -> Iterator[None]:
 
 
 def rank_and_world_size() -> tuple[int, int]:
-    """This process's rank and the number of processes; (0, 1) outside a distributed run and :func:`alone`."""
+    """Return this process's rank and the number of processes; (0, 1) if it computes alone."""
     if not _alone and dist.is_available() and dist.is_initialized():
         return dist.get_rank(), dist.get_world_size()
     return 0, 1
 
 
 def gather_together(parts: Mapping[KeyT, Tensor]) -> dict[KeyT, Tensor]:
-    """The rows of all processes in rank order, in one call; gradients flow back to each process.
+    """Gather the rows of all processes in rank order, in one call; gradients flow back to each.
 
     The gradient of a row is the sum of the gradients that all processes' losses send to it. After the
     averaging of DistributedDataParallel, a loss on gathered rows therefore has the gradient of a single
@@ -56,7 +57,7 @@ def gather_together(parts: Mapping[KeyT, Tensor]) -> dict[KeyT, Tensor]:
 
 
 def sum_with_gradient(x: Tensor) -> Tensor:
-    """The elementwise sum of ``x`` over all processes; gradients flow back to each process.
+    """Return the elementwise sum of ``x`` over all processes; gradients flow back to each.
 
     Args:
         x: the same shape on every process.
@@ -90,11 +91,11 @@ class _Gather(torch.autograd.Function):
     def forward(ctx: Any, *parts: Tensor) -> tuple[Tensor, ...]:
         ctx.parts = [(part.shape, part.dtype) for part in parts]
         ctx.size = rank_and_world_size()[1]
-        own = torch.cat([part.contiguous().view(-1).view(torch.uint8) for part in parts])
-        everyone = own.new_empty(ctx.size * len(own))
-        _all_gather(everyone, own)
+        local_bytes = torch.cat([part.contiguous().view(-1).view(torch.uint8) for part in parts])
+        all_bytes = local_bytes.new_empty(ctx.size * len(local_bytes))
+        _all_gather(all_bytes, local_bytes)
         sizes = [part.numel() * part.element_size() for part in parts]
-        columns = everyone.view(ctx.size, -1).split(sizes, dim=1)
+        columns = all_bytes.view(ctx.size, -1).split(sizes, dim=1)
         gathered = [
             column.contiguous().view(part.dtype).view(-1, *part.shape[1:])
             for column, part in zip(columns, parts, strict=True)

@@ -35,7 +35,7 @@ EXIT_STATUS = """exit status:
   141  the reader of the output has closed the pipe (`| head`)
   143  stopped by SIGTERM
 """
-#: those that stop a command
+#: the signals that stop a command
 SIGNALS = (signal.SIGINT, signal.SIGTERM)
 _HINTS = {
     errno.ENOSPC: "free some space, or write to another disk, and run it again",
@@ -49,7 +49,7 @@ _HINTS = {
     errno.EIO: "check the disk, or the connection to it",
     errno.ESTALE: "look at the connection to the file server",
 }
-#: of torch, whose CPU allocator has no error of its own
+#: torch's CPU allocator has no exception class, so its errors are recognised by their message
 _NO_MEMORY = re.compile(r"DefaultCPUAllocator: (can't allocate|not enough) memory")
 
 
@@ -62,8 +62,7 @@ class Stopped(KeyboardInterrupt):
 
 
 def run(command: Callable[[], object], prefix: str, *, goes_on: str = "") -> int:
-    """Run a command and return its exit status, see :data:`EXIT_STATUS`; other exceptions are bugs and
-    propagate.
+    """Run a command and return its :data:`EXIT_STATUS`. Exceptions that are bugs propagate.
 
     Args:
         command: the function to run.
@@ -83,14 +82,14 @@ def run(command: Callable[[], object], prefix: str, *, goes_on: str = "") -> int
     except Exception as error:
         if isinstance(error, BrokenPipeError) and _close_unread():
             return 128 + signal.SIGPIPE
-        told = explain(error)
-        if told is None:
+        explained = explain(error)
+        if explained is None:
             raise
         if sys.stdout is not None and isinstance(error, OSError) and error.filename == STDOUT:
             _discard(sys.stdout)
         notes = getattr(error, "__notes__", [])
-        _complain("\n  ".join([f"{prefix}: {told}", *notes]))
-        return told.exit_code
+        _complain("\n  ".join([f"{prefix}: {explained}", *notes]))
+        return explained.exit_code
     except KeyboardInterrupt as stop:
         number = stop.signal if isinstance(stop, Stopped) else signal.SIGINT
         name = "Ctrl-C" if number == signal.SIGINT else number.name
@@ -100,7 +99,7 @@ def run(command: Callable[[], object], prefix: str, *, goes_on: str = "") -> int
 
 
 def explain(error: BaseException) -> CoConError | None:
-    """The error for users; None when it is a bug."""
+    """Return an error in the form that users are shown, or None if it is a bug."""
     if isinstance(error, CoConError):
         return error
     if isinstance(error, ModuleNotFoundError):
@@ -110,8 +109,8 @@ def explain(error: BaseException) -> CoConError | None:
             f"'{error.object}' has letters that file names cannot have in this locale",
             "`export LC_ALL=C.UTF-8`, and run it again",
         )
-    if of_gpu := explain_gpu(error):
-        return of_gpu
+    if gpu_error := explain_gpu(error):
+        return gpu_error
     if _is_out_of_memory(error):
         return CoConError("not enough memory", _HINTS[errno.ENOMEM])
     if isinstance(error, BrokenExecutor):
@@ -126,7 +125,7 @@ def explain(error: BaseException) -> CoConError | None:
 
 
 def _name_of_full(error: BaseException | None) -> str:
-    """The file that did not fit, from the error or its causes: closing a file fails again."""
+    """Return the name of the file that did not fit. It may be in a cause, since closing fails again."""
     while error is not None:
         if isinstance(error, OSError) and error.filename is not None and no_room(error):
             return _name(error)
@@ -150,7 +149,7 @@ def _is_out_of_memory(error: BaseException) -> bool:
 
 @contextlib.contextmanager
 def _signals_stop() -> Iterator[None]:
-    """Ctrl-C and SIGTERM raise :class:`Stopped` in the main thread; a second one stops at once.
+    """Make Ctrl-C and SIGTERM raise :class:`Stopped` in the main thread; a second one stops at once.
 
     A signal that is ignored, as by nohup or in the background of a shell, stays ignored.
     """
@@ -181,7 +180,7 @@ def _complain(text: str) -> None:
 
 
 def _close_unread() -> bool:
-    """Whether the readers of standard output or error are gone; pending output is dropped."""
+    """Drop the output of standard streams whose readers are gone, and return whether there were any."""
     gone = [stream for stream in (sys.stdout, sys.stderr) if stream is not None and _is_unread(stream)]
     for stream in gone:
         _discard(stream)

@@ -13,6 +13,7 @@ import platform
 import subprocess
 import sys
 import warnings
+from collections import Counter
 from collections.abc import Callable
 from dataclasses import asdict, dataclass
 from typing import Any
@@ -27,7 +28,7 @@ from cocon.text.terminal import say
 
 log = logging.getLogger(__name__)
 
-#: they decide which torch and which driver a process loads
+#: these variables decide which torch and which driver a process loads
 _SEARCH_PATHS = ("PYTHONPATH", "LD_LIBRARY_PATH")
 _PATIENCE = 300  # seconds; torch may come from a slow network disk
 
@@ -37,7 +38,7 @@ class Card:
     """A GPU that torch computes on.
 
     Attributes:
-        index: torch's number of it.
+        index: its device index in torch.
         name: its model.
         memory: in bytes.
         capability: the compute capability, for instance 8.6.
@@ -62,8 +63,8 @@ class Survey:
     """The GPUs of this process.
 
     Attributes:
-        cards: those that work.
-        problem: that a GPU is there and cannot be used, and why; empty if there is no such GPU.
+        cards: the GPUs that work.
+        problem: a sentence that says why an installed GPU cannot be used; empty if there is no such GPU.
         cure: what to do about it.
     """
 
@@ -74,8 +75,7 @@ class Survey:
     def __str__(self) -> str:
         if not self.cards:
             return "CPU" if self.problem else "CPU; there is no GPU"
-        kinds = list(map(str, self.cards))
-        counted = {kind: kinds.count(kind) for kind in kinds}
+        counted = Counter(str(card) for card in self.cards)
         return "GPU " + ", ".join(kind if n == 1 else f"{n} x {kind}" for kind, n in counted.items())
 
     @property
@@ -92,35 +92,35 @@ class Survey:
             raise ConfigError("there is no CUDA device", "set device to auto or cpu")
 
     def environment(self) -> dict[str, str]:
-        """The variables that leave a new process only the cards that work, numbered from 0."""
+        """Return the variables that show a new process only the working cards, numbered from 0."""
         names = dict(enumerate(visible_devices()))
         working = (names.get(card.index, str(card.index)) for card in self.cards)
         return {"CUDA_VISIBLE_DEVICES": ",".join(working), **device_order()}
 
 
 def choose_device(name: str, part: str, rank: int = 0) -> str:
-    """The device on which this process computes a part of the program: ``cpu`` or ``cuda:N``.
+    """Return the device on which this process computes a part of the program: ``cpu`` or ``cuda:N``.
 
     With ``auto``, a GPU that cannot be used or fails its check gives the CPU and a warning; where it is
     known that there is none, torch is not imported.
 
     Args:
         name: ``auto``, ``cpu`` or ``cuda``.
-        part: of :data:`cocon.machine.gpu_check.PARTS`; it is checked at its first use on a GPU.
-        rank: of the process on its machine; processes take the GPUs in turn.
+        part: a key of :data:`cocon.machine.gpu_check.PARTS`; it is checked at its first use on a GPU.
+        rank: the number of the process on its machine; processes take the GPUs in turn.
 
     Raises:
         ConfigError: ``cuda`` is requested, and no GPU works or the part fails on it.
     """
     if name == "cpu":
         return "cpu"
-    found = ask_torch() if name == "cuda" or "torch" in sys.modules else _unless_known(ask_torch)
+    survey = ask_torch() if name == "cuda" or "torch" in sys.modules else _unless_known(ask_torch)
     if name == "cuda":
-        found.require()
-    warn_once(found.warning)
-    if not found.cards:
+        survey.require()
+    warn_once(survey.warning)
+    if not survey.cards:
         return "cpu"
-    card = found.cards[rank % len(found.cards)]
+    card = survey.cards[rank % len(survey.cards)]
     verdict = gpu_check.verdict_of(part, card.index, str(card))
     if name == "cuda":
         verdict.require()
@@ -143,19 +143,22 @@ def ask_torch() -> Survey:
     """Try each GPU in this process."""
     import torch
 
-    with warnings.catch_warnings(record=True) as said:  # the survey says it, in a sentence
+    with warnings.catch_warnings(record=True) as caught:  # the survey says it, in a sentence
         warnings.simplefilter("always")
         if not torch.cuda.is_available():
             if gpu_driver.hidden() or not (gpu_driver.within_reach() or gpu_driver.plugged_in()):
                 return Survey()
-            error = first_line(said[0].message) if said else "torch finds no GPU"
+            error = first_line(caught[0].message) if caught else "torch finds no GPU"
             return Survey((), *_explained(gpu_driver.hardware(), error))
-        cards, problem = [], ("", "")
+        cards = []
+        problem = ("", "")
         for index in range(torch.cuda.device_count()):
             card = None
             try:
-                known = torch.cuda.get_device_properties(index)
-                card = Card(index, known.name, known.total_memory, f"{known.major}.{known.minor}")
+                properties = torch.cuda.get_device_properties(index)
+                card = Card(
+                    index, properties.name, properties.total_memory, f"{properties.major}.{properties.minor}"
+                )
                 _run_a_kernel(index)
             except RuntimeError as error:
                 if card is None or not is_taken(error):
@@ -166,7 +169,7 @@ def ask_torch() -> Survey:
 
 
 def _run_a_kernel(index: int) -> None:
-    """torch calls a card available even if it has no kernels for it."""
+    """Compute something on a GPU, since torch calls it available even if it has no kernels for it."""
     sys.modules["torch"].ones(2).to(f"cuda:{index}").mul(2).cpu()
 
 
@@ -178,6 +181,7 @@ def _hardware_of(card: Card | None) -> gpu_driver.Hardware:
 
 
 def _explained(card: gpu_driver.Hardware, error: str) -> tuple[str, str]:
+    """Return the problem and the cure for a card on which torch has raised this error."""
     import torch
 
     reason, cure = gpu_driver.diagnose(card, torch.__version__, torch.version.cuda, error)
@@ -185,13 +189,13 @@ def _explained(card: gpu_driver.Hardware, error: str) -> tuple[str, str]:
 
 
 def find_gpus(*, again: bool = False) -> Survey:
-    """What :func:`ask_torch` finds in a new process; ``again``: whatever the cache says."""
+    """Return the result of :func:`ask_torch` in a new process; with ``again``, ignore the cache."""
     return _unless_known(lambda: _ask_new_process(_setting()), again)
 
 
 @functools.cache
 def _ask_new_process(setting: str) -> Survey:
-    """Once for each :func:`_setting`."""
+    """Run :func:`ask_torch` in a new process. The argument only serves as the key of the cache."""
     try:
         return _survey_of(gpu_check.answer_of("cocon.machine.gpu", [], _PATIENCE, **device_order()))
     except (subprocess.SubprocessError, ValueError) as error:
@@ -202,26 +206,26 @@ def _ask_new_process(setting: str) -> Survey:
 
 
 def _unless_known(ask: Callable[[], Survey], again: bool = False) -> Survey:
-    """Importing torch takes seconds, so a machine without any sign of a GPU is asked once."""
+    """Call ``ask``, unless the machine is known to have no GPU: importing torch takes seconds."""
     if gpu_driver.hidden():
         return Survey()
     if gpu_driver.within_reach():
         return ask()
-    note = cache_folder() / "gpu" / f"none-{_setting()}.json"
+    cache_file = cache_folder() / "gpu" / f"none-{_setting()}.json"
     if not again:
         with contextlib.suppress(OSError, ValueError, TypeError, KeyError):
-            return _survey_of(read_json(note))
-    found = ask()
+            return _survey_of(read_json(cache_file))
+    survey = ask()
     with contextlib.suppress(OSError, CoConError):  # a cache that cannot be written costs only time
-        if found.cards:
-            note.unlink(missing_ok=True)
+        if survey.cards:
+            cache_file.unlink(missing_ok=True)
         else:
-            write_json(note, asdict(found))
-    return found
+            write_json(cache_file, asdict(survey))
+    return survey
 
 
 def _setting() -> str:
-    """A hash of what torch's answer depends on, as far as it is known without torch."""
+    """Return a hash of what torch's answer depends on, as far as it is known without torch."""
     variables = [os.environ.get(name) for name in ("CUDA_VISIBLE_DEVICES", *_SEARCH_PATHS)]
     machine = [platform.node(), gpu_driver.plugged_in(), sys.executable, gpu_check.version_of("torch")]
     return fingerprint([*machine, *variables])[:16]

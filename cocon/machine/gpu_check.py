@@ -40,7 +40,7 @@ class Part:
     """A part of the program that uses a GPU.
 
     Attributes:
-        title: in messages.
+        title: its name in messages.
         program: the module that calls :func:`serve` with its trial.
     """
 
@@ -55,18 +55,18 @@ PARTS = {
     "published": Part("a pretrained model"),
     "training": Part("a training step", "cocon.training.trial"),
 }
-#: norm of the difference over that of the CPU's result. bfloat16 rounds a product by 0.4 %; a faulty kernel
+#: The largest error relative to the CPU's result. bfloat16 rounds a product by 0.4 %; a faulty kernel
 #: gives zeros, noise or NaN, which is 1 or more.
 TOLERANCE = 0.1
 
 
 @dataclass(frozen=True)
 class Verdict:
-    """How a part did on a GPU.
+    """The result of checking a part of the program on a GPU.
 
     Attributes:
         subject: the part and the card, in words.
-        apart: from the CPU's result, see :data:`TOLERANCE`; None if there was nothing to compare.
+        apart: the relative error, see :data:`TOLERANCE`; None if there was nothing to compare.
         fault: why the part must not use the card; empty if it may.
         slower: the warnings of fused kernels that plain torch stands in for.
         skipped: why it could not be tried; then it is trusted, and tried again at its next use.
@@ -100,16 +100,16 @@ class Verdict:
 
 
 def is_on() -> bool:
-    """Whether GPUs are checked before they are used."""
+    """Return whether GPUs are checked before they are used."""
     return os.environ.get("COCON_GPU_CHECK") != "0"
 
 
 @functools.cache
 def verdict_of(part: str, index: int, card: str, *, again: bool = False) -> Verdict:
-    """The verdict on a part, from the cache or from a trial of some seconds.
+    """Return the verdict on a part, from the cache or from a trial that takes a few seconds.
 
     Args:
-        part: of :data:`PARTS`.
+        part: a key of :data:`PARTS`.
         index: torch's number of the GPU.
         card: its description.
         again: try it, whatever the cache and ``COCON_GPU_CHECK`` say.
@@ -142,7 +142,13 @@ def _try(part: str, index: int) -> Verdict:
 
 
 def answer_of(module: str, arguments: Sequence[str], seconds: float, **environment: str) -> Any:
-    """Run a module in a new process, which trusts its GPUs; the JSON in the last line of its output.
+    """Run a module in a new process, and return the JSON in the last line of its output.
+
+    Args:
+        module: the dotted name of the module. It uses its GPUs without checking them.
+        arguments: its command line.
+        seconds: the time limit.
+        **environment: further environment variables.
 
     Raises:
         subprocess.SubprocessError: it failed, or took longer.
@@ -162,7 +168,7 @@ def answer_of(module: str, arguments: Sequence[str], seconds: float, **environme
 
 
 def last_words(error: Exception) -> str:
-    """Why :func:`answer_of` failed."""
+    """Return one line that says why :func:`answer_of` has failed."""
     if isinstance(error, subprocess.TimeoutExpired):
         return f"no answer within {error.timeout:.0f} s"
     if isinstance(error, subprocess.CalledProcessError):
@@ -173,7 +179,7 @@ def last_words(error: Exception) -> str:
 
 
 def version_of(package: str) -> str:
-    """The installed version of a package, which is not imported; empty if there is none."""
+    """Return the installed version of a package without importing it, or "" if it is missing."""
     try:
         return importlib.metadata.version(package)
     except importlib.metadata.PackageNotFoundError:
@@ -189,16 +195,20 @@ def compare(trial: Trial, device: str) -> Verdict:
     except Exception as error:  # a missing package or missing weights: not the GPU's fault
         return Verdict(skipped=first_line(error))
     try:
-        found = trial(torch.device(device))
+        actual = trial(torch.device(device))
     except Exception as error:
         reason = first_line(error)
         return Verdict(skipped=reason, taken=True) if is_taken(error) else Verdict(fault=reason)
-    pairs = [[torch.as_tensor(x).double() for x in pair] for pair in zip(found, expected, strict=True)]
-    apart = torch.stack([(ours - theirs).norm() / theirs.norm() for ours, theirs in pairs]).max()
-    if not apart.isfinite():
+    errors = []
+    for on_device, on_cpu in zip(actual, expected, strict=True):
+        reference = torch.as_tensor(on_cpu).double()
+        difference = torch.as_tensor(on_device).double() - reference
+        errors.append(difference.norm() / reference.norm())
+    relative_error = torch.stack(errors).max()
+    if not relative_error.isfinite():
         return Verdict(fault="its result is not finite")
-    fault = f"its result differs from the CPU's by {apart:.0%}" if apart > TOLERANCE else ""
-    return Verdict(apart=float(apart), fault=fault)
+    fault = f"its result differs from the CPU's by {relative_error:.0%}" if relative_error > TOLERANCE else ""
+    return Verdict(apart=float(relative_error), fault=fault)
 
 
 def serve(trials: Mapping[str, Trial]) -> None:

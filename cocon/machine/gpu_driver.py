@@ -20,7 +20,8 @@ _MODULE = Path("/sys/module/nvidia/version")
 _ROCM = Path("/dev/kfd")  # torch's builds for AMD call their GPUs cuda, too
 #: WSL has no /dev/nvidia0; Windows puts its driver's library here
 _WSL = Path("/usr/lib/wsl/lib/libcuda.so.1")
-_NVIDIA, _DISPLAY = "0x10de", "0x03"  # PCI vendor and class
+_NVIDIA = "0x10de"  # PCI vendor
+_DISPLAY = "0x03"  # PCI class
 
 #: the release of torch that has the :data:`BUILDS`
 TORCH = "2.13.0"
@@ -36,8 +37,8 @@ class Hardware:
     """A card as its driver describes it; what is not known is empty.
 
     Attributes:
-        name: of the card.
-        driver: its version, for instance 580.65.06.
+        name: the model of the card.
+        driver: the version of the driver, for instance 580.65.06.
         capability: the compute capability, major and minor.
     """
 
@@ -47,18 +48,18 @@ class Hardware:
 
 
 def within_reach() -> bool:
-    """Whether there is a sign that this process may open a GPU: device files, WSL's driver, or a variable."""
+    """Return whether device files, WSL's driver or a variable suggest that this process has a GPU."""
     return bool(visible_devices()) or (not hidden() and (_WSL.exists() or _ROCM.exists()))
 
 
 def hidden() -> bool:
-    """Whether the user or a scheduler leaves this process no GPU."""
+    """Return whether the user or a scheduler has hidden all GPUs from this process."""
     decided = "CUDA_VISIBLE_DEVICES" in os.environ or "SLURM_JOB_ID" in os.environ
     return decided and not visible_devices()
 
 
 def plugged_in() -> bool:
-    """Whether a card of NVIDIA is on the PCI bus; that needs no driver."""
+    """Return whether an NVIDIA card is on the PCI bus; this works without a driver."""
     for device in _PCI.glob("*"):
         with contextlib.suppress(OSError):
             vendor, kind = ((device / name).read_text().strip() for name in ("vendor", "class"))
@@ -68,7 +69,7 @@ def plugged_in() -> bool:
 
 
 def driver_version() -> str:
-    """The version of the loaded driver; empty if there is none."""
+    """Return the version of the loaded driver, or "" if there is none."""
     try:
         return _MODULE.read_text().strip()
     except OSError:
@@ -76,25 +77,27 @@ def driver_version() -> str:
 
 
 def hardware() -> Hardware:
-    """The first card, according to nvidia-smi."""
+    """Return the first card that nvidia-smi lists."""
     for fields in ("name,driver_version,compute_cap", "name,driver_version"):  # old drivers lack the third
         command = ["nvidia-smi", f"--query-gpu={fields}", "--format=csv,noheader"]
         try:
-            said = subprocess.run(command, capture_output=True, text=True, timeout=20).stdout
+            output = subprocess.run(command, capture_output=True, text=True, timeout=20).stdout
         except (OSError, subprocess.TimeoutExpired):
             break
-        if found := re.match(r"(.+?), (\d[\d.]+)(?:, (\d+)\.(\d+))?", said):
-            return Hardware(found[1], found[2], (int(found[3]), int(found[4])) if found[3] else ())
+        if match := re.match(r"(.+?), (\d[\d.]+)(?:, (\d+)\.(\d+))?", output):
+            name, driver, major, minor = match.groups()
+            capability = (int(major), int(minor)) if major else ()
+            return Hardware(name, driver, capability)
     return Hardware()
 
 
 def diagnose(card: Hardware, torch: str, cuda: str | None, error: str) -> tuple[str, str]:
-    """Why torch cannot compute on a card, and the cure.
+    """Return why torch cannot compute on a card, and what to do about it.
 
     Args:
         card: as much as is known of it.
         torch: the version of torch.
-        cuda: the version of CUDA that it was built for; None: for none.
+        cuda: the version of CUDA that it was built for; None for a CPU build.
         error: what torch said.
     """
     needed = DRIVERS.get(int(cuda.partition(".")[0]), 0) if cuda else 0
@@ -116,11 +119,12 @@ def diagnose(card: Hardware, torch: str, cuda: str | None, error: str) -> tuple[
 
 
 def _branch(driver: str) -> int:
+    """Return the major version of a driver."""
     return int(driver.partition(".")[0])
 
 
 def _cure(card: Hardware, installed: str | None) -> str:
-    """What to install: another build of torch if one runs with this driver, else a driver."""
+    """Say what to install: another build of torch if one runs with this driver, or else a driver."""
     builds = [cuda for cuda, (low, high) in BUILDS.items() if low <= (card.capability or low) <= high]
     if not builds:
         return f"torch {TORCH} has no build for this card; https://pytorch.org/get-started lists all builds"
@@ -137,7 +141,7 @@ def _cure(card: Hardware, installed: str | None) -> str:
 
 
 def _pip_install(build: str) -> str:
-    """The command for another build; torchvision keeps its release of torch, and its environment."""
+    """Return the command that installs another build; beside torchvision, of the same release."""
     try:
         pins = [f"{name}=={version(name).partition('+')[0]}+{build}" for name in ("torch", "torchvision")]
     except PackageNotFoundError:

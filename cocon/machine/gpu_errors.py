@@ -1,4 +1,4 @@
-"""The errors of CUDA that are no bugs, as sentences for users."""
+"""Turns the CUDA errors that are not bugs into sentences for users."""
 
 import contextlib
 import re
@@ -10,7 +10,7 @@ from cocon.errors import CoConError
 #: cuBLAS, cuDNN and CUDA itself allocate without torch, and have errors of their own
 _NO_MEMORY = re.compile(r"CUDA error: out of memory|CU[A-Z]+_STATUS_\w*ALLOC(ATION)?_FAILED")
 _BUSY = "busy or unavailable"
-#: by a part of the message
+#: the hint for each error, by a part of its message
 _HINTS = {
     "no kernel image": "this build of torch does not support the card; `cocon gpu` says which one does",
     "driver version is insufficient": "`cocon gpu` says which driver or build of torch to install",
@@ -21,30 +21,30 @@ _HINTS = {
 
 
 def gibibytes(size: float) -> str:
-    """A number of bytes in the unit of nvidia-smi and torch."""
+    """Format a number of bytes in GiB, the unit of nvidia-smi and torch."""
     return f"{size / 2**30:.1f} GiB"
 
 
 def first_line(error: object) -> str:
-    """What an error says, without torch's advice for debugging."""
+    """Return the first line of an error, without torch's advice for debugging."""
     return str(error).strip().partition("\n")[0] or type(error).__name__
 
 
 def is_out_of_memory(error: BaseException) -> bool:
-    """Whether the memory of a GPU did not suffice."""
-    of_torch = getattr(sys.modules.get("torch"), "OutOfMemoryError", ())
-    return isinstance(error, of_torch) or (
+    """Return whether an error means that a GPU has run out of memory."""
+    torch_error = getattr(sys.modules.get("torch"), "OutOfMemoryError", ())
+    return isinstance(error, torch_error) or (
         isinstance(error, RuntimeError) and bool(_NO_MEMORY.search(str(error)))
     )
 
 
 def is_taken(error: BaseException) -> bool:
-    """Whether the error may pass when other programs end, and so says nothing about the card."""
+    """Return whether an error means that the GPU is full or busy, and not that it is faulty."""
     return is_out_of_memory(error) or _BUSY in str(error)
 
 
 def explain_gpu(error: BaseException) -> CoConError | None:
-    """The error for users; None if it is not of a GPU, or a bug."""
+    """Return a GPU's error in the form that users are shown, or None for bugs and other errors."""
     if is_out_of_memory(error):
         return _no_memory()
     if isinstance(error, RuntimeError) and "CUDA" in str(error):
@@ -56,7 +56,7 @@ def explain_gpu(error: BaseException) -> CoConError | None:
 
 @contextlib.contextmanager
 def sized_by(key: str = "") -> Iterator[None]:
-    """Within the block, a GPU that is out of memory is a CoConError; ``key`` is the setting to lower."""
+    """Turn a GPU's out-of-memory error into a CoConError, whose hint says to lower the setting ``key``."""
     try:
         yield
     except RuntimeError as error:

@@ -1,4 +1,4 @@
-"""GPUs of one machine, shared by jobs that start at the same time: each takes a device for itself.
+"""Shares the GPUs of one machine among concurrent jobs, so that each job has its own.
 
 A device is a file that its holder locks. The lock belongs to the process that runs the job and ends with it,
 in whatever way it ends, so that there is nothing to clean up after a crash.
@@ -28,7 +28,7 @@ _OF_STEP = "COCON_STEP_GPUS"
 
 
 def visible_devices(environment: Mapping[str, str] = os.environ) -> list[str]:
-    """The devices that this process may use: those of ``CUDA_VISIBLE_DEVICES``, else all of the machine.
+    """Return the devices of ``CUDA_VISIBLE_DEVICES`` or, without it, all devices of the machine.
 
     In a SLURM job it is the scheduler that sets the variable; if it is not set there, no device belongs to
     the job. CUDA is not loaded for this.
@@ -38,15 +38,15 @@ def visible_devices(environment: Mapping[str, str] = os.environ) -> list[str]:
         return []
     if named is None:
         # CUDA counts from 0; in a container the files may have the numbers of the whole machine.
-        found = [path for path in _DEVICE_FILES.glob("nvidia*") if re.fullmatch(r"nvidia\d+", path.name)]
-        return [str(number) for number in range(len(found))]
+        files = [path for path in _DEVICE_FILES.glob("nvidia*") if re.fullmatch(r"nvidia\d+", path.name)]
+        return [str(number) for number in range(len(files))]
     names = [name.strip() for name in named.split(",")]
     # CUDA ignores everything from the first invalid name on; -1 is the usual way to write none.
     return names[: names.index("-1")] if "-1" in names else [name for name in names if name]
 
 
 def device_order() -> dict[str, str]:
-    """The variable with which CUDA numbers the devices as the driver does, unless the user has set it."""
+    """Return the variable that makes CUDA number devices as the driver does, or the user's value of it."""
     return {"CUDA_DEVICE_ORDER": os.environ.get("CUDA_DEVICE_ORDER", "PCI_BUS_ID")}
 
 
@@ -54,9 +54,9 @@ def acquire(count: int, devices: Sequence[str], folder: Path) -> dict[str, Lock]
     """Wait until ``count`` of the devices are free, and take them, all at once.
 
     Args:
-        count: how many; 0 takes none.
+        count: the number of devices; 0 takes none.
         devices: names of the devices to choose from.
-        folder: of the lock files; it is made, for all users, if need be.
+        folder: holds the lock files; it is made, for all users, if need be.
 
     Returns:
         The lock of each device that was taken, by its name.
@@ -70,7 +70,7 @@ def acquire(count: int, devices: Sequence[str], folder: Path) -> dict[str, Lock]
 def _acquire_on(
     nodes: Sequence[str], wanted: int, count: int, devices: Sequence[str], folder: Path
 ) -> dict[str, dict[str, Lock]]:
-    """:func:`acquire` on ``wanted`` of some equal nodes at once, by node; this machine's name is empty."""
+    """Take devices on ``wanted`` of the nodes at once, and return the locks by node; "" is this node."""
     if count > len(devices):
         raise CoConError(
             f"{count} GPUs are requested, {len(devices)} are visible",
@@ -101,6 +101,7 @@ def _acquire_on(
 
 
 def _all_or_none(node: str, count: int, devices: Sequence[str], folder: Path) -> dict[str, Lock]:
+    """Lock ``count`` devices of a node, or none if fewer are free."""
     free: dict[str, Lock] = {}
     for device in devices:
         name = re.sub(r"\W", "_", device) + (f"@{node}" if node else "")
@@ -148,8 +149,8 @@ def take_for_step(count: int, nodes: Sequence[str], wanted: int) -> list[str]:
 
     Args:
         count: GPUs on each node of the step.
-        nodes: of the job; empty if it has only this one.
-        wanted: nodes of the step.
+        nodes: the names of the job's nodes; empty if it has only this one.
+        wanted: the number of nodes of the step.
 
     Returns:
         The nodes that the step has to run on; empty if any will do.
@@ -179,7 +180,7 @@ def enter_step(count: int) -> None:
 
 
 def _folder_of_locks() -> Path:
-    """One for all users, but one per SLURM job: SLURM may number the devices of every job from 0."""
+    """Return the folder that all users share. A SLURM job has its own, as its devices may count from 0."""
     job = os.environ.get("SLURM_JOB_ID")
     return Path(tempfile.gettempdir(), f"cocon-gpus-{job}" if job else "cocon-gpus")
 
@@ -190,7 +191,7 @@ def _use(devices: Sequence[str]) -> None:
 
 
 def respect_scheduler(count: int) -> list[str]:
-    """The devices that this process may use; in a SLURM job without any, those of others become invisible.
+    """Return the devices that this process may use; in a SLURM job without any, hide all devices.
 
     Raises:
         CoConError: a SLURM job has fewer than ``count``.

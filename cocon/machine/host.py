@@ -15,7 +15,7 @@ _PF_FORKNOEXEC = 0x40
 
 
 def is_forked() -> bool:
-    """Whether this process is a copy of another, and so lacks the threads that its libraries had started.
+    """Return whether this process is a fork, and so lacks the threads that its libraries had started.
 
     Linux also knows of a fork that came before the import of this module.
     """
@@ -29,12 +29,12 @@ def is_forked() -> bool:
 
 
 def available_cores() -> int:
-    """CPU cores that this process may use; macOS confines none to some of them."""
+    """Return the number of CPU cores that this process may use; on macOS, these are all cores."""
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
 def gpu_count(environment: Mapping[str, str] = os.environ) -> int:
-    """GPUs that jobs started here may use; of all nodes, within an allocation of SLURM."""
+    """Return the number of GPUs that jobs may use; within a SLURM allocation, on all its nodes."""
     return len(visible_devices(environment)) * int(environment.get("SLURM_JOB_NUM_NODES", "1"))
 
 
@@ -45,7 +45,7 @@ def put_commands_on_path() -> None:
 
 
 def code_for_others(scratch: Path = Path(".snakemake")) -> str:
-    """A folder with the code of this project and no other package, for a Python that the project is not in.
+    """Return a folder from which another Python can import this project, and no other package.
 
     In a clone that is the clone. An installation has packages for its own Python beside the code, so
     ``scratch`` gets links to the code alone.
@@ -64,7 +64,7 @@ def code_for_others(scratch: Path = Path(".snakemake")) -> str:
 
 
 def environment_for_others(scratch: Path) -> dict[str, str]:
-    """This process's environment, in which any Python finds the project; see :func:`code_for_others`."""
+    """Return this process's environment, with :func:`code_for_others` on ``PYTHONPATH``."""
     path = filter(None, [os.path.abspath(code_for_others(scratch)), os.environ.get("PYTHONPATH")])
     return os.environ | {"PYTHONPATH": os.pathsep.join(path)}
 

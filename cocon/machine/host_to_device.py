@@ -34,7 +34,7 @@ def sent_together(parts: Mapping[KeyT, Tensor], device: torch.device) -> dict[Ke
 
 @cache
 def constant(values: tuple[float, ...], device: torch.device, dtype: torch.dtype) -> Tensor:
-    """These numbers as a tensor, which must not be written to; made and sent once per device."""
+    """Return numbers as a tensor on a device. It is cached, so it must not be written to."""
     return sent(torch.tensor(values, dtype=dtype), device)
 
 
@@ -47,18 +47,18 @@ class PendingCopy:
 
     def __init__(self, values: Tensor) -> None:
         self._host = values.to("cpu", non_blocking=True)
-        self._there: torch.cuda.Event | None = None
+        self._copied: torch.cuda.Event | None = None
         if values.device.type == "cuda":
-            self._there = torch.cuda.Event()
-            self._there.record(torch.cuda.current_stream(values.device))
+            self._copied = torch.cuda.Event()
+            self._copied.record(torch.cuda.current_stream(values.device))
 
     def tensor(self) -> Tensor:
         """Wait for the numbers and return them, on the host; later work of the device is not waited for."""
-        if self._there is not None:
-            self._there.synchronize()
+        if self._copied is not None:
+            self._copied.synchronize()
         return self._host
 
     def read(self) -> list[float]:
-        """The same, of a tensor with one dimension."""
+        """Wait for the numbers of a one-dimensional tensor, and return them as a list."""
         numbers: list[float] = self.tensor().tolist()
         return numbers

@@ -42,7 +42,7 @@ from cocon.text.messages import report
 
 log = logging.getLogger(__name__)
 
-#: in the log of a job: Snakemake's benchmark file measures its client only
+#: finds the memory in the log of a job; Snakemake's benchmark file measures only the client
 PEAK_MEMORY = re.compile(r"\bused [\d.]+ CPU s and (\d+) MiB$", re.MULTILINE)
 #: slow imports that a command's own module does not name; the first optimiser imports torch._dynamo
 _INDIRECT = {
@@ -54,7 +54,7 @@ _INDIRECT = {
     "events": ["sklearn.model_selection"],
     "report": ["numba", "cv2", "sklearn.manifold"],
 }
-#: what is imported while a job runs: later, the cores would wait for it
+#: commands whose modules are imported while the job before them runs, so that no core waits for that
 _FOLLOWED_BY = {"events": ["segmentation", "model", "report"]}
 #: the folder of this process's server, once it has one
 _started: list[Path] = []
@@ -93,7 +93,8 @@ def server(program: Sequence[str], clients: Mapping[str, str], **environment: st
         The folder of the commands.
     """
     with tempfile.TemporaryDirectory(prefix="cocon", ignore_cleanup_errors=True) as temporary:
-        folder, address = Path(temporary), f"{temporary}/socket"
+        folder = Path(temporary)
+        address = f"{temporary}/socket"
         for name, module in clients.items():
             client = [sys.executable, "-IS", preloader_client.__file__, address, sys.executable, module]
             (folder / name).write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(client)} "$@"\n'))
@@ -106,7 +107,7 @@ def server(program: Sequence[str], clients: Mapping[str, str], **environment: st
                 [sys.executable, "-P", *program, str(listener.fileno())],
                 env=os.environ | one_thread | environment,
                 pass_fds=[listener.fileno()],
-                stdin=subprocess.PIPE,  # whose end is the end of the server
+                stdin=subprocess.PIPE,  # the server ends when this pipe is closed
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.DEVNULL,
                 start_new_session=True,  # signals of a terminal reach a job once, through its client
@@ -197,7 +198,7 @@ def _wait(listener: socket.socket, expected: deque[str]) -> list[int]:
 
 
 def _keep_finalisers_from_jobs() -> None:
-    """Else each job would undo the server's imports at its exit; for torch's operators that takes 0.1 s."""
+    """Stop jobs from running the server's finalisers at exit; those of torch take 0.1 s."""
     for finaliser in list(getattr(weakref.finalize, "_registry", ())):
         finaliser.atexit = False
 
@@ -224,11 +225,14 @@ def _supervise(client: socket.socket, files: Sequence[int]) -> None:
 
 
 def _forward_signals(client: socket.socket, job: int) -> None:
-    """Signals of a terminal go to all processes of the job, others to the job; no client, no job."""
+    """Pass the client's signals on to the job, and kill the job when the client is gone."""
     with contextlib.suppress(OSError):
         while received := client.recv(1):
             number = signal.SIGSTOP if received[0] == signal.SIGTSTP else received[0]
-            (os.kill if number in (signal.SIGTERM, signal.SIGUSR1) else os.killpg)(job, number)
+            if number in (signal.SIGTERM, signal.SIGUSR1):
+                os.kill(job, number)
+            else:  # a terminal would signal the whole process group
+                os.killpg(job, number)
     with contextlib.suppress(OSError):
         os.killpg(job, signal.SIGKILL)
 
@@ -242,16 +246,17 @@ def _run(
     ignored: list[int],
 ) -> int:
     """Take the client's files, environment and folder, and run the module; returns the exit status."""
-    for each in preloader_client.SIGNALS:
-        default = signal.default_int_handler if each == signal.SIGINT else signal.SIG_DFL
-        signal.signal(each, signal.SIG_IGN if each in ignored else default)
+    for signal_number in preloader_client.SIGNALS:
+        default = signal.default_int_handler if signal_number == signal.SIGINT else signal.SIG_DFL
+        signal.signal(signal_number, signal.SIG_IGN if signal_number in ignored else default)
     copies = [fcntl.fcntl(file, fcntl.F_DUPFD, max(*files, *numbers) + 1) for file in files]
     for file in files:
         os.close(file)
     for number, copy in zip(numbers, copies, strict=True):
         os.dup2(copy, number)
         os.close(copy)
-    sys.stdin, sys.stdout = open(0, closefd=False), open(1, "w", closefd=False)  # noqa: SIM115
+    sys.stdin = open(0, closefd=False)  # noqa: SIM115
+    sys.stdout = open(1, "w", closefd=False)  # noqa: SIM115
     sys.stderr = open(2, "w", buffering=1, errors="backslashreplace", closefd=False)  # noqa: SIM115
     os.environ.clear()
     os.environ.update(environment)
@@ -291,9 +296,9 @@ def _restore_threads() -> None:
 
 
 def _log_usage(command: str) -> None:
-    used = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
-    seconds = sum(each.ru_utime + each.ru_stime for each in used)
-    memory = sum(each.ru_maxrss for each in used) // 1024
+    usages = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
+    seconds = sum(usage.ru_utime + usage.ru_stime for usage in usages)
+    memory = sum(usage.ru_maxrss for usage in usages) // 1024
     report(log, f"{command} used {seconds:.1f} CPU s and {memory} MiB")
 
 

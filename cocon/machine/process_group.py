@@ -1,4 +1,4 @@
-"""Several processes of one machine that train together: started, signalled and ended as one.
+"""Starts, signals and ends the processes that train together on one machine.
 
 torchrun would kill them 30 s after a signal, before a large state is saved, and would hide their exit status
 and their message behind its own.
@@ -28,18 +28,18 @@ log = logging.getLogger(__name__)
 LISTENER = "COCON_LISTENER"
 #: exit status of a process that has lost contact with the others (EX_UNAVAILABLE of sysexits.h)
 LOST = 69
-#: seconds that the others have when one has failed or stopped
+#: seconds that the other processes get to end, once one has failed or stopped
 PATIENCE = 60.0
 _SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGUSR1)
 _HOST = "127.0.0.1"
-_LOOK = 0.05
-_SHOWN = 20_000
+_POLL_SECONDS = 0.05
+_SHOWN_BYTES = 20_000
 _PR_SET_PDEATHSIG = 1
 _Process = subprocess.Popen[bytes]
 
 
 def run_together(count: int, command: Sequence[str]) -> int:
-    """Run a command as so many processes, with torchrun's variables in their environments.
+    """Run a command in ``count`` processes, with torchrun's variables in their environments.
 
     Every stop signal goes to all of them. The first one writes to this process's standard error; of the
     others, only the output of the first to fail is shown.
@@ -82,8 +82,13 @@ def _start(
     command: Sequence[str], rank: int, count: int, listener: socket.socket, errors: IO[bytes]
 ) -> _Process:
     variables = {
-        **{"RANK": rank, "LOCAL_RANK": rank, "WORLD_SIZE": count, "LOCAL_WORLD_SIZE": count},
-        **{"MASTER_ADDR": _HOST, "MASTER_PORT": listener.getsockname()[1], LISTENER: listener.fileno()},
+        "RANK": rank,
+        "LOCAL_RANK": rank,
+        "WORLD_SIZE": count,
+        "LOCAL_WORLD_SIZE": count,
+        "MASTER_ADDR": _HOST,
+        "MASTER_PORT": listener.getsockname()[1],
+        LISTENER: listener.fileno(),
     }
     os.set_inheritable(listener.fileno(), rank == 0)
     try:
@@ -102,11 +107,14 @@ def _start(
 
 
 def _wait(processes: Sequence[_Process]) -> dict[int, int]:
-    """By rank the status of those that fail, in the order of their ends; the others then have a minute."""
+    """Wait for the processes, and return the status of each failed one by rank, in the order of failure.
+
+    Those that still run :data:`PATIENCE` seconds after the first failure are killed.
+    """
     ended: dict[int, int] = {}
     deadline = float("inf")
     while len(ended) < len(processes) and time.monotonic() <= deadline:
-        time.sleep(_LOOK)
+        time.sleep(_POLL_SECONDS)
         for rank, process in enumerate(processes):
             if (status := process.poll()) is not None:
                 ended[rank] = status
@@ -131,12 +139,12 @@ def _tell(rank: int, count: int, status: int, errors: IO[bytes]) -> None:
     elif rank:
         log.error("cocon launch: process %d of %d ended with status %d:", rank, count, status)
     if rank:
-        errors.seek(max(0, errors.seek(0, os.SEEK_END) - _SHOWN))
+        errors.seek(max(0, errors.seek(0, os.SEEK_END) - _SHOWN_BYTES))
         shutil.copyfileobj(errors, sys.stderr.buffer)
         sys.stderr.flush()
 
 
 def _end_with_parent() -> None:
-    """In a new process: receive a stop signal when the parent dies, for whatever reason."""
+    """Have the kernel send SIGTERM to this process when its parent dies."""
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGTERM)

@@ -1,4 +1,4 @@
-"""Calls of SLURM's own commands: job steps, requeueing, orphans; only on a machine that has them."""
+"""Calls SLURM's commands to start job steps, requeue jobs and cancel orphaned ones."""
 
 import logging
 import os
@@ -18,13 +18,14 @@ from cocon.text import messages
 
 log = logging.getLogger(__name__)
 
-#: of sysexits.h: exit code of a training after a signal, with its state saved
+#: EX_TEMPFAIL of sysexits.h: the exit code of a training after a signal, with its state saved
 _TRY_AGAIN = 75
-_FIRST_PORT, _PORTS = 20000, 10000
+_FIRST_PORT = 20000
+_PORTS = 10000
 #: seconds until a controller that does not answer counts as unavailable
 _TIMEOUT = 60
 _COMMANDS = ("sacct", "sacctmgr", "sbatch", "scancel", "scontrol", "sinfo", "squeue", "srun", "sshare")
-#: another node may have the file, and the command, elsewhere
+#: wraps a command of SLURM; another node may have the configuration and the command in other places
 _WRAPPER = """\
 #!/bin/sh
 if [ -r {file} ] || [ "$(uname -n)" = {host} ]; then
@@ -35,7 +36,7 @@ exec "$(PATH={path}; command -v {name})" "$@"
 
 
 def ask(*command: str) -> str:
-    """The output of one of SLURM's commands.
+    """Run one of SLURM's commands and return its output.
 
     Raises:
         CoConError: with the command's error message.
@@ -59,7 +60,7 @@ def keep_configuration(folder: Path) -> None:
     if not (file := os.environ.get("SLURM_CONF")):
         return
     folder = folder.absolute()
-    path = os.pathsep.join(each for each in os.get_exec_path() if each != str(folder))
+    path = os.pathsep.join(entry for entry in os.get_exec_path() if entry != str(folder))
     quoted = {"file": shlex.quote(file), "path": shlex.quote(path), "host": shlex.quote(os.uname().nodename)}
     for name in _COMMANDS:
         if shutil.which(name, path=path):
@@ -74,28 +75,37 @@ def _nodes_of(job: str) -> list[str]:
 
 
 def _address(node: str) -> str:
-    """The network address of a node, as SLURM itself uses it."""
+    """Return the network address that SLURM uses for a node."""
     fields = ask("scontrol", "show", "--oneliner", "node", node).split()
     return next(field.removeprefix("NodeAddr=") for field in fields if field.startswith("NodeAddr="))
 
 
 def step(job: str, nodes: int, processes: int, threads: int, gpus: int, command: Sequence[str]) -> list[str]:
-    """The command as a job step, once per process; ``cocon rank`` sets the rank of each.
+    """Return the ``srun`` command line that runs a command once per process, under ``cocon rank``.
 
-    ``processes`` and ``gpus`` are those of a node, ``threads`` those of a process. It waits for GPUs that no
-    other step uses, and notes them, and the address where the processes connect, in this process's
-    environment.
+    This waits for GPUs that no other step uses. It notes them in this process's environment, together with
+    the address where the processes connect.
+
+    Args:
+        job: the id of the SLURM job.
+        nodes: the number of nodes.
+        processes: the number of processes per node.
+        threads: the number of threads per process.
+        gpus: the number of GPUs per node.
+        command: what each process runs.
 
     Raises:
         CoConError: the job has too few nodes.
     """
-    of_job = _nodes_of(job) if nodes > 1 or os.environ.get("SLURM_JOB_NUM_NODES", "1") != "1" else []
-    if nodes > max(1, len(of_job)):
+    job_nodes = _nodes_of(job) if nodes > 1 or os.environ.get("SLURM_JOB_NUM_NODES", "1") != "1" else []
+    if nodes > max(1, len(job_nodes)):
         raise CoConError(
-            f"{nodes} nodes are requested, SLURM has assigned {len(of_job)} to this job",
+            f"{nodes} nodes are requested, SLURM has assigned {len(job_nodes)} to this job",
             "request more with --nodes, or lower nodes under jobs in your settings",
         )
-    chosen = take_for_step(gpus, of_job, nodes) or (of_job[:nodes] if nodes > 1 else [])
+    chosen = take_for_step(gpus, job_nodes, nodes)
+    if not chosen and nodes > 1:
+        chosen = job_nodes[:nodes]
     os.environ["MASTER_ADDR"] = _address(chosen[0]) if nodes > 1 else "127.0.0.1"
     options: dict[str, object] = {
         "nodes": nodes,
@@ -109,7 +119,7 @@ def step(job: str, nodes: int, processes: int, threads: int, gpus: int, command:
     }
     if chosen:
         options["nodelist"] = ",".join(chosen)
-    if nodes < len(of_job) and (devices := visible_devices()):
+    if nodes < len(job_nodes) and (devices := visible_devices()):
         options["gpus"] = nodes * len(devices)  # or it would ask these nodes for all GPUs of the job
     srun = ["srun", "--overlap", *(f"--{name}={value}" for name, value in options.items())]
     rank = [sys.executable, "-m", "cocon", "rank", *messages.as_options()]
@@ -117,7 +127,7 @@ def step(job: str, nodes: int, processes: int, threads: int, gpus: int, command:
 
 
 def port_of_step() -> int:
-    """Where the processes of this job step connect; neighbouring jobs and steps have other ports."""
+    """Return the port where the processes of this step connect; neighbouring jobs and steps get others."""
     job, number = (int(os.environ.get(name, "0")) for name in ("SLURM_JOB_ID", "SLURM_STEP_ID"))
     return _FIRST_PORT + (job + 1009 * number) % _PORTS
 

@@ -1,4 +1,4 @@
-"""What can be wrong with places for files: a full disk, a read-only home, a bucket that gets empty."""
+"""Guards against a full disk, a read-only home folder, and the deletion of an emptied bucket."""
 
 import logging
 import os
@@ -23,8 +23,8 @@ def keep_bucket(storage: Callable[[str], Any], folder: str) -> None:
     """Write a small object beside the shards, unless it is there.
 
     Args:
-        storage: that of the Snakefile.
-        folder: of all shards, as a query: ``s3://bucket/folder``.
+        storage: the Snakefile's ``storage`` function.
+        folder: where all shards lie, such as ``s3://bucket/folder``.
     """
     marker = storage(f"{folder}/README.txt").flags["storage_object"]
     try:
@@ -35,12 +35,12 @@ def keep_bucket(storage: Callable[[str], Any], folder: str) -> None:
         path.write_text(_TEXT)
         marker.store_object()
         path.unlink()
-    except Exception as error:  # of any storage; who may not write cannot delete the bucket either
+    except Exception as error:  # a user who may not write cannot delete the bucket either
         log.debug("%s is not written: %s", marker.query, error)
 
 
 def why_no_room(folder: Path) -> str:
-    """That nothing can be written to a folder, if its disk or the quota there is full; else an empty text.
+    """Return an error message if the disk or the quota of a folder is full, and "" otherwise.
 
     Jobs cannot say so themselves: their logs are on the same disk.
     """

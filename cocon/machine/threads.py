@@ -25,7 +25,7 @@ _pool: ContextVar[ThreadPoolExecutor | None] = ContextVar("pool", default=None) 
 
 @contextlib.contextmanager
 def divided_threads(device: torch.device, pixels: int, parts: int = 1) -> Iterator[None]:
-    """Within the block torch's threads take whole parts, see :func:`parallel_map`; no effect with a GPU.
+    """Give torch's threads to :func:`parallel_map` within the block; with a GPU, do nothing.
 
     Operations get several threads only if they are large, and if there are threads to spare for every part.
 
@@ -35,21 +35,21 @@ def divided_threads(device: torch.device, pixels: int, parts: int = 1) -> Iterat
         parts: networks that compute side by side.
     """
     total = torch.get_num_threads()
-    each = max(1, min(total // parts, pixels // _PIXELS)) if device.type == "cpu" else total
+    per_operation = max(1, min(total // parts, pixels // _PIXELS)) if device.type == "cpu" else total
     with contextlib.ExitStack() as stack:
-        if each < total:
+        if per_operation < total:
             stack.callback(torch.set_num_threads, total)
-            torch.set_num_threads(each)
-        if total // each > 1:
+            torch.set_num_threads(per_operation)
+        if total // per_operation > 1:
             # A new thread has the mode for denormal numbers of the one that starts it on Linux only.
-            pool = ThreadPoolExecutor(total // each, "cocon", _begin, (each, _flushes()))
+            pool = ThreadPoolExecutor(total // per_operation, "cocon", _begin, (per_operation, _flushes()))
             stack.callback(_pool.reset, _pool.set(stack.enter_context(pool)))
         yield
 
 
 @contextlib.contextmanager
 def flushed_denormals() -> Iterator[None]:
-    """Within the block numbers below 1e-38 are zero: a CPU computes with them far slower."""
+    """Treat numbers below 1e-38 as zero within the block: a CPU computes far slower with them."""
     before = _flushes()
     torch.set_flush_denormal(True)
     try:
@@ -68,16 +68,17 @@ def _begin(threads: int, flushes: bool) -> None:
 
 
 def has_pool() -> bool:
-    """Whether :func:`parallel_map` has several threads here."""
+    """Return whether :func:`parallel_map` has several threads here."""
     return _pool.get() is not None
 
 
 def parallel_map(function: Callable[..., ResultT], *arguments: Iterable[Any]) -> list[ResultT]:
-    """As ``map``, side by side within :func:`divided_threads`, with the caller's grad mode and autocast.
+    """Map a function, in parallel within :func:`divided_threads`; grad mode and autocast carry over.
 
     The calls must not draw from torch's global generator, and must not write to the same tensor.
     """
-    calls, pool = list(zip(*arguments, strict=True)), _pool.get()
+    calls = list(zip(*arguments, strict=True))
+    pool = _pool.get()
     if pool is None or len(calls) < 2:
         return [function(*call) for call in calls]
     grad = torch.is_grad_enabled()
@@ -122,7 +123,7 @@ class _ParallelBackward(torch.autograd.Function):
 
 
 def prefetched(items: Iterator[ResultT]) -> Iterator[ResultT]:
-    """The same items, none of them None; within :func:`divided_threads` a thread fetches one ahead."""
+    """Yield the items, none of which may be None; within :func:`divided_threads`, fetch one ahead."""
     pool = _pool.get()
     if pool is None:
         yield from items

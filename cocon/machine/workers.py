@@ -18,7 +18,7 @@ from cocon.text import messages
 
 log = logging.getLogger(__name__)
 
-#: s to wait for a pool whose workers were terminated; one may have left half of a result
+#: seconds to wait for a pool whose workers were terminated; one may have left half of a result
 _PATIENCE = 10
 #: in a forked worker, what it can be asked to run
 _tasks: list[Callable[[], Any]] = []
@@ -26,7 +26,7 @@ _tasks: list[Callable[[], Any]] = []
 
 @contextlib.contextmanager
 def worker_pool(processes: int) -> Iterator[ProcessPoolExecutor]:
-    """A pool of new interpreters: forking a process that may have threads is not safe.
+    """Yield a pool of new interpreters, since forking a process that may have threads is not safe.
 
     After an error or a signal in the block the workers end at once, as they do when their parent is killed.
     """
@@ -35,7 +35,7 @@ def worker_pool(processes: int) -> Iterator[ProcessPoolExecutor]:
 
 
 def results_of(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:
-    """Run tasks side by side, and begin them in their order. They must not rely on changing anything.
+    """Run tasks in parallel, and return their results in order. Their side effects may be lost.
 
     Where it is safe, the workers are forks, which share the tasks' data and not the interpreter's lock. Their
     results are pickled. Elsewhere they are threads.

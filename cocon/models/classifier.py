@@ -39,7 +39,8 @@ class Classifier(nn.Module):
         frozen: bool = False,
     ) -> None:
         super().__init__()
-        self.head, self.frozen = head, frozen
+        self.head = head
+        self.frozen = frozen
         self.encoder = network.encoder
         self.aggregator = network.aggregator
         self.norm = nn.BatchNorm1d(network.settings.features)
@@ -51,12 +52,12 @@ class Classifier(nn.Module):
             self.aggregator.requires_grad_(False)
 
     def backbone(self) -> list[nn.Parameter]:
-        """The parameters that were pretrained and that the head depends on."""
+        """Return the pretrained parameters that the head depends on."""
         parts = [self.encoder, self.aggregator] if self.head == "context" else [self.encoder]
         return [parameter for part in parts for parameter in part.parameters()]
 
     def train(self, mode: bool = True) -> Classifier:
-        """As for any module, but frozen parts stay in evaluation mode."""
+        """Set the training mode, but leave frozen parts in evaluation mode."""
         super().train(mode)
         if self.frozen:
             self.encoder.eval()
@@ -64,7 +65,7 @@ class Classifier(nn.Module):
         return self
 
     def features(self, x_BNCKHW: Tensor) -> Tensor:
-        """The features that the head reads, (B, D)."""
+        """Return the features (B, D) that the head reads."""
         with torch.set_grad_enabled(torch.is_grad_enabled() and not self.frozen):
             z_BNDSS = encode_blocks(self.encoder, x_BNCKHW)
             if self.head == "encoder":
@@ -72,6 +73,6 @@ class Classifier(nn.Module):
             return aggregate_blocks(self.aggregator, z_BNDSS).mean((2, 3))
 
     def forward(self, x_BNCKHW: Tensor) -> Tensor:
-        """Logits (B, classes) of clips of N blocks of K frames."""
+        """Return the logits (B, classes) of clips of N blocks of K frames."""
         logits: Tensor = self.linear(self.dropout(self.norm(self.features(x_BNCKHW))))
         return logits

@@ -25,8 +25,8 @@ class TapwiseConv(nn.Conv3d):
     Args:
         inputs: channels of the input.
         outputs: channels of the output.
-        size: of the kernel along time, height and width.
-        stride: along time, height and width.
+        size: the size of the kernel along time, height and width.
+        stride: the stride along time, height and width.
     """
 
     def __init__(self, inputs: int, outputs: int, size: Sizes, stride: Sizes) -> None:
@@ -40,7 +40,8 @@ class TapwiseConv(nn.Conv3d):
         weight = self.weight
         if torch.is_autocast_enabled("cpu"):
             precision = torch.get_autocast_dtype("cpu")
-            x_FCKHW, weight = x_FCKHW.to(precision), weight.to(precision)
+            x_FCKHW = x_FCKHW.to(precision)
+            weight = weight.to(precision)
         arguments = x_FCKHW, weight, self.stride, self.padding
         y_FCKHW: Tensor = _Tapwise.apply(*arguments)  # type: ignore[no-untyped-call]
         return y_FCKHW
@@ -50,7 +51,8 @@ class _Tapwise(torch.autograd.Function):
     @staticmethod
     def forward(ctx: Any, x_FCKHW: Tensor, weight: Tensor, stride: Sizes, padding: Sizes) -> Tensor:
         ctx.save_for_backward(x_FCKHW, weight)
-        ctx.stride, ctx.padding = stride, padding
+        ctx.stride = stride
+        ctx.padding = padding
         weight, padding = _trimmed(x_FCKHW, weight, padding)
         return F.conv3d(x_FCKHW, weight, stride=stride, padding=padding)
 
@@ -71,11 +73,12 @@ class _Tapwise(torch.autograd.Function):
 
 
 def _trimmed(x_FCKHW: Tensor, weight: Tensor, padding: Sizes) -> tuple[Tensor, Sizes]:
-    """Weight and padding without the taps that read only padding: along an axis of length 1 all but one."""
+    """Return weight and padding without the taps that read only padding, along axes of length 1."""
     kept = list(padding)
     for axis in range(3):
         if x_FCKHW.shape[axis + 2] == 1:
-            weight, kept[axis] = weight.narrow(axis + 2, padding[axis], 1), 0
+            weight = weight.narrow(axis + 2, padding[axis], 1)
+            kept[axis] = 0
     return weight, (kept[0], kept[1], kept[2])
 
 
@@ -102,10 +105,10 @@ def _weight_gradient(x_FCKHW: Tensor, grad_FOKHW: Tensor, size: Sizes, stride: S
 
 
 def _meeting(offset: int, inputs: int, outputs: int, stride: int) -> tuple[slice, slice]:
-    """Input positions, and the matching output positions, where a tap reads no padding.
+    """Return the input positions at which a tap reads no padding, and the matching output positions.
 
     Args:
-        offset: of the tap from the middle of the kernel.
+        offset: the distance of the tap from the middle of the kernel.
         inputs: positions of the input.
         outputs: positions of the output.
         stride: input positions per output position.

@@ -12,7 +12,7 @@ from cocon.config.schema import Network
 from cocon.models.encoder import EncoderNetwork
 from cocon.models.layers import initialise
 
-#: of each 3x3 convolution: its channels in multiples of ``network.width``, and its stride
+#: for each 3x3 convolution: its channels in multiples of ``network.width``, and its stride
 _LAYERS = ((1, 2), (2, 2), (2, 1), (4, 2), (4, 1), (6, 2))
 #: places along a side of the grid
 _GRID = 3
@@ -45,7 +45,7 @@ class ConvNet(EncoderNetwork):
         )
 
     def grid(self, x_FCKHW: Tensor) -> Tensor:
-        """What the head reads of blocks (F, C, K, H, W): (F, 54 * width), the features of time steps."""
+        """Return the flattened grid (F, 54 * width) of blocks (F, C, K, H, W), before the projection head."""
         if self.channels == 2:  # flow: the root keeps slow movements visible beside fast ones
             x_FCKHW = x_FCKHW.sign() * x_FCKHW.abs().sqrt()
         maps = self.trunk(x_FCKHW.transpose(1, 2).flatten(0, 1))
@@ -58,5 +58,5 @@ class ConvNet(EncoderNetwork):
 
     @staticmethod
     def fewest_weights(network: Network) -> int:
-        """Number of weights of the head."""
+        """Return the number of weights of the head."""
         return _UNITS * network.width * (_GRID**2 * _LAYERS[-1][0] * network.width + network.features)

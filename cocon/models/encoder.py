@@ -43,21 +43,21 @@ class EncoderNetwork(nn.Module, ABC):
 
     @abstractmethod
     def encode(self, x_FCKHW: Tensor) -> Tensor:
-        """:meth:`forward` for checked input with the channels last in memory."""
+        """Encode blocks whose shape has been checked, and whose channels come last in memory."""
 
     @staticmethod
     @abstractmethod
     def fewest_weights(network: Network) -> int:
-        """A lower bound of the number of weights of the encoder of these settings; nothing is built."""
+        """Return a lower bound of the number of weights for these settings, without building anything."""
 
 
 def build_encoder(channels: int, network: Network) -> EncoderNetwork:
-    """The encoder of one view, newly initialised from torch's global generator."""
+    """Return the encoder of one view, newly initialised from torch's global generator."""
     shape = {key: getattr(network, key) for key in ("features", *ENCODERS[network.encoder].reads)}
     encoder: EncoderNetwork = encoder_class(network.encoder)(channels=channels, **shape)
     return encoder
 
 
 def encoder_class(name: str) -> Any:
-    """The subclass of :class:`EncoderNetwork` of a name in :data:`cocon.registry.encoders.ENCODERS`."""
+    """Return the class of an encoder that :data:`cocon.registry.encoders.ENCODERS` names."""
     return resolve_name(ENCODERS[name].path)

@@ -18,7 +18,7 @@ _EMPTY = 1e-6
 
 
 def moments(x_FKHWJ: Tensor) -> tuple[Tensor, Tensor, Tensor]:
-    """Strength (F, K, J, 1), centre and spread (F, K, J, 2) of each squared heatmap, in sides of the crop.
+    """Return strength (F, K, J, 1), centre and spread (F, K, J, 2) of squared heatmaps, in crop sides.
 
     Squaring favours the most certain person. With several, the spread says how far apart they are.
     """
@@ -27,13 +27,14 @@ def moments(x_FKHWJ: Tensor) -> tuple[Tensor, Tensor, Tensor]:
     y_P, x_P = (grid.flatten() for grid in torch.meshgrid(*sides, indexing="ij"))
     basis_5P = torch.stack([torch.ones_like(x_P), x_P, y_P, x_P**2, y_P**2]).to(x_FKHWJ.dtype)
     sums_FKJ5 = (basis_5P @ x_FKHWJ.square().flatten(2, 3)).transpose(2, 3)
-    mass_FKJ1, means_FKJ4 = sums_FKJ5[..., :1], sums_FKJ5[..., 1:] / sums_FKJ5[..., :1].clamp_min(_EMPTY)
+    mass_FKJ1 = sums_FKJ5[..., :1]
+    means_FKJ4 = sums_FKJ5[..., 1:] / sums_FKJ5[..., :1].clamp_min(_EMPTY)
     centre_FKJ2, square_FKJ2 = means_FKJ4.chunk(2, dim=3)
     return mass_FKJ1.sqrt(), centre_FKJ2, (square_FKJ2 - centre_FKJ2**2).clamp_min(0).sqrt()
 
 
 def geometry(x_FKHWJ: Tensor) -> Tensor:
-    """Posture and motion in each frame, (F, K, G); lengths are relative to the person's size in the block."""
+    """Return posture and motion in each frame (F, K, G), relative to the person's size in the block."""
     strength_FKJ1, xy_FKJ2, spread_FKJ2 = moments(x_FKHWJ)
     seen_FKJ1 = (strength_FKJ1**2 > _EMPTY).to(xy_FKJ2.dtype)
     middle_FK12 = (xy_FKJ2 * seen_FKJ1).sum(2, keepdim=True) / seen_FKJ1.sum(2, keepdim=True).clamp_min(1)
@@ -63,7 +64,9 @@ class KeypointMlp(EncoderNetwork):
 
     def __init__(self, channels: int, width: int, features: int) -> None:
         super().__init__(channels, features)
-        inputs, units = 8 * channels + 2 + 3 * (channels * (channels - 1) // 2), _UNITS * width
+        pairs = channels * (channels - 1) // 2
+        inputs = 8 * channels + 2 + 3 * pairs  # of each joint, of the centre, and of each pair of joints
+        units = _UNITS * width
         self.of_frame = nn.Sequential(nn.BatchNorm1d(inputs), *_layer(inputs, units), nn.ReLU())
         self.of_block = nn.Sequential(*_layer(units, units), nn.ReLU(), *_layer(units, features))
 
@@ -78,7 +81,7 @@ class KeypointMlp(EncoderNetwork):
 
     @staticmethod
     def fewest_weights(network: Network) -> int:
-        """Number of weights of the last two layers."""
+        """Return the number of weights of the last two layers."""
         return _UNITS * network.width * (_UNITS * network.width + network.features)
 
 

@@ -49,7 +49,7 @@ class Conv7x7(nn.Conv2d):
         return super().forward(x_FCHW)
 
     def _folded(self, x_F1HW: Tensor) -> Tensor:
-        """The same convolution with neighbouring columns folded into two channels: 7x7x1 to 7x4x2.
+        """Convolve with neighbouring columns folded into two channels, so that 7x7x1 becomes 7x4x2.
 
         The weight gradient of a one-channel convolution is several times faster this way on a CPU. It cannot
         be traced for ONNX.
@@ -93,8 +93,10 @@ class ResidualBlock(nn.Module):
     ) -> None:
         super().__init__()
         first, second = convolutions(inputs, outputs, stride)
-        self.conv1, self.norm1 = first, norm(outputs)
-        self.conv2, self.norm2 = second, norm(outputs)
+        self.conv1 = first
+        self.norm1 = norm(outputs)
+        self.conv2 = second
+        self.norm2 = norm(outputs)
         self.shortcut: nn.Module = nn.Identity()
         if stride != 1 or inputs != outputs:
             self.shortcut = nn.Sequential(StridedPointwise(inputs, outputs, stride), norm(outputs))
@@ -111,7 +113,7 @@ class ResidualBlock(nn.Module):
 def residual_stages(
     kinds: Sequence[tuple[Convolutions, type[nn.Module]]], layers: Sequence[int], width: int, features: int
 ) -> list[nn.Sequential]:
-    """The four stages of a ResNet. All but the first begin with stride 2, and the last ends without ReLU.
+    """Build the four stages of a ResNet. All but the first have stride 2; the last ends without ReLU.
 
     Args:
         kinds: convolutions and batch norm of each stage.

@@ -104,14 +104,14 @@ def build_network(view: str, settings: Network) -> ViewNetwork:
 
 
 def encode_blocks(encoder: EncoderNetwork, x_BNCKHW: Tensor) -> Tensor:
-    """:meth:`ViewNetwork.encode` with a given encoder."""
+    """Return the L2-normalised features (B, N, D, S, S) that an encoder gives for N blocks."""
     z_FDSS = F.normalize(encoder(x_BNCKHW.flatten(0, 1)), dim=1)
     result: Tensor = z_FDSS.unflatten(0, x_BNCKHW.shape[:2])
     return result
 
 
 def aggregate_blocks(aggregator: ConvGRU, z_BNDSS: Tensor) -> Tensor:
-    """:meth:`ViewNetwork.context` with a given aggregator."""
+    """Return an aggregator's state (B, D, S, S) after all N blocks."""
     return _to_maps(aggregator(_to_rows(z_BNDSS)), z_BNDSS)
 
 
@@ -122,6 +122,6 @@ def _to_rows(z_BNDSS: Tensor) -> Tensor:
 
 def _to_maps(rows_RD: Tensor, like_BNDSS: Tensor) -> Tensor:
     """Rows of locations (B S S, D) as maps (B, D, S, S)."""
-    batch, height, width = like_BNDSS.shape[0], *like_BNDSS.shape[3:]
+    batch, _, _, height, width = like_BNDSS.shape
     result: Tensor = rows_RD.unflatten(0, (batch, height, width)).permute(0, 3, 1, 2)
     return result

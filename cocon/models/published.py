@@ -12,8 +12,9 @@ from cocon.models.encoder import EncoderNetwork
 from cocon.models.layers import Conv7x7
 from cocon.registry.views import VIEWS
 
-#: of the input that they were trained with
-_MEAN, _STD = (0.43216, 0.394666, 0.37645), (0.22803, 0.22145, 0.216989)
+#: the normalisation that these weights were trained with
+_MEAN = (0.43216, 0.394666, 0.37645)
+_STD = (0.22803, 0.22145, 0.216989)
 _EPSILON = {"s3d": 1e-3}  # of batch norm, where it is not torch's default
 
 
@@ -32,7 +33,10 @@ def load_published(encoder: EncoderNetwork, name: str) -> None:
 def load_torchvision(encoder: EncoderNetwork, theirs: Mapping[str, Tensor], name: str) -> None:
     """Take over the weights of torchvision's model, whatever their order in the file.
 
-    Its layers have other names, which sort in the order of the encoder's layers.
+    Args:
+        encoder: receives the weights.
+        theirs: torchvision's state dict. Its names differ from ours, but sort in the order of our layers.
+        name: the name of the encoder.
 
     Raises:
         ValueError: the weights are of another model.
@@ -41,15 +45,15 @@ def load_torchvision(encoder: EncoderNetwork, theirs: Mapping[str, Tensor], name
     numbered = [layer for layer in _layers(theirs) if layer.partition(".")[0] not in ("fc", "classifier")]
     numbered.sort(key=lambda layer: (not layer.startswith("stem"), [p.zfill(3) for p in layer.split(".")]))
     their_layer = dict(zip(_layers(ours), numbered, strict=True))
-    extra = _EPSILON.get(name, 1e-5) - 1e-5
+    epsilon_difference = _EPSILON.get(name, 1e-5) - 1e-5
     state = {}
-    for key, own in ours.items():
+    for key, tensor in ours.items():
         layer, _, kind = key.rpartition(".")
         value = theirs.get(f"{their_layer[layer]}.{kind}")
-        if value is None or own.numel() != value.numel():
+        if value is None or tensor.numel() != value.numel():
             raise ValueError(f"'{their_layer[layer]}.{kind}' is missing or has another size")
         # 1x1 and per-frame convolutions have fewer dimensions here.
-        state[key] = value.reshape(own.shape) + (extra if kind == "running_var" else 0)
+        state[key] = value.reshape(tensor.shape) + (epsilon_difference if kind == "running_var" else 0)
     encoder.load_state_dict(state)
 
 
@@ -66,7 +70,8 @@ def adapt_input(encoder: EncoderNetwork) -> None:
     """
     first = next(module for module in encoder.modules() if isinstance(module, Conv7x7))
     norm = next(module for module in encoder.modules() if isinstance(module, torch.nn.BatchNorm3d))
-    ours, their_std = VIEWS["rgb"], torch.tensor(_STD)
+    ours = VIEWS["rgb"]
+    their_std = torch.tensor(_STD)
     shift = (torch.tensor(ours.mean) - torch.tensor(_MEAN)) / their_std
     assert norm.running_mean is not None
     norm.running_mean -= (first.weight * shift[:, None, None]).sum((1, 2, 3))

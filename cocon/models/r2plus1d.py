@@ -16,7 +16,7 @@ _LAYERS = (2, 2, 2, 2)
 
 
 def hidden_channels(inputs: int, outputs: int) -> int:
-    """Channels between the spatial and the temporal convolution, for as many weights as a 3x3x3 one."""
+    """Return the channels between spatial and temporal convolution that match the weights of a 3x3x3."""
     return (27 * inputs * outputs) // (9 * inputs + 3 * outputs)
 
 
@@ -27,7 +27,7 @@ class Conv2plus1d(nn.Sequential):
         spatial: the convolution of frames.
         hidden: its channels.
         outputs: channels of the temporal convolution.
-        stride: of the temporal convolution.
+        stride: the stride of the temporal convolution.
     """
 
     def __init__(self, spatial: nn.Module, hidden: int, outputs: int, stride: int = 1) -> None:
@@ -72,13 +72,13 @@ class R2plus1d18(EncoderNetwork):
 
     @staticmethod
     def fewest_weights(network: Network) -> int:
-        """Weights of the last convolution of every stage."""
+        """Return the number of weights of the last convolution of every stage."""
         widths = (network.width, 2 * network.width, 4 * network.width, network.features)
         return sum(12 * channels * hidden_channels(channels, channels) for channels in widths)
 
 
 def convolutions(inputs: int, outputs: int, stride: int) -> tuple[nn.Module, nn.Module]:
-    """The two (2+1)D convolutions of a residual block."""
+    """Return the two (2+1)D convolutions of a residual block."""
     hidden = hidden_channels(inputs, outputs)
     first = Conv2plus1d(nn.Conv2d(inputs, hidden, 3, stride, padding=1, bias=False), hidden, outputs, stride)
     return first, Conv2plus1d(nn.Conv2d(outputs, hidden, 3, padding=1, bias=False), hidden, outputs)

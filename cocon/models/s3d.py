@@ -40,9 +40,9 @@ class SeparableConv(nn.Sequential):
 
     Args:
         spatial: the convolution of frames.
-        channels: of both outputs.
-        size: of the temporal convolution.
-        stride: of the temporal convolution.
+        channels: the output channels of both convolutions.
+        size: the kernel size of the temporal convolution.
+        stride: the stride of the temporal convolution.
         relu: whether a ReLU ends it.
     """
 
@@ -107,34 +107,35 @@ class S3d(EncoderNetwork):
 
     def encode(self, x_FCKHW: Tensor) -> Tensor:
         """Blocks (F, C, K, H, W) to (F, D, S, S) with S = ceil(H / 32); 5 frames become one time step."""
-        y = _largest(self.stem1(x_FCKHW), (1, 3, 3), (1, 2, 2))
-        y = self.stage3(_largest(self.stem2(y), (1, 3, 3), (1, 2, 2)))
-        y = self.stage4(_largest(y, (3, 3, 3), (2, 2, 2)))
+        y = _max_pool(self.stem1(x_FCKHW), (1, 3, 3), (1, 2, 2))
+        y = self.stage3(_max_pool(self.stem2(y), (1, 3, 3), (1, 2, 2)))
+        y = self.stage4(_max_pool(y, (3, 3, 3), (2, 2, 2)))
         y = F.max_pool3d(y, 2, ceil_mode=True)
         last: Tensor = self.last(self.stage5(y))
         return last.mean(2)
 
     @staticmethod
     def fewest_weights(network: Network) -> int:
-        """Weights of the last temporal convolutions of stem and last block."""
-        second, last = scaled((192,), network.width)[0], last_channels(network.width, network.features)[2]
+        """Return the number of weights of the last temporal convolutions of the stem and the last block."""
+        second = scaled((192,), network.width)[0]
+        last = last_channels(network.width, network.features)[2]
         return 3 * (second**2 + last**2)
 
 
 def scaled(channels: Sequence[int], width: int) -> list[int]:
-    """Published numbers of channels, in proportion to the width of the stem; at least 1 each."""
+    """Scale the published numbers of channels to the width of the stem; each is at least 1."""
     return [max(1, round(number * width / _WIDTH)) for number in channels]
 
 
 def last_channels(width: int, features: int) -> list[int]:
-    """Channels of the last block: ``features`` >= 4 outputs, and reductions in proportion to ``width``."""
+    """Return the six channel counts of the last block, whose outputs add up to ``features`` >= 4."""
     _, reduced_a, _, reduced_b, _, _ = scaled(_INCEPTION5[-1], width)
     small = max(1, features // 8)
     large = (features - 2 * small) // 2
     return [features - 2 * small - large, reduced_a, large, reduced_b, small, small]
 
 
-def _largest(x_FCKHW: Tensor, size: tuple[int, int, int], stride: tuple[int, int, int]) -> Tensor:
+def _max_pool(x_FCKHW: Tensor, size: tuple[int, int, int], stride: tuple[int, int, int]) -> Tensor:
     """Maxima of windows of odd size, padded, so that sizes are divided by stride and rounded up."""
     padding = (size[0] // 2, size[1] // 2, size[2] // 2)
     return F.max_pool3d(x_FCKHW, size, stride, padding)
@@ -149,7 +150,7 @@ def _conv3(inputs: int, outputs: int, *, relu: bool = True) -> SeparableConv:
 
 
 def _stage(inputs: int, blocks: Sequence[Sequence[int]]) -> tuple[nn.Sequential, int]:
-    """Inception blocks one after another, and the channels of the last one."""
+    """Return a sequence of Inception blocks, and the output channels of the last one."""
     layers = []
     for channels in blocks:
         layers.append(Inception(inputs, channels))

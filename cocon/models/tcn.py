@@ -14,15 +14,16 @@ from cocon.config.schema import Network
 from cocon.models.encoder import EncoderNetwork
 from cocon.registry.encoders import TCN_STEPS
 
-#: convolutions, and the channels of each in multiples of ``network.width``
-_LAYERS, _UNITS = 3, 4
+_LAYERS = 3
+#: the channels of each convolution, in multiples of ``network.width``
+_UNITS = 4
 
 
 class Tcn(EncoderNetwork):
     """The convolutions, written as linear layers on three neighbours, and a projection head.
 
     Args:
-        channels: of the view.
+        channels: channels of the view.
         width: a quarter of the channels of each convolution.
         features: D, outputs of the head.
     """
@@ -47,7 +48,7 @@ class Tcn(EncoderNetwork):
         return result
 
     def arrays(self) -> list[np.ndarray]:
-        """Each convolution with its batch norm, float32 (3 inputs + 1, outputs); the last row is the bias."""
+        """Return each convolution fused with its batch norm, as (3 inputs + 1, outputs); the bias is last."""
         layers = []
         for convolution, norm in zip(self.convolutions, self.norms, strict=True):
             assert isinstance(convolution, nn.Linear)
@@ -58,5 +59,5 @@ class Tcn(EncoderNetwork):
 
     @staticmethod
     def fewest_weights(network: Network) -> int:
-        """Number of weights of the last convolution and the head."""
+        """Return the number of weights of the last convolution and the head."""
         return _UNITS * network.width * (3 * _UNITS * network.width + network.features)

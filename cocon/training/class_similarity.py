@@ -1,5 +1,4 @@
-"""Pairs of videos, mean cosines within and between classes, and the share of the same class among
-neighbours."""
+"""Measures how similar videos of the same class are: by mean cosines, and by nearest neighbours."""
 
 from __future__ import annotations
 
@@ -13,7 +12,7 @@ _AT_ONCE = 256
 
 
 def unit_rows(x_ND: np.ndarray) -> np.ndarray:
-    """Rows of length 1 (L2); zeros stay zeros."""
+    """Scale each row to length 1; rows of zeros stay zeros."""
     return np.asarray(x_ND / np.maximum(np.linalg.norm(x_ND, axis=1, keepdims=True), 1e-12))
 
 
@@ -31,14 +30,14 @@ class Pairs:
 
     @classmethod
     def of(cls, labels: Sequence[int], groups: Sequence[str]) -> Pairs:
-        """Pairs of videos with these classes and groups; of a single group, every video is one of its own."""
+        """Return the pairs of videos with these classes and groups; a single group counts as none."""
         _, groups_N = np.unique(groups, return_inverse=True)
         if len(groups_N) and not groups_N.any():
             groups_N = np.arange(len(groups_N))
         return cls(np.asarray(labels), groups_N)
 
     def blocks(self) -> Iterator[tuple[slice, np.ndarray, np.ndarray]]:
-        """R rows at a time: which, their pairs (R, N) of one class, and those of different classes."""
+        """Yield a slice of R rows, and masks (R, N) of their pairs of the same and of different classes."""
         for start in range(0, len(self.labels_N), _AT_ONCE):
             rows = slice(start, start + _AT_ONCE)
             compared_RN = self.groups_N[rows, None] != self.groups_N
@@ -47,7 +46,7 @@ class Pairs:
 
 
 def mean_products(x_ND: np.ndarray, y_ND: np.ndarray, pairs: Pairs) -> tuple[float | None, float | None]:
-    """Mean of x_i . y_j over pairs (i, j) of one class, and of different ones; None without pairs.
+    """Return the mean of x_i . y_j over pairs of the same and of different classes; None without pairs.
 
     For unit vectors these are cosines. For means of several unit vectors per video they are mean cosines over
     all pairs of a vector of one video and a vector of the other.
@@ -57,7 +56,8 @@ def mean_products(x_ND: np.ndarray, y_ND: np.ndarray, pairs: Pairs) -> tuple[flo
         y_ND: the same, or of the same videos in another view.
         pairs: which are compared.
     """
-    sums, counts = np.zeros(2), np.zeros(2)
+    sums = np.zeros(2)
+    counts = np.zeros(2)
     for rows, *kinds in pairs.blocks():
         products_RN = x_ND[rows] @ y_ND.T
         for kind, chosen_RN in enumerate(kinds):
@@ -70,7 +70,7 @@ def mean_products(x_ND: np.ndarray, y_ND: np.ndarray, pairs: Pairs) -> tuple[flo
 def nearest_share(
     x_ND: np.ndarray, pairs: Pairs, nearest: int = NEAREST
 ) -> tuple[float | None, float | None, int]:
-    """The share of videos of the same class among the nearest.
+    """Measure the share of videos of the same class among each video's nearest neighbours.
 
     Args:
         x_ND: unit vectors, one per video.
@@ -85,17 +85,19 @@ def nearest_share(
     chances: list[np.ndarray] = []
     for rows, same_RN, other_RN in pairs.blocks():
         evaluated_R = same_RN.any(1)
-        same_JN, compared_JN = same_RN[evaluated_R], (same_RN | other_RN)[evaluated_R]
+        same_JN = same_RN[evaluated_R]
+        compared_JN = (same_RN | other_RN)[evaluated_R]
         cosines_JN = (x_ND[rows] @ x_ND.T)[evaluated_R]
         shares.append(_share(np.where(compared_JN, cosines_JN, -np.inf), same_JN, nearest))
         chances.append(same_JN.sum(1) / compared_JN.sum(1))
-    share_N, chance_N = np.concatenate(shares), np.concatenate(chances)
+    share_N = np.concatenate(shares)
+    chance_N = np.concatenate(chances)
     share, chance = (float(values.mean()) if len(values) else None for values in (share_N, chance_N))
     return share, chance, len(share_N)
 
 
 def _share(cosines_RN: np.ndarray, same_RN: np.ndarray, nearest: int) -> np.ndarray:
-    """Share of the same class among the nearest; a video with fewer others has fewer neighbours.
+    """Return each row's share of the same class among its nearest videos, or among all if they are fewer.
 
     Cosines are rounded. Ties count as in a random order, so the share is at chance if all videos are alike.
     """
@@ -103,7 +105,8 @@ def _share(cosines_RN: np.ndarray, same_RN: np.ndarray, nearest: int) -> np.ndar
     for cosines_N, same_N in zip(cosines_RN.round(9), same_RN, strict=True):
         k = min(nearest, int(np.isfinite(cosines_N).sum()))
         last = np.partition(cosines_N, -k)[-k]
-        above, equal = cosines_N > last, cosines_N == last
+        above = cosines_N > last
+        equal = cosines_N == last
         left = k - above.sum()
         shares.append((same_N[above].sum() + left * same_N[equal].mean()) / k)
     return np.array(shares)

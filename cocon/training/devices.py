@@ -19,7 +19,10 @@ from cocon.machine.process_group import LISTENER, LOST
 from cocon.machine.threads import flushed_denormals
 
 ResultT = TypeVar("ResultT")
-_M_TRIM_THRESHOLD, _M_MMAP_MAX, _M_ARENA_MAX = -1, -4, -8  # of glibc's malloc.h
+# Options of mallopt, from glibc's malloc.h.
+_M_TRIM_THRESHOLD = -1
+_M_MMAP_MAX = -4
+_M_ARENA_MAX = -8
 
 
 class LostContactError(CoConError):
@@ -48,7 +51,7 @@ class World:
         return self.rank == 0
 
     def vote(self, *flags: bool) -> PendingCopy:
-        """For each flag 1 if any process sets it, else 0; alone, reading it waits for nothing."""
+        """Return 1 for each flag that any process has set, and 0 for the others, without waiting for them."""
         if self.size == 1:
             return PendingCopy(torch.tensor(flags))
         votes = torch.stack([torch.full((), float(flag), device=self.device) for flag in flags])
@@ -62,7 +65,7 @@ class World:
                 distributed.broadcast(tensor, 0)
 
     def mean(self, values: Tensor) -> Tensor:
-        """The mean of a tensor over all processes; the tensor is overwritten."""
+        """Return the mean of a tensor over all processes; the tensor is overwritten."""
         if self.size > 1:
             distributed.all_reduce(values)
         return values / self.size
@@ -78,7 +81,7 @@ class World:
             gradient.copy_(mean.view_as(gradient))
 
     def gather(self, value: Any) -> list[Any]:
-        """The value of every process, by rank; anything that can be pickled."""
+        """Return the value of every process, in rank order; it may be anything that can be pickled."""
         if self.size == 1:
             return [value]
         values: list[Any] = [None] * self.size
@@ -109,7 +112,7 @@ class World:
 
 
 def resolve_device(name: str, local_rank: int = 0) -> torch.device:
-    """The device of the encoders, see :func:`cocon.machine.gpu.choose_device`; ``auto``: a GPU if one works.
+    """Return the device for the encoders; ``auto`` gives a GPU if one works, and else the CPU.
 
     Raises:
         ConfigError: when ``cuda`` is requested but cannot be used.
@@ -118,7 +121,7 @@ def resolve_device(name: str, local_rank: int = 0) -> torch.device:
 
 
 def autocast(device: torch.device, amp: str) -> torch.autocast:
-    """Mixed precision: off, bf16 or fp16."""
+    """Return the context of a mixed precision: ``off``, ``bf16`` or ``fp16``."""
     precision = {"off": torch.float32, "bf16": torch.bfloat16, "fp16": torch.float16}[amp]
     return torch.autocast(device.type, precision, enabled=amp != "off")
 
@@ -196,5 +199,5 @@ def _meet(backend: str, size: int) -> None:
 
 
 def _lost_contact(error: RuntimeError) -> bool:
-    """Whether an error is one of communication; gloo's have no class of their own."""
+    """Return whether an error comes from communication; gloo has no exception class for that."""
     return isinstance(error, distributed.DistError) or "gloo" in str(error)

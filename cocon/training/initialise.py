@@ -19,7 +19,7 @@ class InitSettings(Section):
 
 
 def initial_network(view: str, settings: Network, seed: int) -> ViewNetwork:
-    """A new network, random or with the published encoder; the same for the same view, settings and seed.
+    """Return a view's network before pretraining, which is the same for the same settings and seed.
 
     Stage 1 starts from the same weights, so the row "random" of a table is the state before training.
     """

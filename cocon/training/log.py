@@ -23,11 +23,12 @@ _RSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
 
 
 def timing_row(seconds: dict[str, float], clips: int, device: torch.device) -> Row:
-    """Seconds of an epoch, the share of waiting, clips per second, and the peak of memory so far in MiB.
+    """Return an epoch's seconds, share of waiting, clips per second, and the peak memory so far in MiB.
 
     On a GPU the peak counts tensors, on a CPU the whole process.
     """
-    data, compute = seconds["data"], seconds["compute"]
+    data = seconds["data"]
+    compute = seconds["compute"]
     total = max(data + compute, 1e-9)
     if device.type == "cuda":
         peak = torch.cuda.max_memory_allocated(device) / 2**20
@@ -90,8 +91,10 @@ class Reporter:
             if key in row
         ]
         for name, title in (("linear", "linear"), ("knn", "knn"), (GROUP_KNN, "knn of other groups")):
-            if found := [f"{key.split('/')[1]} {row[key]:.0%}" for key in row if key.startswith(f"{name}/")]:
-                parts.append(f"{title} {' '.join(found)}")
+            if accuracies := [
+                f"{key.split('/')[1]} {row[key]:.0%}" for key in row if key.startswith(f"{name}/")
+            ]:
+                parts.append(f"{title} {' '.join(accuracies)}")
         parts += [f"{key.split('/')[1]} {row[key]:.0%}" for key in row if key.startswith("accuracy/")]
         if "data_seconds" in row:
             parts.append(f"data {row['data_seconds']:.1f} s, compute {row['compute_seconds']:.1f} s")

@@ -35,7 +35,7 @@ class Run:
         key: identifies it; a resumed run has the same key.
         file: the file of one JSON object per epoch, ``log.jsonl`` or ``<name>.log.jsonl``; written when the
             run is done.
-        rows: the same during the run.
+        rows: the file that holds these objects while the run lasts.
         settings: the settings, as a JSON-like document.
     """
 
@@ -47,7 +47,7 @@ class Run:
 
 
 def _tensorboard(run: Run, first_step: int, stack: ExitStack) -> Send:
-    """TensorBoard, in ``tensorboard/<name>`` next to the log.
+    """Start logging to TensorBoard, in ``tensorboard/<name>`` next to the log.
 
     A new file voids later steps of earlier files; a run that starts over removes them. The records are
     written synchronously, not by the thread of ``SummaryWriter``, which prints a traceback of its own on a
@@ -81,7 +81,7 @@ def _tensorboard(run: Run, first_step: int, stack: ExitStack) -> Send:
 
 
 def _wandb(run: Run, first_step: int, stack: ExitStack) -> Send:
-    """Weights & Biases (https://docs.wandb.ai); its environment variables apply."""
+    """Start logging to Weights & Biases (https://docs.wandb.ai); its environment variables apply."""
     session = _optional("wandb").init(
         project=_PROJECT,
         name=run.name,
@@ -95,7 +95,7 @@ def _wandb(run: Run, first_step: int, stack: ExitStack) -> Send:
 
 
 def _mlflow(run: Run, first_step: int, stack: ExitStack) -> Send:
-    """MLflow (https://mlflow.org), epochs only; the server is set by ``MLFLOW_TRACKING_URI``."""
+    """Start logging epochs to MLflow (https://mlflow.org), at the server of ``MLFLOW_TRACKING_URI``."""
     mlflow = _optional("mlflow")
     mlflow.set_experiment(_PROJECT)
     same_key = f"tags.cocon_key = '{run.key}'"
@@ -134,7 +134,7 @@ class Loggers:
 
     @contextmanager
     def opened(self, step: int) -> Iterator[None]:
-        """The context of a run that starts, or resumes after so many steps."""
+        """Keep the loggers open for a run that starts, or resumes, after ``step`` steps."""
         with ExitStack() as stack:
             if self._run:
                 self._open = [LOGGERS[name](self._run, step, stack) for name in self._names]

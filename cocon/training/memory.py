@@ -14,17 +14,18 @@ from cocon.registry.encoders import KEYPOINT_MLP
 from cocon.registry.views import VIEWS
 from cocon.text.terminal import say
 
-_FLOAT, _COPIES = 4, 2  # bytes of a weight; the weights and a moment
+_FLOAT = 4  # bytes of a weight
+_COPIES = 2  # the weights, and one moment of the optimiser
 
 
 @dataclass(frozen=True)
 class Footprint:
-    """What the network of a view takes in a training, in bytes.
+    """The memory that the network of one view takes in a training, in bytes.
 
     Attributes:
-        weights: whatever the batch.
-        per_clip: in float32.
-        per_clip_in_half: in bf16 or fp16.
+        weights: the part that does not depend on the batch.
+        per_clip: the activations of one clip in float32.
+        per_clip_in_half: the activations of one clip in bf16 or fp16.
     """
 
     weights: int
@@ -34,13 +35,13 @@ class Footprint:
 
 @dataclass(frozen=True)
 class Need:
-    """What one process of a training takes at least.
+    """A lower bound of the memory that one process of a training takes.
 
     Attributes:
-        key: of its batch size, within the recipe.
-        batch_size: clips.
-        weights: bytes, whatever the batch.
-        per_clip: bytes.
+        key: the dotted key of its batch size, within the recipe.
+        batch_size: the number of clips in a batch.
+        weights: the bytes that do not depend on the batch.
+        per_clip: the bytes that each clip adds.
         global_batch_size: the clips that are contrasted together, if the recipe fixes them.
     """
 
@@ -52,11 +53,11 @@ class Need:
 
     @property
     def bytes(self) -> int:
-        """Of the weights and a batch."""
+        """The memory of the weights and of one batch together."""
         return self.weights + self.batch_size * self.per_clip
 
     def batch_within(self, memory: float) -> int:
-        """The largest batch that takes at most so many bytes; 0 if there is none."""
+        """Return the largest batch size that fits into ``memory`` bytes, or 0 if none does."""
         return max(0, int((memory - self.weights) // max(1, self.per_clip)))
 
 
@@ -69,13 +70,13 @@ def need_of(
     labelled: int,
     jobs: Jobs | None = None,
 ) -> Need | None:
-    """The need of a training; None if the count does not bound it: compiled, or with a frozen encoder.
+    """Return the memory that a training needs; None if it is compiled or its encoder is frozen.
 
     Args:
-        recipe: with its settings.
+        recipe: the settings of the training.
         section: ``stage1``, ``stage2``, or a protocol that fine-tunes.
-        footprints: of the views that it trains together.
-        bf16: whether the card has instructions for it.
+        footprints: the memory of the views that it trains together.
+        bf16: whether the card has instructions for bfloat16.
         labelled: training videos with a label; a batch of fine-tuning has no more clips.
         jobs: the numbers of GPUs, which decide whether gradients are cached; None: assume they are not.
     """
@@ -94,12 +95,14 @@ def need_of(
         protocol = recipe.evaluation.section(section)
         if not isinstance(protocol, Finetune) or not protocol.backbone_rate:
             return None
-        settings, key, batch = protocol, f"evaluation.{section}", min(protocol.batch_size, labelled)
+        settings = protocol
+        key = f"evaluation.{section}"
+        batch = min(protocol.batch_size, labelled)
     half = settings.amp == "fp16" or (bf16 and settings.amp != "off")
-    by_view = [each.per_clip_in_half if half else each.per_clip for each in footprints]
+    by_view = [footprint.per_clip_in_half if half else footprint.per_clip for footprint in footprints]
     # Gradient caching holds the activations of one view at a time.
     per_clip = max(by_view, default=0) if caches_gradients else sum(by_view)
-    weights = sum(each.weights for each in footprints)
+    weights = sum(footprint.weights for footprint in footprints)
     return None if settings.compile else Need(f"{key}.batch_size", batch, weights, per_clip, global_batch)
 
 

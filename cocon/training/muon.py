@@ -13,13 +13,13 @@ from torch import Tensor
 from cocon.machine.threads import parallel_map
 
 _MOMENTUM = 0.9
-_RMS = 0.2  # of a step, in learning rates
+_RMS = 0.2  # root mean square of a step, in units of the learning rate
 _NOISE = 1e-5  # directions with less of a matrix's squared norm are not raised to full size
 _EXACT = 1e-6  # relative error at which the iteration ends: after 10 rounds
 
 
 def orthogonal(x_OI: Tensor) -> Tensor:
-    """The matrix with the same singular vectors, and singular values of 1; those near 0 stay near 0."""
+    """Return the matrix with the same singular vectors and singular values of 1; tiny ones stay tiny."""
     if len(x_OI) > x_OI.shape[1]:  # the cost grows with the cube of the number of rows
         return orthogonal(x_OI.T).T
     gram_OO = (x_OI @ x_OI.T).double()
@@ -31,7 +31,7 @@ def orthogonal(x_OI: Tensor) -> Tensor:
 
 
 def orthogonal_by_products(matrices: Sequence[Tensor]) -> list[Tensor]:
-    """:func:`orthogonal` of each matrix, by matrix products alone: ``eigh`` makes the host wait for a GPU.
+    """Return :func:`orthogonal` of each matrix by products alone; ``eigh`` would make the host wait.
 
     The inverse root of the Gram matrix comes from the coupled Newton-Schulz iteration, for all matrices of
     one size at once. Each round is scaled to lift the smallest possible singular value as far as it can.
@@ -39,21 +39,23 @@ def orthogonal_by_products(matrices: Sequence[Tensor]) -> list[Tensor]:
     wide = [x.T if len(x) > x.shape[1] else x for x in matrices]
     steps = list(wide)
     for size in {len(x_OI) for x_OI in wide}:
-        places = [place for place, x_OI in enumerate(wide) if len(x_OI) == size]
+        indices = [index for index, x_OI in enumerate(wide) if len(x_OI) == size]
         # In float64 from the start: with TF32's rounding an eigenvalue could be negative, and diverge.
-        gram_BOO = torch.stack([x_OI @ x_OI.T for x_OI in (wide[place].double() for place in places)])
+        gram_BOO = torch.stack([x_OI @ x_OI.T for x_OI in (wide[index].double() for index in indices)])
         norm_B11 = gram_BOO.diagonal(dim1=1, dim2=2).sum(1).sqrt().view(-1, 1, 1) + 1e-9
-        one_OO = torch.eye(size, dtype=torch.float64, device=gram_BOO.device)
-        y_BOO = (gram_BOO / norm_B11**2 + _NOISE * one_OO) / (1 + _NOISE)
-        z_BOO, least = one_OO.expand_as(y_BOO), (_NOISE / (1 + _NOISE)) ** 0.5
+        identity_OO = torch.eye(size, dtype=torch.float64, device=gram_BOO.device)
+        y_BOO = (gram_BOO / norm_B11**2 + _NOISE * identity_OO) / (1 + _NOISE)
+        z_BOO = identity_OO.expand_as(y_BOO)
+        least = (_NOISE / (1 + _NOISE)) ** 0.5
         while least < 1 - _EXACT:
             scale = (3 / (1 + least + least**2)) ** 0.5
-            t_BOO = torch.baddbmm(one_OO, z_BOO, y_BOO, beta=1.5 * scale, alpha=-0.5 * scale**3)
-            y_BOO, z_BOO = y_BOO @ t_BOO, t_BOO @ z_BOO
+            t_BOO = torch.baddbmm(identity_OO, z_BOO, y_BOO, beta=1.5 * scale, alpha=-0.5 * scale**3)
+            y_BOO = y_BOO @ t_BOO
+            z_BOO = t_BOO @ z_BOO
             least = 1.5 * scale * least - 0.5 * (scale * least) ** 3
         roots_BOO = z_BOO / (norm_B11 * (1 + _NOISE) ** 0.5)
-        for place, root_OO in zip(places, roots_BOO, strict=True):
-            steps[place] = (root_OO @ wide[place].double()).to(wide[place].dtype)
+        for index, root_OO in zip(indices, roots_BOO, strict=True):
+            steps[index] = (root_OO @ wide[index].double()).to(wide[index].dtype)
     return [step.T if len(x) > x.shape[1] else step for x, step in zip(matrices, steps, strict=True)]
 
 
@@ -79,7 +81,7 @@ class Muon(torch.optim.Adam):
 
     @torch.no_grad()
     def step(self, closure: Any = None) -> Any:
-        """One step; the gradients of matrices are gone afterwards, so that Adam passes them over."""
+        """Take one step. It removes the gradients of matrices, so that Adam skips them."""
         for group in self.param_groups:
             weights = [weight for weight in group["params"] if weight.grad is not None]
             if self.decay:
@@ -102,12 +104,15 @@ class Muon(torch.optim.Adam):
         _move(weight, orthogonal(self._direction(weight, group)), group["lr"])
 
     def _direction(self, weight: Tensor, group: dict[str, Any]) -> Tensor:
-        """The gradient with Nesterov's momentum, as a matrix (O, I)."""
-        gradient, weight.grad = weight.grad, None
+        """Return the gradient with Nesterov's momentum, as a matrix (O, I)."""
+        gradient = weight.grad
+        weight.grad = None
         assert gradient is not None
         if group["weight_decay"]:
             gradient.add_(weight, alpha=group["weight_decay"])
-        gradient.lerp_(self.state[weight]["exp_avg"].lerp_(gradient, 1 - _MOMENTUM), _MOMENTUM)
+        average = self.state[weight]["exp_avg"]
+        average.lerp_(gradient, 1 - _MOMENTUM)
+        gradient.lerp_(average, _MOMENTUM)
         # With the channels last the columns have another order, which does not matter.
         return (gradient if weight.is_contiguous() else gradient.movedim(1, -1)).flatten(1)
 

@@ -107,14 +107,16 @@ def load_network(
     document, tensors = read_network(path, _ENCODER, "run `cocon init` or `cocon pretrain` first")
     stored = settings_in(document, path, "network", Network)
     clip = settings_in(document, path, "clip", Clip)
-    found, pretraining = document.pop("view"), document.pop("pretraining", None)
+    stored_view = document.pop("view")
+    pretraining = document.pop("pretraining", None)
     if not isinstance(pretraining, str) or not isinstance(document.get("extraction", {}), dict):
         raise CheckpointError(f"{path} does not record how it was trained", AGAIN)
-    info = EncoderInfo(found, stored.of(found), clip, pretraining, document)
+    info = EncoderInfo(stored_view, stored.of(stored_view), clip, pretraining, document)
     if view is not None and info.view != view:
         raise CheckpointError(f"{path} is an encoder of the view '{info.view}', not of '{view}'")
     if network is not None and info.network != network.of(info.view):
-        theirs, ours = info.network.model_dump(), network.of(info.view).model_dump()
+        theirs = info.network.model_dump()
+        ours = network.of(info.view).model_dump()
         differences = ", ".join(
             f"{key} {theirs[key]} (not {ours[key]})"
             for key in ours
@@ -129,14 +131,20 @@ def load_network(
 
 
 def load_layers(path: Path, view: str) -> list[np.ndarray]:
-    """The encoder of an observed view as arrays, which need no torch; errors as of :func:`load_network`."""
+    """Load the encoder of tracks or a sensor as NumPy arrays; it raises as :func:`load_network` does."""
     encoder = load_network(path, view=view)[0].encoder
     assert isinstance(encoder, Tcn), view
     return encoder.arrays()
 
 
 def write_network(path: Path, model: nn.Module, kind: str, document: dict[str, Any]) -> None:
-    """Write weights, kind, a JSON-like document about them, and a checksum of everything, atomically.
+    """Write a network with its metadata and a checksum, atomically.
+
+    Args:
+        path: the safetensors file.
+        model: the network, on any device.
+        kind: ``encoder`` or ``classifier``.
+        document: JSON-like metadata, with at least the ``view``.
 
     Raises:
         CheckpointError: when weights are not finite; nothing is written then.
@@ -154,14 +162,14 @@ def _normalisation(view: str) -> dict[str, list[float]]:
 
 
 def changed_normalisation(views: Iterable[str]) -> dict[str, Any]:
-    """For the description of a run: mean and deviation of views that have others than unrecorded ones."""
-    found = {view: _normalisation(view) for view in views}
-    changed = {view: own for view, own in found.items() if own != _UNRECORDED.get(view, own)}
+    """Return, for a run's description, the normalisations that differ from the original ones."""
+    current = {view: _normalisation(view) for view in views}
+    changed = {view: values for view, values in current.items() if values != _UNRECORDED.get(view, values)}
     return {"normalisation": changed} if changed else {}
 
 
 def to_bytes(tensors: Mapping[str, Tensor], document: Mapping[str, Any]) -> bytes:
-    """A safetensors file of this project: tensors, a document and the checksum of everything.
+    """Return the bytes of a safetensors file with these tensors, a document and their checksum.
 
     Equal arguments give equal bytes. (The library writes its metadata in any order.)
     """
@@ -177,18 +185,18 @@ def check_weights(whose: str, tensors: Mapping[str, Tensor]) -> None:
     """Refuse weights that are not finite.
 
     Raises:
-        CheckpointError: with the names of some.
+        CheckpointError: it names the first few.
     """
     bad = [name for name, x in tensors.items() if x.is_floating_point() and not x.isfinite().all()]
     if bad:
         raise CheckpointError(
-            f"{whose} has weights that are not finite numbers: {_some(bad)}",
+            f"{whose} has weights that are not finite numbers: {_first_few(bad)}",
             "its training diverged: lower the learning rate and train it again",
         )
 
 
 def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict[str, Tensor]]:
-    """Document and weights of :func:`write_network`.
+    """Return the document and the weights that :func:`write_network` has written.
 
     Args:
         path: the file.
@@ -202,10 +210,12 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
     text, tensors = read_tensors(path, hint)
     with reading(path, f"readable {kind}", CheckpointError, missing="", damaged=AGAIN):
         document = parse_object(text)
-    found, version = document.pop("kind", "file of an unknown kind"), document.pop("format", 0)
-    if found != kind:
+    stored_kind = document.pop("kind", "file of an unknown kind")
+    version = document.pop("format", 0)
+    if stored_kind != kind:
         raise CheckpointError(
-            f"{path} is {_with_article(str(found)[:40])} ({document.get('view')}), not {_with_article(kind)}",
+            f"{path} is {_with_article(str(stored_kind)[:40])} ({document.get('view')}), "
+            f"not {_with_article(kind)}",
             "encoders are in pretrain/<pretraining>/, classifiers in evaluation/<pretraining>/<view>/",
         )
     if not isinstance(version, int) or version > _FORMAT:
@@ -232,7 +242,7 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
 
 
 def read_tensors(path: Path, hint: str) -> tuple[str, dict[str, Tensor]]:
-    """The text of the metadata and the tensors of a safetensors file of this project.
+    """Return the metadata, as text, and the tensors of a safetensors file of this project.
 
     The checksum is compared, if the file has one.
 
@@ -248,7 +258,8 @@ def read_tensors(path: Path, hint: str) -> tuple[str, dict[str, Tensor]]:
         if _METADATA not in metadata:
             raise CheckpointError(f"{path} is a safetensors file of another program", hint)
         text = metadata[_METADATA]
-        if metadata.get(CHECKSUM, found := _checksum(text, tensors)) != found:
+        computed = _checksum(text, tensors)
+        if metadata.get(CHECKSUM, computed) != computed:
             raise CheckpointError(f"{path} is damaged: its checksum is wrong", AGAIN)
         return text, tensors
 
@@ -262,7 +273,13 @@ def _checksum(text: str, tensors: Mapping[str, Tensor]) -> str:
 
 
 def settings_in(document: dict[str, Any], path: Path, key: str, section: type[SectionT]) -> SectionT:
-    """Take a section of settings out of a document.
+    """Remove a section of settings from a file's metadata, and return it validated.
+
+    Args:
+        document: the metadata.
+        path: the file, for messages.
+        key: the name of the section.
+        section: its class.
 
     Raises:
         CheckpointError: when this version cannot parse it.
@@ -279,7 +296,7 @@ def settings_in(document: dict[str, Any], path: Path, key: str, section: type[Se
 def built_with(
     path: Path, tensors: Mapping[str, Tensor], network: Network, build: Callable[[], ModuleT]
 ) -> ModuleT:
-    """A module with the weights of a file.
+    """Build a module and load the weights of a file into it.
 
     Args:
         path: where the weights come from.
@@ -298,12 +315,12 @@ def built_with(
     ours = {(name, x.shape, x.dtype) for name, x in model.state_dict().items()}
     theirs = {(name, x.shape, x.dtype) for name, x in tensors.items()}
     if wrong := {name for name, _, _ in ours ^ theirs}:
-        raise CheckpointError(f"{mismatch}: {_some(sorted(wrong))}", AGAIN)
+        raise CheckpointError(f"{mismatch}: {_first_few(sorted(wrong))}", AGAIN)
     model.load_state_dict(dict(tensors))
     return model
 
 
-def _some(names: Sequence[str]) -> str:
+def _first_few(names: Sequence[str]) -> str:
     return ", ".join(names[:_SHOWN]) + (f" and {len(names) - _SHOWN} more" if len(names) > _SHOWN else "")
 
 

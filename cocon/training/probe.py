@@ -33,7 +33,7 @@ Features = Mapping[str, tuple[Tensor, Tensor]]
 
 @dataclass(frozen=True)
 class ProbeVideos:
-    """Class numbers by id and groups of a probe's videos; it learns from the first ``train`` of them."""
+    """The class number and the group of each video of a probe, which learns from the first ``train``."""
 
     labels: dict[str, int]
     groups: list[str]
@@ -41,13 +41,13 @@ class ProbeVideos:
 
 
 def probe_videos(videos: Sequence[Video], selection: Selection, count: int, seed: int) -> ProbeVideos | None:
-    """At most ``count`` labelled training videos, one in four for the test, chosen by a hash of their names.
+    """Choose labelled training videos by a hash of their names; one in four is for the probe's test.
 
     Args:
         videos: the manifest.
         selection: what is trained on and what is held out.
-        count: how many.
-        seed: decides which.
+        count: the largest number of videos.
+        seed: decides which videos are chosen.
 
     Returns:
         None when fewer than two classes or groups are left.
@@ -89,8 +89,10 @@ def curves(videos: ProbeVideos, features: Features) -> Row:
 
         Figures without a pair of videos are left out.
     """
-    labels, train = list(videos.labels.values()), videos.train
-    labels_N, pairs = torch.tensor(labels), Pairs.of(labels, videos.groups)
+    labels = list(videos.labels.values())
+    train = videos.train
+    labels_N = torch.tensor(labels)
+    pairs = Pairs.of(labels, videos.groups)
     row: dict[str, float | None] = {}
     for view, (x_ND, _) in features.items():
         arguments = x_ND[:train], labels_N[:train], x_ND[train:], labels_N[train:]
@@ -131,11 +133,11 @@ def encoded(
     """Encode N clips by networks, which are put into evaluation mode.
 
     Args:
-        networks: by view.
+        networks: the networks by view.
         clips: a data set.
         batch_size: clips at once.
         amp: precision.
-        numbers: of the clips, those to encode; by default all.
+        numbers: the indices of the clips to encode; by default all.
     """
     numbers = numbers or range(len(clips))
     parts: dict[str, list[tuple[Tensor, Tensor]]] = {view: [] for view in networks}
@@ -158,7 +160,7 @@ def encoded(
 
 
 def ridge_accuracy(x_ND: Tensor, labels_N: Tensor, x_MD: Tensor, labels_M: Tensor) -> float:
-    """Accuracy on M rows of a linear classifier fitted to N rows: ridge regression on one-hot labels.
+    """Fit a ridge regression to the one-hot labels of N rows, and return its accuracy on M others.
 
     Each dimension is standardised on the N rows; the penalty is 1 per row and dimension.
     """
@@ -172,13 +174,13 @@ def ridge_accuracy(x_ND: Tensor, labels_N: Tensor, x_MD: Tensor, labels_M: Tenso
 
 
 def knn_accuracy(x_ND: Tensor, labels_N: Tensor, x_MD: Tensor, labels_M: Tensor) -> float:
-    """Accuracy on M rows of a vote of the 5 nearest of N rows by cosine, weighted by cosine plus one."""
+    """Return the accuracy on M rows of a vote of the 5 nearest of N rows, weighted by cosine plus one."""
     similarity_MN = F.normalize(x_MD, dim=1) @ F.normalize(x_ND, dim=1).t()
     return (_voted(similarity_MN, labels_N) == labels_M).double().mean().item()
 
 
 def group_knn(x_ND: Tensor, labels_N: Tensor, groups_N: Tensor, queries_Q: Tensor) -> int:
-    """How many of Q rows a vote of their 5 nearest rows of other groups gets right; weights as above.
+    """Count the queries that a weighted vote of their 5 nearest rows of other groups gets right.
 
     Args:
         x_ND: features.
@@ -193,7 +195,7 @@ def group_knn(x_ND: Tensor, labels_N: Tensor, groups_N: Tensor, queries_Q: Tenso
 
 
 def _voted(similarity_MN: Tensor, labels_N: Tensor) -> Tensor:
-    """The class (M,) that wins the vote of the 5 most similar of N rows; similarity -inf excludes a row."""
+    """Return the class (M,) that wins the vote of the 5 most similar rows; -inf excludes a row."""
     weight_MK, nearest_MK = similarity_MN.topk(min(NEAREST, len(labels_N)))
     votes_MC = similarity_MN.new_zeros(len(similarity_MN), int(labels_N.max()) + 1)
     votes_MC.scatter_add_(1, labels_N[nearest_MK], torch.where(weight_MK.isinf(), 0.0, weight_MK + 1))

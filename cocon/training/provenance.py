@@ -1,5 +1,4 @@
-"""Provenance of a checkpoint: versions, git revision, hardware. Recorded, but not part of a run's
-identity."""
+"""The versions, git revision and hardware that a checkpoint records; they do not identify its run."""
 
 import json
 import platform
@@ -15,13 +14,13 @@ _PACKAGES = ("torch", "numpy")
 
 @cache
 def provenance() -> dict[str, str]:
-    """Versions of Python and of the packages that compute, and the git revision ("" if there is none)."""
+    """Return the versions of Python and of the packages that compute, and the git revision."""
     versions = {name: metadata.version(name) for name in _PACKAGES}
     return {"python": platform.python_version(), "cocon": __version__, **versions, "git": revision()}
 
 
 def processor() -> str:
-    """The model of this machine's processor."""
+    """Return the model of this machine's processor."""
     info = Path("/proc/cpuinfo")
     lines = info.read_text(errors="replace").splitlines() if info.exists() else []
     names = [line.split(":", 1)[1].strip() for line in lines if line.startswith("model name")]
@@ -30,7 +29,7 @@ def processor() -> str:
 
 @cache
 def revision() -> str:
-    """The git revision of this code, with ``-dirty`` if it has changes ("" if there is none)."""
+    """Return the git revision of this code, with ``-dirty`` if it has changes; "" if there is none."""
     file = Path(__file__)
 
     def git(*arguments: str) -> str:
@@ -46,7 +45,7 @@ def revision() -> str:
 
 
 def _installed_revision() -> str:
-    """The revision that pip has noted, if the project was installed from a git URL."""
+    """Return the revision that pip has noted, if the project was installed from a git URL."""
     try:
         noted = metadata.distribution("cocon").read_text("direct_url.json")
     except metadata.PackageNotFoundError:

@@ -33,9 +33,9 @@ class Schedule:
         epochs: length of the training.
         minimum: lower bound for cosine and plateau.
         warmup_epochs: length of the warm-up.
-        milestones: of ``step``, as fractions of the epochs.
-        factor: of ``plateau``.
-        patience: of ``plateau``, epochs.
+        milestones: when ``step`` lowers the rate, as fractions of the epochs.
+        factor: what ``plateau`` multiplies the rate by.
+        patience: the epochs without improvement that ``plateau`` accepts.
 
     Raises:
         ConfigError: when the warm-up is longer than the training.
@@ -63,7 +63,7 @@ class Schedule:
         self.waited = 0
 
     def rate(self, epoch: int, step: int, steps: int) -> float:
-        """The learning rate of step ``step`` of ``steps`` in an epoch; both counted from 0."""
+        """Return the learning rate of step ``step`` of the ``steps`` of an epoch; both count from 0."""
         progress = epoch + step / steps
         if self.warmup_epochs and progress < self.warmup_epochs:
             return self.learning_rate * min(1.0, (progress + 1 / steps) / self.warmup_epochs)
@@ -77,16 +77,21 @@ class Schedule:
     def observe(self, loss: float) -> None:
         """Record the validation loss of an epoch; only ``plateau`` uses it."""
         if loss < self.best * (1 - _IMPROVEMENT):
-            self.best, self.waited = loss, 0
+            self.best = loss
+            self.waited = 0
             return
         self.waited += 1
         if self.waited > self.patience:
-            self.drops, self.waited = self.drops + (self.kind == "plateau"), 0
+            self.waited = 0
+            if self.kind == "plateau":
+                self.drops += 1
 
     def state_dict(self) -> dict[str, Any]:
-        """The state that :meth:`observe` changes."""
+        """Return the state that :meth:`observe` changes."""
         return {"drops": self.drops, "best": self.best, "waited": self.waited}
 
     def load_state_dict(self, state: dict[str, Any]) -> None:
         """Continue from a :meth:`state_dict`."""
-        self.drops, self.best, self.waited = state["drops"], state["best"], state["waited"]
+        self.drops = state["drops"]
+        self.best = state["best"]
+        self.waited = state["waited"]

@@ -8,6 +8,6 @@ import hashlib
 
 
 def derived_seed(seed: int, *purpose: int | str) -> int:
-    """A seed below 2^63 for one purpose; different purposes give unrelated seeds."""
+    """Return a seed below 2^63 for one purpose; different purposes give unrelated seeds."""
     digest = hashlib.sha256(repr((seed, *purpose)).encode()).digest()
     return int.from_bytes(digest[:8], "little") >> 1

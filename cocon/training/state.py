@@ -23,9 +23,13 @@ from cocon.training.provenance import provenance
 from cocon.training.source_code import edited_folders
 
 _VERSION = 2
-_PREFIX, _BEST, _DAMAGED, _LOCK = "step_", "best.pt", ".damaged", "lock"
-#: seconds: the workers of a killed process hold its lock until their next check, every 5 s
-PATIENCE, _LOOK = 12.0, 0.2
+_PREFIX = "step_"
+_BEST = "best.pt"
+_DAMAGED = ".damaged"
+_LOCK = "lock"
+#: seconds to wait for a lock: the workers of a killed process hold it until their next check, every 5 s
+PATIENCE = 12.0
+_POLL_SECONDS = 0.2
 _SHOWN = 8
 _FINISHED = "finished"  # folder for the last checkpoints of finished runs
 _LENGTH_KEYS = ("epochs", "steps", "min_epochs")
@@ -92,11 +96,11 @@ class RunState:
         self._write(self.folder / _BEST, content)
 
     def load_best(self) -> dict[str, Any]:
-        """The content of :meth:`save_best`."""
+        """Return the content that :meth:`save_best` has stored."""
         return self.load(self.folder / _BEST)
 
     def newest(self) -> Path | None:
-        """The newest checkpoint that can be read; None when there is none at all.
+        """Return the newest checkpoint that can be read, or None if there is none at all.
 
         A damaged one is renamed, with a warning.
 
@@ -120,7 +124,7 @@ class RunState:
         return None
 
     def load(self, path: Path) -> dict[str, Any]:
-        """The content of one checkpoint of this run, with all tensors on the CPU.
+        """Return the content of one checkpoint of this run, with all tensors on the CPU.
 
         Raises:
             CheckpointError: when the file is missing, damaged, of another version of the format, or of a run
@@ -145,10 +149,10 @@ class RunState:
         return content
 
     def relatives(self) -> Iterator[tuple[Path, list[str]]]:
-        """Unfinished runs for the same purpose (the entry ``run``) with other settings or data.
+        """Find the unfinished runs that have the same purpose (the entry ``run``) in other folders.
 
         Yields:
-            Their folder and the differences to this run in words; none: it is this very run.
+            The folder of each, and the differences that keep this run from continuing it.
         """
         for run in self._other_runs():
             if run.folder != self._finished:
@@ -211,10 +215,10 @@ class RunState:
 
     def _changes(self, theirs: Mapping[str, Any]) -> list[str]:
         """Return lines ``key: theirs -> ours`` for what differs; none if this run can continue theirs."""
-        found = differences(theirs, self.description, self.usual, complete=True)
-        if found.keys() <= self._length_keys:
+        changed = differences(theirs, self.description, self.usual, complete=True)
+        if changed.keys() <= self._length_keys:
             return []
-        lines = [f"{key}: {then} -> {now}" for key, (then, now) in found.items()]
+        lines = [f"{key}: {then} -> {now}" for key, (then, now) in changed.items()]
         if len(lines) > _SHOWN:
             return [*lines[:_SHOWN], f"and {len(lines) - _SHOWN} more"]
         return lines
@@ -243,7 +247,7 @@ class RunState:
                             f"another process is training this run: it has locked {self.folder}",
                             "wait until it is done, or stop it; this one then resumes from its checkpoint",
                         ) from None
-                time.sleep(_LOOK)
+                time.sleep(_POLL_SECONDS)
             yield
 
     @property
@@ -268,7 +272,7 @@ class RunState:
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def _checkpoints(self) -> list[Path]:
-        """All checkpoints, newest first."""
+        """Return all checkpoints of this run, newest first."""
         return sorted(self.folder.glob(f"{_PREFIX}*.pt"), reverse=True)
 
     def _write(self, path: Path, content: Mapping[str, Any]) -> None:

@@ -22,7 +22,7 @@ _COMPILATIONS = 32
 
 @dataclass(frozen=True)
 class Switches:
-    """The switches in use.
+    """The options for speed that a training uses on its device.
 
     Attributes:
         amp: mixed precision: the data type of convolutions.
@@ -42,7 +42,7 @@ class Switches:
 
     @classmethod
     def of(cls, settings: Training, device: torch.device) -> Switches:
-        """Resolve settings on a device; bf16 only where it is computed, not emulated.
+        """Resolve settings for a device. bf16 is used only where the hardware has instructions for it.
 
         Raises:
             ConfigError: for ``compile`` with reduced precision on a CPU: there oneDNN's weight gradients are
@@ -106,7 +106,7 @@ class Switches:
             torch.compiler.set_stance("force_eager")
 
     def stepping(self) -> contextlib.AbstractContextManager[object]:
-        """The context of a training step: nothing else is compiled.
+        """Return the context of a training step, outside which nothing is compiled.
 
         Evaluation has batches of many sizes, and each would be compiled.
         """
@@ -125,7 +125,7 @@ def _say_no_bf16(device: str) -> None:
 
 
 def _has_bf16(device: torch.device) -> bool:
-    """Whether it has instructions for bf16; without, a step takes up to 14 times as long as in float32."""
+    """Return whether a device has instructions for bf16; emulating them is up to 14 times slower."""
     if device.type == "cuda":
         return torch.cuda.get_device_capability(device) >= (8, 0)
     if platform.machine() in {"arm64", "aarch64"}:

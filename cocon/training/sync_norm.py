@@ -8,16 +8,16 @@ from cocon.machine.distributed import rank_and_world_size, sum_with_gradient
 
 
 class GatheredBatchNorm(_BatchNorm):
-    """What ``nn.SyncBatchNorm`` computes, in plain operations, so that it also runs on CPUs (gloo).
+    """Computes what ``nn.SyncBatchNorm`` does in plain operations, which also run on CPUs.
 
     Every process must have a batch of the same shape. Mean and variance are those of all their batches.
     """
 
     def _check_input_dim(self, input: Tensor) -> None:
-        """Any number of dimensions will do."""
+        """Accept any number of dimensions."""
 
     def forward(self, input: Tensor) -> Tensor:
-        """(B, C, ...) to the same shape."""
+        """Normalise (B, C, ...) by the statistics of all processes."""
         size = rank_and_world_size()[1]
         if not self.training or size == 1:
             return super().forward(input)
@@ -53,8 +53,10 @@ def synchronised(module: nn.Module, device: torch.device) -> nn.Module:
     for name, child in module.named_children():
         if isinstance(child, _BatchNorm):
             norm = GatheredBatchNorm(child.num_features, child.eps, child.momentum)
-            norm.weight, norm.bias = child.weight, child.bias
-            norm.running_mean, norm.running_var = child.running_mean, child.running_var
+            norm.weight = child.weight
+            norm.bias = child.bias
+            norm.running_mean = child.running_mean
+            norm.running_var = child.running_var
             norm.num_batches_tracked = child.num_batches_tracked
             setattr(module, name, norm)
         else:

@@ -36,13 +36,16 @@ class _Noise(Dataset[Clips]):
     per_video = 1
 
     def __init__(self, views: Sequence[str], clip: Clip, count: int) -> None:
-        self.views, self.clip, self.count = views, clip, count
+        self.views = views
+        self.clip = clip
+        self.count = count
 
     def __len__(self) -> int:
         return self.count
 
     def __getitem__(self, key: tuple[int, int]) -> Clips:
-        views, generator = {}, torch.Generator().manual_seed(int(key[1]))
+        views = {}
+        generator = torch.Generator().manual_seed(int(key[1]))
         for view in self.views:
             shape = self.clip.frames, VIEWS[view].channels, self.clip.crop[view], self.clip.crop[view]
             views[view] = torch.randint(256, shape, dtype=torch.uint8, generator=generator)
@@ -52,7 +55,15 @@ class _Noise(Dataset[Clips]):
 def trainer_on_noise(
     recipe: Recipe, views: Sequence[str], device: torch.device, stage: str, batch_size: int
 ) -> tuple[Trainer, Clips]:
-    """A trainer of ``stage1`` or ``stage2`` from random networks, and a batch for it."""
+    """Return a trainer of random networks, and a batch of noise for it.
+
+    Args:
+        recipe: the settings of clips, networks and pretraining.
+        views: the views that are trained together.
+        device: where they are trained.
+        stage: ``stage1`` or ``stage2``.
+        batch_size: replaces the batch of the recipe.
+    """
     # A schedule is made for a length, and these few steps have none.
     endless = {"workers": 0, "schedule": "constant", "warmup_epochs": 0.0, "warmup_steps": 0}
     with tempfile.TemporaryDirectory() as folder:  # nothing is saved: no epoch ends
@@ -77,7 +88,7 @@ def trainer_on_noise(
 
 
 def training(device: torch.device) -> list[Tensor]:
-    """A gradient in float32; the losses of two steps of each optimiser, in the device's precision."""
+    """Return a gradient in float32, and the losses of two steps of each optimiser in the usual precision."""
 
     def tiny(**settings: Any) -> tuple[Trainer, Clips]:
         # At the paper's temperature the rounding of bfloat16 would show in the loss.

@@ -25,8 +25,9 @@ _Files = dict[str, list[str]]
 
 
 def relations(project: Project, dataset: str, run: str, pretraining: str, split: str) -> Job:
-    """The relations of the classes in each view."""
-    section, seed = project.config.recipe_of(dataset).evaluation.relations, project.paths.seed_of(run)
+    """Return the job that finds the nearest classes of each class, in every view."""
+    section = project.config.recipe_of(dataset).evaluation.relations
+    seed = project.paths.seed_of(run)
     features = project.paths.all_features(dataset, run, pretraining)
     return project.job(
         project.paths.relations(dataset, run, pretraining, split),
@@ -39,8 +40,9 @@ def relations(project: Project, dataset: str, run: str, pretraining: str, split:
 
 
 def neighbours(project: Project, dataset: str, run: str, pretraining: str, split: str) -> Job:
-    """How alike the videos of a class are in each view."""
-    features, seed = project.paths.all_features(dataset, run, pretraining), project.paths.seed_of(run)
+    """Return the job that measures how similar the videos of a class are, in every view."""
+    features = project.paths.all_features(dataset, run, pretraining)
+    seed = project.paths.seed_of(run)
     return project.job(
         project.paths.neighbours(dataset, run, pretraining, split),
         f"neighbours of {dataset}",
@@ -51,7 +53,7 @@ def neighbours(project: Project, dataset: str, run: str, pretraining: str, split
 
 
 def frame_size(project: Project, dataset: str, split: str) -> Job:
-    """What follows from the size of the frames alone; the shards of any view have it."""
+    """Return the job that classifies videos by their frame size alone, which any view's shards record."""
     view = project.config.views_of(dataset)[0]
     return project.job(
         project.paths.frame_size(dataset, split),
@@ -162,15 +164,18 @@ def _check_that_keys_are_read(project: Project, ablation: str, files_by_label: M
 
 
 def curves(project: Project, dataset: str, ablation: str) -> Job:
-    """The figure of an ablation's trainings, with the stage 1 that some of them start from."""
-    config, paths, source = project.config, project.paths, project.config.trained_on(dataset)
+    """Return the job that plots an ablation's trainings, with the stage 1 that some of them start from."""
+    config = project.config
+    paths = project.paths
+    source = project.config.trained_on(dataset)
     compared = ((run, name) for (run, _), names in _runs(project, ablation).items() for name in names)
     trained = [(run, name) for run, name in with_starts(paths, compared) if name != RANDOM]
-    views, logs = one_of(config.encoded_views_of(source, in_training=True)), []
+    views = one_of(config.encoded_views_of(source, in_training=True))
+    logs = []
     for run in dict(trained):
         if (run, STAGE1) in trained:
             logs.append(paths.log(source, run, STAGE1, views))
-        if together := [name for own, name in trained if own == run and name != STAGE1]:
+        if together := [name for trained_run, name in trained if trained_run == run and name != STAGE1]:
             logs.append(paths.log(source, run, one_of(together), views))
     depends = {"version": STAGES["curves"], "logs": [os.path.relpath(log, config.results) for log in logs]}
     path = f"{paths.dataset(dataset)}/ablation_{ablation}.svg"
@@ -178,7 +183,7 @@ def curves(project: Project, dataset: str, ablation: str) -> Job:
 
 
 def with_curves(config: Config) -> list[str]:
-    """The ablations whose trainings are measured while they run."""
+    """Return the ablations that get a plot: those without a sweep whose trainings are probed."""
     trained = [
         name
         for name, section in config.ablations.items()
@@ -188,24 +193,27 @@ def with_curves(config: Config) -> list[str]:
 
 
 def target(project: Project, ablation: str) -> list[str]:
-    """What ``ablation_<name>`` makes: the table, and the figure if there is one."""
+    """Return the files of ``ablation_<name>``: the table, and the plot if there is one."""
     folder = project.paths.dataset(project.config.ablations[ablation].dataset)
-    kinds = ["json", "csv", *(["svg"] if ablation in with_curves(project.config) else [])]
+    kinds = ["json", "csv"]
+    if ablation in with_curves(project.config):
+        kinds.append("svg")
     return [f"{folder}/ablation_{ablation}.{kind}" for kind in kinds]
 
 
 def _runs(project: Project, ablation: str) -> dict[tuple[str, str], list[str]]:
-    """The pretrainings by the run that they belong to, and by split, for all seeds of an ablation.
+    """Return the pretrainings of an ablation by run and split; each seed has runs of its own.
 
     Raises:
         CoConError: labels or splits do not allow an evaluation.
     """
-    section, first = project.config.ablations[ablation], project.config.seed
+    section = project.config.ablations[ablation]
+    first_seed = project.config.seed
     project.lists.check_labels(section.dataset)
-    found: dict[tuple[str, str], list[str]] = {}
-    for seed in range(first, first + section.seeds):
+    pretrainings: dict[tuple[str, str], list[str]] = {}
+    for seed in range(first_seed, first_seed + section.seeds):
         for split in project.lists.compared_splits(ablation):
             for pretraining in section.pretrainings:
                 run = project.paths.run_for(section.dataset, pretraining, split, seed)
-                found.setdefault((run, split), []).append(pretraining)
-    return found
+                pretrainings.setdefault((run, split), []).append(pretraining)
+    return pretrainings
