@@ -1,4 +1,4 @@
-"""The files that a writer makes: one per video, spooled frame by frame, and the shard assembled from them.
+"""Writes the frames of each video to a temporary spool file, and assembles a shard from these files.
 
 Tables are written through HDF5, frames by plain writes at the position that HDF5 reserved.
 """
@@ -35,21 +35,21 @@ from cocon.shards.format import (
 )
 
 _INDEX = np.dtype([("length", "<i8"), ("checksum", "<u8")])
-_CHUNK = 1 << 20
+_COPY_BYTES = 1 << 20
 
 
 class VideoSpool:
-    """Takes the frames of one video; see :meth:`cocon.shards.ShardWriter.video`.
+    """Writes the frames of one video to a spool file; see :meth:`cocon.shards.ShardWriter.video`.
 
     Memory use is a few bytes per frame. The file holds the frames, their times if known, then their lengths
     and checksums; it gets its final name when it is complete and synced to disk.
 
     Args:
         video_id: id of the video.
-        path: the file.
-        codecs: that the video may have, one for all its frames.
-        source: the file that the video is read from.
-        keep: called with the row of the finished video.
+        path: the spool file.
+        codecs: the allowed codecs. All frames must use the same one.
+        source: the state of the file that the video is read from.
+        keep: a callback that receives the row of the finished video.
     """
 
     def __init__(
@@ -60,7 +60,11 @@ class VideoSpool:
         source: FileState,
         keep: Callable[[VideoInfo], None],
     ) -> None:
-        self._id, self._path, self._codecs, self._source, self._keep = video_id, path, codecs, source, keep
+        self._id = video_id
+        self._path = path
+        self._codecs = codecs
+        self._source = source
+        self._keep = keep
         self._part = path.with_name(f"{path.name}.part")
         self._index = bytearray()
         self._crc32 = 0
@@ -68,7 +72,7 @@ class VideoSpool:
 
     @property
     def frames(self) -> int:
-        """Frames so far."""
+        """The number of frames appended so far."""
         return len(self._index) // _INDEX.itemsize
 
     def __enter__(self) -> Self:
@@ -118,20 +122,30 @@ class VideoSpool:
         times: Sequence[float] | np.ndarray | None = None,
         end: float | None = None,
     ) -> None:
-        """Finish the video and keep it. The arguments are those of its row, and its timestamps.
+        """Finish the video, sync it to disk and record its row.
 
-        ``times`` are the seconds at which the stored frames begin and ``end`` those at which the last one
-        ends (by default 1 / ``fps`` later), both counted from the beginning of the video's file.
+        Args:
+            height: the height of the stored frames, px.
+            width: their width, px.
+            source_height: the height of the original video, px.
+            source_width: its width, px.
+            fps: stored frames per second.
+            status: whether the video was intact or had to be repaired.
+            reason: what was wrong with it, if anything.
+            times: when each stored frame begins, in seconds from the beginning of the video's file.
+            end: when the last frame ends. The default is 1 / ``fps`` after it begins.
 
         Raises:
-            ValueError: when it has no frames, or not one finite time for each, in order.
+            ValueError: there are no frames, or ``times`` are not finite, sorted and one per frame.
         """
         if not self._index:
             raise ValueError(f"video '{self._id}' has no frames; skip it with a reason instead")
         if times is not None:
             if len(times) != self.frames:
                 raise ValueError(f"video '{self._id}' has {self.frames} frames and {len(times)} times")
-            edges = np.append(times, times[-1] + frame_seconds(fps) if end is None else end).astype("<f8")
+            if end is None:
+                end = times[-1] + frame_seconds(fps)
+            edges = np.append(times, end).astype("<f8")
             if not in_order(edges):
                 raise ValueError(f"the times of video '{self._id}' are not finite and in order")
             self._file.write(edges.tobytes())
@@ -155,16 +169,19 @@ class VideoSpool:
 
 
 def read_index(path: Path, frames: int) -> np.ndarray | None:
-    """``length`` and ``checksum`` of the frames of a spooled video; None when it is missing or incomplete."""
-    begin = (path.stat().st_size if path.exists() else 0) - frames * _INDEX.itemsize
-    if begin < 0:
+    """Return each frame's ``length`` and ``checksum`` from a spool file, or None if it is incomplete."""
+    file_size = path.stat().st_size if path.exists() else 0
+    index_offset = file_size - frames * _INDEX.itemsize
+    if index_offset < 0:
         return None
-    index = np.fromfile(path, _INDEX, offset=begin)
-    return index if begin - index["length"].sum() in (0, 8 * (frames + 1)) else None
+    index = np.fromfile(path, _INDEX, offset=index_offset)
+    # Between the frames and the index there is either nothing, or frames + 1 times in float64.
+    times_size = index_offset - index["length"].sum()
+    return index if times_size in (0, 8 * (frames + 1)) else None
 
 
 def _read_times(path: Path, index: np.ndarray) -> np.ndarray:
-    """The (frames + 1,) times of a spooled video; NaN if it has none."""
+    """Return the (frames + 1,) times in a spool file, or NaNs if it has none."""
     begin = int(index["length"].sum())
     if path.stat().st_size == begin + index.nbytes:
         return np.full(len(index) + 1, np.nan)
@@ -179,36 +196,38 @@ def assemble(
     Args:
         path: the file.
         view: name of the view.
-        codec: of the frames. ``dct`` becomes ``jpeg`` if no video has that codec.
-        parameters: whatever produced the frames.
+        codec: the codec of the frames. ``dct`` becomes ``jpeg`` if no video uses it.
+        parameters: the extraction settings that produced the frames.
         videos: all rows in their order, each with the file that it was spooled to.
 
     Raises:
         ShardError: a spooled video is damaged; it is removed, so that the next run extracts it again.
     """
     spooled = {row: file for row, file in videos.items() if row.usable}
-    indices, times = [], [np.empty(0)]
+    indices = []
+    times = [np.empty(0)]
     for row, file in spooled.items():
         if (index := read_index(file, row.frames)) is None:
-            raise _lost(row, file)
+            raise _discard_damaged(row, file)
         indices.append(index)
         times.append(_read_times(file, index))
         if not (np.isnan(times[-1]).all() or in_order(times[-1])):
-            raise _lost(row, file)
+            raise _discard_damaged(row, file)
     if codec == "dct" and not any(map(_holds_dct, spooled.values())):
         codec = "jpeg"
     attributes = {"view": view, "codec": codec, "parameters": json.dumps(parameters, sort_keys=True)}
     whole_index = np.concatenate([np.empty(0, _INDEX), *indices])
-    tables, header = _tables(attributes, list(videos), whole_index, np.concatenate(times))
+    tables, header = _build_tables(attributes, list(videos), whole_index, np.concatenate(times))
     with path.open("wb") as target:
         target.write(header.to_bytes() + tables[USER_BLOCK:])
         target.seek(header.position)
         for (row, file), index in zip(spooled.items(), indices, strict=True):
-            if _copy(file, int(index["length"].sum()), target) != row.crc32:
-                raise _lost(row, file)
+            if _copy_bytes(file, int(index["length"].sum()), target) != row.crc32:
+                raise _discard_damaged(row, file)
         target.truncate(header.file_size)
+        header = header._replace(crc32=header.checksum(ShardFile(path)))
         target.seek(0)
-        target.write(header._replace(crc32=header.checksum(ShardFile(path))).to_bytes())
+        target.write(header.to_bytes())
 
 
 def _holds_dct(spooled: Path) -> bool:
@@ -216,34 +235,37 @@ def _holds_dct(spooled: Path) -> bool:
         return codec_of(file.read(1)) == "dct"
 
 
-def _lost(row: VideoInfo, spooled: Path) -> ShardError:
+def _discard_damaged(row: VideoInfo, spooled: Path) -> ShardError:
+    """Delete a damaged spool file, and return the error to raise."""
     spooled.unlink(missing_ok=True)
     return ShardError(
         f"the work on video '{row.id}' in {spooled.parents[1]} is damaged", "run the command again"
     )
 
 
-def _copy(source: Path, size: int, target: BinaryIO) -> int:
-    """Append the first ``size`` bytes of ``source``, piece by piece; returns their CRC-32."""
+def _copy_bytes(source: Path, size: int, target: BinaryIO) -> int:
+    """Append the first ``size`` bytes of ``source`` to ``target``, and return their CRC-32."""
     crc = 0
     with source.open("rb") as file:
-        while piece := file.read(min(_CHUNK, size - file.tell())):
+        while piece := file.read(min(_COPY_BYTES, size - file.tell())):
             target.write(piece)
             crc = zlib.crc32(piece, crc)
     return crc
 
 
-def _tables(
+def _build_tables(
     attributes: dict[str, str], rows: list[VideoInfo], index: np.ndarray, times: np.ndarray
 ) -> tuple[bytes, ShardHeader]:
-    """The file up to its frames, and the user block, which lacks its checksum.
+    """Return the bytes of a shard that precede its frames, and its header without the checksum.
 
     They are made in memory, since HDF5 crashes when the disk is full. The frames are the last thing in the
     file and are not written, so they take no memory.
     """
-    offsets, checksums = np.concatenate([[0], index["length"]]).cumsum(), index["checksum"]
+    offsets = np.concatenate([[0], index["length"]]).cumsum()
+    checksums = index["checksum"]
     rows = with_nobody_counted(rows, attributes["view"], attributes["codec"], offsets, checksums)
-    memory, size = _Memory(), int(offsets[-1])
+    memory = _MemoryFile()
+    size = int(offsets[-1])
     # The oldest layout of HDF5 keeps no times: the same videos give the same bytes.
     with h5py.File(memory, "w", libver="earliest", userblock_size=USER_BLOCK) as file:
         for name, text in {"format": FORMAT, **attributes}.items():
@@ -272,7 +294,7 @@ def _reserve(group: h5py.Group, size: int) -> h5py.h5d.DatasetID:
     return h5py.h5d.create(group.id, b"data", h5py.h5t.STD_U8LE, h5py.h5s.create_simple((size,)), settings)
 
 
-class _Memory(io.BytesIO):
+class _MemoryFile(io.BytesIO):
     """A file in memory that notes the size which HDF5 gives it, and holds only what was written."""
 
     size = 0

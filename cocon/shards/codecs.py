@@ -1,11 +1,13 @@
-"""Codecs: frames to bytes and back, as ``docs/shard_format.md`` specifies. A picture's first byte tells its
-codec.
+"""Encodes and decodes the frames of shards, as ``docs/shard_format.md`` specifies.
 
-``jpeg`` is the most compatible. ``delta`` is lossless: it stores every row of the picture (its pixels with
-their channels side by side) as the difference from the row above, modulo 256, packed by LZ4. It is read
-several times faster than JPEG. Flow, masks and other smooth pictures become about as small as JPEG of quality
-95 makes them, photographs do not. ``keypoints`` are drawn as heatmaps when they are read. ``dct`` is only
-read; who asks for it gets JPEG.
+The first byte of an encoded picture identifies its codec.
+
+- ``jpeg`` is the most compatible.
+- ``delta`` is lossless. It stores each row as its difference from the row above, modulo 256, compressed by
+  LZ4. It is read several times faster than JPEG. Flow, masks and other smooth pictures become about as small
+  as in JPEG of quality 95, but photographs do not.
+- ``keypoints`` are stored as coordinates, and drawn as heatmaps when they are read.
+- ``dct`` can only be read. A request to write it gives JPEG.
 """
 
 import contextlib
@@ -28,23 +30,23 @@ from cocon.shards.format import KEYPOINT_SHAPE, VideoInfo
 PictureCodec = Literal["jpeg", "dct", "delta"]
 
 _FIRST_BYTES = {b"\xff": "jpeg", b"T": "dct", b"D": "delta"}
-#: begins a frame of dct or delta: kind, channels, quality (0: it has no meaning), reserved, height, width
+#: The header of a dct or delta frame: codec, channels, quality (0 if unused), reserved, height, width.
 _HEADER = struct.Struct("<c2Bx2H")
-#: LZ4-HC's effort: 9 saves 8 % more of a flow field in four times the time, reading is the same
-_LEVEL = 6
+#: Level 9 would make flow 8 % smaller in four times the time. Reading is equally fast.
+_LZ4_LEVEL = 6
 _packing = "high_compression"
 _WITH_NUMBA = ContextVar("with_numba", default=True)
 
 
 def pack_lightly() -> None:
-    """From now on, this process writes ``delta`` faster and larger: for shards that are soon removed."""
+    """Make this process compress ``delta`` faster but less, which suits temporary shards."""
     global _packing
     _packing = "default"
 
 
 @contextlib.contextmanager
 def without_numba() -> Iterator[None]:
-    """Read frames with numpy. That is slower, but saves numba's start where they are read once."""
+    """Decode with numpy within the block. It is slower, but saves numba's start-up for a few frames."""
     token = _WITH_NUMBA.set(False)
     try:
         yield
@@ -53,7 +55,7 @@ def without_numba() -> Iterator[None]:
 
 
 def codec_of(data: bytes) -> str | None:
-    """The codec whose pictures begin as ``data`` does, if there is one."""
+    """Return the codec of an encoded picture, or None if its first byte is unknown."""
     return _FIRST_BYTES.get(data[:1])
 
 
@@ -77,10 +79,11 @@ def encode_as(codec: PictureCodec, frame_HWC: np.ndarray, quality: int) -> bytes
     if codec == "delta":
         difference_HWC = frame_HWC.copy()
         difference_HWC[1:] -= frame_HWC[:-1]
-        body = lz4.block.compress(difference_HWC, _packing, compression=_LEVEL, store_size=False)
+        body = lz4.block.compress(difference_HWC, _packing, compression=_LZ4_LEVEL, store_size=False)
         return _HEADER.pack(b"D", channels, 0, height, width) + bytes(body)
     import cv2
 
+    # OpenCV expects BGR.
     image = frame_HWC[:, :, ::-1] if channels == 3 else frame_HWC.transpose(2, 0, 1).reshape(-1, width)
     ok, data = cv2.imencode(".jpg", np.ascontiguousarray(image), [cv2.IMWRITE_JPEG_QUALITY, quality])
     if not ok:
@@ -134,7 +137,8 @@ def decode_into(frames: Sequence[bytes], out_THWC: np.ndarray) -> None:
 
 
 def _decode_delta(bodies: Iterator[bytes], out_THX: np.ndarray) -> None:
-    add_up, size = _compiled(_add_up) if _WITH_NUMBA.get() else None, out_THX[0].size
+    add_up = _compiled(_accumulate_rows) if _WITH_NUMBA.get() else None
+    size = out_THX[0].size
     # Frame by frame, so that what one step writes is still in the cache when the next one reads it.
     for body, rows_HX in zip(bodies, out_THX, strict=True):
         if len(differences := lz4.block.decompress(body, size)) != size:
@@ -173,19 +177,20 @@ def _decode_jpeg(data: bytes, channels: int) -> np.ndarray:
 
 @cache
 def _compiled(loop: Callable[..., None]) -> Callable[..., None]:
-    """An inner loop, compiled at the first frame that needs it: numba takes half a second to import."""
+    """Compile an inner loop with numba on first use, since importing numba takes half a second."""
     from numba import njit
 
     kernel: Callable[..., None] = njit(cache=True, nogil=True, error_model="numpy")(loop)
     return kernel
 
 
-def _add_up(difference_N: np.ndarray, out_HX: np.ndarray) -> None:
-    """Each row becomes the sum of the rows of differences down to it, modulo 256; both ``uint8``."""
+def _accumulate_rows(difference_N: np.ndarray, out_HX: np.ndarray) -> None:
+    """Write the cumulative sum over the rows of differences, modulo 256. Both arrays are ``uint8``."""
     height, width = out_HX.shape
     total_X = np.zeros(width, np.uint8)
     for y in range(height):
-        source_X, out_X = difference_N[y * width : (y + 1) * width], out_HX[y]
+        source_X = difference_N[y * width : (y + 1) * width]
+        out_X = out_HX[y]
         for x in range(width):
             value = np.uint8(total_X[x] + source_X[x])
             total_X[x] = value
@@ -204,9 +209,9 @@ def render_heatmaps(
     Args:
         points_NJ3: ``float32``, the persons of all frames: x and y as fractions of the picture, score.
         counts_T: persons per frame.
-        height: px.
-        width: px.
-        sigma: of the Gaussians, px.
+        height: the height of the heatmaps, px.
+        width: their width, px.
+        sigma: the standard deviation of the Gaussians, px.
     """
     heat_THWJ = np.zeros((len(counts_T), height, width, KEYPOINT_SHAPE[0]), np.uint8)
     if len(points_NJ3):
@@ -216,21 +221,21 @@ def render_heatmaps(
 
 
 def _draw_with_numpy(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, out_THWJ: np.ndarray) -> None:
-    """As :func:`_draw_gaussians`, and rounded alike."""
-    scale, (height, width) = np.float32(-0.5 / (sigma * sigma)), out_THWJ.shape[1:3]
+    """Draw the same heatmaps as :func:`_draw_gaussians`, with the same rounding, without numba."""
+    scale = np.float32(-0.5 / (sigma * sigma))
+    height, width = out_THWJ.shape[1:3]
 
-    def along(fractions_NJ: np.ndarray, size: int) -> np.ndarray:
+    def gaussians_along_axis(fractions_NJ: np.ndarray, size: int) -> np.ndarray:
         distances_NSJ = np.arange(size)[:, None] - (fractions_NJ[:, None].astype(float) * size - 0.5)
         return np.asarray(np.fmax(np.exp(scale * distances_NSJ * distances_NSJ), 0), np.float32)  # NaN is 0
 
     peaks_NJ = np.float32(255) * np.fmax(points_NJ3[:, :, 2], 0).clip(max=1)
-    across_NWJ = along(points_NJ3[:, :, 0], width)
-    down_NHJ = peaks_NJ[:, None] * along(points_NJ3[:, :, 1], height)
+    across_NWJ = gaussians_along_axis(points_NJ3[:, :, 0], width)
+    down_NHJ = peaks_NJ[:, None] * gaussians_along_axis(points_NJ3[:, :, 1], height)
     for out_HWJ, (first, stop) in zip(out_THWJ, pairwise(first_T), strict=True):
         for down_HJ, across_WJ in zip(down_NHJ[first:stop], across_NWJ[first:stop], strict=True):
-            np.maximum(
-                out_HWJ, (down_HJ[:, None] * across_WJ + np.float32(0.5)).astype(np.uint8), out=out_HWJ
-            )
+            person_HWJ = (down_HJ[:, None] * across_WJ + np.float32(0.5)).astype(np.uint8)
+            np.maximum(out_HWJ, person_HWJ, out=out_HWJ)
 
 
 def _draw_gaussians(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, out_THWJ: np.ndarray) -> None:
@@ -248,7 +253,8 @@ def _draw_gaussians(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, o
                 near = -radius - 1 < x < width + radius and -radius - 1 < y < height + radius
                 if not (peak > 0 and near):  # false for NaN, too
                     continue
-                column, row = round(x), round(y)
+                column = round(x)
+                row = round(y)
                 for k in range(2 * radius + 1):
                     distance = np.float32(column - radius + k) - x
                     across[k] = math.exp(scale * distance * distance)
@@ -263,26 +269,29 @@ def _draw_gaussians(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, o
 def with_nobody_counted(
     rows: Sequence[VideoInfo], view: str, codec: str, offsets: np.ndarray, checksums: np.ndarray | None
 ) -> list[VideoInfo]:
-    """The rows with their numbers of missed detections, where the view shows persons.
+    """Return the rows with ``nobody`` set to the number of frames without a detected person.
 
-    Frames are not decoded: one without keypoints has no bytes, and all empty masks of a size have the same.
+    Rows of views that show no persons are returned unchanged. No frame is decoded: a frame without keypoints
+    has no bytes, and all empty masks of one size have the same checksum.
 
     Args:
-        rows: of all videos of a shard.
-        view: name of the view.
-        codec: of its frames.
-        offsets: ``int64`` (frames + 1), of each frame.
-        checksums: ``uint64`` (frames), XXH64 of each; None: not known.
+        rows: the rows of all videos of a shard.
+        view: the name of the view.
+        codec: the codec of its frames.
+        offsets: ``int64`` (frames + 1), where each frame begins and where the last one ends.
+        checksums: ``uint64`` (frames), the XXH64 of each frame, or None if unknown.
     """
     frames_V = np.array([row.frames for row in rows], np.int64)
     if codec == "keypoints":
         empty_F = np.diff(offsets) == 0
     elif codec == "delta" and VIEWS[view].content == "silhouette" and checksums is not None:
         sizes = {(row.height, row.width) for row in rows if row.usable}
-        sums = {size: xxh64_intdigest(encode_as("delta", np.zeros((*size, 1), "u1"), 0)) for size in sizes}
-        expected_V = np.array([sums.get((row.height, row.width), 0) for row in rows], np.uint64)
+        empty_checksums = {
+            size: xxh64_intdigest(encode_as("delta", np.zeros((*size, 1), "u1"), 0)) for size in sizes
+        }
+        expected_V = np.array([empty_checksums.get((row.height, row.width), 0) for row in rows], np.uint64)
         empty_F = checksums == np.repeat(expected_V, frames_V)
     else:
         return list(rows)
-    of_videos = np.split(empty_F, np.cumsum(frames_V))
-    return [replace(row, nobody=int(empty.sum())) for row, empty in zip(rows, of_videos, strict=False)]
+    empty_per_video = np.split(empty_F, np.cumsum(frames_V))
+    return [replace(row, nobody=int(empty.sum())) for row, empty in zip(rows, empty_per_video, strict=False)]

@@ -10,7 +10,7 @@ from cocon.shards.writer import VERSIONS, differing
 
 
 def common_parameters(shards: Iterable[Shard]) -> dict[str, Any]:
-    """The common parameters of shards of one view; differing program versions are left out.
+    """Return the parameters that all shards of one view share, without library versions that differ.
 
     Raises:
         ShardError: the shards were extracted with different settings.
@@ -31,20 +31,19 @@ def common_parameters(shards: Iterable[Shard]) -> dict[str, Any]:
 
 
 def read_with(shards: Mapping[str, Iterable[Shard]]) -> dict[str, Any]:
-    """Of each view's parameters those that change what is read from the same stored frames, as in a
-    configuration."""
-    sigmas = {view: common_parameters(of_view).get("sigma") for view, of_view in shards.items()}
+    """Return the shards' settings that affect reading (the heatmaps' sigma), nested as in a recipe."""
+    sigmas = {view: common_parameters(view_shards).get("sigma") for view, view_shards in shards.items()}
     return {"extraction": {view: {"sigma": sigma} for view, sigma in sigmas.items() if sigma is not None}}
 
 
 def differences(expected: Mapping[str, Any], found: Mapping[str, Any]) -> dict[str, str]:
-    """Parameters of ``expected`` that differ in ``found``, as ``key`` to ``expected -> found``.
+    """Return the text ``expected -> found`` for each parameter that differs, by dotted key.
 
-    Keys of nested settings are joined by a point. Additional keys of ``found`` are ignored.
+    Keys that only ``found`` has are ignored.
     """
-    theirs = flat(found)
+    actual = flat(found)
     return {
-        key: f"{value} -> {theirs.get(key, '(none)')}"
+        key: f"{value} -> {actual.get(key, '(none)')}"
         for key, value in flat(expected).items()
-        if theirs.get(key, "(none)") != value
+        if actual.get(key, "(none)") != value
     }

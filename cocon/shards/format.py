@@ -1,4 +1,4 @@
-"""What a shard consists of: its rows and records, its file, and the user block that makes damage visible.
+"""The parts of a shard: the rows of its video table, its open file, and its checksummed header.
 
 ``docs/shard_format.md`` is the specification; the codecs are in :mod:`cocon.shards.codecs`.
 """
@@ -30,17 +30,20 @@ KEYPOINT_SHAPE = (17, 3)
 """Per person: 17 COCO keypoints x (x / source width, y / source height, score)."""
 
 PERSON_BYTES = 2 * math.prod(KEYPOINT_SHAPE)
-"""A person's keypoints in half precision."""
+"""The size of one person's keypoints in half precision."""
 
 USER_BLOCK = 512
 """Bytes before the HDF5 superblock, which HDF5 skips; see :class:`ShardHeader`."""
 
-_MAGIC, _HDF5 = b"CoConSh\n", b"\x89HDF\r\n\x1a\n"
+_MAGIC = b"CoConSh\n"
+_HDF5_MAGIC = b"\x89HDF\r\n\x1a\n"
 _FIELDS = struct.Struct("<8sIIQQQ")
-#: most bytes besides the frames; a larger file is no shard. One with 100,000 videos has a tenth of it
-_TABLES = 1 << 30
+#: The limit for all but the frames. A shard with 100,000 videos needs a tenth of it.
+_MAX_TABLE_BYTES = 1 << 30
 _SHA256 = re.compile(r"[0-9a-fA-F]{64}")
-_LATEST, _SECOND, _ROUNDING = 2**63 - 1, 1_000_000_000, 1_000  # ns
+_MAX_TIME_NS = 2**63 - 1
+_SECOND_NS = 1_000_000_000
+_ROUNDING_NS = 1_000
 
 
 class DamagedShardError(ShardError):
@@ -53,12 +56,12 @@ class DamagedShardError(ShardError):
 
 
 class FileState(NamedTuple):
-    """The state of a video's file.
+    """The size, time and hash of a video's file, by which a change of the file is detected.
 
     Attributes:
-        size: bytes.
-        modified: time of the last change, ns since 1970; 0 like the size: there is no file, or it is unknown.
-        sha256: of its content, in hexadecimal; empty: not read.
+        size: the size in bytes.
+        modified: the modification time, ns since 1970. If it and the size are 0, the state is unknown.
+        sha256: the hexadecimal digest of the content, or empty if it was not computed.
     """
 
     size: int = 0
@@ -67,24 +70,31 @@ class FileState(NamedTuple):
 
     @classmethod
     def of(cls, path: Path) -> Self:
-        """The state of a file by its directory entry, without reading it; :data:`UNKNOWN` when it is
-        missing. Numbered pictures, and the files of one recording, have the sum of their sizes and the latest
-        of their times."""
+        """Return the size and time of a file without reading it, or :data:`UNKNOWN` if it is missing.
+
+        An image sequence, or a recording of several files, has their total size and their latest time.
+        """
         try:
             state = os.stat(path)
             if stat.S_ISDIR(state.st_mode):
                 from cocon.video import numbered_pictures  # readers of shards need no PyAV
 
                 if states := [picture.stat() for picture in numbered_pictures(path)]:
-                    latest = max(each.st_mtime_ns for each in states)
-                    return cls(sum(each.st_size for each in states), min(latest, _LATEST))
+                    latest = max(picture_state.st_mtime_ns for picture_state in states)
+                    return cls(
+                        sum(picture_state.st_size for picture_state in states), min(latest, _MAX_TIME_NS)
+                    )
         except OSError:
-            return cls._of_footage(Path(path)) if "#" in os.fspath(path) else cls()
-        return cls(state.st_size, min(state.st_mtime_ns, _LATEST))
+            return cls._from_footage(Path(path)) if "#" in os.fspath(path) else cls()
+        return cls(state.st_size, min(state.st_mtime_ns, _MAX_TIME_NS))
 
     @classmethod
-    def _of_footage(cls, path: Path) -> Self:
-        """Its name counts in the size: a moved region, or another order of the files, is a changed video."""
+    def _from_footage(cls, path: Path) -> Self:
+        """Return the state of a recording that is a region of the picture, or consists of several files.
+
+        A hash of its name is added to the size, so that moving the region or reordering the files is a
+        change.
+        """
         from cocon.video import Footage
 
         footage = Footage.of(path)
@@ -100,7 +110,7 @@ class FileState(NamedTuple):
         return self.size != 0 or self.modified != 0
 
     def contradicts(self, other: Self) -> bool:
-        """Whether two descriptions contradict each other.
+        """Return whether two states cannot describe the same file.
 
         If both have checksums, only these are compared. Otherwise size and time must agree; unknown values
         match.
@@ -110,21 +120,23 @@ class FileState(NamedTuple):
         return self.known and other.known and not self.same_state(other)
 
     def same_state(self, other: Self) -> bool:
-        """Whether size and time are the same.
+        """Return whether size and modification time are equal.
 
-        Times are equal to the microsecond, since some file systems and unpackers round; or one has no
-        fraction of a second, as tar, zip and scp keep it, and the other is in that second.
+        Times are compared to the microsecond, since some file systems round them. If either is a whole
+        second, as after tar, zip or scp, only the seconds are compared.
         """
-        ours, theirs = self.modified, other.modified
-        in_second = ours // _SECOND == theirs // _SECOND and 0 in (ours % _SECOND, theirs % _SECOND)
-        return self.size == other.size and (abs(ours - theirs) < _ROUNDING or in_second)
+        our_seconds, our_fraction = divmod(self.modified, _SECOND_NS)
+        their_seconds, their_fraction = divmod(other.modified, _SECOND_NS)
+        is_truncated = our_seconds == their_seconds and 0 in (our_fraction, their_fraction)
+        is_close = abs(self.modified - other.modified) < _ROUNDING_NS
+        return self.size == other.size and (is_close or is_truncated)
 
 
 UNKNOWN = FileState()
 
 
 def sha256_in(text: str | None) -> str:
-    """The sha256 that a cell of a table holds, in lower case; empty when it holds something else."""
+    """Return a table's cell in lower case if it is a sha256 digest, and otherwise an empty string."""
     return text.lower() if text and _SHA256.fullmatch(text) else ""
 
 
@@ -132,9 +144,9 @@ def sha256_in(text: str | None) -> str:
 class VideoInfo:
     """One row of a shard's video table.
 
-    ``frames`` is 0 when the video was skipped. ``nobody`` counts the frames in which no person was found; -1:
-    the view does not show persons, or the count is not known. A shard may lack the columns that have a
-    default.
+    ``frames`` is 0 if the video was skipped. ``nobody`` counts the frames in which no person was found. It
+    is -1 if the view does not show persons or the count is unknown. A shard may lack the columns that have
+    a default.
     """
 
     id: str
@@ -196,17 +208,17 @@ class VideoRecord:
 
 
 def frame_seconds(fps: float) -> float:
-    """The duration of a frame; a file that states no rate is taken to have 25 frames per second."""
+    """Return the duration of a frame in seconds. An unknown rate counts as 25 frames per second."""
     return 1 / (fps if fps > 0 else 25)
 
 
 def in_order(times: np.ndarray) -> bool:
-    """Whether timestamps are finite and never decrease."""
+    """Return whether timestamps are finite and never decrease."""
     return bool(np.isfinite(times).all() and (times[1:] >= times[:-1]).all())
 
 
 def shard_of(video_id: str, shards: int) -> int:
-    """The shard that a video belongs to.
+    """Return the number of the shard that a video belongs to.
 
     It depends on the id alone, so that adding or removing a video changes one shard and no other.
     """
@@ -214,13 +226,14 @@ def shard_of(video_id: str, shards: int) -> int:
 
 
 class ShardFile:
-    """An open shard, closed with its last user. Reads state their position: threads and forks may share it.
+    """An open shard file that threads and forked processes can share, since every read states its position.
 
-    A file that is truncated, or gone on the server, raises an error; with a memory map it would be a signal.
+    It is closed when it is garbage-collected. It is not memory-mapped, because a file that is truncated or
+    vanishes from its server would then kill the process with a signal.
 
     Raises:
-        ShardError: it is missing or cannot be opened, is a folder, a pipe or a device, or has not the
-            ``identity`` (inode, size, time) that it had when it was first opened.
+        ShardError: the file cannot be opened, is not a regular file, or no longer has the ``identity``
+            (inode, size, time) that it had when it was first opened.
     """
 
     def __init__(self, path: Path, identity: tuple[int, ...] = ()) -> None:
@@ -245,7 +258,7 @@ class ShardFile:
             os.close(self._descriptor)
 
     def read(self, size: int, position: int) -> bytes:
-        """The bytes from a position on; raises ShardError."""
+        """Read exactly ``size`` bytes at ``position``, or raise ShardError."""
         try:
             data = os.pread(self._descriptor, size, position)
         except OSError as error:
@@ -265,11 +278,11 @@ class ShardHeader(NamedTuple):
     not been checked.
 
     Attributes:
-        version: of the format.
-        crc32: of the whole file without ``frames/data`` and without this number itself.
-        file_size: bytes.
-        position: of ``frames/data``, from the beginning of the file.
-        size: bytes of ``frames/data``.
+        version: the format version.
+        crc32: the checksum of the file without ``frames/data`` and without this field.
+        file_size: the size of the file in bytes.
+        position: the offset of ``frames/data`` in the file.
+        size: the size of ``frames/data`` in bytes.
     """
 
     version: int
@@ -285,11 +298,14 @@ class ShardHeader(NamedTuple):
         Raises:
             ShardError: the file cannot be read, is no shard, of an unknown version, truncated or damaged.
         """
-        path, size = file.path, file.size
+        path = file.path
+        size = file.size
         block = file.read(min(USER_BLOCK, size), 0)
         versions = "version " + " or ".join(map(str, READABLE))
         if not block.startswith(_MAGIC):
-            what = f"an HDF5 file, but not a shard of {versions}" if block[:8] == _HDF5 else "not a shard"
+            what = (
+                f"an HDF5 file, but not a shard of {versions}" if block[:8] == _HDF5_MAGIC else "not a shard"
+            )
             raise ShardError(
                 f"{path} is {what}",
                 "give shards only; if this is the place of one, delete the file and run the workflow again",
@@ -306,19 +322,20 @@ class ShardHeader(NamedTuple):
             raise DamagedShardError(f"{path} has {size} bytes instead of {header.file_size}")
         if not USER_BLOCK <= header.position <= header.position + header.size <= size:
             raise DamagedShardError(f"{path} is damaged: its frames lie outside of the file")
-        if size - header.size > _TABLES:
+        if size - header.size > _MAX_TABLE_BYTES:
             raise DamagedShardError(f"{path} is damaged: {size - header.size} of its bytes are not frames")
         if header.checksum(file) != header.crc32:
             raise DamagedShardError(f"{path} is damaged: the checksum of its tables is wrong")
         return header
 
     def checksum(self, file: ShardFile) -> int:
-        """CRC-32 of a file without its frames and without the place of this checksum in the user block."""
-        end, crc32 = self.position + self.size, 0
+        """Compute the CRC-32 of a file without its frames and without bytes 12 to 16, which store it."""
+        end = self.position + self.size
+        crc32 = 0
         for begin, stop in ((0, 12), (16, self.position), (end, self.file_size)):
             crc32 = zlib.crc32(file.read(stop - begin, begin), crc32)
         return crc32
 
     def to_bytes(self) -> bytes:
-        """The user block."""
+        """Serialise the header as the HDF5 user block."""
         return _FIELDS.pack(_MAGIC, *self).ljust(USER_BLOCK, b"\0")

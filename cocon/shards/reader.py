@@ -1,7 +1,12 @@
-"""Reads and verifies shards: no HDF5 lock, safe after fork and spawn, one page cache for all workers.
+"""Reads and verifies shards.
 
-The checksum of the user block finds accidents. What a stranger may have written on purpose is looked at as
-well: nothing outside the file is read, and no number takes more memory than the file justifies.
+Readers take no HDF5 lock and survive fork and spawn, so all data loader workers share one page cache::
+
+    shards = ShardSet.of_folder(Path("results/demo/shards/rgb"))
+    frames_THWC = shards.read(video_id, [0, 1, 2])
+
+Checksums detect accidental damage. Crafted files are guarded against too: nothing outside the file is read,
+and no allocation is larger than the file justifies.
 """
 
 import json
@@ -41,18 +46,17 @@ log = logging.getLogger(__name__)
 T = TypeVar("T")
 Indices = Sequence[int] | np.ndarray
 
-#: px; a Gaussian of this width covers any picture
+#: In pixels. A Gaussian of this width covers any picture.
 _LARGEST_SIGMA = 1 << 16
-#: a few open files per process, however many shards there are
+#: Limits the open files of a process, however many shards there are.
 _opened = lru_cache(maxsize=128)(ShardFile)
-#: the codecs of no pictures, and what they hold
-_NUMBERS = {"embedding": "embeddings", "samples": "samples"}
+#: The codecs that store numbers instead of pictures, each with a noun for messages.
+_NUMERIC_CODECS = {"embedding": "embeddings", "samples": "samples"}
 _UNREADABLE = (AttributeError, KeyError, MemoryError, OSError, RuntimeError, TypeError, ValueError)
 
 
 class Shard:
-    """The reader of one shard. It holds the tables and opens the file when frames are read; safe to pickle
-    and fork.
+    """The reader of one shard. It keeps the tables in memory, and can be pickled and forked.
 
     Raises:
         ShardError: when the file is missing or cannot be read, is no shard, of another version, truncated, or
@@ -81,7 +85,7 @@ class Shard:
         )
         if (format_, file.attrs["version"]) != (FORMAT, header.version):
             raise ValueError("its attributes do not match its version")
-        if view_named(view).is_picture == (codec in _NUMBERS) or codec not in get_args(Codec):
+        if view_named(view).is_picture == (codec in _NUMERIC_CODECS) or codec not in get_args(Codec):
             raise ValueError(f"the view '{view}' or the codec '{codec}' is unknown")
         data = open_column(file, "frames/data", "u1", header)
         if data.shape != (header.size,) or (header.size and data.get_offset() != header.position):
@@ -103,8 +107,9 @@ class Shard:
         self.codec: str = codec
         self.parameters: dict[str, Any] = settings
         self.videos = {row.id: row for row in rows}
-        self._first = dict(zip(self.videos, accumulate([0, *(row.frames for row in rows)]), strict=False))
-        self._starts = offsets + header.position  # of each frame in the file, and the end of the last one
+        first_frames = accumulate((row.frames for row in rows), initial=0)
+        self._first_frame = dict(zip(self.videos, first_frames, strict=False))
+        self._starts = offsets + header.position  # where each frame begins in the file, and the last ends
         self._checksums = checksums
         self._times = read_times(file, header, rows)
 
@@ -117,12 +122,12 @@ class Shard:
         return info
 
     def stored(self, video_id: str, indices: Indices) -> Iterator[bytes]:
-        """The stored bytes of frames, verified; arguments and errors as in :meth:`read`."""
+        """Yield the verified bytes of frames without decoding them. See :meth:`read` for the arguments."""
         numbers = np.asarray(indices, np.int64).reshape(-1).tolist()
         return self._stored(self._info(video_id), numbers, _opened(self.path, self._identity))
 
     def _stored(self, info: VideoInfo, numbers: Iterable[int], file: ShardFile) -> Iterator[bytes]:
-        first = self._first[info.id]
+        first = self._first_frame[info.id]
         for number in numbers:
             if not 0 <= number < info.frames:
                 raise IndexError(f"video '{info.id}' has frames 0 to {info.frames - 1}, not {number}")
@@ -133,7 +138,7 @@ class Shard:
             yield data
 
     def _points(self, video_id: str, indices: Indices) -> tuple[np.ndarray, list[int]]:
-        """The persons of all these frames, ``float32`` (N, 17, 3), and how many each frame has."""
+        """Return all persons in these frames, ``float32`` (N, 17, 3), and their number in each frame."""
         if self.codec != "keypoints":
             raise ShardError(f"{self.path} holds the view '{self.view}', which has no keypoints")
         frames = list(self.stored(video_id, indices))
@@ -149,7 +154,7 @@ class Shard:
         )
 
     def read(self, video_id: str, indices: Indices) -> np.ndarray:
-        """Frames of one video, decoded.
+        """Read and decode frames of one video.
 
         Args:
             video_id: id of a video of this shard.
@@ -163,10 +168,9 @@ class Shard:
             IndexError: for a frame that the video does not have.
         """
         info = self._info(video_id)
-        if self.codec in _NUMBERS:
-            raise ShardError(
-                f"{self.path} holds the view '{self.view}', which has {_NUMBERS[self.codec]} and no pictures"
-            )
+        if self.codec in _NUMERIC_CODECS:
+            content = _NUMERIC_CODECS[self.codec]
+            raise ShardError(f"{self.path} holds the view '{self.view}', which has {content} and no pictures")
         if self.codec == "keypoints":
             points_NJ3, counts_T = self._points(video_id, indices)
             return render_heatmaps(points_NJ3, counts_T, info.height, info.width, self._sigma())
@@ -184,36 +188,37 @@ class Shard:
             raise ShardError(f"{self.path} does not record how wide its heatmaps are drawn (sigma: {sigma})")
         return float(sigma)
 
-    def _or_all(self, video_id: str, indices: Indices | None) -> Indices:
+    def _indices_or_all(self, video_id: str, indices: Indices | None) -> Indices:
         return range(self._info(video_id).frames) if indices is None else indices
 
     def keypoints(self, video_id: str, indices: Indices | None = None) -> list[np.ndarray]:
-        """Per frame an array ``float32`` (persons, 17, 3): x and y as fractions of the source, score.
+        """Return a ``float32`` (persons, 17, 3) per frame: x and y as fractions of the source, and score.
 
         Arguments and errors are those of :meth:`read`; without ``indices`` all frames are read.
         """
-        points_NJ3, counts_T = self._points(video_id, self._or_all(video_id, indices))
+        points_NJ3, counts_T = self._points(video_id, self._indices_or_all(video_id, indices))
         return np.split(points_NJ3, np.cumsum(counts_T))[:-1]
 
     def embeddings(self, video_id: str, indices: Indices | None = None) -> np.ndarray:
-        """The vectors of a pretrained model for these frames, ``float32`` (T, D).
+        """Return a pretrained model's embeddings of these frames, ``float32`` (T, D).
 
         Arguments and errors are those of :meth:`read`; without ``indices`` all frames are read.
         """
         if self.codec != "embedding":
             raise ShardError(f"{self.path} holds the view '{self.view}', which has no embeddings")
-        frames = list(self.stored(video_id, self._or_all(video_id, indices)))
-        size = int(np.diff(self._starts[self._first[video_id] :][:2])[0])
+        frames = list(self.stored(video_id, self._indices_or_all(video_id, indices)))
+        first = self._first_frame[video_id]
+        size = int(self._starts[first + 1] - self._starts[first])
         if not size or size % 2 or any(len(data) != size for data in frames):
             raise self._damaged(video_id, "a frame", "its vectors differ in length")
         return np.frombuffer(b"".join(frames), "<f2").reshape(-1, size // 2).astype(np.float32)
 
     def has_times(self, video_id: str) -> bool:
-        """Whether the video's timestamps are stored."""
+        """Return whether the video's timestamps are stored."""
         return video_id in self._times
 
     def times(self, video_id: str) -> np.ndarray:
-        """The seconds at which the frames begin and the last one ends, ``float64`` (frames + 1,).
+        """Return when each frame begins and the last one ends, in seconds; ``float64`` (frames + 1,).
 
         They count from the beginning of the video's file. Without stored timestamps they are index / fps.
         """
@@ -228,7 +233,7 @@ class Listed(Protocol):
 
     @property
     def id(self) -> str:
-        """Of the video."""
+        """The id of the video."""
 
     @property
     def source(self) -> FileState:
@@ -249,36 +254,35 @@ class ShardSet:
         if not self.shards:
             raise ShardError("there are no shards to read", "run the extraction first")
         self.view = self.shards[0].view
-        self._home: dict[str, Shard] = {}
+        self._shard_by_video: dict[str, Shard] = {}
         for shard in self.shards:
             if shard.view != self.view:
                 raise ShardError(f"{shard.path} holds the view '{shard.view}', not '{self.view}'")
             for video_id in shard.videos:
-                if video_id in self._home:
-                    raise ShardError(
-                        f"video '{video_id}' is listed in {shard.path} and in {self._home[video_id].path}"
-                    )
-                self._home[video_id] = shard
+                if video_id in self._shard_by_video:
+                    other = self._shard_by_video[video_id]
+                    raise ShardError(f"video '{video_id}' is listed in {shard.path} and in {other.path}")
+                self._shard_by_video[video_id] = shard
 
     @classmethod
     def of_folder(
         cls, folder: Path, count: int | None = None, *, warn: Callable[[str], object] = log.warning
     ) -> Self:
-        """The shards of a folder, for instance of ``results/demo/shards/rgb``.
+        """Open the shards in a folder, such as ``results/demo/shards/rgb``.
 
         Args:
-            folder: where they are.
-            count: how many shards the view has: ``00000.h5`` and so on are read, and all of them must be
-                there. None: all ``*.h5`` files are read.
-            warn: called with a message about files left over from another number of shards.
+            folder: the folder of one view.
+            count: the number of shards. ``00000.h5`` and so on must then all exist. With None, all ``*.h5``
+                files are read.
+            warn: receives a message about files that are left over from a larger number of shards.
         """
-        there = sorted(Path(folder).glob("[!.]*.h5"))
+        existing = sorted(Path(folder).glob("[!.]*.h5"))
         if count is None:
-            if not there:
+            if not existing:
                 raise ShardError(f"there is no shard in {folder}", "run the extraction first")
-            return cls(there)
+            return cls(existing)
         planned = [Path(folder) / f"{number:05d}.h5" for number in range(count)]
-        left_over = sorted(set(there) - set(planned))
+        left_over = sorted(set(existing) - set(planned))
         if left_over:
             names = " to ".join(dict.fromkeys([left_over[0].name, left_over[-1].name]))
             warn(f"the number of shards is {count}; left over in {folder} and ignored: {names}")
@@ -287,8 +291,8 @@ class ShardSet:
     @cached_property
     def videos(self) -> VideoTable:
         """All rows by id, skipped videos included."""
-        rows = {video_id: shard.videos[video_id] for video_id, shard in self._home.items()}
-        return VideoTable(rows, partial(_stored_times, self._home))
+        rows = {video_id: shard.videos[video_id] for video_id, shard in self._shard_by_video.items()}
+        return VideoTable(rows, partial(_stored_times, self._shard_by_video))
 
     def check_videos(self, videos: Iterable[Listed]) -> None:
         """Refuse shards that were extracted for another list of videos, or from other files.
@@ -302,24 +306,25 @@ class ShardSet:
             ShardError: a video is on one side only, or the two sides specify different files. Shards of
                 version 2 do not specify files.
         """
-        listed, rows = {video.id: video.source for video in videos}, self.videos
+        listed = {video.id: video.source for video in videos}
+        rows = self.videos
         absent = [video_id for video_id in listed if video_id not in rows]
-        foreign = [video_id for video_id in rows if video_id not in listed]
+        unlisted = [video_id for video_id in rows if video_id not in listed]
         changed = [
             video_id
             for video_id, source in listed.items()
             if video_id in rows and source.contradicts(rows[video_id].source)
         ]
-        wrong = [
+        mismatches = [
             (absent, "in no shard"),
-            (foreign, "in the shards and not in the list"),
+            (unlisted, "in the shards and not in the list"),
             (changed, "extracted from another state of the file"),
         ]
-        counts = [f"{len(ids)} {what} (first: '{ids[0]}')" for ids, what in wrong if ids]
+        counts = [f"{len(ids)} {description} (first: '{ids[0]}')" for ids, description in mismatches if ids]
         if counts:
             folder = self.shards[0].path.parent
-            *_, name, shards, _ = ("", "", *folder.absolute().parts)  # <data set>/shards/<view>
-            dataset = name if shards == "shards" and name else "<data set>"
+            parent = folder.absolute().parent  # the layout is <data set>/shards/<view>
+            dataset = parent.parent.name if parent.name == "shards" and parent.parent.name else "<data set>"
             raise ShardError(
                 f"the shards in {folder} do not match the list of {len(listed)} videos: {', '.join(counts)}",
                 f"run the extraction again: cocon run extract_{dataset}; "
@@ -327,39 +332,43 @@ class ShardSet:
             )
 
     def of_video(self, video_id: str) -> Shard:
-        """The shard that has the video, or the beginning of a range; raises ShardError when there is none."""
-        return self._home[video_id if video_id in self._home else self._parts(video_id)[0].id]
+        """Return the shard with a video, or with the beginning of a range. Raise ShardError otherwise."""
+        if video_id not in self._shard_by_video:
+            video_id = self._parts(video_id)[0].id
+        return self._shard_by_video[video_id]
 
     def read(self, video_id: str, indices: Indices) -> np.ndarray:
-        """As :meth:`Shard.read`."""
-        if video_id in self._home:
-            return self._home[video_id].read(video_id, indices)
-        return np.concatenate(self._of_range(Shard.read, video_id, indices))
+        """Read and decode frames of a video or range; see :meth:`Shard.read`."""
+        if video_id in self._shard_by_video:
+            return self._shard_by_video[video_id].read(video_id, indices)
+        return np.concatenate(self._read_range(Shard.read, video_id, indices))
 
     def stored(self, video_id: str, indices: Indices) -> Iterator[bytes]:
-        """As :meth:`Shard.stored`."""
-        if video_id in self._home:
-            return self._home[video_id].stored(video_id, indices)
-        return chain.from_iterable(self._of_range(Shard.stored, video_id, indices))
+        """Yield the encoded frames of a video or range; see :meth:`Shard.stored`."""
+        if video_id in self._shard_by_video:
+            return self._shard_by_video[video_id].stored(video_id, indices)
+        return chain.from_iterable(self._read_range(Shard.stored, video_id, indices))
 
     def keypoints(self, video_id: str, indices: Indices | None = None) -> list[np.ndarray]:
-        """As :meth:`Shard.keypoints`."""
-        if video_id in self._home:
-            return self._home[video_id].keypoints(video_id, indices)
-        return list(chain.from_iterable(self._of_range(Shard.keypoints, video_id, indices)))
+        """Return the keypoints of a video or range; see :meth:`Shard.keypoints`."""
+        if video_id in self._shard_by_video:
+            return self._shard_by_video[video_id].keypoints(video_id, indices)
+        return list(chain.from_iterable(self._read_range(Shard.keypoints, video_id, indices)))
 
     def embeddings(self, video_id: str, indices: Indices | None = None) -> np.ndarray:
-        """As :meth:`Shard.embeddings`."""
-        if video_id in self._home:
-            return self._home[video_id].embeddings(video_id, indices)
-        return np.concatenate(self._of_range(Shard.embeddings, video_id, indices))
+        """Return the embeddings of a video or range; see :meth:`Shard.embeddings`."""
+        if video_id in self._shard_by_video:
+            return self._shard_by_video[video_id].embeddings(video_id, indices)
+        return np.concatenate(self._read_range(Shard.embeddings, video_id, indices))
 
     def times(self, video_id: str) -> np.ndarray:
-        """As :meth:`Shard.times`."""
-        if video_id in self._home:
-            return self._home[video_id].times(video_id)
+        """Return the timestamps of a video or range; see :meth:`Shard.times`."""
+        if video_id in self._shard_by_video:
+            return self._shard_by_video[video_id].times(video_id)
         times = [self.times(part.id)[part.first : part.stop + 1] for part in self._parts(video_id)]
-        return np.concatenate([*(of_part[:-1] for of_part in times), times[-1][-1:]])
+        frame_starts = [part_times[:-1] for part_times in times]
+        last_end = times[-1][-1:]
+        return np.concatenate([*frame_starts, last_end])
 
     def _parts(self, video_id: str) -> list[Part]:
         if video_id not in self.videos:
@@ -368,26 +377,28 @@ class ShardSet:
             raise ShardError(f"video '{video_id}' was skipped: {info.reason}")
         return self.videos.parts(video_id)
 
-    def _of_range(
+    def _read_range(
         self, read: Callable[[Shard, str, Indices], T], video_id: str, indices: Indices | None
     ) -> list[T]:
-        """What a method of :class:`Shard` gives for the frames of a range, for each run in one chunk."""
+        """Read frames of a range with a method of :class:`Shard`, once per run of frames in one chunk."""
         parts = self._parts(video_id)
         ends = list(accumulate(part.stop - part.first for part in parts))
         numbers = range(ends[-1]) if indices is None else np.asarray(indices, np.int64).reshape(-1).tolist()
         if wrong := [number for number in numbers if not 0 <= number < ends[-1]]:
             raise IndexError(f"video '{video_id}' has frames 0 to {ends[-1] - 1}, not {wrong[0]}")
-        runs = [(at, list(run)) for at, run in groupby(numbers, partial(bisect_right, ends))] or [(0, [])]
-        return [
-            read(
-                self._home[parts[at].id], parts[at].id, [number + parts[at].stop - ends[at] for number in run]
-            )
-            for at, run in runs
-        ]
+        runs = [(index, list(run)) for index, run in groupby(numbers, partial(bisect_right, ends))]
+        if not runs:
+            runs = [(0, [])]  # reading no frames gives an empty result of the right shape
+        results = []
+        for index, run in runs:
+            part = parts[index]
+            offset = part.stop - ends[index]
+            results.append(read(self._shard_by_video[part.id], part.id, [number + offset for number in run]))
+        return results
 
 
-def _stored_times(homes: Mapping[str, Shard], video_id: str) -> np.ndarray:
-    return homes[video_id].times(video_id)
+def _stored_times(shard_by_video: Mapping[str, Shard], video_id: str) -> np.ndarray:
+    return shard_by_video[video_id].times(video_id)
 
 
 def verify(path: Path) -> list[VideoInfo]:
@@ -400,7 +411,8 @@ def verify(path: Path) -> list[VideoInfo]:
         ShardError: naming the first error.
     """
     shard = Shard(path)
-    file = ShardFile(shard.path, shard._identity)  # not kept open: when deleted, it would keep its space
+    # This bypasses the cache of open files, where a deleted shard would keep its disk space.
+    file = ShardFile(shard.path, shard._identity)
     for row in shard.videos.values():
         crc32 = 0
         for data in shard._stored(row, range(row.frames), file):

@@ -10,32 +10,43 @@ import numpy as np
 
 from cocon.shards.format import COLUMNS, ShardHeader, Status, VideoInfo, in_order
 
-#: pixels; a picture of 8K has half of that
+#: In pixels. An 8K picture has half as many.
 _LARGEST_PICTURE = 1 << 26
 
 
 def open_column(file: h5py.File, name: str, type_: str, header: ShardHeader) -> h5py.h5d.DatasetID:
-    """A list of a type that is stored in one piece in the file itself; its content is not read.
+    """Open a one-dimensional data set without reading it, and check that it lies within the file.
 
-    A shard has many, and opens in 0.7 of the time without h5py's high-level objects.
+    This uses h5py's low-level API, with which a shard opens in 0.7 of the time.
+
+    Args:
+        file: the open shard.
+        name: the data set's path, such as ``frames/offsets``.
+        type_: its expected dtype, or "S" for strings of any fixed length.
+        header: the shard's header, which gives the size of the file.
+
+    Raises:
+        ValueError: it is missing, a link, of another type or rank, or not stored contiguously.
     """
     for part in accumulate(name.encode().split(b"/"), lambda above, part: above + b"/" + part):
         if not file.id.links.exists(part) or file.id.links.get_info(part).type != h5py.h5l.TYPE_HARD:
             raise ValueError(f"{part.decode()} is not in this file")
-    found = h5py.h5o.open(file.id, name.encode())
-    if not isinstance(found, h5py.h5d.DatasetID) or found.rank != 1:
+    column = h5py.h5o.open(file.id, name.encode())
+    if not isinstance(column, h5py.h5d.DatasetID) or column.rank != 1:
         raise ValueError(f"{name} is not a list")
-    dtype, creation = found.dtype, found.get_create_plist()
-    if (dtype.kind if type_ == "S" else dtype) != type_:
+    dtype = column.dtype
+    creation = column.get_create_plist()
+    actual_type = dtype.kind if type_ == "S" else dtype
+    if actual_type != type_:
         raise ValueError(f"{name} has another type than {type_}")
     in_pieces = creation.get_layout() in (h5py.h5d.CHUNKED, h5py.h5d.VIRTUAL) or creation.get_external_count()
-    if in_pieces or found.shape[0] * dtype.itemsize > header.file_size:
+    if in_pieces or column.shape[0] * dtype.itemsize > header.file_size:
         raise ValueError(f"{name} is not stored in one piece in the file itself")
-    return found
+    return column
 
 
 def read_column(file: h5py.File, name: str, type_: str, header: ShardHeader) -> np.ndarray:
-    """The content of such a list."""
+    """Read a one-dimensional data set. Arguments and errors are those of :func:`open_column`."""
     column = open_column(file, name, type_, header)
     values = np.zeros(column.shape, column.dtype)
     if values.size:
@@ -44,7 +55,13 @@ def read_column(file: h5py.File, name: str, type_: str, header: ShardHeader) -> 
 
 
 def read_times(file: h5py.File, header: ShardHeader, rows: list[VideoInfo]) -> dict[str, np.ndarray]:
-    """The timestamps of the videos that have some, by id."""
+    """Return the timestamps by video id, for the videos that have them.
+
+    Args:
+        file: the open shard.
+        header: its header.
+        rows: its video table.
+    """
     if "frames/times" not in file:
         return {}
     times = read_column(file, "frames/times", "<f8", header)
@@ -59,10 +76,10 @@ def read_times(file: h5py.File, header: ShardHeader, rows: list[VideoInfo]) -> d
 
 
 def read_rows(file: h5py.File, header: ShardHeader) -> list[VideoInfo]:
-    """The rows of the video table, in their order; raises ValueError for the first impossible one."""
+    """Return the rows of the video table in order. Raise ValueError if one is invalid."""
     table = {}
     for name, type_ in COLUMNS.items():
-        # ids first: the group may be a link to another file
+        # Reading the ids first makes sure that the group is not a link to another file.
         if name == "id" or file.id.links.exists(f"videos/{name}".encode()):
             table[name] = read_column(file, f"videos/{name}", type_, header).tolist()
             if type_ == "S":

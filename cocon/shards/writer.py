@@ -48,13 +48,13 @@ class ShardWriter:
         path: the final name, ``.../00003.h5``.
         view: name of the view.
         video_ids: all ids of the shard, in their final order.
-        parameters: whatever produced the frames; stored as the attribute ``parameters`` (JSON).
+        parameters: the extraction settings, which are stored as the JSON attribute ``parameters``.
         codec: how frames are coded, see :data:`cocon.shards.format.Codec`. With ``dct`` new videos
             are JPEG, and those that exist are reused in either codec.
         sources: the state of every video's file by id, stored with it, so that work from another version of a
             video is not reused; a missing entry means unknown. It can also be a list with size and
             time (ns) of every file, or anything else that identifies their state.
-        remember: keep a hidden second name of the shard, for the next one to take videos from.
+        remember: keep a hidden hard link to the shard, from which its successor can reuse videos.
     """
 
     def __init__(
@@ -77,11 +77,11 @@ class ShardWriter:
         self._codecs: set[str] = {"dct", "jpeg"} if codec == "dct" else {codec}
         self.parameters = parameters
         self.video_ids = list(video_ids)
-        states = _states(sources, video_ids)
+        states = _parse_sources(sources, video_ids)
         self._sources = {video_id: states.get(video_id, UNKNOWN) for video_id in video_ids}
-        # What identifies the files and is no state of each of them counts like a setting.
         self._settings = dict[str, Any](version=VERSION, view=view, codec=codec, parameters=parameters)
         if sources and not states:
+            # These sources cannot be assigned to single videos, so any change invalidates all work.
             self._settings["sources"] = fingerprint(sources)
         self.work = work_folder(self.path)
         self._remembers = remember
@@ -89,7 +89,7 @@ class ShardWriter:
 
     def __enter__(self) -> Self:
         with contextlib.ExitStack() as stack:
-            stack.enter_context(self._full_disk_is_said())
+            stack.enter_context(self._reporting_full_disk())
             try:
                 stack.enter_context(file_lock(self.work.with_suffix(".lock"), blocking=False))
             except BlockingIOError as error:
@@ -98,17 +98,17 @@ class ShardWriter:
                     "wait until it has finished, or stop it, then run again",
                 ) from error
             self._rows = self._resume()
-            self._take_over()
-            self._entered = stack.pop_all()
+            self._reuse_finished_videos()
+            self._exit_stack = stack.pop_all()
         if self.codec == "dct" and self.pending:
             log.warning("%s: the codec dct is only read; new videos are stored as JPEG", self.path)
         return self
 
     def __exit__(self, *error: Any) -> None:
-        self._entered.__exit__(*error)
+        self._exit_stack.__exit__(*error)
 
     @contextlib.contextmanager
-    def _full_disk_is_said(self) -> Iterator[None]:
+    def _reporting_full_disk(self) -> Iterator[None]:
         try:
             yield
         except Exception as error:
@@ -121,9 +121,9 @@ class ShardWriter:
             ) from error
 
     def _resume(self) -> dict[str, VideoInfo]:
-        """The rows of the work folder that are still right; a folder of other settings is emptied."""
+        """Return the valid rows in the work folder. If it was made with other settings, empty it."""
         rows = [VideoInfo(**read_json(row)) for row in sorted((self.work / _ROWS).glob("[!.]*"))]
-        if not self._is_mine(rows):
+        if not self._has_same_settings(rows):
             if rows:
                 log.warning(
                     "%d finished videos in %s have other settings, or none that are known: all are extracted "
@@ -138,31 +138,34 @@ class ShardWriter:
             return {}
         for part in (self.work / _DATA).glob("*.part"):
             part.unlink()
-        return {
-            row.id: row
-            for row in rows
-            if row.id in self._sources
-            and row.source.same_state(self._sources[row.id])
-            and row.source_sha256 == self._sources[row.id].sha256
-            and (not row.usable or read_index(self._file(_DATA, row.id), row.frames) is not None)
-        }
+        return {row.id: row for row in rows if self._is_reusable(row)}
 
-    def _is_mine(self, rows: Sequence[VideoInfo]) -> bool:
-        """Whether the work folder has this writer's settings."""
+    def _is_reusable(self, row: VideoInfo) -> bool:
+        """Return whether a finished video is still listed, unchanged, and completely spooled."""
+        if row.id not in self._sources:
+            return False
+        source = self._sources[row.id]
+        if not row.source.same_state(source) or row.source_sha256 != source.sha256:
+            return False
+        return not row.usable or read_index(self._file(_DATA, row.id), row.frames) is not None
+
+    def _has_same_settings(self, rows: Sequence[VideoInfo]) -> bool:
+        """Return whether the work folder was made with this writer's settings."""
         settings = self.work / _SETTINGS
         if not settings.exists():
-            return self._renamed(rows)
-        theirs, ours = (
-            fingerprint(each | {"parameters": essential(self.view, each["parameters"])})
-            for each in (read_json(settings), self._settings)
-        )
-        return theirs == ours
+            return self._migrate_old_work_folder(rows)
+        return self._settings_hash(read_json(settings)) == self._settings_hash(self._settings)
 
-    def _renamed(self, rows: Sequence[VideoInfo]) -> bool:
-        """Take over a work folder of 0.2.0, which numbers the videos and has one key for all."""
+    def _settings_hash(self, settings: dict[str, Any]) -> str:
+        return fingerprint(settings | {"parameters": essential(self.view, settings["parameters"])})
+
+    def _migrate_old_work_folder(self, rows: Sequence[VideoInfo]) -> bool:
+        """Convert a work folder of 0.2.0, which numbers its videos. Return whether its settings fit."""
         key = self.work / "key"
-        mine = fingerprint([VERSION, self.view, self.codec, self.parameters, list(self._sources.items())])
-        if not key.exists() or key.read_text() != mine:
+        expected_key = fingerprint(
+            [VERSION, self.view, self.codec, self.parameters, list(self._sources.items())]
+        )
+        if not key.exists() or key.read_text() != expected_key:
             return False
         numbers = {video_id: f"{number:06d}" for number, video_id in enumerate(self.video_ids)}
         for row in rows:
@@ -173,27 +176,40 @@ class ShardWriter:
         key.unlink()
         return True
 
-    def _take_over(self) -> None:
+    def _reuse_finished_videos(self) -> None:
         """Copy the videos of the existing or previous shard that have the same settings and source files."""
         pending = [video_id for video_id in self.pending if self._sources[video_id].known]
-        place = self.path if self.path.exists() else previous_shard(self.path)
-        if not pending or not place.exists():
+        old_path = self.path if self.path.exists() else previous_shard(self.path)
+        if not pending or not old_path.exists():
             return
         with contextlib.suppress(ShardError, ValueError):  # what is damaged is extracted again
-            old = Shard(place)
+            old = Shard(old_path)
             different = differing(self.view, self.parameters, old.parameters) - {*VERSIONS}
             if old.view != self.view or old.codec not in self._codecs or different:
                 return
-            made = place.stat().st_mtime_ns
+            shard_time = old_path.stat().st_mtime_ns
             for video_id in pending:
-                row, source = old.videos.get(video_id), self._sources[video_id]
+                row = old.videos.get(video_id)
+                source = self._sources[video_id]
                 if not row or not row.usable or row.source_sha256 != source.sha256:
                     continue
-                # Format 2 does not know its videos' files: they are right if they are older.
-                if row.source.same_state(source) if row.source.known else source.modified < made:
-                    arrays = {"keypoints": old.keypoints, "embedding": old.embeddings}.get(self.codec)
-                    frames: Any = arrays(row.id) if arrays else old.stored(row.id, range(row.frames))
-                    self._store(row, frames, old.times(row.id) if old.has_times(row.id) else None)
+                # Format 2 does not record source files. They count as unchanged if they predate the shard.
+                is_unchanged = (
+                    row.source.same_state(source) if row.source.known else source.modified < shard_time
+                )
+                if is_unchanged:
+                    self._copy_video(old, row)
+
+    def _copy_video(self, shard: Shard, row: VideoInfo) -> None:
+        frames: Iterable[bytes | np.ndarray]
+        if self.codec == "keypoints":
+            frames = shard.keypoints(row.id)
+        elif self.codec == "embedding":
+            frames = shard.embeddings(row.id)
+        else:
+            frames = shard.stored(row.id, range(row.frames))
+        times = shard.times(row.id) if shard.has_times(row.id) else None
+        self._store(row, frames, times)
 
     @property
     def pending(self) -> list[str]:
@@ -204,7 +220,7 @@ class ShardWriter:
         return self.work / folder / fingerprint(video_id)
 
     def video(self, video_id: str) -> VideoSpool:
-        """A context that takes the frames of one video, of any length.
+        """Return a context manager that takes the frames of one video, however long it is.
 
         Call :meth:`VideoSpool.append` for every frame and :meth:`VideoSpool.commit` at the end; without
         that, the video stays pending.
@@ -213,7 +229,7 @@ class ShardWriter:
         return VideoSpool(video_id, file, self._codecs, self._sources[video_id], self._keep)
 
     def add(self, record: VideoRecord) -> None:
-        """Keep one finished video whose frames are in memory."""
+        """Add a whole video whose frames are in memory."""
         frames = record.keypoints if self.codec == "keypoints" else record.frames
         if frames is None:
             raise ValueError(f"video '{record.id}' does not belong in a {self.codec} shard")
@@ -241,7 +257,7 @@ class ShardWriter:
             )
 
     def skip(self, video_id: str, reason: str) -> None:
-        """Keep the reason why a video has no frames."""
+        """Record that a video has no frames, and why."""
         source = self._sources[video_id]
         self._keep(VideoInfo(video_id, 0, 0, 0, 0, 0, 0.0, "skipped", reason, zlib.crc32(b""), *source))
 
@@ -269,7 +285,7 @@ class ShardWriter:
             raise ShardError(f"{len(self.pending)} videos of {self.path} have not been extracted")
         videos = {self._rows[video_id]: self._file(_DATA, video_id) for video_id in self.video_ids}
         self._check_failures(videos, max_failed_fraction, frozenset(known_missing))
-        with self._full_disk_is_said(), atomic_path(self.path) as temporary:
+        with self._reporting_full_disk(), atomic_path(self.path) as temporary:
             assemble(temporary, self.view, self.codec, self.parameters, videos)
             rows = verify(temporary)
         if self._remembers:
@@ -294,9 +310,9 @@ class ShardWriter:
 
 
 def essential(view: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
-    """The parameters that differ from the defaults of the configuration, keys of sections joined by a point.
+    """Return a view's parameters that differ from the configuration's defaults, by dotted key.
 
-    A key added by a later version of the program is at its default in shards without it.
+    Leaving out defaults makes an older shard comparable with one that has keys which were added later.
     """
     section = getattr(Extraction(), view, None) if view_named(view).is_picture else None
     defaults = flat(section.model_dump(mode="json", by_alias=True)) if section else {}
@@ -306,17 +322,19 @@ def essential(view: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def differing(view: str, ours: Mapping[str, Any], theirs: Mapping[str, Any]) -> set[str]:
-    """The :func:`essential` keys in which two sets of parameters of a view differ."""
-    one, other, absent = essential(view, ours), essential(view, theirs), object()
+    """Return the :func:`essential` keys that differ between two sets of a view's parameters."""
+    one = essential(view, ours)
+    other = essential(view, theirs)
+    absent = object()
     return {key for key in one | other if one.get(key, absent) != other.get(key, absent)}
 
 
-def _states(sources: Any, video_ids: Sequence[str]) -> Mapping[str, FileState]:
-    """The files' states by id from the argument ``sources``; empty: it has none."""
-    if sources is None or (
-        isinstance(sources, Mapping) and all(isinstance(state, FileState) for state in sources.values())
-    ):
-        return sources or {}
+def _parse_sources(sources: Any, video_ids: Sequence[str]) -> Mapping[str, FileState]:
+    """Convert the writer's argument ``sources`` to file states by id, or to {} if it holds none."""
+    if sources is None:
+        return {}
+    if isinstance(sources, Mapping) and all(isinstance(state, FileState) for state in sources.values()):
+        return sources
     warnings.warn(
         "ShardWriter(sources=...) is a mapping from a video's id to its cocon.shards.format.FileState",
         FutureWarning,
@@ -334,7 +352,7 @@ def _states(sources: Any, video_ids: Sequence[str]) -> Mapping[str, FileState]:
 
 
 def remember(shard: Path) -> None:
-    """Keep a second name of a shard, for the next one to take videos from.
+    """Keep a hidden hard link to a shard, so that its successor can reuse its videos.
 
     Snakemake removes an output before the job that makes it again. Where hard links are not supported, all
     videos are extracted again.
@@ -346,10 +364,10 @@ def remember(shard: Path) -> None:
 
 
 def work_folder(shard: Path) -> Path:
-    """Where the finished videos of an unfinished shard are."""
+    """Return the folder that holds the finished videos of an unfinished shard."""
     return shard.with_name(f".{shard.stem}.work")
 
 
 def previous_shard(shard: Path) -> Path:
-    """The hidden file that a new shard takes its unchanged videos from."""
+    """Return the path of the hidden link that :func:`remember` creates."""
     return shard.with_name(f".{shard.stem}.last")
