@@ -1,4 +1,10 @@
-"""One streaming decoder for the check of a data set and for every extractor.
+"""The streaming video decoder that the check of a data set and all extractors share.
+
+Example::
+
+    with open_video(Path("clip.mp4"), Span(2.0, 5.0)) as video:
+        for frame_HW3 in video:
+            ...
 
 ``docs/extraction.md`` lists how unusual files are handled, and why.
 """

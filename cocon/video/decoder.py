@@ -23,28 +23,30 @@ from cocon.video.source import Frames, duration, frames_from, picture_delay
 from cocon.video.span import Span
 from cocon.video.whole import USUAL_FPS as USUAL_FPS
 
-#: irregular intervals per regular one that a stream of constant rate may have
-_IRREGULAR = 0.05
-#: s; Matroska keeps milliseconds
+#: A stream of constant rate may have this many irregular intervals per regular one.
+_MAX_IRREGULAR_RATIO = 0.05
+#: The tolerance of timestamps in seconds. Matroska rounds them to milliseconds.
 _ROUNDING = 0.002
-#: s by which a file may end before a range does: tables round, and sound may be longer
-_SHORTER = 0.5
-#: frames, spread over a video, that tell which levels of grey it uses
+#: A file may end so many seconds before a range does, since tables round and the sound may be longer.
+_END_TOLERANCE = 0.5
+#: The grey levels of a video are measured on this many frames, spread over its length.
 _PROBES = 16
 
-#: grey levels below which a frame is dark, and up to which it is amplified
-_DARK_MEAN, _DARK_HIGHLIGHTS, _MOST_GAIN = 56, 128, 16
-#: pixels along the shorter side that tell how bright a frame is
-_SAMPLES = 45
+#: A frame is dark if its mean and its highlights are below these levels. It is amplified up to them.
+_DARK_MEAN = 56
+_DARK_HIGHLIGHTS = 128
+_MAX_GAIN = 16
+#: Brightness is measured on a grid with this many pixels along the shorter side.
+_BRIGHTNESS_SAMPLES = 45
 
 
 def period_of(seconds: float, fps: float) -> int:
-    """The number of the period of ``1 / fps`` s that a time lies in; its first frame stands for a period."""
+    """Return the index of the period of ``1 / fps`` seconds that contains a time."""
     return int(seconds * fps + 1e-6)
 
 
 def share_kept(rate: float, fps: float) -> float:
-    """The share of the frames of a video with ``rate`` frames/s that ``fps`` frames/s keep; 0 keeps all."""
+    """Return the share of frames kept when ``rate`` frames/s are reduced to ``fps``. 0 keeps all."""
     return min(1.0, fps / (rate or USUAL_FPS)) if fps else 1.0
 
 
@@ -54,8 +56,9 @@ class Times:
 
     Attributes:
         rate: frames per second that the file declares.
-        elapsed: seconds from the first frame to the last one. An interval counts as declared unless it is
-            clearly another one, and times are in order: containers round them, and AVI has those of decoding.
+        elapsed: seconds from the first frame to the last. An interval is taken to have the declared length
+            unless it clearly differs and the times are in order. Containers round times, and AVI has them
+            in decoding order.
     """
 
     rate: float
@@ -68,7 +71,7 @@ class Times:
     _irregular: int = 0
 
     def add(self, time: float | None) -> None:
-        """The next frame is shown at this time (s), if the file says so."""
+        """Record the time of the next frame in seconds, or None if it has no timestamp."""
         declared = 1 / (self.rate or USUAL_FPS)
         self.elapsed += declared if self._frames else 0.0
         self._frames += 1
@@ -77,7 +80,8 @@ class Times:
         if self._first is None:
             self._first = self._last = time
             return
-        interval, self._last = time - self._last, time
+        interval = time - self._last
+        self._last = time
         self._ordered &= interval > 0
         if self._ordered and abs(interval - declared) > _ROUNDING:
             self.elapsed += interval - declared
@@ -88,21 +92,21 @@ class Times:
 
     @property
     def average(self) -> float:
-        """Frames per second of times that are irregular but in order; else 0."""
-        is_regular = self._irregular <= _IRREGULAR * self._regular
+        """The mean frame rate if the times are irregular but in order, and otherwise 0."""
+        is_regular = self._irregular <= _MAX_IRREGULAR_RATIO * self._regular
         if is_regular or not self._ordered or self._first is None:
             return 0.0
         return (self._regular + self._irregular) / (self._last - self._first)
 
 
 class Instant(NamedTuple):
-    """A frame of a video that may be one of a few.
+    """A sampled frame of a video, with its time and optionally the two frames for its optical flow.
 
     Attributes:
         frame: RGB ``uint8`` (height, width, 3).
-        pair: on request, the frame and a later one of the video; at the end, the last such two.
-        scale: turns the displacement in the pair into that per ``1 / reference_fps`` s.
-        time: when the frame is shown, s, as a player counts them.
+        pair: if requested, this frame and a later one. At the end of the video, the last such pair.
+        scale: the factor that converts the pair's displacement to that per ``1 / reference_fps`` seconds.
+        time: when the frame is shown, in seconds as a player counts them.
     """
 
     frame: np.ndarray
@@ -111,7 +115,7 @@ class Instant(NamedTuple):
     time: float = 0.0
 
     def cropped(self, region: Region, short_side: int = 0) -> Instant:
-        """A region of the same, scaled down to this shorter side (px; 0: not scaled).
+        """Return a copy cropped to a region, and scaled down to ``short_side`` px unless that is 0.
 
         Raises:
             VideoError: the picture does not contain the region.
@@ -119,42 +123,63 @@ class Instant(NamedTuple):
         if misfit := region.misfit(*self.frame.shape[:2]):
             raise VideoError(misfit)
         x, y, width, height = region
-        size = _scaled(width, height, short_side)
+        size = _scaled_size(width, height, short_side)
+        # The frame is usually in its own pair, and is cropped only once.
         distinct = {id(picture): picture for picture in (self.frame, *self.pair)}
-        cut = {key: resized(each[y : y + height, x : x + width], *size) for key, each in distinct.items()}
-        return self._replace(frame=cut[id(self.frame)], pair=tuple(cut[id(each)] for each in self.pair))
+        crops = {
+            key: resized(picture[y : y + height, x : x + width], *size) for key, picture in distinct.items()
+        }
+        pair = tuple(crops[id(picture)] for picture in self.pair)
+        return self._replace(frame=crops[id(self.frame)], pair=pair)
 
     def brightened(self) -> Instant:
-        """The same, amplified if the frame is dark: as a whole, and in its brightest twentieth.
+        """Return an amplified copy if the frame is dark, both on average and in its brightest 5 %.
 
-        The pair has the frame's gain: flow needs constant light.
+        The pair gets the same gain, because optical flow assumes constant brightness.
         """
-        step = max(1, min(self.frame.shape[:2]) // _SAMPLES)
+        step = max(1, min(self.frame.shape[:2]) // _BRIGHTNESS_SAMPLES)
         values = np.sort(self.frame[::step, ::step], axis=None, kind="stable")
-        light = max(values.mean() / _DARK_MEAN, values[-len(values) // 20 :].mean() / _DARK_HIGHLIGHTS)
-        gain = 1 / max(light, 1 / _MOST_GAIN)
+        highlights = values[-len(values) // 20 :]
+        light = max(values.mean() / _DARK_MEAN, highlights.mean() / _DARK_HIGHLIGHTS)
+        gain = 1 / max(light, 1 / _MAX_GAIN)
         if gain <= 1:
             return self
         levels = np.rint(np.arange(256) * gain).clip(0, 255).astype(np.uint8)
         return self._replace(frame=levels[self.frame], pair=tuple(levels[frame] for frame in self.pair))
 
 
-class VideoReader:
-    """An open video: iterate over it once to get its frames.
+class _Decoded(NamedTuple):
+    """A frame that has not been converted to RGB yet.
 
-    Frames are RGB ``uint8`` of shape ``(height, width, 3)``, in order of presentation, upright (the quarter
-    turns and mirrorings that cameras write are applied), all of the size of the first one, decoded one at a
-    time: memory does not grow with the length. A frame that is damaged, or predicted from a damaged one, is
-    left out and nothing is put in its place; after the last frame, ``reason`` then lists what is missing.
+    Attributes:
+        frame: PyAV's frame.
+        size: the width and height that all frames of the video are scaled to.
+        time: when it is shown, in seconds.
+        turn: its rotation, if the frame was halved and has lost its display matrix.
+    """
+
+    frame: Any
+    size: tuple[int, int]
+    time: float
+    turn: Turn | None = None
+
+
+class VideoReader:
+    """An open video. Iterate over it once to get its frames.
+
+    Frames are RGB ``uint8`` of shape ``(height, width, 3)``, in presentation order. They are rotated and
+    mirrored as the camera noted, and all have the size of the first. They are decoded one at a time, so
+    memory does not grow with the length. A frame that is damaged, or predicted from a damaged one, is left
+    out. After the last frame, ``reason`` says what is missing.
 
     Attributes:
         path: the file.
-        span: the range of it that is read; None: all.
-        rate: frames per second that the file declares.
-        frames: decoded so far.
-        end: when the last of them ends, s, as a player counts them.
-        height: px, known from the first frame on.
-        width: px, known from the first frame on.
+        span: the range that is read, or None for the whole video.
+        rate: the frames per second that the file declares.
+        frames: the number of frames decoded so far.
+        end: when the last of them ends, in seconds as a player counts them.
+        height: the height in pixels, known after the first frame.
+        width: the width in pixels, known after the first frame.
     """
 
     def __init__(
@@ -165,13 +190,16 @@ class VideoReader:
         as_displayed: bool = False,
         fill_gaps: bool = False,
     ) -> None:
-        self.path, self.span = path, span
+        self.path = path
+        self.span = span
         self.rate = source.rate
         self.frames = self.height = self.width = 0
         self.end = 0.0
-        self._source, self._fill_gaps = source, fill_gaps
-        self._resized = self._ends_early = ""
-        self._gaps, self._before = 0, source.delay - 1 / (self.rate or USUAL_FPS)
+        self._source = source
+        self._fill_gaps = fill_gaps
+        self._resize_note = self._ends_early = ""
+        self._gaps = 0
+        self._previous_time = source.delay - 1 / (self.rate or USUAL_FPS)
         self._times = Times(self.rate)
         self._region = Footage.of(path).region
         self._convert = Converter(
@@ -190,14 +218,15 @@ class VideoReader:
         repeats: Repeats | None = None,
         short_side: int = 0,
     ) -> Iterator[Instant]:
-        """The first frame of every ``1 / fps`` s; the others are decoded, but not made into pictures.
+        """Yield the first frame of every ``1 / fps`` seconds. The others are not converted to RGB.
 
         Args:
-            fps: frames per second, at most: no frame is repeated. 0: all frames.
-            pairs: whether each comes with the pair of frames that shows its motion.
-            reference_fps: pairs are distinct pictures about ``1 / reference_fps`` s apart. 0: neighbours.
-            repeats: counts the repeated frames among the first ones.
-            short_side: larger pictures are scaled to this shorter side, px; 0: none are.
+            fps: the highest frame rate, or 0 for all frames. No frame is repeated to reach it.
+            pairs: whether to add the pair of frames that shows each frame's motion.
+            reference_fps: pairs are distinct pictures about ``1 / reference_fps`` seconds apart. With 0, they
+                are consecutive frames.
+            repeats: an object that counts the repeated frames at the beginning of the video.
+            short_side: larger pictures are scaled down to this shorter side in pixels. 0 keeps their size.
         """
         if not self._region:
             return self._uncropped(fps, pairs, reference_fps, repeats, short_side)
@@ -207,39 +236,48 @@ class VideoReader:
     def _uncropped(
         self, fps: float, pairs: bool, reference_fps: float, repeats: Repeats | None, short_side: int
     ) -> Iterator[Instant]:
-        chosen = self._chosen(fps, short_side, all_are_read=pairs or bool(repeats))
+        chosen = self._mark_stored_frames(fps, short_side, all_are_read=pairs or bool(repeats))
         frames = repeats.counted(chosen) if repeats else chosen
-        picture = functools.lru_cache(maxsize=2)(
-            lambda image: self._picture(image[0], image[1], short_side, *image[3:])
-        )
+
+        @functools.lru_cache(maxsize=2)  # a frame recurs in its own pair and in the next one
+        def picture(image: _Decoded) -> np.ndarray:
+            return self._picture(image.frame, image.size, short_side, image.turn)
+
         if not pairs:
-            return (Instant(picture(frame.image), time=frame.image[2]) for frame in frames if frame.stored)
+            return (Instant(picture(frame.image), time=frame.image.time) for frame in frames if frame.stored)
         paired = motion_pairs(frames, 1 / reference_fps) if reference_fps else neighbour_pairs(frames)
         return (
-            Instant(picture(image), tuple(map(picture, pair)), _scale(seconds, reference_fps), image[2])
+            Instant(
+                picture(image), tuple(map(picture, pair)), _flow_scale(seconds, reference_fps), image.time
+            )
             for image, pair, seconds in paired
         )
 
-    def _chosen(self, fps: float, short_side: int, all_are_read: bool) -> Iterator[Frame]:
+    def _mark_stored_frames(self, fps: float, short_side: int, all_are_read: bool) -> Iterator[Frame]:
+        """Yield all frames, with the first of each period of ``1 / fps`` seconds marked as stored."""
         period = -1
         for image in self._counted_frames():
-            before, period = period, period_of(self._times.elapsed, fps) if fps else self.frames
-            frame = Frame(image, self._times.elapsed, period != before)
-            if short_side and (all_are_read or frame.stored):  # at once, so that no large frame waits
-                frame.image = halved(image[0], short_side), *image[1:], turn_of(image[0])
+            previous_period = period
+            period = period_of(self._times.elapsed, fps) if fps else self.frames
+            frame = Frame(image, self._times.elapsed, stored=period != previous_period)
+            if short_side and (all_are_read or frame.stored):
+                # Shrink it at once, so that no large frame waits in a buffer.
+                frame.image = image._replace(frame=halved(image.frame, short_side), turn=turn_of(image.frame))
             yield frame
 
     def _picture(
         self, frame: Any, size: tuple[int, int], short_side: int = 0, turn: Turn | None = None
     ) -> np.ndarray:
+        """Convert PyAV's frame to an upright RGB array, and update the reader's height and width."""
         turn = turn or turn_of(frame)
         width, height = self._convert.shown(size)
         self.height, self.width = (width, height) if turn.transposed else (height, width)
         if self._region:
-            self.height, self.width = self._region.height, self._region.width
+            self.height = self._region.height
+            self.width = self._region.width
         if not 0 < short_side < min(width, height):
             return turn.apply(self._convert(frame, (width, height)))
-        scaled = _scaled(width, height, short_side)
+        scaled = _scaled_size(width, height, short_side)
         return turn.apply(resized(self._convert(frame, (frame.width, frame.height)), *scaled))
 
     def skim(self) -> None:
@@ -253,7 +291,7 @@ class VideoReader:
 
     @property
     def fps(self) -> float:
-        """Average frames per second; of irregular times, of what was decoded so far."""
+        """The declared frame rate or, if the times so far are irregular, their mean rate."""
         return self.rate if self._lost else self._times.average or self.rate
 
     @property
@@ -267,63 +305,69 @@ class VideoReader:
 
     @property
     def unlike_display(self) -> set[str]:
-        """What the pictures so far have that ``as_displayed`` corrects: "HDR" and the like."""
+        """The properties of the frames so far that ``as_displayed`` corrects, such as "HDR"."""
         return self._convert.unlike_display
 
     @property
     def reason(self) -> str:
-        """What was wrong with the file, or its range; empty if nothing was. Final after the last frame."""
+        """A description of any damage in the file or range, or "". It is final after the last frame."""
         if self.span:
             damage = f"{self._lost} frames left out, damaged or predicted from these" if self._lost else ""
             faults = [damage, self._ends_early]
         else:
             faults = self._source.faults(self.frames)
-        return "; ".join(filter(None, [self._resized, *faults]))
+        return "; ".join(filter(None, [self._resize_note, *faults]))
 
     @property
     def _lost(self) -> int:
-        """Decoding begins before a range: only what is lost and leaves a gap in the range counts."""
+        """The number of lost frames. Decoding starts before a range, but only losses within it count."""
         return min(self._source.lost, self._gaps) if self.span else self._source.lost
 
-    def _counted_frames(self) -> Iterator[tuple[Any, tuple[int, int], float]]:
-        """Whole frames, each with the size (width, height) that all of them get, and with its time."""
-        source, size = self._source, self._source.size
+    def _counted_frames(self) -> Iterator[_Decoded]:
+        """Yield the intact frames within the range, and update the reader's counts and times."""
+        source = self._source
+        size = self._source.size
         start = self.span.start if self.span else 0.0
-        shown = with_gaps_filled(source, start) if self._fill_gaps else ((*each, 0.0) for each in source)
-        for frame, time, held in shown:
+        if self._fill_gaps:
+            shown = with_gaps_filled(source, start)
+        else:
+            shown = ((frame, time, 0.0) for frame, time in source)
+        for frame, time, held_seconds in shown:
             size = size or (frame.width, frame.height)
-            if self.span and (place := self._place(time, self.span)):
-                if place > 0:
-                    break
+            place = self._place(time, self.span) if self.span else 0
+            if place > 0:  # after the range
+                break
+            if place < 0:  # before the range
                 continue
-            if size != (frame.width, frame.height) and not self._resized:
+            if size != (frame.width, frame.height) and not self._resize_note:
                 sizes = f"{size[0]}x{size[1]} to {frame.width}x{frame.height} px"
-                self._resized = f"size changes from {sizes} at frame {self.frames}: scaled to the first"
+                self._resize_note = f"size changes from {sizes} at frame {self.frames}: scaled to the first"
             self.frames += 1
             self.end = max(time, min(source.end, self.span.end if self.span else math.inf))
-            self._times.add(None if (stamp := source.pts(frame)) is None else stamp + held)
-            yield frame, size, time
+            stamp = source.pts(frame)
+            self._times.add(None if stamp is None else stamp + held_seconds)
+            yield _Decoded(frame, size, time)
         else:
             if self.span:
-                self._ended(self.span)
+                self._check_end(self.span)
         if not self.frames:
             empty = "none is shown in the range" if self.span else "none is coded"
             raise VideoError(f"no frame can be decoded: {self.reason or empty}")
 
     def _place(self, time: float, span: Span) -> int:
-        """:meth:`Span.place` of the next frame; those that should have come before it are counted."""
+        """Return :meth:`Span.place` of the next frame, and count the frames missing before it."""
         step = 1 / (self.rate or USUAL_FPS)
         if self._source.lost:
-            missing = range(1, round((min(time, span.end + step) - self._before) / step))
-            self._gaps += sum(not span.place(self._before + number * step) for number in missing)
-        self._before = time
+            missing = range(1, round((min(time, span.end + step) - self._previous_time) / step))
+            self._gaps += sum(not span.place(self._previous_time + number * step) for number in missing)
+        self._previous_time = time
         return span.place(time)
 
-    def _ended(self, span: Span) -> None:
-        """The file has no more frames."""
+    def _check_end(self, span: Span) -> None:
+        """At the end of the file, note whether it ends before the range does."""
         wanted = span.end if span.end < math.inf else self._source.seconds
         self._place(self._source.read_until, span)
-        if not self.frames or self._source.read_until < wanted - _SHORTER:
+        if not self.frames or self._source.read_until < wanted - _END_TOLERANCE:
             self._ends_early = f"ends after {self._source.read_until:.2f} s, before the range does"
 
 
@@ -331,14 +375,15 @@ class VideoReader:
 def open_video(
     path: Path, span: Span | None = None, *, as_displayed: bool = False, fill_gaps: bool = False
 ) -> Iterator[VideoReader]:
-    """Open a video file, or a folder of numbered pictures; of several videos, the one that FFmpeg shows.
+    """Open a video file or an image sequence. Of several streams, take the one that FFmpeg plays.
 
     It is decoded in one thread, since with several the frames around damage depend on their timing.
 
     Args:
-        path: of the file, the folder, or :class:`~cocon.video.Footage`. A region is always as displayed.
-        span: only the frames of this range, equal to those of a decode from the beginning. Decoding begins
-            at a keyframe before it; in a raw stream other than H.264 at the beginning.
+        path: a file, a folder or the path of a :class:`~cocon.video.Footage`. A region implies
+            ``as_displayed``.
+        span: read only this range. Its frames equal those of a full decode. Decoding starts at an earlier
+            keyframe or, in a raw stream other than H.264, at the beginning.
         as_displayed: tone-map HDR, stretch pixels that are not square, and scale grey of more than 8 bit to
             the levels that the video uses.
         fill_gaps: where a camera has dropped frames, repeat the one before.
@@ -351,27 +396,30 @@ def open_video(
 
 
 def decode(path: Path) -> Iterator[np.ndarray]:
-    """The RGB frames of ``path``, see :class:`VideoReader`."""
+    """Yield the RGB frames of a video; see :class:`VideoReader`."""
     with open_video(path) as video:
         yield from video
 
 
-def _scaled(width: int, height: int, short_side: int) -> list[int]:
-    """Width and height of a picture that is scaled down to this shorter side; 0: it is not."""
+def _scaled_size(width: int, height: int, short_side: int) -> list[int]:
+    """Return the width and height after scaling down to ``short_side``. 0 keeps the size."""
     if not 0 < short_side < min(width, height):
         return [width, height]
     # An even length can be halved, which is fast.
     return [2 * round(side * short_side / min(width, height) / 2) for side in (width, height)]
 
 
-def _scale(seconds: float, reference_fps: float) -> float:
-    """Rounded, so that a video at the reference rate has exactly the flow of its neighbours."""
+def _flow_scale(seconds: float, reference_fps: float) -> float:
+    """Return the factor that converts a displacement over ``seconds`` to one per reference frame.
+
+    It is rounded, so that it is exactly 1 for a video at the reference rate.
+    """
     return float(f"{1 / (seconds * reference_fps or 1):.4g}")
 
 
 @per_file
 def _grey_levels(path: Path) -> tuple[float, float]:
-    """The same for every frame and range of a video: levels that follow the scene would look like motion."""
+    """Return one black and white level for a whole video, since changing levels would look like motion."""
 
     def probes() -> Iterator[Any]:
         for start in np.linspace(picture_delay(path), duration(path), _PROBES, endpoint=False).tolist():

@@ -31,17 +31,17 @@ class Region(NamedTuple):
         return f"{self.width}x{self.height} px at {self.x},{self.y}"
 
     def misfit(self, height: int, width: int) -> str:
-        """Why it is no part of a picture of this size; empty if it is one."""
+        """Describe why the region does not fit a picture of this size, or return "" if it fits."""
         fits = self.x + self.width <= width and self.y + self.height <= height
         return "" if fits else f"the region of {self} reaches beyond the picture of {width}x{height} px"
 
 
 class Footage(NamedTuple):
-    """What a recording consists of.
+    """The files and the region that a recording consists of.
 
     Attributes:
-        files: in order; each begins when the picture of the one before ends.
-        region: None: the whole picture.
+        files: the files in order. Each begins when the picture of the previous one ends.
+        region: the part of the picture, or None for all of it.
     """
 
     files: tuple[Path, ...]
@@ -49,12 +49,16 @@ class Footage(NamedTuple):
 
     @classmethod
     def of(cls, path: Path | str) -> Footage:
-        """What any path of a video stands for; a file that has this very name is itself."""
+        """Parse the path of a video. If a file has this exact name, its "#" is not a fragment."""
         path = Path(path)
-        if not (found := _NAME.fullmatch(path.name)) or os.path.lexists(path):
+        match = _NAME.fullmatch(path.name)
+        if not match or os.path.lexists(path):
             return cls((path,))
-        names = [found[1], *map(unquote, found[2].split(",") if found[2] else ())]
-        region = Region(*map(int, found[3].split(","))) if found[3] else None
+        first_name, later_names, xywh = match.groups()
+        names = [first_name]
+        if later_names:
+            names += [unquote(name) for name in later_names.split(",")]
+        region = Region(*map(int, xywh.split(","))) if xywh else None
         return cls(tuple(path.parent / name for name in names), region)
 
     @property
@@ -64,10 +68,13 @@ class Footage(NamedTuple):
 
     @property
     def path(self) -> Path:
-        """The inverse of :meth:`of`."""
+        """The path, with its fragment, that :meth:`of` parses to this footage."""
         first, *others = self.files
-        keys = [f"then={','.join(_from(first.parent, other) for other in others)}"] if others else []
-        keys += [f"xywh={','.join(map(str, self.region))}"] if self.region else []
+        keys = []
+        if others:
+            keys.append("then=" + ",".join(_escaped_relative_path(first.parent, other) for other in others))
+        if self.region:
+            keys.append("xywh=" + ",".join(map(str, self.region)))
         return first.with_name(f"{first.name}#{'&'.join(keys)}") if keys else first
 
     @property
@@ -77,12 +84,19 @@ class Footage(NamedTuple):
 
 
 def decoding_key(video_id: str, path: Path, span: Span | None = None) -> Hashable:
-    """Videos with one key are decoded together: the regions of the same range of the same files."""
+    """Return a key that is equal for regions of the same files and range, which are decoded together.
+
+    Args:
+        video_id: the video's id, which is the key unless the video is a region.
+        path: its path, with any fragment.
+        span: its range, or None for the whole recording.
+    """
     files, region = Footage.of(path)
     return (files, span) if region else video_id
 
 
-def _from(folder: Path, file: Path) -> str:
-    """The way from a folder to a file, as one word; ``..`` leaves a linked folder by its real parent."""
-    way = os.path.relpath(file.parent.resolve() / file.name, folder.resolve())
-    return _RESERVED.sub(lambda sign: f"%{ord(sign[0]):02X}", way)
+def _escaped_relative_path(folder: Path, file: Path) -> str:
+    """Return a file's path relative to a folder, with the fragment's special characters escaped."""
+    # Links are resolved, because ".." leads from a linked folder to its real parent.
+    relative = os.path.relpath(file.parent.resolve() / file.name, folder.resolve())
+    return _RESERVED.sub(lambda match: f"%{ord(match[0]):02X}", relative)

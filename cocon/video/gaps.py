@@ -1,4 +1,4 @@
-"""Some cameras write no frames while nothing changes. A player goes on showing the last one."""
+"""Repeats frames where a camera wrote none because nothing changed, as a player would show them."""
 
 import math
 from collections.abc import Iterator
@@ -6,56 +6,65 @@ from typing import Any
 
 from cocon.video.source import Frames
 
-#: frames that are further apart than so many times the closest ones have dropped frames between them
-_DROPPED = 2.5
-#: s; closer timestamps are jitter, and some files declare the ticks of their clock as their rate
-_CLOSEST = 1 / 30
-#: share by which an interval may differ from the declared one, and agree with it
-_AGREES = 0.25
+#: An interval of more than this many frame periods is a gap.
+_GAP_PERIODS = 2.5
+#: In seconds. Shorter intervals are jitter, and some files declare their clock's rate as the frame rate.
+_MIN_INTERVAL = 1 / 30
+#: An interval agrees with the declared one if it differs by at most this share.
+_TOLERANCE = 0.25
 
 
 class _Period:
-    """The seconds between the frames of a camera while it drops none.
+    """Estimates the seconds between a camera's frames while it drops none.
 
-    A file may declare its mean rate, so the closest frames count; but not while they are rarer than frames at
-    the declared rate, as after a hiccup of a slow camera.
+    A file may declare only its mean rate, so the shortest interval is used. The declared interval is used
+    instead while shorter ones are rarer than it, as after a hiccup of a slow camera.
     """
 
     def __init__(self, rate: float) -> None:
-        self.seconds = self._closest = self._declared = max(1 / rate, _CLOSEST) if rate else math.inf
-        self._closer = self._agreeing = 0
+        self._declared = max(1 / rate, _MIN_INTERVAL) if rate else math.inf
+        self._shortest = self._declared
+        self.seconds = self._declared
+        self._shorter_count = self._agreeing_count = 0
 
     def add(self, interval: float) -> None:
-        interval = max(interval, _CLOSEST)
-        self._closest = min(self._closest, interval)
-        self._closer += interval / self._declared < 1 - _AGREES
-        self._agreeing += abs(interval / self._declared - 1) <= _AGREES
-        self.seconds = self._declared if 0 < self._closer <= self._agreeing else self._closest
+        interval = max(interval, _MIN_INTERVAL)
+        self._shortest = min(self._shortest, interval)
+        self._shorter_count += interval / self._declared < 1 - _TOLERANCE
+        self._agreeing_count += abs(interval / self._declared - 1) <= _TOLERANCE
+        self.seconds = self._declared if 0 < self._shorter_count <= self._agreeing_count else self._shortest
 
 
 def with_gaps_filled(source: Frames, start: float) -> Iterator[tuple[Any, float, float]]:
-    """The frames of a video, each repeated up to 30 times a second until the next one. Damage stays a gap.
+    """Yield the frames of a video, repeated up to 30 times a second across gaps that are not damage.
 
     Args:
-        source: of the frames.
-        start: s; earlier repeats are not needed.
+        source: the decoded frames.
+        start: the time in seconds before which no repeats are needed.
 
     Yields:
         A frame, when it is shown, and the seconds since it was first shown.
     """
-    usual, lost = _Period(source.rate), 0
+    frame_period = _Period(source.rate)
+    lost = 0
     last: tuple[Any, float] | None = None
 
     def repeats(until: float) -> Iterator[tuple[Any, float, float]]:
-        period = usual.seconds
-        if last and source.lost == lost and until - last[1] > _DROPPED * period:
-            for number in range(max(1, int((start - last[1]) / period)), round((until - last[1]) / period)):
-                yield last[0], last[1] + number * period, number * period
+        if last is None or source.lost != lost:
+            return
+        last_frame, last_time = last
+        period = frame_period.seconds
+        if until - last_time > _GAP_PERIODS * period:
+            first = max(1, int((start - last_time) / period))
+            stop = round((until - last_time) / period)
+            for number in range(first, stop):
+                yield last_frame, last_time + number * period, number * period
 
     for frame, time in source:
         if last:
-            usual.add(time - last[1])
+            frame_period.add(time - last[1])
         yield from repeats(time)
-        last, lost = (frame, time), source.lost
+        last = (frame, time)
+        lost = source.lost
         yield frame, time, 0.0
     yield from repeats(source.end)

@@ -1,4 +1,4 @@
-"""Reads from H.264's packets what FFmpeg does not tell: where a picture is whole, or whole again."""
+"""Parses H.264 packets for what FFmpeg does not report: IDR frames and completed intra refreshes."""
 
 from __future__ import annotations
 
@@ -7,7 +7,15 @@ from collections.abc import Iterator
 from typing import Any
 
 _START_CODE = re.compile(rb"\0\0\x01(?=.)", re.DOTALL)
-_SLICES, _IDR, _SEI, _RECOVERY_POINT = range(1, 6), 5, 6, 6
+#: The fields in the first byte of a NAL unit.
+_TYPE_BITS = 0b0001_1111
+_REFERENCE_BITS = 0b0110_0000
+#: Types of NAL units.
+_SLICES = range(1, 6)
+_IDR = 5
+_SEI = 6
+#: A type of SEI message.
+_RECOVERY_POINT = 6
 
 
 class Refreshes:
@@ -17,50 +25,56 @@ class Refreshes:
     """
 
     def __init__(self, extradata: bytes | None) -> None:
-        self._width = (extradata[4] & 3) + 1 if extradata and len(extradata) > 4 and extradata[0] == 1 else 0
+        self._length_bytes = 0
+        if extradata and len(extradata) > 4 and extradata[0] == 1:  # an avcC record, as in MP4
+            self._length_bytes = (extradata[4] & 3) + 1
         self._references = 0
+        # For each refresh: the count of reference frames at which it is due, and its first packet.
         self._pending: list[tuple[int, int]] = []
 
     def completed(self, packet: Any, number: int) -> int:
-        """The number of the packet at which the refresh began that this one completes; -1: none."""
+        """If this packet completes a refresh, return the number of the packet that began it, or else -1."""
         if not (self._pending or packet.is_keyframe):
             return -1
-        for unit in _units(bytes(packet), self._width):
-            if unit[0] & 31 == _SEI and (frames := _recovery_frames(unit)):
+        for unit in _nal_units(bytes(packet), self._length_bytes):
+            unit_type = unit[0] & _TYPE_BITS
+            if unit_type == _SEI and (frames := _recovery_frames(unit)):
                 self._pending.append((self._references + frames, number))
-            elif unit[0] & 31 in _SLICES:
-                if not unit[0] & 96:  # nothing is predicted from it, and it is not counted
+            elif unit_type in _SLICES:
+                if not unit[0] & _REFERENCE_BITS:  # only reference frames are counted
                     break
                 done = [begun for due, begun in self._pending if due <= self._references]
-                self._pending = [each for each in self._pending if each[0] > self._references]
+                self._pending = [(due, begun) for due, begun in self._pending if due > self._references]
                 self._references += 1
                 return max(done, default=-1)
         return -1
 
 
 def is_idr(packet: Any) -> bool:
-    """Whether a packet of a raw stream begins anew: no frame behind it is shown before it."""
-    kinds = (unit[0] & 31 for unit in _units(bytes(packet), 0))
+    """Return whether a raw stream's packet is an IDR frame, before which no later frame is shown."""
+    kinds = (unit[0] & _TYPE_BITS for unit in _nal_units(bytes(packet), 0))
     return next((kind for kind in kinds if kind in _SLICES), None) == _IDR
 
 
-def _units(data: bytes, width: int) -> Iterator[memoryview]:
-    """The NAL units, which follow a length of ``width`` bytes; or, if that is 0, a start code."""
-    if not width:
+def _nal_units(data: bytes, length_bytes: int) -> Iterator[memoryview]:
+    """Yield the NAL units of a packet. Each follows its length or, if that has 0 bytes, a start code."""
+    if not length_bytes:
         yield from (memoryview(data)[code.end() :] for code in _START_CODE.finditer(data))
         return
-    at = width
-    while at < len(data) and (length := int.from_bytes(data[at - width : at])):
-        yield memoryview(data)[at : at + length]
-        at += length + width
+    offset = length_bytes
+    while offset < len(data) and (length := int.from_bytes(data[offset - length_bytes : offset])):
+        yield memoryview(data)[offset : offset + length]
+        offset += length + length_bytes
 
 
 def _recovery_frames(unit: memoryview) -> int:
-    """``recovery_frame_cnt`` of an SEI unit that promises an exact picture; otherwise 0."""
-    # Only short messages stand before it: those of the decoder's buffer and of timing.
+    """Return ``recovery_frame_cnt`` of an SEI unit that promises an exact picture, and otherwise 0."""
+    # 256 bytes suffice, since only the short messages on buffering and timing precede it.
     data = bytes(unit[1:256]).partition(b"\0\0\1")[0].replace(b"\0\0\3", b"\0\0")
     while len(data) > 2 and 255 not in data[:2]:
-        kind, payload, data = data[0], data[2 : 2 + data[1]], data[2 + data[1] :]
+        kind, size = data[:2]
+        payload = data[2 : 2 + size]
+        data = data[2 + size :]
         if kind == _RECOVERY_POINT:
             bits = "".join(f"{byte:08b}" for byte in payload)
             end = 2 * bits.find("1") + 1  # an exponential Golomb code, and then exact_match_flag

@@ -1,4 +1,4 @@
-"""When the frames of a file are shown, by their timestamps and without decoding them."""
+"""Finds the times of a file's frames and keyframes from their timestamps, without decoding them."""
 
 from __future__ import annotations
 
@@ -17,12 +17,15 @@ from cocon.video.h264 import is_idr
 from cocon.video.opening import VideoError, check_file, opened, per_file
 from cocon.video.whole import USUAL_FPS, WholeFrames
 
-#: frames between a frame's place in the file and its place in time, in usual streams
+#: Usual streams store a frame at most this many frames away from its place in time.
 _REORDERED = 8
-#: bytes up to which all timestamps of a file are read to tell whether they restart
+#: A file of up to this many bytes is read completely to see whether its timestamps restart.
 SMALL = 8 << 20
-#: of a larger file they are read at so many even distances, and towards its beginning at ever shorter ones
-_PROBES, _NEARER, _NEAREST = 32, 0.75, 1 << 15
+#: A larger file is probed at this many evenly spaced offsets.
+_PROBES = 32
+#: It is also probed at offsets that shrink by this ratio, down to the minimum.
+_PROBE_RATIO = 0.75
+_MIN_PROBE_OFFSET = 1 << 15
 
 
 @dataclass
@@ -30,8 +33,8 @@ class Clock:
     """Turns the timestamps of frames, in order of presentation, into the seconds that a player shows.
 
     Attributes:
-        step: s from one frame to the next, where they have no timestamps.
-        origin: the timestamp (s) that is shown as 0; None: the first one that comes.
+        step: the seconds between frames that have no timestamps.
+        origin: the timestamp in seconds that is shown as 0, or None to take the first one.
         restarts: whether timestamps may begin anew, as in recordings that were joined.
     """
 
@@ -43,19 +46,20 @@ class Clock:
 
     @classmethod
     def of(cls, declared: Declared) -> Clock:
-        """The clock of a stream that is read from its beginning."""
+        """Return the clock for a stream that is read from its beginning."""
         return cls(1 / (declared.rate or USUAL_FPS), declared.origin, declared.restarts)
 
     def resume(self, time: float, stamp: float | None) -> None:
-        """Go on amid the file, where the next frame has this time and this timestamp."""
-        self._now, self.origin = time - self.step, None if stamp is None else stamp - time
+        """Continue after a seek, given the time and the timestamp of the next frame."""
+        self._now = time - self.step
+        self.origin = None if stamp is None else stamp - time
 
     def at(self, stamp: float | None) -> float:
-        """The time of the next frame; it is never negative and never decreases."""
-        time = following = max(0.0, self._now + (self._shortest or self.step))
+        """Return the time of the next frame from its timestamp. It is never negative or decreasing."""
+        time = max(0.0, self._now + (self._shortest or self.step))
         if stamp is not None:
             if self.origin is None or (self.restarts and stamp - self.origin < time - _REORDERED * self.step):
-                self.origin = stamp - following
+                self.origin = stamp - time
             time = stamp - self.origin
             # The last frames of an AVI file have no timestamps, and its slots may be shorter than frames.
             if self._now >= 0:
@@ -65,7 +69,7 @@ class Clock:
 
 
 class Keyframe(NamedTuple):
-    """A place to begin at: its time (s), its timestamp (s) if it has one, and its byte in the file."""
+    """A frame at which decoding can start: its time and timestamp in seconds, and its file offset."""
 
     time: float
     stamp: float | None
@@ -73,7 +77,13 @@ class Keyframe(NamedTuple):
 
 
 class Index(NamedTuple):
-    """Times (s) of all frames and of the end, places to begin at, and whether timestamps never restart."""
+    """The timing of a video file.
+
+    Attributes:
+        times: when each frame begins and the last one ends, in seconds.
+        keyframes: the frames at which decoding can start.
+        in_order: whether the timestamps never restart.
+    """
 
     times: np.ndarray
     keyframes: list[Keyframe]
@@ -87,8 +97,9 @@ def index_of(path: Path) -> Index:
     Raises:
         VideoError: the file cannot be read, is not a video, or has no picture.
     """
+    # The timestamp and offset (-1 unless it is a keyframe) of each frame. A restart begins a new run.
     runs: list[list[tuple[Any, int]]] = [[]]
-    last = -math.inf
+    last_dts = -math.inf
     with opened(path, counted=False) as whole, contextlib.suppress(av.FFmpegError, OSError):
         declared = whole.declared
         if (regular := _regular_times(whole)) is not None:
@@ -96,24 +107,35 @@ def index_of(path: Path) -> Index:
         for packet in whole.container.demux(whole.stream):
             if packet.size and not packet.is_discard:
                 if declared.restarts and packet.dts is not None:
-                    runs += [[]] if packet.dts < last else []
-                    last = packet.dts
-                # Without timestamps, only the frame that no later one is shown before has a known time.
-                is_place = packet.is_keyframe and (declared.has_times or (whole.is_h264 and is_idr(packet)))
-                position = packet.pos if is_place and packet.pos is not None else -1
+                    if packet.dts < last_dts:
+                        runs.append([])
+                    last_dts = packet.dts
+                # Without timestamps, only the time of an IDR frame is known.
+                is_seekable = packet.is_keyframe and (
+                    declared.has_times or (whole.is_h264 and is_idr(packet))
+                )
+                position = packet.pos if is_seekable and packet.pos is not None else -1
                 runs[-1].append((declared.stamp(packet), position))
     clock = Clock.of(declared)
-    frames = [frame for run in runs for frame in (run if any(s is None for s, _ in run) else sorted(run))]
+    frames = []
+    for run in runs:
+        lacks_stamps = any(stamp is None for stamp, _ in run)
+        frames += run if lacks_stamps else sorted(run)
     if not frames:
         raise VideoError("no frame can be decoded: none is coded")
     times = [clock.at(stamp) for stamp, _ in frames]
-    keyframes = [Keyframe(time, *frame) for time, frame in zip(times, frames, strict=True) if frame[1] >= 0]
+    keyframes = [
+        Keyframe(time, stamp, position)
+        for time, (stamp, position) in zip(times, frames, strict=True)
+        if position >= 0
+    ]
     return Index(np.array([*times, times[-1] + clock.step]), keyframes, len(runs) == 1)
 
 
 def _regular_times(whole: WholeFrames) -> np.ndarray | None:
-    """The times of an MP4 or AVI file whose own index lists whole frames at equal distances; else None."""
-    declared, stream = whole.declared, whole.stream
+    """Return the frame times of an intact MP4 or AVI file of constant rate from its index, or None."""
+    declared = whole.declared
+    stream = whole.stream
     if not whole.container.format.name.startswith(("mov", "avi")) or declared.is_cut:
         return None
     entries = stream.index_entries
@@ -129,23 +151,27 @@ def _regular_times(whole: WholeFrames) -> np.ndarray | None:
 
 @per_file
 def never_restarts(path: Path) -> bool:
-    """Whether the timestamps of a transport or program stream only rise; a large one is sampled.
+    """Return whether the timestamps of a transport or program stream only increase.
 
-    Recordings that were joined each count from the start, so a sample behind a joint is lower than the one
-    before it, if these are nearer to each other than the recording before the joint is long.
+    A large file is sampled. Concatenated recordings each count from zero, so the timestamp drops at a joint.
+    Two samples reveal that if they are closer together than the recording before the joint is long.
     """
     size = check_file(path)
     if size <= SMALL:
         return index_of(path).in_order
-    nearer = itertools.takewhile(lambda at: at > _NEAREST, (size * _NEARER**n for n in itertools.count(1)))
-    positions = {*map(int, nearer), *range(0, size, size // _PROBES), size - _NEAREST}
+    positions = {*range(0, size, size // _PROBES), size - _MIN_PROBE_OFFSET}
+    for power in itertools.count(1):
+        offset = size * _PROBE_RATIO**power
+        if offset <= _MIN_PROBE_OFFSET:
+            break
+        positions.add(int(offset))
     stamps: list[int] = []
     with opened(path, counted=False) as whole:
         try:
             for position in sorted(positions):
                 whole.container.seek(position, unsupported_byte_offset=True)
                 packets = whole.container.demux(whole.stream)
-                stamps += itertools.islice((each.dts for each in packets if each.dts is not None), 1)
+                stamps += itertools.islice((packet.dts for packet in packets if packet.dts is not None), 1)
         except (av.FFmpegError, OSError):
             return index_of(path).in_order
     return stamps == sorted(stamps)

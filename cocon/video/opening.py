@@ -1,4 +1,4 @@
-"""Opens the main video stream of a file, and nothing else."""
+"""Checks a video's file and opens its main video stream."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ from cocon.video.matroska import Without
 from cocon.video.sequence import numbered_pictures
 from cocon.video.whole import MAX_PIXELS, WholeFrames, error_text, prepare
 
-#: "videos" that are a picture, or text
+#: The endings of FFmpeg's format names for still images and text.
 _NO_VIDEO = ("_pipe", "image2", "tty")
-#: only its name tells a raw stream of Motion JPEG from a photograph with previews
+#: Only the suffix distinguishes a raw Motion JPEG stream from a photograph with thumbnails.
 _MOTION_JPEG = (".mjpeg", ".mjpg")
 #: there is no such file, or a link leads nowhere or to itself
-_NOWHERE = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG)
+_MISSING_ERRNOS = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG)
 
-#: results that are remembered: the wells of a plate take turns
-_REMEMBERED = 128
+#: Large enough for the regions of one video, such as the wells of a plate, which are read in turn.
+_CACHE_SIZE = 128
 
 T = TypeVar("T")
 
@@ -42,18 +42,20 @@ class VideoMissingError(VideoError):
 
 
 def per_file(function: Callable[[Path], T]) -> Callable[[Path], T]:
-    """Remember the results for the last few files until they change: many ranges come from one file."""
-    cached = functools.lru_cache(maxsize=_REMEMBERED)(lambda path, *state: function(path))
+    """Cache a function's result for each video until its files change. Many ranges share one file."""
+    cached = functools.lru_cache(maxsize=_CACHE_SIZE)(lambda path, *state: function(path))
 
     def remembered(path: Path) -> T:
-        size, states = check_file(path), map(os.stat, Footage.of(path).files)
-        return cached(Path(path).absolute(), size, *((state.st_mtime_ns, state.st_ino) for state in states))
+        size = check_file(path)
+        states = [os.stat(file) for file in Footage.of(path).files]
+        identities = [(state.st_mtime_ns, state.st_ino) for state in states]
+        return cached(Path(path).absolute(), size, *identities)
 
     return remembered
 
 
 def of_each_file(function: Callable[[Path], T], path: Path) -> Iterator[T]:
-    """A result for each file of a recording; of several, a VideoError says which one it is about."""
+    """Yield a function's result for each file of a recording. If it has several, errors name the file."""
     files = Footage.of(path).files
     for file in files:
         try:
@@ -65,22 +67,22 @@ def of_each_file(function: Callable[[Path], T], path: Path) -> Iterator[T]:
 
 
 def check_file(path: Path) -> int:
-    """The size (bytes) of the files of a video, or of a folder's numbered pictures; none is opened.
+    """Check a video's files without opening them, and return their total size in bytes.
 
     Raises:
         VideoMissingError: there is no such file.
         VideoError: opening or reading it would block or never end, or it is empty.
     """
-    return sum(of_each_file(_size, path))
+    return sum(of_each_file(_checked_size, path))
 
 
-def _size(path: Path) -> int:
+def _checked_size(path: Path) -> int:
     try:
         state = os.stat(path)
         if stat.S_ISDIR(state.st_mode) and (pictures := numbered_pictures(path)):
             return sum(picture.stat().st_size for picture in pictures)
     except OSError as error:
-        if error.errno in _NOWHERE:
+        if error.errno in _MISSING_ERRNOS:
             raise VideoMissingError("file is missing") from error
         raise _cannot_be_opened(error) from error
     if stat.S_ISDIR(state.st_mode):
@@ -95,10 +97,15 @@ def _size(path: Path) -> int:
 
 @contextlib.contextmanager
 def opened(path: Path, *, counted: bool, gap: range = range(0)) -> Iterator[WholeFrames]:
-    """The main stream of a file; ``counted``: its frames are compared with the number that the index lists.
+    """Open the main video stream of a file.
 
-    The bytes of ``gap`` are passed over. FFmpeg gets an open file, never the name: a name such as ``a:b`` is
-    not taken for a protocol, and playlists inside a file cannot reach other files or the network.
+    FFmpeg gets an open file, never the name. So a name such as ``a:b`` is not taken for a protocol, and a
+    playlist inside a file cannot reach other files or the network.
+
+    Args:
+        path: the file.
+        counted: whether to compare the number of frames with that in the file's index.
+        gap: a range of bytes to hide from FFmpeg.
     """
     with contextlib.ExitStack() as stack:
         try:
@@ -119,19 +126,19 @@ def opened(path: Path, *, counted: bool, gap: range = range(0)) -> Iterator[Whol
 
 
 def _main_stream(container: Any, head: bytes, counted: bool) -> tuple[Any, Declared]:
-    """The stream that FFmpeg's tools show, but no single picture beside a video.
+    """Choose the stream that FFmpeg's tools would play, but prefer any video to a single picture.
 
-    They prefer the default one, then the largest picture, then the first.
+    Those tools prefer the default stream, then the largest picture, then the first stream.
     """
     videos = container.streams.video
     streams = [stream for stream in videos if not stream.disposition & av.stream.Disposition.attached_pic]
     if not streams:
         raise VideoError("has no video stream" + (" but a cover picture" if videos else ""))
     counted = counted or len(streams) > 1
-    known = [
+    candidates = [
         (stream, Declared(container, stream, head, counted)) for stream in streams if stream.codec_context
     ]
-    if not known:
+    if not candidates:
         raise VideoError("is coded in a format that this build of FFmpeg does not support")
 
     def preference(candidate: tuple[Any, Declared]) -> tuple[bool, bool, int]:
@@ -139,7 +146,7 @@ def _main_stream(container: Any, head: bytes, counted: bool) -> tuple[Any, Decla
         is_default = bool(stream.disposition & av.stream.Disposition.default)
         return declared.frames != 1, is_default, stream.width * stream.height
 
-    return max(known, key=preference)
+    return max(candidates, key=preference)
 
 
 def _cannot_be_opened(error: Exception) -> VideoError:

@@ -1,4 +1,4 @@
-"""A few frames from all over a video, at a cost that hardly grows with its length."""
+"""Samples a few frames from all over a video, at a cost that hardly grows with its length."""
 
 import contextlib
 import functools
@@ -16,11 +16,11 @@ from cocon.video.opening import VideoError, check_file
 from cocon.video.source import duration, frames_from
 
 #: a seek costs about as much as decoding so many frames
-_SEEK = 10
-#: that are decoded, at most, on the way from a keyframe to a time
-_PIXELS = 10_000_000
-#: of whole frames that the regions of a video share: 32 of Full HD
-_KEPT_BYTES = 200_000_000
+_FRAMES_PER_SEEK = 10
+#: At most this many pixels are decoded on the way from a keyframe to a requested time.
+_MAX_DECODED_PIXELS = 10_000_000
+#: The limit for the uncropped frames that the regions of a video share. It holds 32 frames of Full HD.
+_MAX_CACHED_BYTES = 200_000_000
 
 T = TypeVar("T")
 
@@ -28,53 +28,58 @@ T = TypeVar("T")
 def spread_frames(
     path: Path, count: int, shrink: Callable[[np.ndarray], np.ndarray], *, as_displayed: bool = False
 ) -> list[np.ndarray]:
-    """Up to about ``count`` frames of a file, in order: of a long one keyframes, if it has half as many.
+    """Return about ``count`` frames spread over a video, in order.
+
+    A long video is sampled at keyframes, provided that this gives at least half as many.
 
     Args:
-        path: of the video.
-        count: frames that are wanted.
-        shrink: from an RGB frame to what is kept of it. Dark frames are amplified before.
+        path: the video.
+        count: the number of frames to aim for.
+        shrink: reduces an RGB frame to what is returned. Dark frames are brightened first.
         as_displayed: see :func:`cocon.video.open_video`.
 
     Raises:
         VideoError: not one frame can be decoded.
     """
     footage = Footage.of(path)
-    if footage.region and (whole := _for_regions(footage.uncropped, count)):
-        return [shrink(each.cropped(footage.region).brightened().frame) for each in whole]
-    return _spread(path, count, lambda each: shrink(each.brightened().frame), as_displayed)
+    if footage.region and (uncropped := _uncropped_sample(footage.uncropped, count)):
+        return [shrink(instant.cropped(footage.region).brightened().frame) for instant in uncropped]
+    return _sample(path, count, lambda instant: shrink(instant.brightened().frame), as_displayed)
 
 
-def _for_regions(path: Path, count: int) -> list[Instant]:
-    """The whole frames, which the next region needs too; none if they would take too much memory."""
-    return _whole(path.absolute(), count, check_file(path), *map(os.path.getmtime, Footage.of(path).files))
+def _uncropped_sample(path: Path, count: int) -> list[Instant]:
+    """Return uncropped frames, cached for the next region, or none if they need too much memory."""
+    return _cached_sample(
+        path.absolute(), count, check_file(path), *map(os.path.getmtime, Footage.of(path).files)
+    )
 
 
 @functools.lru_cache(maxsize=1)
-def _whole(path: Path, count: int, *state: float) -> list[Instant]:
-    fits = count * frame_near(path, 0).nbytes <= _KEPT_BYTES
-    return _spread(path, count, lambda each: each, as_displayed=True) if fits else []
+def _cached_sample(path: Path, count: int, *state: float) -> list[Instant]:
+    """Sample a video. ``state`` is only a key of the cache, which changes when the files do."""
+    fits = count * frame_near(path, 0).nbytes <= _MAX_CACHED_BYTES
+    return _sample(path, count, lambda instant: instant, as_displayed=True) if fits else []
 
 
-def _spread(path: Path, count: int, kept: Callable[[Instant], T], as_displayed: bool) -> list[T]:
+def _sample(path: Path, count: int, convert: Callable[[Instant], T], as_displayed: bool) -> list[T]:
     seconds = duration(path)
     with open_video(path, as_displayed=as_displayed) as video:
         by_time = {}
-        if seconds * (video.rate or USUAL_FPS) > _SEEK * count:
+        if seconds * (video.rate or USUAL_FPS) > _FRAMES_PER_SEEK * count:
             for start in np.linspace(0, seconds, count).tolist():
-                # From the keyframe before it. The end of a file may be missing.
+                # This gives the keyframe before ``start``. It fails if the end of the file is missing.
                 with contextlib.suppress(VideoError), frames_from(path, start) as source:
                     first = next(VideoReader(path, source, as_displayed=as_displayed).instants())
-                    by_time[first.time] = kept(first)
+                    by_time[first.time] = convert(first)
         if 2 * len(by_time) >= count:
             return list(by_time.values())
         instants = video.instants(count / seconds if seconds else 0)
         # A header may understate the length.
-        return list(map(kept, itertools.islice(instants, 2 * count)))
+        return list(map(convert, itertools.islice(instants, 2 * count)))
 
 
 def frame_near(path: Path, seconds: float) -> np.ndarray:
-    """The RGB frame at a time, as displayed and amplified if dark; an earlier one if that is much cheaper.
+    """Return the displayed, brightened RGB frame at a time, or an earlier one if that is much cheaper.
 
     Raises:
         VideoError: no frame can be decoded there.
@@ -82,6 +87,6 @@ def frame_near(path: Path, seconds: float) -> np.ndarray:
     with frames_from(path, seconds) as source:
         video = VideoReader(path, source, as_displayed=True)
         for instant in video.instants(fps=5):
-            if instant.time >= seconds or video.frames * video.height * video.width > _PIXELS:
+            if instant.time >= seconds or video.frames * video.height * video.width > _MAX_DECODED_PIXELS:
                 break
         return instant.brightened().frame

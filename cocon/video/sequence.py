@@ -1,4 +1,4 @@
-"""A folder of numbered pictures as a video."""
+"""Reads a folder of numbered pictures (an image sequence) as a video."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import av
 from cocon.video.whole import USUAL_FPS, error_text, prepare
 
 PICTURE_SUFFIXES = (".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp", ".pgm", ".ppm")
-#: by the first two bytes of a file; the suffix is often wrong
+#: The codec by the first two bytes of a file, since the suffix is often wrong.
 _CODECS = {
     b"\x89P": "png",
     b"BM": "bmp",
@@ -27,24 +27,25 @@ _NUMBER = re.compile("[0-9]+")
 
 
 def _sequences(folder: Path) -> list[list[str]]:
-    """The names of the numbered pictures of a folder without subfolders, by pattern, the longest first."""
+    """Group a folder's numbered pictures by name pattern, longest first; none if it has subfolders."""
     try:
         entries = [entry for entry in os.scandir(folder) if not entry.name.startswith(".")]
         if any(entry.is_dir() for entry in entries):
             return []
     except OSError:
         return []
-    found: dict[str, list[str]] = {}
+    by_pattern: dict[str, list[str]] = {}
     for entry in entries:
         stem, suffix = os.path.splitext(entry.name)
         if suffix.lower() in PICTURE_SUFFIXES and _NUMBER.search(stem) and entry.is_file():
-            found.setdefault(_NUMBER.sub("0", stem.lower()), []).append(entry.name)
+            by_pattern.setdefault(_NUMBER.sub("0", stem.lower()), []).append(entry.name)
     # Folders of raw frames often hold as many flow_x and flow_y pictures as frames.
-    return [found[key] for key in sorted(found, key=lambda key: ("flow" in key, -len(found[key]), key))]
+    patterns = sorted(by_pattern, key=lambda pattern: ("flow" in pattern, -len(by_pattern[pattern]), pattern))
+    return [by_pattern[pattern] for pattern in patterns]
 
 
 def numbered_pictures(folder: Path) -> list[Path]:
-    """The frames of a folder that is a video, in the order of their numbers (2 before 10); else empty.
+    """Return an image sequence's files in numeric order (2 before 10), or [] for any other folder.
 
     Such a folder has no subfolders, and two or more pictures whose names differ only in numbers.
     """
@@ -59,7 +60,9 @@ class PictureFrames:
     See :class:`cocon.video.source.FileFrames` for the attributes.
     """
 
-    rate, aspect, delay = USUAL_FPS, 1.0, 0.0
+    rate = USUAL_FPS
+    aspect = 1.0
+    delay = 0.0
 
     def __init__(self, folder: Path, start: float = 0.0) -> None:
         self._paths = numbered_pictures(folder)
@@ -68,7 +71,8 @@ class PictureFrames:
         self._fault = ""
         self.expected = len(self._paths)
         self.seconds = self.expected / self.rate
-        self.lost, self.end = 0, 0.0
+        self.lost = 0
+        self.end = 0.0
         self.size: tuple[int, int] | None = None
 
     def __iter__(self) -> Iterator[tuple[Any, float]]:
@@ -81,7 +85,8 @@ class PictureFrames:
                 frames = [*codec.decode(av.Packet(data)), *codec.decode(None)] if data else []  # type: ignore[attr-defined]
                 fault = "no picture"
             except (av.FFmpegError, OSError) as error:
-                frames, fault = [], error_text(error)
+                frames = []
+                fault = error_text(error)
             if frames:
                 yield frames[0], number / self.rate
             else:
@@ -94,13 +99,13 @@ class PictureFrames:
         return self.seconds if self._first >= self.expected else self.end
 
     def pts(self, frame: Any) -> None:
-        """Pictures have no timestamps."""
+        """Return None, since pictures have no timestamps."""
 
     def faults(self, given: int) -> list[str]:
-        """What is missing after the last frame."""
-        return [
-            f"{self.lost} pictures cannot be read ({self._fault})" if self.lost else "",
-            f"{self._others} pictures are left out, not named like {self._paths[0].name!a}"
-            if self._others
-            else "",
-        ]
+        """Describe the unreadable and the ignored pictures. A description is empty if there are none."""
+        unreadable = ignored = ""
+        if self.lost:
+            unreadable = f"{self.lost} pictures cannot be read ({self._fault})"
+        if self._others:
+            ignored = f"{self._others} pictures are left out, not named like {self._paths[0].name!a}"
+        return [unreadable, ignored]

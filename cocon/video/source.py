@@ -25,28 +25,31 @@ from cocon.video.whole import MAX_PIXELS, WholeFrames
 
 
 class FileFrames:
-    """Iterate once to get the whole frames of a file, each with its time (s, as a player shows them).
+    """The intact frames of a file. Iterate once to get each with its time, as a player counts seconds.
 
     Attributes:
-        rate: frames per second that the file declares.
-        delay: when the picture begins by its header, s.
-        seconds: when it ends by its header; 0: that does not say.
-        expected: the number of frames that it declares; 0: none.
-        aspect: width of a pixel over its height.
-        size: width and height of the file's first frame, px; None: it is the first one that comes.
-        end: when the last frame so far ends, s.
+        rate: the frames per second that the file declares.
+        delay: when the picture begins according to the header, in seconds.
+        seconds: when it ends according to the header, or 0 if unknown.
+        expected: the declared number of frames, or 0 if unknown.
+        aspect: the width of a pixel over its height.
+        size: the width and height of the file's first frame, or None if reading starts at that frame.
+        end: when the last frame so far ends, in seconds.
     """
 
     def __init__(self, whole: WholeFrames) -> None:
         declared = whole.declared
-        self.whole, self.clock = whole, Clock.of(declared)
-        self.rate, self.expected, self.delay = declared.rate, declared.frames, declared.delay
-        self.seconds = declared.seconds and declared.delay + declared.seconds
+        self.whole = whole
+        self.clock = Clock.of(declared)
+        self.rate = declared.rate
+        self.expected = declared.frames
+        self.delay = declared.delay
+        self.seconds = declared.delay + declared.seconds if declared.seconds else 0.0
         self.aspect = float(whole.stream.sample_aspect_ratio or 1)
         self.size: tuple[int, int] | None = None
         self.end = 0.0
         self._ahead: list[tuple[Any, float]] = []
-        self._frames = self._timed()
+        self._frames = self._timed_frames()
         if not whole.stream.codec_context.width:
             whole.first_fault = f"no size in the header, or more than {MAX_PIXELS} px"
 
@@ -55,28 +58,35 @@ class FileFrames:
 
     @property
     def lost(self) -> int:
-        """Frames that were left out so far."""
+        """The number of frames that were left out so far."""
         return self.whole.lost
 
     @property
     def read_until(self) -> float:
-        """When the last coded frame so far ends, s, whether it is whole or not."""
+        """When the last frame read so far ends, in seconds, whether it is intact or not."""
         coded = self.whole.read.end - (self.clock.origin or 0.0)
         return max(self.end, coded if self.lost else 0.0)
 
     def pts(self, frame: Any) -> float | None:
-        """The time that FFmpeg gives a frame, s."""
+        """Return FFmpeg's timestamp of a frame in seconds, or None if it has none."""
         return None if frame.pts is None else frame.pts * self.whole.declared.tick
 
     def faults(self, given: int) -> list[str]:
-        """What is missing after the last frame of the file, of which so many were given."""
-        lost, cause = self.whole.left_out(given), self.whole.first_fault
+        """Describe the damage in a file that was read to its end, and has yielded ``given`` frames."""
+        lost = self.whole.left_out(given)
+        cause = self.whole.first_fault
         damage = f"{lost} frames left out, damaged or predicted from these ({cause})" if lost else ""
         return [damage, self.whole.declared.shortfall(self.whole.read)]
 
     def seek(self, target: float | Keyframe | None, origin: float | None) -> float:
-        """Go to a keyframe, to one near a time (s), or to the next; returns its time, or infinity."""
-        container, self.whole.has_sought = self.whole.container, True
+        """Seek, and return the time of the next frame, or infinity if the seek failed.
+
+        Args:
+            target: a keyframe, a time in seconds, or None for the next keyframe.
+            origin: the timestamp that a player shows as 0 s.
+        """
+        container = self.whole.container
+        self.whole.has_sought = True
         self.clock.origin = origin
         try:
             if isinstance(target, Keyframe):
@@ -92,20 +102,22 @@ class FileFrames:
             return math.inf
         first, time = self._ahead[0]
         # Where timestamps restart or are missing, only the frame that was meant has a known time.
-        is_other = isinstance(target, Keyframe) and (
+        missed_target = isinstance(target, Keyframe) and (
             self.lost or self.whole.declared.stamp(first) != target.stamp
         )
-        return math.inf if is_other else time
+        return math.inf if missed_target else time
 
-    def _timed(self) -> Iterator[tuple[Any, float]]:
+    def _timed_frames(self) -> Iterator[tuple[Any, float]]:
         declared = self.whole.declared
-        known = not (self.whole.has_sought and declared.has_times)
+        # After a seek, times are unknown until the first frame with a timestamp.
+        time_is_known = not (self.whole.has_sought and declared.has_times)
         for frame in self.whole:
             stamp = declared.stamp(frame)
-            if known := known or stamp is not None:
+            time_is_known = time_is_known or stamp is not None
+            if time_is_known:
                 time = self.clock.at(stamp)
-                shown = 0 if stamp is None else (frame.duration or 0) * declared.tick
-                self.end = time + (shown or self.clock.step)
+                frame_duration = 0 if stamp is None else (frame.duration or 0) * declared.tick
+                self.end = time + (frame_duration or self.clock.step)
                 yield frame, time
 
 
@@ -114,49 +126,54 @@ Frames = FileFrames | PictureFrames | JoinedFrames
 
 @contextlib.contextmanager
 def frames_from(path: Path, start: float | None = None) -> Iterator[Frames]:
-    """The uncropped frames of a video: all of them, or from ``start`` s or some earlier time on.
+    """Open the uncropped frames of a video, from its beginning or from ``start`` s or somewhat earlier.
 
-    A seek counts only if a whole frame comes no later than ``start``. Otherwise an earlier place is tried,
-    and at last the beginning.
+    A seek succeeds only if an intact frame comes no later than ``start``. Otherwise earlier positions are
+    tried, and finally the beginning.
 
     Raises:
         VideoError: the file cannot be read, is not a video, or has no picture.
     """
     check_file(path)
     files = Footage.of(path).files
-    known = _beginning(files[0]) if start else _Beginning()
-    if files[1:]:
+    info = _seek_info(files[0]) if start else _SeekInfo()
+    if len(files) > 1:
         with contextlib.closing(JoinedFrames(files, file_starts(path), start, frames_from)) as joined:
-            joined.size = known.size
+            joined.size = info.size
             yield joined
         return
     path = files[0]
     if os.path.isdir(path):
         pictures = PictureFrames(path, start or 0.0)
-        pictures.size = known.size
+        pictures.size = info.size
         yield pictures
         return
-    for target in _targets(start or 0.0, known):
+    for target in _seek_targets(start or 0.0, info):
         gap = range(0)
-        if known.tick and not isinstance(target, Keyframe):
-            gap = part_before(path, ((known.origin or 0.0) + target) / known.tick)
+        if info.tick and not isinstance(target, Keyframe):
+            gap = part_before(path, ((info.origin or 0.0) + target) / info.tick)
         with opened(path, counted=False, gap=gap) as whole:
             frames = FileFrames(whole)
-            frames.size, frames.delay, frames.seconds = known.size, known.delay, known.seconds
-            if frames.seek(None if gap else target, known.origin) <= (start or 0.0):
+            frames.size = info.size
+            frames.delay = info.delay
+            frames.seconds = info.seconds
+            if frames.seek(None if gap else target, info.origin) <= (start or 0.0):
                 yield frames
                 return
     with opened(path, counted=start is None) as whole:
         yield FileFrames(whole)
 
 
-class _Beginning(NamedTuple):
-    """What :class:`FileFrames` learns at the beginning of a file, and how to seek in it.
+class _SeekInfo(NamedTuple):
+    """What a reader that seeks needs to know from the beginning of a file.
+
+    ``size``, ``delay`` and ``seconds`` are those of :class:`FileFrames`.
 
     Attributes:
-        origin: of the clock, where seeking goes by timestamps.
-        keyframes: where it goes by bytes instead.
-        tick: unit of the timestamps (s) of a large Matroska file, which may lack an index; 0: it is none.
+        origin: the origin of the clock, if seeking goes by timestamps.
+        keyframes: the keyframes, if seeking goes by file offsets.
+        tick: the unit of timestamps in seconds for a large Matroska file, which may lack an index. It is 0
+            for other files.
     """
 
     size: tuple[int, int] | None = None
@@ -168,35 +185,39 @@ class _Beginning(NamedTuple):
 
 
 @per_file
-def _beginning(path: Path) -> _Beginning:
+def _seek_info(path: Path) -> _SeekInfo:
     with frames_from(path, 0.0) as frames:
         first = next((frame for frame, _ in frames), None)
-        known = _Beginning(first and (first.width, first.height), frames.delay, frames.seconds)
+        size = None if first is None else (first.width, first.height)
+        info = _SeekInfo(size, frames.delay, frames.seconds)
         if first is None or not isinstance(frames, FileFrames):
-            return known
+            return info
         whole = frames.whole
         if not whole.declared.has_times:
             # A raw stream counts its frames: each must be one packet, from the first packet on.
             keyframes = index_of(path).keyframes if whole.is_h264 and not first.interlaced_frame else []
-            return known._replace(keyframes=keyframes) if keyframes and not keyframes[0].time else known
+            return info._replace(keyframes=keyframes) if keyframes and not keyframes[0].time else info
         if frames.clock.restarts and not never_restarts(path):
-            return known._replace(keyframes=index_of(path).keyframes)
+            return info._replace(keyframes=index_of(path).keyframes)
         is_matroska = whole.container.format.name.startswith("matroska") and whole.declared.size > SMALL
-        return known._replace(origin=frames.clock.origin, tick=whole.declared.tick * is_matroska)
+        tick = whole.declared.tick if is_matroska else 0.0
+        return info._replace(origin=frames.clock.origin, tick=tick)
 
 
-def _targets(start: float, known: _Beginning) -> Iterator[float | Keyframe]:
-    """The time itself, then 1, 5, 21, ... s earlier; or the keyframes before these."""
+def _seek_targets(start: float, info: _SeekInfo) -> Iterator[float | Keyframe]:
+    """Yield the seek targets to try: ``start``, then 1, 5, 21, ... s earlier, or their keyframes."""
     earlier = (start - (4**attempt - 1) / 3 for attempt in itertools.count())
     for time in itertools.takewhile(lambda time: time > 0, earlier):
-        if known.origin is not None:
+        if info.origin is not None:
             yield time
-        elif (after := bisect.bisect_right(known.keyframes, time, key=lambda keyframe: keyframe.time)) > 1:
-            yield known.keyframes[after - 1]
+        else:
+            keyframes_before = bisect.bisect_right(info.keyframes, time, key=lambda keyframe: keyframe.time)
+            if keyframes_before > 1:
+                yield info.keyframes[keyframes_before - 1]
 
 
 def frame_times(path: Path) -> np.ndarray:
-    """When each frame of a video is shown, and when the last one ends; nothing is decoded.
+    """Return when each frame of a video begins and when the last one ends, without decoding.
 
     Returns:
         ``float64`` (frames + 1,), s: ``Span(times[a], times[b])`` has the frames ``a`` to ``b - 1``.
@@ -207,14 +228,16 @@ def frame_times(path: Path) -> np.ndarray:
     if not (footage := Footage.of(path)).is_file:
         *starts, _ = file_starts(path)
         times = [start + frame_times(file) for file, start in zip(footage.files, starts, strict=True)]
-        return np.concatenate([*(each[:-1] for each in times), times[-1][-1:]])
+        frame_starts = [file_times[:-1] for file_times in times]
+        last_end = times[-1][-1:]
+        return np.concatenate([*frame_starts, last_end])
     if pictures := numbered_pictures(path):
         return np.arange(len(pictures) + 1) / PictureFrames.rate
     return index_of(path).times.copy()
 
 
 def duration(path: Path) -> float:
-    """When the picture ends, s: by the header, or by :func:`frame_times` where that does not say for sure.
+    """Return a video's length in seconds, from its header if reliable and else from its timestamps.
 
     Raises:
         VideoError: the file cannot be read, is not a video, or has no picture.
@@ -222,15 +245,15 @@ def duration(path: Path) -> float:
     if not Footage.of(path).is_file:
         return file_starts(path)[-1]
     with frames_from(path, 0.0) as frames:
-        is_sure = not isinstance(frames, FileFrames) or frames.whole.declared.has_times
+        is_reliable = not isinstance(frames, FileFrames) or frames.whole.declared.has_times
         if isinstance(frames, FileFrames) and frames.clock.restarts:
-            is_sure = is_sure and check_file(path) > SMALL and never_restarts(path)
-        return frames.seconds if is_sure and frames.seconds else float(frame_times(path)[-1])
+            is_reliable = is_reliable and check_file(path) > SMALL and never_restarts(path)
+        return frames.seconds if is_reliable and frames.seconds else float(frame_times(path)[-1])
 
 
 @per_file
 def file_starts(path: Path) -> tuple[float, ...]:
-    """When each file of a recording begins on its clock, and when the last one ends, s.
+    """Return when each file of a recording begins and when the last one ends, in seconds.
 
     Raises:
         VideoError: one of them cannot be read, so that the times of those after it are unknown.
@@ -239,7 +262,7 @@ def file_starts(path: Path) -> tuple[float, ...]:
 
 
 def picture_start(path: Path) -> float:
-    """When the first whole frame is shown, s: mostly 0, later where the sound or damage comes before it.
+    """Return the time of the first intact frame in seconds. It is 0 unless sound or damage comes first.
 
     Raises:
         VideoError: the file cannot be read, is not a video, or has no picture.
@@ -249,7 +272,7 @@ def picture_start(path: Path) -> float:
 
 
 def picture_delay(path: Path) -> float:
-    """The s by which the header puts the picture behind the sound; ``from_picture`` counts from there.
+    """Return the seconds by which the picture starts after the sound, according to the header.
 
     Raises:
         VideoError: the file cannot be read, is not a video, or has no picture.
@@ -259,9 +282,9 @@ def picture_delay(path: Path) -> float:
 
 
 def browser_offset(path: Path) -> float:
-    """The s that a web page must add to times: browsers count on the file's own clock, which may begin late.
+    """Return the seconds that a web page must add to our times, or 0 if the file cannot be read.
 
-    It is 0 for a file that cannot be read.
+    Browsers use the file's own clock, which may not start at zero.
     """
     with contextlib.suppress(VideoError), frames_from(path, 0.0) as frames:
         if isinstance(frames, FileFrames):
@@ -270,16 +293,19 @@ def browser_offset(path: Path) -> float:
 
 
 def for_browser(path: Path, seconds: float) -> tuple[Path, float]:
-    """The file that shows a time of a recording, and the s that a web page must add to the recording's."""
-    files, number, start = Footage.of(path).files, 0, 0.0
+    """Return the file that contains a time of a recording, and the offset of a browser's time in it."""
+    files = Footage.of(path).files
+    number = 0
+    start = 0.0
     with contextlib.suppress(VideoError):
-        starts = file_starts(path)[:-1] if files[1:] else (0.0,)
-        start = starts[number := bisect.bisect_right(starts, seconds, 1) - 1]
+        starts = file_starts(path)[:-1] if len(files) > 1 else (0.0,)
+        number = bisect.bisect_right(starts, seconds, 1) - 1
+        start = starts[number]
     return files[number], browser_offset(files[number]) - start
 
 
 def is_video(path: Path) -> bool:
-    """Whether a file, whatever its name, has at least two frames that can be decoded."""
+    """Return whether at least two frames of a file can be decoded, whatever its name."""
     try:
         with frames_from(path, 0.0) as frames:
             return len(list(itertools.islice(frames, 2))) == 2

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-#: s; tables and Matroska both round times to milliseconds
+#: The tolerance in seconds. Tables and Matroska both round times to milliseconds.
 _ROUNDING = 0.0011
 
 
@@ -11,15 +11,19 @@ class Span(NamedTuple):
 
     Attributes:
         start: seconds, as a player shows them: from the beginning of the file, even if only sound is there.
-        end: the same, exclusive; ``math.inf``: to the end of the file.
+        end: the exclusive end in seconds, or ``math.inf`` for the end of the file.
     """
 
     start: float
     end: float
 
     def place(self, time: float) -> int:
-        """Whether a frame of this time (s) is before the range (-1), in it (0) or behind it (1).
+        """Return -1, 0 or 1 for a frame whose time is before, within or after the range.
 
         Ranges that touch have no frame in common and none between them.
         """
-        return 1 if time + _ROUNDING >= self.end else -1 if time + _ROUNDING < self.start else 0
+        if time + _ROUNDING >= self.end:
+            return 1
+        if time + _ROUNDING < self.start:
+            return -1
+        return 0

@@ -1,4 +1,4 @@
-"""Decodes the whole frames of a stream: those without damage, and not predicted from a damaged one."""
+"""Decodes the intact ("whole") frames of a stream: those neither damaged nor predicted from damage."""
 
 from __future__ import annotations
 
@@ -14,28 +14,28 @@ import av
 from cocon.video.declared import Declared, Read
 from cocon.video.h264 import Refreshes
 
-#: frames that a decoder may hold back to put them in order of presentation, in all codecs
+#: In any codec, a decoder holds back at most this many frames to put them in presentation order.
 _HELD_BACK = 16
-#: bytes of a coded frame that the decoder refuses; recorders fill gaps with less
-_SMALLEST = 9
-#: frames per second of a video that does not say
+#: A smaller packet that the decoder refuses is padding from a recorder, not a lost frame.
+_MIN_PICTURE_BYTES = 9
+#: The frame rate that is assumed if a video declares none.
 USUAL_FPS = 25.0
-#: px; a header can declare any size, and memory for one frame of it is allocated at once
+#: The largest frame. A header can declare any size, and the memory for it is allocated at once.
 MAX_PIXELS = 8192 * 4352
-#: what a decoder checks (``err_detect``), where it is not the usual: MPEG-1 and 2 take the zeros behind a
-#: picture for damage, and Motion JPEG marks no frame
-_REPORTS = {"mjpeg": "crccheck+explode", "mpeg1video": "crccheck", "mpeg2video": "crccheck"}
+#: FFmpeg's ``err_detect`` for codecs that need a special one. MPEG-1 and 2 would take the zeros after a
+#: picture for damage, and Motion JPEG never marks a frame as corrupt.
+_ERROR_DETECTION = {"mjpeg": "crccheck+explode", "mpeg1video": "crccheck", "mpeg2video": "crccheck"}
 
 
 class Coded(NamedTuple):
-    """A frame as it stands in the file.
+    """The description of a coded frame.
 
     Attributes:
-        number: its place, behind all frames that it is predicted from.
-        time: when it is shown, s.
-        hidden: an edit list hides it; others may be predicted from it.
-        refreshes: the file marks it as a place to begin at.
-        renewed_since: with it, an intra refresh is complete that began at this number; -1: none is.
+        number: its index in the file, which is higher than that of any frame it is predicted from.
+        time: when it is shown, in seconds.
+        hidden: whether an edit list hides it. Other frames may still be predicted from it.
+        refreshes: whether the file marks it as a point to start decoding at.
+        renewed_since: if it completes an intra refresh, the number at which that began, and otherwise -1.
     """
 
     number: int
@@ -45,27 +45,27 @@ class Coded(NamedTuple):
     renewed_since: int = -1
 
     def precedes(self, keyframe: Coded) -> bool:
-        """Whether nothing that is shown after the keyframe is predicted from this frame."""
-        shown_before = None not in (self.time, keyframe.time) and self.time < keyframe.time  # type: ignore[operator]
+        """Return whether no frame shown after the keyframe can be predicted from this frame."""
+        shown_before = self.time is not None and keyframe.time is not None and self.time < keyframe.time
         return shown_before or self.number < keyframe.number
 
 
-#: stands before the first frame
+#: A placeholder for the position before the first frame.
 _START = Coded(-1)
 
 
 @dataclass
 class WholeFrames:
-    """Iterate once to get the whole frames, in order of presentation.
+    """The intact frames of a stream. Iterate once to get them in presentation order.
 
-    A frame is whole if the decoder finds no fault in it, nor in one before it in the file, back to the last
-    keyframe. Frames that the decoder holds back by itself, until a picture is complete, are nobody's loss.
+    A frame is intact if the decoder finds no fault in it, nor in any earlier frame since the last keyframe.
+    Frames that the decoder itself withholds until a picture is complete do not count as lost.
 
     Attributes:
-        read: the coded frames.
-        has_sought: the container does not stand at its beginning: frames begin with the next keyframe.
-        lost: frames that are left out.
-        first_fault: and when it was; empty: there is none.
+        read: statistics of the packets read so far.
+        has_sought: whether the container was moved by a seek, so that frames begin at the next keyframe.
+        lost: the number of frames that were left out.
+        first_fault: a description of the first fault with its time, or an empty string.
     """
 
     container: Any
@@ -77,10 +77,10 @@ class WholeFrames:
     first_fault: str = ""
     _faults: list[Coded] = field(default_factory=list)
     _awaited: list[int] = field(default_factory=list)
-    _refresh: Coded = _START
+    _last_refresh: Coded = _START
 
     def left_out(self, given: int) -> int:
-        """Frames that are left out, with those that the decoder drops after damage without a report."""
+        """Return the number of lost frames, also silently dropped ones, after ``given`` were yielded."""
         return max(self.lost, self.read.packets - self.read.unseen - given) if self.lost else 0
 
     def __iter__(self) -> Iterator[Any]:
@@ -90,18 +90,20 @@ class WholeFrames:
         for coded, frame in frames:
             if frame.key_frame or coded.refreshes:
                 # Without keyframes, a refresh of H.264 is complete at the latest when the next one begins.
-                whole_from = coded if frame.key_frame or not self.is_h264 else self._refresh
+                whole_from = coded if frame.key_frame or not self.is_h264 else self._last_refresh
                 self._faults = [fault for fault in self._faults if not fault.precedes(whole_from)]
-                self._refresh = coded
+                self._last_refresh = coded
             if self._faults and coded.renewed_since >= 0:
                 self._faults = [fault for fault in self._faults if fault.number >= coded.renewed_since]
-            is_whole = not self._faults or all(fault.number > coded.number for fault in self._faults)
-            if is_whole and not coded.hidden:
+            if coded.hidden:
+                continue
+            if not self._faults or all(fault.number > coded.number for fault in self._faults):
                 yield frame
-            self.lost += not is_whole and not coded.hidden
+            else:
+                self.lost += 1
 
     def _settled(self) -> Iterator[tuple[Coded, Any]]:
-        """Decoded frames, each when the faults of all before it in the file are known."""
+        """Yield each decoded frame once the faults of all earlier frames in the file are known."""
         held: collections.deque[tuple[Coded, Any]] = collections.deque()
         for coded, frame in self._decoded():
             held.append((coded, frame))
@@ -110,39 +112,40 @@ class WholeFrames:
         yield from held
 
     def _awaits_before(self, number: int) -> bool:
+        """Return whether the decoder may still output a frame with a lower number."""
         while self._awaited and self._awaited[0] < self.read.packets - _HELD_BACK:
             self._awaited.pop(0)
         return bool(self._awaited) and self._awaited[0] < number
 
     def _decoded(self) -> Iterator[tuple[Coded, Any]]:
-        """All frames that the decoder returns, in order of presentation."""
+        """Yield all frames that the decoder returns, in presentation order."""
         packets, ahead = itertools.tee(self._packets())
         for packet, after_next in itertools.zip_longest(packets, itertools.islice(ahead, 2, None)):
             if packet.is_corrupt and not (after_next and after_next.is_keyframe):
                 # FFmpeg marks the packet before the one that may be incomplete. Where a keyframe follows,
                 # another recording may be joined, with counters of its own.
-                self._fault(packet.opaque, "damaged packet")
+                self._record_fault(packet.opaque, "damaged packet")
             for frame in self._decode(packet):
-                yield self._out(frame), frame
+                yield self._register_output(frame), frame
         for frame in self._decode(None):
-            yield self._out(frame), frame
+            yield self._register_output(frame), frame
 
-    def _out(self, frame: Any) -> Coded:
-        """Find the coded frame that a frame was decoded from."""
+    def _register_output(self, frame: Any) -> Coded:
+        """Note that the decoder has returned a frame, and return the coded frame that it came from."""
         coded: Coded = frame.opaque
         if coded.number in self._awaited:
             self._awaited.remove(coded.number)
         if frame.is_corrupt:
-            self._fault(coded, "damaged frame")
+            self._record_fault(coded, "damaged frame")
         return coded
 
     @property
     def is_h264(self) -> bool:
-        """This decoder gives no frame before the picture is complete."""
+        """Whether the codec is H.264, whose decoder returns no frame until the picture is complete."""
         return bool(self.stream.codec_context.name == "h264")
 
     def _packets(self) -> Iterator[Any]:
-        """Coded frames in the file's order, each marked with its :class:`Coded`."""
+        """Yield the stream's packets in file order, each with its :class:`Coded` attached."""
         refreshes = Refreshes(self.stream.codec_context.extradata) if self.is_h264 else None
         try:
             for packet in self.container.demux():
@@ -157,14 +160,14 @@ class WholeFrames:
                 renewed = refreshes.completed(packet, self.read.packets) if refreshes else -1
                 coded = Coded(self.read.packets, time, packet.is_discard, packet.is_keyframe, renewed)
                 if not (coded.number or coded.refreshes or self.is_h264):
-                    self._fault(_START, "no keyframe at the start")
+                    self._record_fault(_START, "no keyframe at the start")
                 self._find_hole(packet, coded)
                 self.read.add(packet, self.declared.tick)
-                packet = _to_be_given(packet) if coded.hidden else packet
+                packet = _unhidden_copy(packet) if coded.hidden else packet
                 packet.opaque = coded
                 yield packet
         except (av.FFmpegError, OSError) as error:
-            self._fault(Coded(self.read.packets), f"reading stopped: {error_text(error)}")
+            self._record_fault(Coded(self.read.packets), f"reading stopped: {error_text(error)}")
             self.lost += 1
 
     def _find_hole(self, packet: Any, coded: Coded) -> None:
@@ -173,11 +176,11 @@ class WholeFrames:
             return
         begin = packet.dts * self.declared.tick
         if missing := self.read.missing(begin, self.declared.rate, self.read.unread):
-            self._fault(Coded(coded.number - 1), f"unreadable part before {begin:.2f} s")
+            self._record_fault(Coded(coded.number - 1), f"unreadable part before {begin:.2f} s")
             self.lost += missing
 
     def _decode(self, packet: Any) -> list[Any]:
-        """The frames that are ready after this packet; after None: all that are left."""
+        """Decode a packet and return the frames that are ready. None flushes the decoder."""
         if packet:
             self._awaited.append(packet.opaque.number)
         try:
@@ -190,20 +193,20 @@ class WholeFrames:
                 coded = packet.opaque
                 self._awaited.remove(coded.number)
                 if self._has_picture(packet):
-                    self._fault(coded, error_text(error))
+                    self._record_fault(coded, error_text(error))
                     self.lost += not coded.hidden
                 else:
                     self.read.unseen += 1
             return []
 
-    def _fault(self, coded: Coded, fault: str) -> None:
+    def _record_fault(self, coded: Coded, fault: str) -> None:
         self._faults.append(coded)
         if not self.first_fault:
             self.first_fault = fault + (f" at {coded.time:.2f} s" if coded.time is not None else "")
 
     def _has_picture(self, packet: Any) -> bool:
-        """Whether a packet that gives no frame should: cameras also write some that only describe it."""
-        if packet.size < _SMALLEST:
+        """Return whether a packet should give a frame. Some cameras write packets with only metadata."""
+        if packet.size < _MIN_PICTURE_BYTES:
             return False
         if not self.is_h264:
             return True
@@ -212,25 +215,30 @@ class WholeFrames:
         except av.FFmpegError:
             return True
         units = re.findall(rb"\0\0\x01(.)", b"".join(map(bytes, packets)), re.DOTALL)
+        # NAL unit types up to 5 are slices of a picture.
         return not units or min(unit[0] & 31 for unit in units) <= 5
 
 
-def _to_be_given(packet: Any) -> Any:
-    """A copy that the decoder gives out though an edit list hides it; else its faults would be hidden too."""
+def _unhidden_copy(packet: Any) -> Any:
+    """Copy a packet without its discard flag, so that the decoder returns its frame and its faults."""
     copy = av.Packet(bytes(packet))
-    copy.time_base, copy.pts, copy.dts = packet.time_base, packet.pts, packet.dts
-    copy.is_keyframe, copy.is_corrupt = packet.is_keyframe, packet.is_corrupt
+    copy.time_base = packet.time_base
+    copy.pts = packet.pts
+    copy.dts = packet.dts
+    copy.is_keyframe = packet.is_keyframe
+    copy.is_corrupt = packet.is_corrupt
     return copy
 
 
 def prepare(codec: Any) -> None:
-    """One thread, for the same frames around damage every time, and reports of what would be concealed."""
-    errors = _REPORTS.get(codec.name, "crccheck+bitstream")
+    """Make a decoder report damage, and use one thread so that frames around damage are reproducible."""
+    errors = _ERROR_DETECTION.get(codec.name, "crccheck+bitstream")
     codec.options = {"err_detect": errors, "max_pixels": str(MAX_PIXELS)}
     codec.flags |= av.codec.context.Flags.copy_opaque
-    codec.thread_count, codec.thread_type = 1, "NONE"
+    codec.thread_count = 1
+    codec.thread_type = "NONE"
 
 
 def error_text(error: Exception) -> str:
-    """What the system or FFmpeg says, without our own names."""
+    """Return the message of the system or of FFmpeg, without the file's name."""
     return getattr(error, "strerror", None) or str(error)
