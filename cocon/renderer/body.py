@@ -30,13 +30,13 @@ class Leg:
 
 
 class Body:
-    """The body of a young adult, drawn by chance.
+    """The body of a young adult, with a random shape.
 
     Attributes:
         sex: "male" or "female".
         vertices, joints: (V, 3) and (B, 3) at rest, m.
-        height: m.
-        legs: by side.
+        height: the body's height, m.
+        legs: the dimensions of the "Left" and the "Right" leg.
     """
 
     def __init__(self, rng: np.random.Generator) -> None:
@@ -51,21 +51,24 @@ class Body:
         self._rest = self._hanging_limbs()
         heights = self.vertices[self.template.body, 1]
         self.height = float(np.ptp(heights))
-        at = dict(zip(self.template.bones, self.joints, strict=True))
-        self.legs = {side: Leg(at, side, heights.min()) for side in SIDES}
+        joint_by_bone = dict(zip(self.template.bones, self.joints, strict=True))
+        self.legs = {side: Leg(joint_by_bone, side, heights.min()) for side in SIDES}
 
     def _hanging_limbs(self) -> np.ndarray:
-        """(B, 3, 3): what turns the mesh's rest pose into one with arms and legs hanging straight down."""
+        """Return the rotations (B, 3, 3) that make the rest pose's arms and legs hang straight down."""
         rest = np.tile(np.eye(3), (len(self.template.bones), 1, 1))
-        along = self.template.joints(self.vertices, self.template.tails) - self.joints
+        bone_vectors = self.template.joints(self.vertices, self.template.tails) - self.joints
         for side in SIDES:
             hand = (f"{side}Hand", f"{side}FingerBase", f"{side[0]}Thumb", f"{side}HandFinger1")
             for upper, lower, followers in (("Arm", "ForeArm", hand), ("UpLeg", "Leg", ())):
-                first = align(along[self.template.bone(side + upper)], _DOWN)
-                second = align(first @ along[self.template.bone(side + lower)], _DOWN) @ first
-                rest[self.template.bone(side + upper)] = first
+                upper_rotation = align(bone_vectors[self.template.bone(side + upper)], _DOWN)
+                lower_rotation = (
+                    align(upper_rotation @ bone_vectors[self.template.bone(side + lower)], _DOWN)
+                    @ upper_rotation
+                )
+                rest[self.template.bone(side + upper)] = upper_rotation
                 for bone in (side + lower, *followers):
-                    rest[self.template.bone(bone)] = second
+                    rest[self.template.bone(bone)] = lower_rotation
         return rest
 
     def place(self, root: np.ndarray, turns: dict[str, np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
@@ -92,15 +95,17 @@ class Body:
 
 
 def _shape(rng: np.random.Generator, sex: str) -> dict[str, float]:
-    """The strength of morphs by name; absent names are zero."""
-    muscle, weight, height = rng.uniform(0, 1), rng.uniform(0.15, 0.85), rng.uniform(-0.35, 0.35)
+    """Draw a body shape, as the strength of each morph by name. Other morphs have strength zero."""
+    muscle = rng.uniform(0, 1)
+    weight = rng.uniform(0.15, 0.85)
+    height = rng.uniform(-0.35, 0.35)
     shape = {
-        f"universal-{sex}-young-{m}muscle-{w}weight": a * b
-        for m, a in _three_levels(muscle).items()
-        for w, b in _three_levels(weight).items()
+        f"universal-{sex}-young-{muscle_level}muscle-{weight_level}weight": muscle_share * weight_share
+        for muscle_level, muscle_share in _three_levels(muscle).items()
+        for weight_level, weight_share in _three_levels(weight).items()
     }
-    for origin, part in zip(("african", "asian", "caucasian"), rng.dirichlet([0.5] * 3), strict=True):
-        shape[f"{origin}-{sex}-young"] = part
+    for origin, share in zip(("african", "asian", "caucasian"), rng.dirichlet([0.5] * 3), strict=True):
+        shape[f"{origin}-{sex}-young"] = share
     average = f"{sex}-young-averagemuscle-averageweight"
     shape[f"{average}-{'maxheight' if height > 0 else 'minheight'}"] = abs(height)
     shape[f"{average}-idealproportions"] = rng.uniform(0, 0.8)
@@ -108,4 +113,5 @@ def _shape(rng: np.random.Generator, sex: str) -> dict[str, float]:
 
 
 def _three_levels(value: float) -> dict[str, float]:
+    """Express a value from 0 to 1 as a blend of MakeHuman's three levels."""
     return {"min": max(0, 1 - 2 * value), "average": 1 - abs(2 * value - 1), "max": max(0, 2 * value - 1)}

@@ -35,12 +35,12 @@ class Camera:
 
     @classmethod
     def looking_at(cls, eye: np.ndarray, target: np.ndarray, field_of_view: float, size: int) -> Camera:
-        """An upright camera.
+        """Return an upright camera at ``eye`` that looks at ``target``.
 
         Args:
             eye, target: (3,) world points, not above one another.
             field_of_view: across the picture, radians.
-            size: px.
+            size: the side of the square picture, px.
         """
         forward = unit(np.asarray(target, float) - eye)
         x, y, z = forward
@@ -51,32 +51,34 @@ class Camera:
         return cls(rotation, np.asarray(eye, float), size / 2 / np.tan(field_of_view / 2), size)
 
     def project(self, points: np.ndarray) -> np.ndarray:
-        """World points (..., 3) -> (..., 3) of pixel x, pixel y and 1 / depth (0 when not in front)."""
-        seen: np.ndarray = points @ self.rotation.T
+        """Project world points (..., 3) to pixel x, pixel y and 1 / depth, which is 0 behind the camera."""
+        projected: np.ndarray = points @ self.rotation.T
         eye = self.rotation @ self.eye
-        depth = seen[..., 2] - eye[2]
-        inverse = (depth > NEAR) / np.maximum(depth, NEAR)
+        depth = projected[..., 2] - eye[2]
+        inverse_depth = (depth > NEAR) / np.maximum(depth, NEAR)
         for axis in range(2):  # NumPy is slow along a last axis of three
-            seen[..., axis] = (seen[..., axis] - eye[axis]) * (self.focal * inverse) + (self.size - 1) / 2
-        seen[..., 2] = inverse
-        return seen
+            projected[..., axis] = (projected[..., axis] - eye[axis]) * (self.focal * inverse_depth) + (
+                self.size - 1
+            ) / 2
+        projected[..., 2] = inverse_depth
+        return projected
 
     def scaled(self, size: int) -> Camera:
-        """The same camera with another number of pixels."""
+        """Return the same camera at another resolution."""
         return Camera(self.rotation, self.eye, self.focal * size / self.size, size)
 
 
 @dataclass(frozen=True)
 class Filming:
-    """How a clip is filmed; drawn without regard to the action.
+    """The camera work of a clip. It is drawn independently of the action, so it gives no hint of it.
 
     Attributes:
         static: the camera stands still; otherwise it follows the person, drifts and shakes a little.
-        azimuth, elevation: of the camera as seen from the person, radians.
+        azimuth, elevation: the camera's direction as seen from the person, radians.
         orbit: change of the azimuth over the clip, radians.
-        field_of_view: radians.
-        fill: height of the standing person as a part of the picture's height.
-        offset, drift: (3,) of the point looked at, from the person and over the clip, m.
+        field_of_view: the angle across the picture, radians.
+        fill: the height of the standing person as a fraction of the picture's height.
+        offset, drift: (3,) the target's offset from the person, and its movement during the clip, m.
     """
 
     static: bool
@@ -90,7 +92,7 @@ class Filming:
 
     @classmethod
     def random(cls, rng: np.random.Generator) -> Filming:
-        """Draw a way of filming; half of them from a tripod."""
+        """Draw random camera work. Half of the cameras are static."""
         static = bool(rng.random() < 0.5)
         return cls(
             static=static,
@@ -104,20 +106,20 @@ class Filming:
         )
 
     def room_to_move(self, height: float) -> float:
-        """Radius, m, around its middle within which a person of ``height`` m may move."""
+        """Return the radius in metres within which a person of this height may move and stay in view."""
         return max(0.5 * height / self.fill - 0.55, 0.75) if self.static else 2.6
 
     def cameras(
         self, root: np.ndarray, height: float, size: int, seconds: np.ndarray, rng: np.random.Generator
     ) -> list[Camera]:
-        """One camera per frame; a camera on a tripod is the same object in all frames.
+        """Return a camera for each frame. A static camera is the same object in all frames.
 
         Args:
             root: (T, 3) position of the pelvis.
-            height: of the person, m.
-            size: of the picture, px.
+            height: the person's height, m.
+            size: the side of the picture, px.
             seconds: (T,) times of the frames.
-            rng: for the shake of the hand.
+            rng: draws the camera shake.
         """
         middle = (root.min(0) + root.max(0)) / 2
         frames = len(root)
@@ -125,16 +127,17 @@ class Filming:
         followed = gaussian_filter1d(root, 0.4 / step, axis=0, mode="nearest")
         followed = np.where([self.static], middle, followed) * [1, 0, 1] + [0, 0.53 * height, 0]
         moving = 0.0 if self.static else 1.0
-        part = np.linspace(-0.5, 0.5, frames)[:, None] * moving
+        progress = np.linspace(-0.5, 0.5, frames)[:, None] * moving
         shake = 0.012 * smooth_noise(rng, seconds, 3, 2.0) * moving
-        targets = followed + self.offset + self.drift * part + shake
-        angle = self.azimuth + self.orbit * part[:, 0]
-        flat = np.cos(self.elevation)
-        towards = np.stack(
-            [np.cos(angle) * flat, np.full(frames, np.sin(self.elevation)), np.sin(angle) * flat], 1
+        targets = followed + self.offset + self.drift * progress + shake
+        angle = self.azimuth + self.orbit * progress[:, 0]
+        horizontal = np.cos(self.elevation)
+        to_camera = np.stack(
+            [np.cos(angle) * horizontal, np.full(frames, np.sin(self.elevation)), np.sin(angle) * horizontal],
+            1,
         )
         distance = height / self.fill / (2 * np.tan(self.field_of_view / 2))
-        eyes = targets + distance * towards
+        eyes = targets + distance * to_camera
         eyes[:, 1] = np.clip(eyes[:, 1], 0.3, 2.4)  # between floor and ceiling
         if self.static:
             return [Camera.looking_at(eyes[0], targets[0], self.field_of_view, size)] * frames

@@ -19,7 +19,7 @@ from cocon.renderer.posture import REFERENCE_LEG, Channels, Motion, advanced, an
 from cocon.renderer.scene import Scene
 from cocon.renderer.truth import Truth, behind_others, coco_joints, flow_to_next
 
-ARM_REACH = 0.9  # m from the pelvis to what a person stretches out
+ARM_REACH = 0.9  # how far a stretched limb reaches from the pelvis, m
 
 
 @dataclass(frozen=True)
@@ -27,10 +27,10 @@ class ClipKey:
     """Identifies a clip; nothing else decides what it shows.
 
     Attributes:
-        seed: of the data set.
+        seed: the data set's seed.
         action: a class of the data set.
-        subject, take: numbers from 1.
-        frames: length.
+        subject, take: the numbers of the person and of the repetition, from 1.
+        frames: the number of frames.
         size: width and height, px.
     """
 
@@ -42,12 +42,12 @@ class ClipKey:
     size: int
 
     def chance(self, purpose: str, *parts: object) -> np.random.Generator:
-        """A separate random generator for every purpose, so that changing one does not affect the others."""
+        """Return an independent random generator for a purpose, so that its draws affect no others."""
         words = [zlib.crc32(str(part).encode()) for part in (purpose, *parts)]
         return np.random.default_rng([self.seed, *words])
 
     def of_clip(self, purpose: str) -> np.random.Generator:
-        """A random generator of this clip."""
+        """Return a random generator for a purpose that differs from clip to clip."""
         return self.chance(purpose, self.action, self.subject, self.take)
 
 
@@ -55,7 +55,7 @@ def make_clip(key: ClipKey, flow_every: int) -> tuple[np.ndarray, Truth]:
     """Render a clip.
 
     Args:
-        key: which.
+        key: the clip to render.
         flow_every: the true flow is computed for every n-th frame.
 
     Returns:
@@ -84,7 +84,7 @@ class Actor:
 
 
 def person_of(key: ClipKey) -> tuple[Body, Figure]:
-    """The subject of a clip, in the clothes of that clip."""
+    """Return the body of a clip's subject, and that body in the clip's clothes."""
     rng = key.chance("person", key.subject)
     body = Body(rng)
     return body, Figure(body, Looks(rng, body.sex), key.of_clip("clothes"))
@@ -93,7 +93,16 @@ def person_of(key: ClipKey) -> tuple[Body, Figure]:
 def film(
     key: ClipKey, actors: Sequence[Actor], filming: Filming, radius: float, aim: np.ndarray, flow_every: int
 ) -> tuple[np.ndarray, Truth]:
-    """:func:`shoot` in the clip's scene, with ``radius`` m of room and the camera on (T, 3) ``aim``."""
+    """Draw a scene and cameras for a clip, and return its noisy frames and their truth.
+
+    Args:
+        key: the clip.
+        actors: its persons.
+        filming: its camera work.
+        radius: how far from the origin the persons move, m.
+        aim: (T, 3) the point that the camera looks at.
+        flow_every: the true flow is computed for every n-th frame.
+    """
     seconds = np.arange(key.frames) / FRAMES_PER_SECOND
     scene = Scene(key.of_clip("scene"), radius, ARM_REACH, filming.azimuth, seconds[-1])
     height = float(np.mean([actor.body.height for actor in actors]))
@@ -118,12 +127,19 @@ def shoot(
         (T, H, W, 3) uint8 frames and their truth.
     """
     size = cameras[0].size
-    surfaces_PT, world_PTJ3 = [], []
+    surfaces_PT = []
+    world_PTJ3 = []
     for actor in actors:
         surfaces_PT.append([Surface(actor.figure, maps) for maps in actor.motion.skinning])
         world_PTJ3.append(coco_joints(actor.body.template, actor.motion.joints, surfaces_PT[-1]))
-    surfaces_TP, world_TPJ3 = list(zip(*surfaces_PT, strict=True)), np.stack(world_PTJ3, 1)
-    frames, points, masks, hidden, union, flows = [], [], [], [], [], {}
+    surfaces_TP = list(zip(*surfaces_PT, strict=True))
+    world_TPJ3 = np.stack(world_PTJ3, 1)
+    frames = []
+    points = []
+    masks = []
+    hidden = []
+    union = []
+    flows = {}
     for t, frame in enumerate(paint(scene, cameras, surfaces_TP, seconds)):
         frames.append(frame.picture)
         points.append(cameras[t].project(world_TPJ3[t]))
@@ -149,7 +165,13 @@ def shoot(
 
 
 def channels_of(key: ClipKey, seconds: np.ndarray, rng: np.random.Generator) -> Channels:
-    """The postures of a clip's action at (T,) times from 0, in the person's style, from the origin on."""
+    """Return the postures of a clip's action in the person's style, starting at the origin.
+
+    Args:
+        key: the clip.
+        seconds: (T,) the times of its frames, from 0.
+        rng: draws the tempo, the phase, small movements and mirroring.
+    """
     style = Style(key.chance("style", key.subject, key.action))
     tempo = np.exp(rng.uniform(np.log(0.8), np.log(1.25)))
     warped = tempo * seconds + 0.08 * smooth_noise(rng, seconds, 1)[:, 0]
@@ -161,7 +183,7 @@ def channels_of(key: ClipKey, seconds: np.ndarray, rng: np.random.Generator) -> 
 
 
 def act(key: ClipKey, body: Body, seconds: np.ndarray, radius: float) -> Motion:
-    """The person's movement, around the origin and nowhere further from it than ``radius`` m."""
+    """Let a body perform a clip's action. See :func:`within_circle` for the other arguments."""
     rng = key.of_clip("motion")
     return within_circle(body, channels_of(key, seconds, rng), seconds, radius, rng)
 
@@ -169,11 +191,20 @@ def act(key: ClipKey, body: Body, seconds: np.ndarray, radius: float) -> Motion:
 def within_circle(
     body: Body, channels: Channels, seconds: np.ndarray, radius: float, rng: np.random.Generator
 ) -> Motion:
-    """Let a body act out postures at (T,) times, on a way that stays within ``radius`` m of the origin."""
-    # The way is nearly straight if it fits into the circle, else an arc that stays inside it.
+    """Let a body act out postures along a path that stays near the origin.
+
+    Args:
+        body: the person.
+        channels: the postures. They are changed in place to lean into the curve.
+        seconds: (T,) their times.
+        radius: the largest distance from the origin, m.
+        rng: draws the bend of the path.
+    """
+    # The path is nearly straight if it fits into the circle, and otherwise an arc.
     length = np.ptp(channels["root"][:, 0])
-    side, slight = rng.choice([-1.0, 1.0]), rng.uniform(0, 0.15)
-    curvature = side * slight if length <= 2 * radius else side / (0.95 * radius)
+    side = rng.choice([-1.0, 1.0])
+    slight_curvature = rng.uniform(0, 0.15)
+    curvature = side * slight_curvature if length <= 2 * radius else side / (0.95 * radius)
     if len(seconds) > 1:  # lean into the curve as far as speed and gravity ask for
         lean = 0.45 * np.arctan((length / np.ptp(seconds)) ** 2 * curvature / GRAVITY)
         channels["turn"] -= [lean, 0, 0]
@@ -186,7 +217,8 @@ def within_circle(
 
 def _with_sensor_noise(frames: np.ndarray, rng: np.random.Generator) -> np.ndarray:
     """Add normal noise of at most two grey levels; every frame gets another part of one large pattern."""
-    size, margin = frames.shape[1], 64
+    size = frames.shape[1]
+    margin = 64
     pattern = rng.standard_normal((size + margin, size + margin, 3), dtype=np.float32) * rng.uniform(0, 2)
     noisy = np.empty_like(frames)
     for t, (x, y) in enumerate(rng.integers(0, margin, (len(frames), 2))):

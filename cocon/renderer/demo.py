@@ -24,30 +24,30 @@ def render(settings: DemoDataset, processes: int = 1) -> None:
     own folder of videos is written last.
 
     Args:
-        settings: of the data set.
+        settings: the demo's section of the configuration.
         processes: number of clips rendered at the same time.
 
     Raises:
         DatasetError: if the size cannot be encoded.
-        AssetError: if the data of the human body cannot be had.
+        AssetError: if the model of the human body cannot be downloaded.
     """
     if settings.size % 2:
         raise DatasetError(f"size {settings.size} is odd", "H.264 needs an even number of pixels")
     videos = list_videos(settings)
-    what = settings.model_dump(mode="json", include=set(settings.rendered_as()) - {"root"})
+    render_settings = settings.model_dump(mode="json", include=set(settings.rendered_as()) - {"root"})
     # Unfinished work of another version of the renderer is not taken over.
-    key = fingerprint([STAGES["render"], what])
+    key = fingerprint([STAGES["render"], render_settings])
     work = settings.root.parent / f".{settings.root.name}-{key}"
     with file_lock(work.with_suffix(".lock")):
-        waiting = [video for video in videos if not _is_done(settings, work, video)]
-        rendered = in_processes(partial(_make, settings, work), waiting, processes)
-        for video_id in progress_of(rendered, len(waiting), len(videos), RENDERING):
+        pending = [video for video in videos if not _is_done(settings, work, video)]
+        rendered = in_processes(partial(_render_clip, settings, work), pending, processes)
+        for video_id in progress_of(rendered, len(pending), len(videos), RENDERING):
             (work / f"{video_id}.done").touch()
         for video in videos:
-            for made, final in _files(settings, work, video):
-                if made.exists():
+            for temporary, final in _files(settings, work, video):
+                if temporary.exists():
                     final.parent.mkdir(parents=True, exist_ok=True)
-                    made.replace(final)
+                    temporary.replace(final)
         rows = [
             {"video": f"{clip.id}.mp4", "label": clip.label, "split": clip.splits["1"], "group": clip.group}
             for clip in videos
@@ -57,7 +57,7 @@ def render(settings: DemoDataset, processes: int = 1) -> None:
 
 
 def _files(settings: DemoDataset, work: Path, video: Video) -> list[tuple[Path, Path]]:
-    """The files of a clip in the work folder and under their final names."""
+    """Return the temporary and the final path of each of a clip's files."""
     return [
         (work / f"{video.id}.npz", truth_path(settings, video.id)),
         (work / f"{video.id}.mp4", video.path),
@@ -65,19 +65,22 @@ def _files(settings: DemoDataset, work: Path, video: Video) -> list[tuple[Path, 
 
 
 def _is_done(settings: DemoDataset, work: Path, video: Video) -> bool:
-    """Whether an interrupted run made the clip, and it still exists."""
+    """Return whether an earlier run has finished the clip, and its files still exist."""
     marked = (work / f"{video.id}.done").exists()
-    return marked and all(made.exists() or final.exists() for made, final in _files(settings, work, video))
+    return marked and all(
+        temporary.exists() or final.exists() for temporary, final in _files(settings, work, video)
+    )
 
 
-def _make(settings: DemoDataset, work: Path, video: Video) -> str:
+def _render_clip(settings: DemoDataset, work: Path, video: Video) -> str:
     """Render one clip; runs in a worker process."""
     import cv2
 
     from cocon.renderer.clip import ClipKey, make_clip, write_video
 
     cv2.setNumThreads(1)
-    subject, take = int(video.group.removeprefix("s")), int(video.id.rpartition("_t")[2])
+    subject = int(video.group.removeprefix("s"))
+    take = int(video.id.rpartition("_t")[2])
     key = ClipKey(settings.seed, video.label, subject, take, settings.frames, settings.size)
     frames, truth = make_clip(key, settings.truth_flow_every)
     truth.save(work / f"{video.id}.npz")

@@ -1,4 +1,4 @@
-"""Walking and running: feet on the floor in stance, joint angles in the air, arms against the legs.
+"""Animates walking and running. Feet stay planted in stance, and arms swing against the legs.
 
 The angles at the key instants of the swing follow textbook gait curves (hip and knee flexion of
 level walking at 1.3 m/s and of running at 3 m/s).
@@ -12,7 +12,8 @@ from scipy.interpolate import CubicSpline, PchipInterpolator
 from cocon.renderer.posture import REFERENCE_LEG, Channels
 from cocon.renderer.rotations import unit
 
-_THIGH, _SHANK = 0.43 / 0.83 * REFERENCE_LEG, 0.40 / 0.83 * REFERENCE_LEG
+_THIGH = 0.43 / 0.83 * REFERENCE_LEG
+_SHANK = 0.40 / 0.83 * REFERENCE_LEG
 _BALL = np.array([0.135, -0.055])  # ball of the foot from the ankle
 
 
@@ -51,13 +52,15 @@ class Gait:
 
 
 def gait_channels(gait: Gait, seconds: np.ndarray) -> Channels:
-    """Channels of a person who keeps moving at constant speed.
+    """Return the posture channels of a person who moves at constant speed.
 
     Args:
-        gait: how.
+        gait: the parameters of the walk or run.
         seconds: (T,) increasing times.
     """
-    phase, travelled, zero = seconds / gait.stride, gait.speed * seconds, np.zeros_like(seconds)
+    phase = seconds / gait.stride
+    travelled = gait.speed * seconds
+    zero = np.zeros_like(seconds)
     ahead_T2, up_T2, tilt_T2 = _feet(gait, (phase[:, None] + [0, 0.5]) % 1)
     channels = {"heels": tilt_T2}
     rise = np.cos(4 * np.pi * (phase - gait.highest))
@@ -83,15 +86,16 @@ def gait_channels(gait: Gait, seconds: np.ndarray) -> Channels:
 
 
 def _ankle(hip_flexion: float, knee_flexion: float) -> np.ndarray:
-    """(forward, up) of the ankle from the hip; angles in degrees."""
-    thigh, shank = np.radians(hip_flexion), np.radians(hip_flexion - knee_flexion)
-    return _THIGH * np.array([np.sin(thigh), -np.cos(thigh)]) + _SHANK * np.array(
-        [np.sin(shank), -np.cos(shank)]
-    )
+    """Return the ankle's position (forward, up) relative to the hip, for angles in degrees."""
+    thigh = np.radians(hip_flexion)
+    shank = np.radians(hip_flexion - knee_flexion)
+    hip_to_knee = _THIGH * np.array([np.sin(thigh), -np.cos(thigh)])
+    knee_to_ankle = _SHANK * np.array([np.sin(shank), -np.cos(shank)])
+    return hip_to_knee + knee_to_ankle
 
 
 def _tilted(tilt: float) -> np.ndarray:
-    """(forward, up) by which an ankle moves when the foot is tilted about its ball (see ``posture``)."""
+    """Return how far the ankle moves (forward, up) when the foot is tilted about its ball."""
     if tilt >= 0:
         return np.zeros(2)
     turned = np.array([[np.cos(tilt), -np.sin(tilt)], [np.sin(tilt), np.cos(tilt)]]) @ _BALL
@@ -100,12 +104,12 @@ def _tilted(tilt: float) -> np.ndarray:
 
 
 def _feet(gait: Gait, phase: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Phases since landing, of any shape -> (ahead of the pelvis, above the floor, pitch) of the feet."""
+    """Return the feet's distance ahead of the pelvis, height and pitch, for phases since landing."""
     landing, leaving = gait.heel
     step = gait.speed * gait.stride * gait.duty
     front = 0.5 * step + 0.02
-    part = np.array([row[0] for row in gait.swing])
-    tilts = np.interp(part, [0, 0.25, 0.7, 1], [leaving, leaving * 1.15, leaving * 0.35, landing])
+    key_times = np.array([row[0] for row in gait.swing])
+    tilts = np.interp(key_times, [0, 0.25, 0.7, 1], [leaving, leaving * 1.15, leaving * 0.35, landing])
     hip_height = REFERENCE_LEG - gait.crouch
     in_air = [
         _ankle(hip, knee) + np.array([0, hip_height]) - _tilted(tilt)
@@ -113,12 +117,14 @@ def _feet(gait: Gait, phase: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.nda
     ]
     points = np.array([[front - step, 0], *in_air, [front, 0]])
     velocity = [-gait.speed * gait.stride * (1 - gait.duty), 0.0]
-    swing = CubicSpline([0, *part, 1], points, bc_type=((1, velocity), (1, velocity)))
-    air_tilt = PchipInterpolator([0, *part, 1], [leaving, *tilts, landing])
+    swing = CubicSpline([0, *key_times, 1], points, bc_type=((1, velocity), (1, velocity)))
+    air_tilt = PchipInterpolator([0, *key_times, 1], [leaving, *tilts, landing])
     stance_tilt = PchipInterpolator([0, 0.16, 0.55, 1], [landing, 0, 0, leaving])
-    down, through = phase / gait.duty, (phase - gait.duty) / (1 - gait.duty)
-    stance = phase < gait.duty
-    flying = swing(through.clip(0, 1))
-    ahead = np.where(stance, front - step * down, flying[..., 0])
-    up = np.where(stance, 0, np.maximum(flying[..., 1], 0))
-    return ahead, up, np.where(stance, stance_tilt(down.clip(0, 1)), air_tilt(through.clip(0, 1)))
+    stance_progress = phase / gait.duty
+    swing_progress = (phase - gait.duty) / (1 - gait.duty)
+    in_stance = phase < gait.duty
+    flying = swing(swing_progress.clip(0, 1))
+    ahead = np.where(in_stance, front - step * stance_progress, flying[..., 0])
+    up = np.where(in_stance, 0, np.maximum(flying[..., 1], 0))
+    pitch = np.where(in_stance, stance_tilt(stance_progress.clip(0, 1)), air_tilt(swing_progress.clip(0, 1)))
+    return ahead, up, pitch

@@ -9,7 +9,7 @@ from cocon.renderer.rotations import unit
 def smooth_noise(
     rng: np.random.Generator, seconds: np.ndarray, dimensions: int, frequency: float = 0.7
 ) -> np.ndarray:
-    """(T, dimensions) of slow random movement: a quadratic B-spline through normal draws.
+    """Return smooth random values (T, dimensions): a quadratic B-spline through normal draws.
 
     Args:
         rng: random generator.
@@ -30,7 +30,13 @@ def smooth_noise(
 
 
 def enliven(channels: Channels, rng: np.random.Generator, seconds: np.ndarray) -> Channels:
-    """Sway of the body, wandering gaze, and arms that never take quite the same way; feet stay planted."""
+    """Add body sway, a wandering gaze and variation of the arms. The feet stay planted.
+
+    Args:
+        channels: the postures over time, which are not changed.
+        rng: random generator.
+        seconds: (T,) their times.
+    """
     result = dict(channels)
     for name, amounts in (
         ("root", (0.012, 0, 0.012)),

@@ -62,12 +62,12 @@ class HumanTemplate:
     weights: np.ndarray
 
     def bone(self, name: str) -> int:
-        """Index of a bone."""
+        """Return the index of a bone."""
         result: int = self.bones.tolist().index(name)
         return result
 
     def joints(self, vertices: np.ndarray, of: np.ndarray) -> np.ndarray:
-        """(B, 3) positions of ``heads`` or ``tails`` in a morphed mesh."""
+        """Return the joint positions (B, 3) in a morphed mesh. ``of`` is ``heads`` or ``tails``."""
         used = of >= 0
         result: np.ndarray = (vertices[of] * used[..., None]).sum(1) / used.sum(1, keepdims=True)
         return result
@@ -92,7 +92,7 @@ def _to_world(points: np.ndarray, dtype: type) -> np.ndarray:
 
 
 def _parse(folder: Path) -> dict[str, Any]:
-    """The arrays of a :class:`HumanTemplate` by name."""
+    """Parse MakeHuman's files into the arrays of a :class:`HumanTemplate`, by field name."""
     vertices, uv, parts = _read_mesh(folder / "3dobjs" / "base.obj")
     files = sorted((folder / "targets").rglob("*.target.gz"))
     rig = _read_rig(folder)
@@ -101,15 +101,20 @@ def _parse(folder: Path) -> dict[str, Any]:
         "morph_names": np.array([file.name.removesuffix(".target.gz") for file in files]),
         "morphs": _to_world(np.stack([_read_morph(file, len(vertices)) for file in files]), np.float16),
         **parts,
-        **{name: _paint(folder / "textures" / f"mpfb_{name}.jpg", uv) for name in ("face", "lips", "ears")},
+        **{
+            name: _sample_mask(folder / "textures" / f"mpfb_{name}.jpg", uv)
+            for name in ("face", "lips", "ears")
+        },
         **rig,
         **_read_weights(folder, rig["bones"], len(vertices)),
     }
 
 
 def _read_mesh(path: Path) -> tuple[np.ndarray, np.ndarray, dict[str, np.ndarray]]:
-    """Vertices (V, 3), one texture coordinate per vertex (V, 2), and the triangles of every part."""
-    points, coordinates, part = [], [], None
+    """Read an OBJ file's vertices (V, 3), texture coordinates (V, 2), and triangles by part."""
+    points = []
+    coordinates = []
+    part = None
     triangles: dict[str, list[list[list[int]]]] = {name: [] for name in PARTS.values()}
     for line in path.read_text().splitlines():
         kind, *values = line.split() or [""]
@@ -146,6 +151,7 @@ def _read_rig(folder: Path) -> dict[str, np.ndarray]:
     rig = rig.get("bones", rig)
     groups = json.loads((folder / "mesh_metadata/basemesh_vertex_groups.json").read_text())
     bones: list[str] = []
+    # Add the bones level by level, so that parents come before their children.
     while len(bones) < len(rig):
         bones += [
             name for name in rig if name not in bones and (rig[name]["parent"] or None) in (None, *bones)
@@ -167,6 +173,7 @@ def _read_rig(folder: Path) -> dict[str, np.ndarray]:
 
 
 def _read_weights(folder: Path, bones: np.ndarray, count: int) -> dict[str, np.ndarray]:
+    """Read the skin weights of ``count`` vertices, and keep the four strongest bones of each."""
     listed = json.loads((folder / "rigs/standard/weights.cmu_mb.json").read_text())["weights"]
     dense = np.zeros((count, len(bones)))
     for column, name in enumerate(bones):
@@ -180,8 +187,8 @@ def _read_weights(folder: Path, bones: np.ndarray, count: int) -> dict[str, np.n
     return {"weight_bones": strongest.astype(np.int32), "weights": weights.astype(np.float32)}
 
 
-def _paint(path: Path, uv: np.ndarray) -> np.ndarray:
-    """Brightness in [0, 1] of a painted mask at every vertex."""
+def _sample_mask(path: Path, uv: np.ndarray) -> np.ndarray:
+    """Return the brightness in [0, 1] of a mask texture at every vertex."""
     import cv2
 
     picture = cv2.imread(str(path), cv2.IMREAD_GRAYSCALE)

@@ -49,12 +49,13 @@ _HAIRS = np.array(
         [0.50, 0.20, 0.10],
     ]
 )
-# Heights (m, in the template) at which things begin and end.
-_NECKLINE, _SHOE_TOP = 0.575, -0.73
+# The heights of the neckline and of the top of the shoes in the template, m.
+_NECKLINE = 0.575
+_SHOE_TOP = -0.73
 
 
 class Looks:
-    """Skin and hair, drawn by chance: what stays the same in all clips of one person."""
+    """A person's random skin and hair, which stay the same in all of that person's clips."""
 
     def __init__(self, rng: np.random.Generator, sex: str) -> None:
         tone = rng.uniform(0, len(_SKINS) - 1)
@@ -69,8 +70,8 @@ class Figure:
     """A dressed person, reduced to the vertices that are drawn; clothes are sampled again for every clip.
 
     Attributes:
-        vertices: (V, 3) of the body at rest, m.
-        template: (V, 3) of the unmorphed body: patterns are laid out in it.
+        vertices: (V, 3) positions on the body at rest, m.
+        template: (V, 3) positions on the unmorphed body, where patterns are laid out.
         weight_bones, weights: (V, 4) skin weights.
         faces: (F, 3) int32.
         materials: (F,) int32, values of ``Material``.
@@ -83,13 +84,14 @@ class Figure:
 
     def __init__(self, body: Body, looks: Looks, rng: np.random.Generator) -> None:
         template = body.template
-        faces, materials = _cover(template, looks, rng)
+        faces, materials = _dress(template, looks, rng)
         self.colours = np.zeros((len(Material), 3))
         self.colours[Material.SKIN] = looks.skin
         self.colours[Material.LIPS] = looks.skin * [0.85, 0.55, 0.55]
         self.colours[Material.HAIR] = looks.hair
         self.colours[Material.BROWS] = looks.hair * 0.9
-        self.colours[Material.SHIRT], self.shirt_second = pick(rng, CLOTHES, 0.035), pick(rng, CLOTHES, 0.035)
+        self.colours[Material.SHIRT] = pick(rng, CLOTHES, 0.035)
+        self.shirt_second = pick(rng, CLOTHES, 0.035)
         self.colours[Material.TROUSERS] = pick(rng, TROUSERS)
         self.colours[Material.SHOES] = pick(rng, SHOES)
         self.colours[Material.EYES] = 0.95
@@ -98,28 +100,29 @@ class Figure:
 
         drawn = np.zeros(len(template.vertices), bool)
         drawn[faces] = True
-        number = np.cumsum(drawn) - 1
+        new_index = np.cumsum(drawn) - 1
         self.vertices = body.vertices[drawn]
         self.template = template.vertices[drawn].astype(float)
         self.weight_bones = template.weight_bones[drawn]
         self.weights = template.weights[drawn].astype(float)
-        self.faces = number[faces].astype(np.int32)
+        self.faces = new_index[faces].astype(np.int32)
         self.materials = materials.astype(np.int32)
         self.scalp = np.zeros(len(self.vertices))
         self.scalp[self.faces[materials == Material.HAIR]] = 1
         self.iris = _irises()[drawn]
-        self.landmarks = {name: number[vertices] for name, vertices in _landmarks().items()}
+        self.landmarks = {name: new_index[vertices] for name, vertices in _landmarks().items()}
 
 
-def _cover(template: HumanTemplate, looks: Looks, rng: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
-    """Triangles and materials of skin, clothes, eyes and hair; skin under clothes is left out."""
+def _dress(template: HumanTemplate, looks: Looks, rng: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
+    """Draw random clothes, and return the visible triangles and their materials."""
     sleeve = rng.choice([0.45, 0.7, 1.7, 1.9])
     trouser_end = rng.choice([-0.26, -0.73, -0.73, -0.73])
     waist = rng.uniform(-0.02, 0.1)
-    # Clothes and shoes are parts of the tights.
-    arm, height = _arm_parameter(), template.vertices[:, 1]
-    body = (height > trouser_end) | (height < _SHOE_TOP - 0.005)
-    cloth = np.where(arm >= 0, arm < sleeve, body) & (height < _NECKLINE)
+    # Clothes and shoes are cut from MakeHuman's full-body "tights" mesh.
+    arm = _position_along_arm()
+    height = template.vertices[:, 1]
+    is_covered = (height > trouser_end) | (height < _SHOE_TOP - 0.005)
+    cloth = np.where(arm >= 0, arm < sleeve, is_covered) & (height < _NECKLINE)
     nearest = _nearest_tights()
     hidden = (nearest >= 0) & cloth[nearest]
     skin = template.body[~hidden[template.body].all(1)]
@@ -139,12 +142,12 @@ def _cover(template: HumanTemplate, looks: Looks, rng: np.random.Generator) -> t
 
 
 def _skin_materials(template: HumanTemplate, faces: np.ndarray, beard: bool) -> np.ndarray:
-    """Hair cap, lips, brows, beard and bare feet's shoes, by where a triangle lies in the template."""
+    """Return the material of each skin triangle (hair, lips, brows, ...) from its place on the body."""
     forward, height, aside = np.moveaxis(template.vertices[faces].mean(1), -1, 0)
     aside = abs(aside)
-    ears, lips, face = (
-        getattr(template, name)[faces].astype(float).mean(1) for name in ("ears", "lips", "face")
-    )
+    ears = template.ears[faces].astype(float).mean(1)
+    lips = template.lips[faces].astype(float).mean(1)
+    face = template.face[faces].astype(float).mean(1)
     materials = np.full(len(faces), int(Material.SKIN))
     back = (forward < 0.055) & (height > 0.66)
     sides = (forward < 0.075) & (height > 0.70)
@@ -161,19 +164,20 @@ def _skin_materials(template: HumanTemplate, faces: np.ndarray, beard: bool) -> 
 
 
 @cache
-def _arm_parameter() -> np.ndarray:
-    """(V,) 0 at the shoulder, 1 at the elbow, 2 at the wrist; -1 away from the arms."""
+def _position_along_arm() -> np.ndarray:
+    """Return (V,) values: 0 at the shoulder, 1 at the elbow, 2 at the wrist, and -1 off the arms."""
     points = load_template().vertices.astype(float)
     result = np.full(len(points), -1.0)
     for sign in SIDES.values():
-        shoulder, elbow, wrist = np.array(
-            [[0.015, 0.525, 0.168], [0.013, 0.349, 0.313], [0.176, 0.245, 0.431]]
-        ) * [1, 1, sign]
-        upper, fore = elbow - shoulder, wrist - elbow
+        right_arm = np.array([[0.015, 0.525, 0.168], [0.013, 0.349, 0.313], [0.176, 0.245, 0.431]])
+        shoulder, elbow, wrist = right_arm * [1, 1, sign]
+        upper = elbow - shoulder
+        fore = wrist - elbow
         along_upper = (points - shoulder) @ upper / (upper @ upper)
         along_fore = (points - elbow) @ fore / (fore @ fore)
         along = np.where(along_fore > 0, 1 + along_fore, np.minimum(along_upper, 1))
-        aside, height = points[:, 2] * sign, points[:, 1]
+        aside = points[:, 2] * sign
+        height = points[:, 1]
         reachable = (aside > 0.135) & (height > np.where(aside > 0.35, -0.05, 0.15))
         torso = (aside < 0.19) & (height < 0.42)
         result = np.where(reachable & ~torso & (along > -0.2), along, result)
@@ -182,7 +186,7 @@ def _arm_parameter() -> np.ndarray:
 
 @cache
 def _nearest_tights() -> np.ndarray:
-    """(V,) the tights' vertex that lies over a vertex of the skin, or -1."""
+    """Return for each vertex (V,) the vertex of the tights that covers it, or -1."""
     template = load_template()
     tights = np.unique(template.tights)
     distance, index = cKDTree(template.vertices[tights]).query(template.vertices)
@@ -191,23 +195,24 @@ def _nearest_tights() -> np.ndarray:
 
 @cache
 def _irises() -> np.ndarray:
-    """(V,) 1 on the vertices of the irises."""
+    """Return a mask (V,) that is 1 on the vertices of the irises."""
     template = load_template()
     iris = np.zeros(len(template.vertices))
     eyes = np.unique(template.eyes)
     points = template.vertices[eyes].astype(float)
     for sign in SIDES.values():
-        one = points[:, 2] * sign > 0
-        centred = points[one] - points[one].mean(0)
-        iris[eyes[one]] = centred[:, 0] > 0.72 * np.linalg.norm(centred, axis=1).max()
+        on_side = points[:, 2] * sign > 0
+        centred = points[on_side] - points[on_side].mean(0)
+        iris[eyes[on_side]] = centred[:, 0] > 0.72 * np.linalg.norm(centred, axis=1).max()
     return iris
 
 
 @cache
 def _landmarks() -> dict[str, np.ndarray]:
-    """Vertices of the five COCO keypoints of the face."""
+    """Return the vertex indices of the five COCO keypoints of the face, by name."""
     template = load_template()
-    skin, eyes = np.unique(template.body), np.unique(template.eyes)
+    skin = np.unique(template.body)
+    eyes = np.unique(template.eyes)
     forward, height, aside = template.vertices[skin].T
     middle = (abs(aside) < 0.005) & (height > 0.68) & (height < 0.74)
     marks = {"nose": skin[[np.argmax(np.where(middle, forward, -1))]]}

@@ -1,4 +1,4 @@
-"""Draw one frame: background, furniture, shadows, persons; and keep the data for the truth."""
+"""Draws frames (background, furniture, shadows, persons), and keeps the buffers for the ground truth."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -24,10 +24,11 @@ _BOX_FACES = np.array(
 
 
 class Surface:
-    """The surface of a figure for the affine maps (B, 3, 4) of its bones at one instant; hair is thickened.
+    """A figure's mesh in one pose, given by the affine maps (B, 3, 4) of its bones.
 
     Attributes:
-        vertices, normals: (V, 3) in the world, m, and of length one.
+        vertices: (V, 3) world positions in metres. Hair adds some thickness.
+        normals: (V, 3) unit normals.
     """
 
     def __init__(self, figure: Figure, maps: np.ndarray) -> None:
@@ -37,12 +38,12 @@ class Surface:
         self.vertices = vertices + _HAIR_THICKNESS * figure.scalp[:, None] * self.normals
 
     def points(self, camera: Camera) -> np.ndarray:
-        """(V, 3) vertices in samples."""
+        """Project the vertices to (V, 3) x, y and 1 / depth in the supersampled picture."""
         return camera.scaled(camera.size * raster.SAMPLES).project(self.vertices)
 
 
 class Drawn:
-    """One person in a frame: the samples that a background of some ``depth`` (H, W) does not hide.
+    """One rasterised person, without the parts that a background of this ``depth`` (H, W) hides.
 
     Attributes:
         coverage: (H, W) float32, part of every pixel that shows the person, once they are shaded.
@@ -55,7 +56,8 @@ class Drawn:
     def __init__(self, person: Surface, camera: Camera, depth: np.ndarray) -> None:
         samples = camera.size * raster.SAMPLES
         self.coverage = np.zeros(depth.shape, np.float32)
-        self.nearest, self.index = np.zeros((samples, samples)), np.full((samples, samples), -1, np.int32)
+        self.nearest = np.zeros((samples, samples))
+        self.index = np.full((samples, samples), -1, np.int32)
         self.points = person.points(camera)
         raster.rasterise(self.points, person.figure.faces, 1, self.nearest, self.index)
         raster.hide_behind(depth, self.nearest, self.index)
@@ -67,8 +69,9 @@ class Frame:
 
     Attributes:
         picture: (H, W, 3) uint8.
-        depth: (H, W) of the background, m along the optical axis; surface: (H, W) its kind.
-        persons: one after the other.
+        depth: (H, W) the background's distance along the optical axis, m.
+        surface: (H, W) the background's kind, such as ``background.FLOOR``.
+        persons: the buffers of each person.
     """
 
     picture: np.ndarray
@@ -80,7 +83,14 @@ class Frame:
 def paint(
     scene: Scene, cameras: Sequence[Camera], persons_TP: Sequence[Sequence[Surface]], seconds: np.ndarray
 ) -> Iterator[Frame]:
-    """Draw the frames of one clip; all that stands still is drawn once if the camera is static."""
+    """Yield the frames of a clip. With a static camera, whatever stands still is drawn only once.
+
+    Args:
+        scene: the surroundings.
+        cameras: one per frame.
+        persons_TP: the posed mesh of each person in each frame.
+        seconds: (T,) the times of the frames.
+    """
     moving = scene.boxes.velocities.any(1)
     for t, (camera, persons) in enumerate(zip(cameras, persons_TP, strict=True)):
         if t == 0 or camera is not cameras[t - 1]:
@@ -100,13 +110,13 @@ def _draw_persons(
     """Paint every sample with the person who is nearest there."""
     drawn = [Drawn(person, camera, depth) for person in persons]
     if len(drawn) > 1:
-        front = np.argmax([one.nearest for one in drawn], axis=0)
-        for number, one in enumerate(drawn):
-            one.index[front != number] = -1
-    for person, one in zip(persons, drawn, strict=True):
+        front = np.argmax([buffers.nearest for buffers in drawn], axis=0)
+        for number, buffers in enumerate(drawn):
+            buffers.index[front != number] = -1
+    for person, buffers in zip(persons, drawn, strict=True):
         figure = person.figure
         raster.shade(
-            picture, one.coverage, one.index, one.points, figure.faces, person.vertices,
+            picture, buffers.coverage, buffers.index, buffers.points, figure.faces, person.vertices,
             person.normals, figure.template, figure.iris, figure.materials,
             figure.colours, figure.shirt_second, ROUGHNESS, figure.pattern, figure.pattern_scale,
             camera.eye, light.direction, light.ambient, light.diffuse,
@@ -115,8 +125,9 @@ def _draw_persons(
 
 
 def _empty_scene(scene: Scene, camera: Camera) -> Layers:
-    """The room or the open place, without furniture."""
-    shape, light = (camera.size, camera.size), scene.light
+    """Draw the room or the outdoor scene without its furniture."""
+    shape = (camera.size, camera.size)
+    light = scene.light
     layers = np.empty((*shape, 3), np.float32), np.empty(shape), np.empty(shape, np.int32)
     view = (*layers, camera.rotation, camera.eye, camera.focal, scene.ground, GROUND_PERIOD, scene.backdrop)
     lamp = (light.direction, light.ambient, light.diffuse)
@@ -130,12 +141,13 @@ def _empty_scene(scene: Scene, camera: Camera) -> Layers:
 def _draw_boxes(layers: Layers, scene: Scene, camera: Camera, chosen: np.ndarray, seconds: float) -> None:
     if not len(chosen):
         return
-    boxes, light = scene.boxes, scene.light
+    boxes = scene.boxes
+    light = scene.light
     corners = camera.project(boxes.corners(seconds))
     # A box that reaches behind the camera may be anywhere in the picture.
-    partly = (corners[..., 2] == 0).any(1)[:, None]
-    low = np.where(partly, 0, np.floor(corners[..., :2].min(1))).clip(0, camera.size)
-    high = np.where(partly, camera.size, np.ceil(corners[..., :2].max(1))).clip(-1, camera.size - 1)
+    partly_behind = (corners[..., 2] == 0).any(1)[:, None]
+    low = np.where(partly_behind, 0, np.floor(corners[..., :2].min(1))).clip(0, camera.size)
+    high = np.where(partly_behind, camera.size, np.ceil(corners[..., :2].max(1))).clip(-1, camera.size - 1)
     bounds = np.stack([low[:, 0], high[:, 0], low[:, 1], high[:, 1]], 1).astype(np.int64)
     background.draw_boxes(
         *layers, camera.rotation, camera.eye, camera.focal, chosen, bounds,
@@ -145,17 +157,17 @@ def _draw_boxes(layers: Layers, scene: Scene, camera: Camera, chosen: np.ndarray
 
 
 def _shadow(scene: Scene, camera: Camera, persons: Sequence[Surface], seconds: float) -> np.ndarray:
-    """(H, W) in [0, 1] of the shadows of persons and furniture on the floor, with soft edges."""
-    small = camera.scaled(camera.size // 2)
-    index = np.full((small.size, small.size), -1, np.int32)
+    """Return the soft shadows of persons and furniture on the floor, (H, W) in [0, 1]."""
+    small_camera = camera.scaled(camera.size // 2)
+    index = np.full((small_camera.size, small_camera.size), -1, np.int32)
     corners = scene.boxes.corners(seconds).reshape(-1, 3)
     faces = (np.arange(len(corners) // 8)[:, None, None] * 8 + _BOX_FACES).reshape(-1, 3).astype(np.int32)
     lamp = scene.light.direction
     # Every second triangle of a person is enough for a blurred shadow.
-    of_persons = [(person.vertices, person.figure.faces, 2) for person in persons]
-    for points, triangles, step in (*of_persons, (corners, faces, 1)):
-        fallen = points - lamp * (points[:, 1:2] / lamp[1])
-        raster.rasterise(small.project(fallen), triangles, step, np.zeros(index.shape), index)
+    person_meshes = [(person.vertices, person.figure.faces, 2) for person in persons]
+    for points, triangles, step in (*person_meshes, (corners, faces, 1)):
+        on_floor = points - lamp * (points[:, 1:2] / lamp[1])
+        raster.rasterise(small_camera.project(on_floor), triangles, step, np.zeros(index.shape), index)
     shadow = cv2.dilate((index >= 0).astype(np.float32), np.ones((2, 2), np.uint8))
     shadow = cv2.GaussianBlur(shadow, (0, 0), scene.light.softness * camera.size / 320)
     return cv2.resize(shadow, (camera.size, camera.size), interpolation=cv2.INTER_LINEAR)

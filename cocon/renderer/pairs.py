@@ -1,6 +1,7 @@
-"""A small set of clips with two persons each, to score backends that find several persons. It is separate
-from the demo data set: nothing is trained on it. Twelve short clips show other people than the demo's: apart
-and close together, near and small, one behind or in front of the other, one who comes or goes.
+"""Renders twelve clips of two persons each, to score backends that detect several persons.
+
+Nothing is trained on them, and they show other people than the demo data set. The two persons are apart or
+close, near or far, hide each other, enter or leave.
 """
 
 from dataclasses import dataclass, replace
@@ -17,8 +18,10 @@ from cocon.renderer.camera import Filming
 from cocon.renderer.clip import Actor, ClipKey, act, film, person_of, write_video
 from cocon.renderer.truth import Truth
 
-FRAMES, SIZE, FLOW_EVERY = 40, 240, 10
-_STRAIGHT = 10.0  # m in which a walk needs no bend
+FRAMES = 40
+SIZE = 240
+FLOW_EVERY = 10
+_WALKING_RADIUS = 10.0  # metres, enough for a walk without a bend
 _FIRST_SUBJECT = 1001  # far from the numbers of the demo's people
 
 
@@ -28,9 +31,9 @@ class Role:
 
     Attributes:
         action: a class of the demo data set.
-        across: m to the right of the picture's middle, halfway through the clip.
-        towards: m towards the camera from the middle of the scene.
-        facing: degrees; 0: to the camera, 90: to the right of the picture.
+        across: metres to the right of the picture's middle, halfway through the clip.
+        towards: metres towards the camera from the middle of the scene.
+        facing: the direction in degrees, where 0 faces the camera and 90 the right of the picture.
     """
 
     action: str
@@ -77,10 +80,15 @@ def render_pairs(root: Path, seed: int = 0, processes: int = 1) -> None:
 
     A table ``videos.csv`` with the columns video, first and second (the actions) is written last.
 
+    Args:
+        root: the output folder.
+        seed: determines the persons and scenes.
+        processes: the number of clips that are rendered at the same time.
+
     Raises:
-        AssetError: the data of the human body cannot be had.
+        AssetError: the model of the human body cannot be downloaded.
     """
-    rendered = in_processes(partial(_make, root, seed), list(PAIRS), processes)
+    rendered = in_processes(partial(_render_clip, root, seed), list(PAIRS), processes)
     for _ in progress_of(rendered, len(PAIRS), len(PAIRS), RENDERING):
         pass
     rows = [
@@ -90,7 +98,7 @@ def render_pairs(root: Path, seed: int = 0, processes: int = 1) -> None:
     write_csv(root / "videos.csv", rows, ["video", "first", "second"])
 
 
-def _make(root: Path, seed: int, name: str) -> None:
+def _render_clip(root: Path, seed: int, name: str) -> None:
     """Render one clip; runs in a worker process."""
     cv2.setNumThreads(1)
     frames, truth = make_pair(name, seed)
@@ -103,8 +111,8 @@ def make_pair(name: str, seed: int = 0, frames: int = FRAMES, size: int = SIZE) 
 
     Args:
         name: a key of :data:`PAIRS`.
-        seed: of the set.
-        frames: length.
+        seed: determines the persons and the scene.
+        frames: the number of frames.
         size: width and height, px.
 
     Returns:
@@ -126,7 +134,14 @@ def make_pair(name: str, seed: int = 0, frames: int = FRAMES, size: int = SIZE) 
 
 
 def actor_in(key: ClipKey, role: Role, azimuth: float, seconds: np.ndarray) -> Actor:
-    """A person in their place, for a camera at this azimuth (radians) as seen from the scene."""
+    """Return a person who is placed and turned as a role asks.
+
+    Args:
+        key: identifies the person and the action.
+        role: the position and direction relative to the camera.
+        azimuth: the camera's direction as seen from the scene, radians.
+        seconds: (T,) the times of the frames.
+    """
     body, figure = person_of(key)
     to_camera = np.array([np.cos(azimuth), 0, np.sin(azimuth)])
     to_right = np.array([np.sin(azimuth), 0, -np.cos(azimuth)])
@@ -134,4 +149,4 @@ def actor_in(key: ClipKey, role: Role, azimuth: float, seconds: np.ndarray) -> A
     up = np.array([0.0, 1, 0])
     turn = np.stack([forward, up, np.cross(forward, up)], 1)
     place = role.across * to_right + role.towards * to_camera
-    return Actor(body, figure, act(key, body, seconds, _STRAIGHT).placed(turn, place))
+    return Actor(body, figure, act(key, body, seconds, _WALKING_RADIUS).placed(turn, place))

@@ -22,7 +22,7 @@ REFERENCE_LEG = 0.83
 """Length of hip to ankle, metres, of the person that the numbers of a posture are written for."""
 
 _TOE_OUT = 0.15
-_REACH = 0.998  # of the leg's length: a knee is never quite straight
+_REACH = 0.998  # the usable share of a leg's length, since a knee is never quite straight
 
 
 @dataclass(frozen=True)
@@ -52,7 +52,7 @@ class Posture:
     right_fore: Triple = (0.25, -1, 0.08)
 
     def moved(self, forward: float = 0.0, up: float = 0.0) -> Posture:
-        """The same posture further along the way or up in the air."""
+        """Return this posture shifted forward and up, in metres."""
 
         def shift(point: Triple) -> Triple:
             return point[0] + forward, point[1] + up, point[2]
@@ -70,24 +70,24 @@ Channels = dict[str, np.ndarray]
 
 
 def interpolate(keys: Keys, times: np.ndarray) -> Channels:
-    """Smooth channels through key postures: no overshoot, no stop at a key that is passed through.
+    """Interpolate key postures smoothly, without overshooting them or stopping at each.
 
     Args:
         keys: postures at increasing times.
         times: (T,), inside the range of the keys.
     """
-    at = [time for time, _ in keys]
+    key_times = [time for time, _ in keys]
     channels = {}
     for name in CHANNELS:
         values = np.array([getattr(posture, name) for _, posture in keys], float)
         if name in ARMS:
             values = unit(values)
-        channels[name] = PchipInterpolator(at, values)(times)
+        channels[name] = PchipInterpolator(key_times, values)(times)
     return channels
 
 
 def mirrored(channels: Channels) -> Channels:
-    """Left and right change places."""
+    """Return the channels with left and right exchanged."""
     swap = {"left": "right", "right": "left"}
     result = {}
     for name, values in channels.items():
@@ -103,24 +103,24 @@ def mirrored(channels: Channels) -> Channels:
 
 
 def advanced(channels: Channels, metres: float) -> Channels:
-    """The same postures further along the way."""
+    """Return the channels shifted forward along the path."""
     step = np.array([metres, 0, 0])
     return channels | {name: channels[name] + step for name in ("root", "left_foot", "right_foot")}
 
 
 def on_arc(points: np.ndarray, curvature: float) -> np.ndarray:
-    """(..., 3) of (along the way, up, right of it) -> world. Fixed points stay fixed points.
+    """Bend a straight path into an arc, and return the world coordinates of points along it.
 
     Args:
-        points: m.
-        curvature: of the line on the floor along which "forward" runs: 1 / radius of an arc to the left, 1/m;
-            negative turns to the right, 0 is straight.
+        points: (..., 3) metres along the path, above it and to its right.
+        curvature: 1 / radius in 1/m. Positive turns left, negative turns right, and 0 is straight.
     """
     if abs(curvature) < 1e-6:
         return points
-    radius, angle = 1 / curvature, points[..., 0] * curvature
-    out = radius + points[..., 2]
-    return np.stack([out * np.sin(angle), points[..., 1], out * np.cos(angle) - radius], -1)
+    radius = 1 / curvature
+    angle = points[..., 0] * curvature
+    distance = radius + points[..., 2]
+    return np.stack([distance * np.sin(angle), points[..., 1], distance * np.cos(angle) - radius], -1)
 
 
 @dataclass(frozen=True)
@@ -136,20 +136,27 @@ class Motion:
     skinning: np.ndarray
 
     def placed(self, turn: np.ndarray, shift: np.ndarray) -> Motion:
-        """The same motion after a rotation (3, 3) about the origin and a shift (3,), m."""
+        """Return this motion rotated about the origin by ``turn`` (3, 3), then moved by ``shift`` (3,)."""
         skinning = turn @ self.skinning
         skinning[..., 3] += shift
         return Motion(transform(turn, self.joints) + shift, skinning)
 
 
 def animate(body: Body, channels: Channels, curvature: float) -> Motion:
-    """Let ``body`` act out ``channels`` along an arc, see :func:`on_arc`; the floor is y = 0."""
+    """Pose a body's skeleton over time, on a floor at y = 0.
+
+    Args:
+        body: the person.
+        channels: the postures over time.
+        curvature: the bend of the path, see :func:`on_arc`.
+    """
     leg = body.legs["Left"]
     scale = leg.length / REFERENCE_LEG
     standing = leg.ankle_height + leg.length * _REACH - leg.hip[1]
     root = channels["root"] * scale
     pelvis = euler(channels["turn"] + np.outer(root[:, 0] * curvature, [0, 1, 0]))
-    ankles, feet = {}, {}
+    ankles = {}
+    feet = {}
     for side, tilt in zip(SIDES, channels["heels"].T, strict=True):
         foot = channels[f"{side.lower()}_foot"] * scale
         direction = foot[:, 0] * curvature - SIDES[side] * _TOE_OUT
@@ -165,7 +172,7 @@ def animate(body: Body, channels: Channels, curvature: float) -> Motion:
 
 
 def _ankle_over_sole(leg: Leg, direction: np.ndarray, tilt: np.ndarray) -> np.ndarray:
-    """(T, 3) from the sole's flat position to the ankle when the foot is tilted about ball or heel."""
+    """Return the offset (T, 3) from the flat sole to the ankle of a foot tilted about ball or heel."""
     pivot = np.where(tilt[:, None] < 0, leg.ball, leg.heel)
     ankle = np.array([0, leg.ankle_height, 0])
     return transform(yaw(direction), ankle + pivot - transform(pitch(tilt), pivot))
@@ -187,7 +194,9 @@ def _within_reach(
 
 
 def _spine(pelvis: np.ndarray, channels: Channels) -> dict[str, np.ndarray]:
-    chest, neck = channels["chest"], channels["neck"]
+    """Return the rotations of the bones from pelvis to head, with each bend spread over three bones."""
+    chest = channels["chest"]
+    neck = channels["neck"]
     upper = pelvis @ euler(chest)
     return {
         **dict.fromkeys(("Hips", "LHipJoint", "RHipJoint"), pelvis),
@@ -203,7 +212,10 @@ def _spine(pelvis: np.ndarray, channels: Channels) -> dict[str, np.ndarray]:
 def _leg(
     leg: Leg, side: str, hip_to_ankle: np.ndarray, direction: np.ndarray, tilt: np.ndarray
 ) -> dict[str, np.ndarray]:
-    """Two-link inverse kinematics; the knee points where the foot points, and up when the leg is raised."""
+    """Return a leg's rotations by two-link inverse kinematics.
+
+    The knee points where the foot points, and upwards when the leg is raised.
+    """
     distance = np.linalg.norm(hip_to_ankle, axis=1)
     reach = np.clip(distance, 0.3 * leg.length, leg.length * 0.9999)
     along = hip_to_ankle / distance[:, None]
@@ -224,7 +236,7 @@ def _leg(
 
 
 def _arm(side: str, chest: np.ndarray, channels: Channels) -> dict[str, np.ndarray]:
-    """Shoulder and elbow from the directions of upper arm and forearm; a raised arm lifts the collarbone."""
+    """Return an arm's rotations from the directions of its parts. A raised arm lifts the collarbone."""
     upper = unit(channels[f"{side.lower()}_upper"])
     fore = unit(channels[f"{side.lower()}_fore"])
     # A straight arm has no plane of its own: a little of a default keeps the twist continuous.

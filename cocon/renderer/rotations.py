@@ -9,7 +9,8 @@ import numpy as np
 
 def _about(angle: np.ndarray | float, axis: int) -> np.ndarray:
     angle = np.asarray(angle, float)
-    first, second = (axis + 1) % 3, (axis + 2) % 3
+    first = (axis + 1) % 3
+    second = (axis + 2) % 3
     matrix = np.zeros((*angle.shape, 3, 3))
     matrix[..., axis, axis] = 1
     matrix[..., first, first] = matrix[..., second, second] = np.cos(angle)
@@ -19,22 +20,22 @@ def _about(angle: np.ndarray | float, axis: int) -> np.ndarray:
 
 
 def roll(angle: np.ndarray | float) -> np.ndarray:
-    """Rotation about x."""
+    """Return the rotation about the x axis."""
     return _about(angle, 0)
 
 
 def yaw(angle: np.ndarray | float) -> np.ndarray:
-    """Rotation about y."""
+    """Return the rotation about the y axis."""
     return _about(angle, 1)
 
 
 def pitch(angle: np.ndarray | float) -> np.ndarray:
-    """Rotation about z."""
+    """Return the rotation about the z axis."""
     return _about(angle, 2)
 
 
 def euler(angles: np.ndarray) -> np.ndarray:
-    """(..., 3) roll, yaw, pitch -> (..., 3, 3); roll is applied first, yaw last."""
+    """Convert (..., 3) roll, yaw and pitch to matrices (..., 3, 3). Roll is applied first, yaw last."""
     result: np.ndarray = yaw(angles[..., 1]) @ pitch(angles[..., 2]) @ roll(angles[..., 0])
     return result
 
@@ -47,13 +48,13 @@ def unit(vectors: np.ndarray) -> np.ndarray:
 
 
 def without(vectors: np.ndarray, direction: np.ndarray) -> np.ndarray:
-    """The part of ``vectors`` that is perpendicular to the unit vectors ``direction``."""
+    """Return the component of ``vectors`` that is perpendicular to the unit vectors ``direction``."""
     result: np.ndarray = vectors - (vectors * direction).sum(-1, keepdims=True) * direction
     return result
 
 
 def limb(along: np.ndarray, hinge: np.ndarray) -> np.ndarray:
-    """Rotation that takes a hanging limb (-y) to ``along`` and its hinge axis (z) close to ``hinge``.
+    """Return the rotation that points a hanging limb (-y) ``along``, with its z axis near ``hinge``.
 
     Args:
         along: (..., 3) unit vectors.
@@ -64,8 +65,9 @@ def limb(along: np.ndarray, hinge: np.ndarray) -> np.ndarray:
 
 
 def align(source: np.ndarray, target: np.ndarray) -> np.ndarray:
-    """The smallest rotation that takes direction ``source`` to ``target`` (not its opposite)."""
-    source, target = unit(source), unit(target)
+    """Return the smallest rotation from one direction to another. They must not be opposite."""
+    source = unit(source)
+    target = unit(target)
     x, y, z = np.cross(source, target)
     cross = np.array([[0, -z, y], [z, 0, -x], [-y, x, 0]])
     result: np.ndarray = np.eye(3) + cross + cross @ cross / (1 + source @ target)
@@ -73,6 +75,6 @@ def align(source: np.ndarray, target: np.ndarray) -> np.ndarray:
 
 
 def transform(matrices: np.ndarray, vectors: np.ndarray) -> np.ndarray:
-    """(..., 3, 3) times (..., 3)."""
+    """Multiply matrices (..., 3, 3) by vectors (..., 3)."""
     result: np.ndarray = np.einsum("...ij,...j->...i", matrices, vectors)
     return result

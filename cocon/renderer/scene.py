@@ -10,7 +10,7 @@ _CORNERS = np.array([[x, y, z] for x in (-1, 1) for y in (-1, 1) for z in (-1, 1
 
 
 class Light:
-    """One distant lamp, or the sun, and light from everywhere; drawn by chance.
+    """Random lighting: one distant lamp or the sun, and ambient light.
 
     Attributes:
         direction: (3,) unit vector towards the lamp.
@@ -22,9 +22,11 @@ class Light:
 
     def __init__(self, rng: np.random.Generator, outdoors: bool) -> None:
         azimuth = rng.uniform(0, 2 * np.pi)
-        height = rng.uniform(0.6, 1.2) if outdoors else rng.uniform(0.9, 1.4)
-        flat = np.cos(height)
-        self.direction = np.array([np.cos(azimuth) * flat, np.sin(height), np.sin(azimuth) * flat])
+        elevation = rng.uniform(0.6, 1.2) if outdoors else rng.uniform(0.9, 1.4)
+        horizontal = np.cos(elevation)
+        self.direction = np.array(
+            [np.cos(azimuth) * horizontal, np.sin(elevation), np.sin(azimuth) * horizontal]
+        )
         self.ambient = rng.uniform(0.4, 0.6)
         self.diffuse = rng.uniform(0.45, 0.7)
         self.tint = np.clip(rng.uniform(0.9, 1.05) + rng.normal(0, 0.025, 3), 0.82, 1.12)
@@ -33,9 +35,14 @@ class Light:
 
 
 class Furniture:
-    """Up to three pieces of furniture, outside of the circle ``free`` and away from the line of sight.
+    """Up to three random pieces of furniture, which consist of N upright boxes in all.
 
-    Several upright boxes make one piece; there are N in all.
+    Args:
+        rng: random generator.
+        free: the radius around the origin that stays empty, m.
+        half: half the side of the room, m.
+        camera_azimuth: the camera's direction in radians. The line of sight stays free.
+        seconds: the length of the clip.
 
     Attributes:
         centres: (N, 3) at time 0, m.
@@ -48,26 +55,34 @@ class Furniture:
     def __init__(
         self, rng: np.random.Generator, free: float, half: float, camera_azimuth: float, seconds: float
     ) -> None:
-        boxes, turns = [], []
+        boxes = []
+        turns = []
         for _ in range(rng.integers(0, 4)):
             piece = _PIECES[rng.integers(len(_PIECES))](rng)
-            away = camera_azimuth + np.pi + rng.uniform(-1.9, 1.9)
+            azimuth = camera_azimuth + np.pi + rng.uniform(-1.9, 1.9)
             distance = free + rng.uniform(0.5, max(half - free, 0.8))
-            spot = distance * np.array([np.cos(away), 0, np.sin(away)])
+            spot = distance * np.array([np.cos(azimuth), 0, np.sin(azimuth)])
             turn = rng.uniform(0, np.pi)
             rolling = rng.random() < 0.35
-            # What rolls goes around the person or away, never through.
-            along = np.array([-np.sin(away), 0, np.cos(away)]) * rng.choice([-1, 1]) + 0.3 * spot / distance
+            # Rolling furniture moves around the person or away, never through.
+            along = (
+                np.array([-np.sin(azimuth), 0, np.cos(azimuth)]) * rng.choice([-1, 1]) + 0.3 * spot / distance
+            )
             velocity = along * (rng.uniform(0.15, 0.5) if rolling else 0.0)
             start = spot - velocity * seconds / 2 * 0.5
-            forward = np.array([[np.cos(turn), 0, -np.sin(turn)], [0, 1, 0], [np.sin(turn), 0, np.cos(turn)]])
-            boxes += [(start + at @ forward, halves, colour, velocity) for at, halves, colour in piece]
+            rotation = np.array(
+                [[np.cos(turn), 0, -np.sin(turn)], [0, 1, 0], [np.sin(turn), 0, np.cos(turn)]]
+            )
+            boxes += [
+                (start + centre @ rotation, halves, colour, velocity) for centre, halves, colour in piece
+            ]
             turns += [turn] * len(piece)
         columns = np.reshape(boxes, (-1, 4, 3)).swapaxes(0, 1).copy()
         self.centres, self.halves, self.colours, self.velocities = columns
         self.turns = np.array(turns)
         x, y, z = np.moveaxis(self.halves[:, None] * _CORNERS, -1, 0)
-        cos, sin = np.cos(self.turns)[:, None], np.sin(self.turns)[:, None]
+        cos = np.cos(self.turns)[:, None]
+        sin = np.sin(self.turns)[:, None]
         self._corners = self.centres[:, None] + np.stack([x * cos + z * sin, y, z * cos - x * sin], -1)
 
     def corners(self, seconds: float) -> np.ndarray:
@@ -81,16 +96,17 @@ class Scene:
 
     Args:
         rng: random generator.
-        radius: m, how far from the origin the person gets.
-        reach: m that arms and legs need beyond it.
+        radius: how far from the origin the person moves, m.
+        reach: the further room that arms and legs need, m.
         camera_azimuth: radians; no furniture stands between the camera and the person.
         seconds: length of the clip, for what moves.
 
     Attributes:
-        outdoors: no walls.
+        outdoors: whether the scene has a horizon instead of walls.
         ground: texture pyramid of the floor, repeated every ``GROUND_PERIOD`` m.
         backdrop: (H, W, 3) panorama of an open place, or (4, H, W, 3) walls of a room.
-        centre: (2,) of the room on the floor (x, z), m; half: half its side; height: of the room, m.
+        centre: (2,) the room's centre on the floor (x, z), m.
+        half, height: half the room's side, and its height, m.
         turn: yaw of the room.
         haze, ceiling: (3,) colours.
     """
@@ -99,7 +115,8 @@ class Scene:
         self, rng: np.random.Generator, radius: float, reach: float, camera_azimuth: float, seconds: float
     ) -> None:
         self.outdoors = rng.random() < 0.35
-        half, self.height = rng.uniform(3.6, 6.5), rng.uniform(2.6, 3.4)
+        half = rng.uniform(3.6, 6.5)
+        self.height = rng.uniform(2.6, 3.4)
         slack = max(half - radius - reach, 0) / np.sqrt(2)
         sky = pick(rng, SKIES, 0.015)
         self.ground = textures.floor(rng, self.outdoors)
@@ -122,7 +139,7 @@ Piece = list[tuple[np.ndarray, np.ndarray, np.ndarray]]
 def _box(
     x: float, y: float, z: float, width: float, height: float, depth: float, colour: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """A box whose bottom is at height ``y``."""
+    """Return the centre, half edges and colour of a box whose bottom is at height ``y``."""
     return np.array([x, y + height / 2, z]), np.array([width, height, depth]) / 2, colour
 
 
@@ -136,7 +153,9 @@ def _crate(rng: np.random.Generator) -> Piece:
 
 
 def _table(rng: np.random.Generator) -> Piece:
-    width, depth, height = rng.uniform(0.8, 1.5), rng.uniform(0.5, 0.8), rng.uniform(0.45, 0.75)
+    width = rng.uniform(0.8, 1.5)
+    depth = rng.uniform(0.5, 0.8)
+    height = rng.uniform(0.45, 0.75)
     colour = pick(rng, FURNITURE)
     legs = [
         _box(x * (width / 2 - 0.06), 0, z * (depth / 2 - 0.06), 0.06, height, 0.06, colour * 0.8)
@@ -147,7 +166,8 @@ def _table(rng: np.random.Generator) -> Piece:
 
 
 def _sofa(rng: np.random.Generator) -> Piece:
-    width, colour = rng.uniform(0.8, 1.8), pick(rng, FURNITURE)
+    width = rng.uniform(0.8, 1.8)
+    colour = pick(rng, FURNITURE)
     return [
         _box(0, 0.06, 0, width, 0.36, 0.8, colour),
         _box(0, 0.06, -0.35, width, 0.75, 0.2, colour * 0.93),
@@ -156,7 +176,9 @@ def _sofa(rng: np.random.Generator) -> Piece:
 
 
 def _shelf(rng: np.random.Generator) -> Piece:
-    width, height, colour = rng.uniform(0.6, 1.2), rng.uniform(0.8, 1.8), pick(rng, FURNITURE)
+    width = rng.uniform(0.6, 1.2)
+    height = rng.uniform(0.8, 1.8)
+    colour = pick(rng, FURNITURE)
     count = max(int(height / 0.4), 2)
     boards = [_box(0, k * (height - 0.04) / count, 0, width, 0.04, 0.35, colour) for k in range(count + 1)]
     sides = [_box(side * width / 2, 0, 0, 0.04, height, 0.35, colour * 0.92) for side in (-1, 1)]

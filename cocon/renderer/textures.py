@@ -1,4 +1,4 @@
-"""Surfaces of floors and walls, and the view from outdoors; all periodic, sRGB in [0, 1], float32."""
+"""Procedural textures of floors, walls and horizons, as float32 sRGB in [0, 1]."""
 
 import cv2
 import numpy as np
@@ -9,7 +9,7 @@ from cocon.renderer.palette import pick
 INDOOR_FLOORS = ("planks", "parquet", "carpet", "tiles", "concrete")
 OUTDOOR_FLOORS = ("grass", "asphalt", "sand", "paving")
 WALLS = ("plaster", "plaster", "wallpaper", "brick", "panels")
-#: of floors: colours, strength of the noise, and its cells
+#: The palette, the noise strength and the noise cells of each plain kind of floor.
 _MOTTLED = {
     "carpet": (palette.CARPETS, 0.06, (4, 64, 128, 256)),
     "concrete": (palette.STONES, 0.05, (2, 8, 32, 128)),
@@ -17,13 +17,13 @@ _MOTTLED = {
     "asphalt": (palette.ASPHALTS, 0.09, (2, 128, 256)),
     "sand": (palette.SANDS, 0.06, (4, 16, 64, 256)),
 }
-_SIZE = 512  # px along a floor
-_LEVELS = 6  # of its pyramid
-_DENSITY = 40  # px per metre of a wall
+_SIZE = 512  # the side of a floor texture, px
+_LEVELS = 6  # the number of levels in its pyramid
+_PIXELS_PER_METRE = 40  # the resolution of walls
 
 
 def noise(rng: np.random.Generator, height: int, width: int, cells: tuple[int, ...]) -> np.ndarray:
-    """(height, width) periodic noise of unit variance.
+    """Return periodic noise (height, width) of unit variance.
 
     Args:
         rng: random generator.
@@ -45,13 +45,13 @@ def noise(rng: np.random.Generator, height: int, width: int, cells: tuple[int, .
 def _mottled(
     rng: np.random.Generator, colours: np.ndarray, amount: float, cells: tuple[int, ...]
 ) -> np.ndarray:
-    """A square of one of the colours, with lighter and darker places."""
+    """Return a square in one of the colours, with lighter and darker patches."""
     colour = pick(rng, colours)
     return colour.astype(np.float32) * (1 + amount * noise(rng, _SIZE, _SIZE, cells))[..., None]
 
 
 def _boards(rng: np.random.Generator, across: int, length: int) -> np.ndarray:
-    """Boards side by side, ``across`` of them, each ``_SIZE / length`` px long, with grain and joints."""
+    """Return a wooden floor of ``across`` x ``length`` boards, with grain and joints."""
     colour = pick(rng, palette.WOODS)
     rows, columns = np.mgrid[0:_SIZE, 0:_SIZE]
     width = _SIZE // across
@@ -80,9 +80,9 @@ def _tiles(rng: np.random.Generator, across: int) -> np.ndarray:
 
 
 def floor(rng: np.random.Generator, outdoors: bool) -> tuple[np.ndarray, ...]:
-    """Squares (S, S, 3) of ground, to be repeated every 4 m.
+    """Return a random floor texture as a pyramid of squares (S, S, 3), to be repeated every 4 m.
 
-    They are of full, half, quarter, ... size, so that distant ground does not flicker.
+    Each level is half as large as the one before, so that distant ground does not flicker.
     """
     kind = str(rng.choice(OUTDOOR_FLOORS if outdoors else INDOOR_FLOORS))
     if kind == "planks":
@@ -102,13 +102,14 @@ def floor(rng: np.random.Generator, outdoors: bool) -> tuple[np.ndarray, ...]:
 
 
 def walls(rng: np.random.Generator, length: float, height: float) -> np.ndarray:
-    """(4, H, W, 3), the four walls of a square room with skirting board, pictures, doors and windows.
+    """Return the four walls (4, H, W, 3) of a room, with skirting board, pictures, doors and windows.
 
     Args:
         rng: random generator.
-        length, height: of a wall, m.
+        length, height: the size of a wall, m.
     """
-    rows, columns = int(height * _DENSITY), int(length * _DENSITY)
+    rows = int(height * _PIXELS_PER_METRE)
+    columns = int(length * _PIXELS_PER_METRE)
     kind = str(rng.choice(WALLS))
     colour = pick(rng, {"brick": palette.BRICKS, "panels": palette.WOODS}.get(kind, palette.PLASTERS))
     skirting = pick(rng, palette.WOODS if rng.random() < 0.5 else palette.PLASTERS) * 0.9
@@ -116,8 +117,8 @@ def walls(rng: np.random.Generator, length: float, height: float) -> np.ndarray:
     for _ in range(4):
         face = _wall_surface(rng, kind, colour, rows, columns)
         _decorate(rng, face)
-        face[-int(0.1 * _DENSITY) :] = skirting
-        face[-int(0.1 * _DENSITY) - 1] *= 0.8
+        face[-int(0.1 * _PIXELS_PER_METRE) :] = skirting
+        face[-int(0.1 * _PIXELS_PER_METRE) - 1] *= 0.8
         faces.append(face)
     result: np.ndarray = np.clip(np.stack(faces), 0.02, 0.98).astype(np.float32)
     return result
@@ -149,48 +150,58 @@ def _decorate(rng: np.random.Generator, face: np.ndarray) -> None:
     rows, columns = face.shape[:2]
 
     def box(left: float, bottom: float, width: float, height: float, colour: np.ndarray) -> None:
-        top, low = max(rows - int((bottom + height) * _DENSITY), 0), rows - int(bottom * _DENSITY)
-        face[top:low, int(left * _DENSITY) : int((left + width) * _DENSITY)] = colour
+        top_row = max(rows - int((bottom + height) * _PIXELS_PER_METRE), 0)
+        bottom_row = rows - int(bottom * _PIXELS_PER_METRE)
+        face[top_row:bottom_row, int(left * _PIXELS_PER_METRE) : int((left + width) * _PIXELS_PER_METRE)] = (
+            colour
+        )
 
-    free = columns / _DENSITY
+    wall_length = columns / _PIXELS_PER_METRE
     for _ in range(rng.integers(0, 4)):
         width, height = rng.uniform(0.4, 1.1, 2)
-        left, bottom = rng.uniform(0.2, max(free - 1.4, 0.3)), rng.uniform(1.1, 1.6)
+        left = rng.uniform(0.2, max(wall_length - 1.4, 0.3))
+        bottom = rng.uniform(1.1, 1.6)
         box(left, bottom, width, height, pick(rng, palette.FURNITURE))
         box(left + 0.05, bottom + 0.05, width - 0.1, height - 0.1, pick(rng, palette.PLASTERS))
         box(left + 0.12, bottom + 0.12, width - 0.24, (height - 0.24) * 0.5, pick(rng, palette.FOLIAGE))
     if rng.random() < 0.3:
-        left, colour = rng.uniform(0.2, free - 1.2), pick(rng, palette.FURNITURE)
+        left = rng.uniform(0.2, wall_length - 1.2)
+        colour = pick(rng, palette.FURNITURE)
         box(left - 0.07, 0, 1.04, 2.1, colour * 0.8)
         box(left, 0, 0.9, 2.03, colour)
     elif rng.random() < 0.4:
-        left = rng.uniform(0.2, free - 2.2)
+        left = rng.uniform(0.2, wall_length - 2.2)
         box(left, 0.9, 1.8, 1.3, pick(rng, palette.PLASTERS))
         for part in (0, 1):
             box(left + 0.06 + part * 0.87, 0.96, 0.81, 1.18, np.array([0.78, 0.86, 0.92]))
 
 
 def panorama(rng: np.random.Generator, sky: np.ndarray, width: int = 1024, height: int = 128) -> np.ndarray:
-    """(height, width, 3) of what surrounds an open place: sky above, trees or houses along the horizon.
+    """Return an outdoor panorama (height, width, 3): sky, with trees or houses along the horizon.
 
-    Columns are the azimuth; rows go from 45 degrees above the horizon down to the horizon.
+    Args:
+        rng: random generator.
+        sky: (3,) the colour of the sky.
+        width: the number of columns, which cover all azimuths.
+        height: the number of rows, from 45 degrees of elevation down to the horizon.
     """
     elevation = np.linspace(1, 0, height, dtype=np.float32)[:, None, None]
     clouds = noise(rng, height, width, (3, 6, 12, 24))[..., None]
     haze = 0.72 * sky + 0.26
     picture = (haze * (1 - elevation) + sky * elevation * 0.95) + 0.035 * clouds * elevation**0.5
     y = np.arange(height)[:, None]
-    if rng.random() < 0.65:
+    if rng.random() < 0.65:  # a far and a near row of trees
         for depth, cells in ((0.55, (2, 8, 24)), (0.2, (4, 16, 32))):
             profile = noise(rng, 64, width, cells)[0]
             top = height - (10 - 8 * depth + 3.2 * profile * (1 - depth)).clip(1, 40) - 6 * depth
             leaves = pick(rng, palette.FOLIAGE) * (1 + 0.12 * noise(rng, height, width, (16, 64))[..., None])
             picture = np.where((y > top)[..., None], leaves * (1 - depth) + haze * depth, picture)
-    else:
+    else:  # houses
         column = 0
         while column < width:
             span = int(rng.integers(30, 90))
-            rise, colour = int(rng.integers(8, 34)), pick(rng, palette.FACADES)
+            rise = int(rng.integers(8, 34))
+            colour = pick(rng, palette.FACADES)
             house = np.broadcast_to(0.8 * colour + 0.2 * haze, (rise, min(span, width - column), 3)).copy()
             house[3::6, 3::7] *= 0.6
             house[4::6, 3::7] *= 0.6

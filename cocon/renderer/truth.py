@@ -31,7 +31,7 @@ _RIG_JOINTS = {
 
 @dataclass(frozen=True)
 class Truth:
-    """The truth of one clip, of one person or of P.
+    """The ground truth of a clip with one person, or with P persons.
 
     Attributes:
         joints: (T, 17, 2) or (T, P, 17, 2) float32, px; (0, 0) is the centre of the top left pixel.
@@ -83,12 +83,12 @@ class Truth:
 
 
 def coco_joints(template: HumanTemplate, joints: np.ndarray, surfaces: Sequence[Surface]) -> np.ndarray:
-    """(T, 17, 3) world positions in COCO order.
+    """Return the world positions (T, 17, 3) of a person's COCO keypoints.
 
     Args:
         template: names the bones.
-        joints: (T, B, 3) of the rig.
-        surfaces: of the person, T of them.
+        joints: (T, B, 3) the joints of the rig.
+        surfaces: the person's mesh in each frame.
     """
     points = []
     for keypoint in COCO_KEYPOINTS:
@@ -102,18 +102,18 @@ def coco_joints(template: HumanTemplate, joints: np.ndarray, surfaces: Sequence[
 
 
 def behind_others(points_PJ3: np.ndarray, frame: Frame) -> np.ndarray:
-    """Which joints another person hides.
+    """Return which joints are hidden by another person.
 
     Args:
         points_PJ3: pixel x, pixel y and 1 / depth of every person's joints.
-        frame: with the same persons.
+        frame: the drawn frame with these persons.
 
     Returns:
         (P, J) bool; it says nothing of joints outside the picture.
     """
     # The centre of pixel 0 lies between its samples, at (SAMPLES - 1) / 2.
-    at_PJ2 = np.rint(points_PJ3[..., :2] * raster.SAMPLES + (raster.SAMPLES - 1) / 2).astype(int)
-    x_PJ, y_PJ = np.moveaxis(at_PJ2.clip(0, len(frame.persons[0].nearest) - 1), -1, 0)
+    samples_PJ2 = np.rint(points_PJ3[..., :2] * raster.SAMPLES + (raster.SAMPLES - 1) / 2).astype(int)
+    x_PJ, y_PJ = np.moveaxis(samples_PJ2.clip(0, len(frame.persons[0].nearest) - 1), -1, 0)
     hidden_PJ = np.zeros(x_PJ.shape, bool)
     for other, drawn in enumerate(frame.persons):
         behind_PJ = drawn.nearest[y_PJ, x_PJ] > points_PJ3[..., 2]
@@ -125,7 +125,7 @@ def behind_others(points_PJ3: np.ndarray, frame: Frame) -> np.ndarray:
 def flow_to_next(
     frame: Frame, persons: Sequence[Surface], now: Camera, after: Camera, steps: np.ndarray
 ) -> np.ndarray:
-    """(H, W, 2) motion of what every pixel shows, px.
+    """Return the true optical flow (H, W, 2) from a frame to the next, px.
 
     Args:
         frame: the frame.

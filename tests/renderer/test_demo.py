@@ -81,7 +81,7 @@ def _rendered(root: Path, ids: list[str], repetitions: int) -> dict[str, list[st
     videos = {video.id: video for video in list_videos(chosen)}
     sums: dict[str, list[str]] = {f"{name}{suffix}": [] for name in ids for suffix in (".mp4", ".npz")}
     for name in ids * repetitions:
-        dataset._make(chosen, root, videos[name])
+        dataset._render_clip(chosen, root, videos[name])
         for suffix in (".mp4", ".npz"):
             sums[f"{name}{suffix}"].append(sha256_of(root / f"{name}{suffix}"))
     return sums
@@ -164,7 +164,7 @@ def test_truth_survives_the_disk(clips, tmp_path):
 
 def test_interrupted_render_is_resumed_and_nothing_half_done_is_seen(tmp_path, monkeypatch):
     chosen = settings(tmp_path / "demo", frames=3, size=32)
-    make, made, limit = dataset._make, [], 7
+    make, made, limit = dataset._render_clip, [], 7
 
     def interrupted(*task):
         if len(made) == limit:
@@ -172,7 +172,7 @@ def test_interrupted_render_is_resumed_and_nothing_half_done_is_seen(tmp_path, m
         made.append(make(*task))
         return made[-1]
 
-    monkeypatch.setattr(dataset, "_make", interrupted)
+    monkeypatch.setattr(dataset, "_render_clip", interrupted)
     with pytest.raises(KeyboardInterrupt):
         render(chosen)
     assert not (tmp_path / "demo").exists()
